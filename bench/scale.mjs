@@ -33,8 +33,9 @@ for (let first = 0; first < names.length; first += TOPICS_PER_REQUEST) {
   const topics = names
     .slice(first, first + TOPICS_PER_REQUEST)
     .map((topic) => ({ topic, numPartitions: PARTITIONS_PER_TOPIC, replicationFactor: 3 }));
-  if (!(await admin.createTopics({ topics, timeout: TIMEOUT_MS, waitForLeaders: false })))
+  if (!(await admin.createTopics({ topics, timeout: TIMEOUT_MS, waitForLeaders: false }))) {
     throw new Error('a topic exists already');
+  }
 }
 await producer.sendBatch({ acks: -1, timeout: TIMEOUT_MS, topicMessages: names.map((topic) => ({ topic, messages })) });
 console.log((performance.now() - start) / 1000);

@@ -7,8 +7,9 @@ export default async function test(shore, { isFixed }) {
   const producer = kafkaOf(shore, 'shop').producer();
   await producer.connect();
   // The bug: with acks: 1, only the leader has a record when the send succeeds.
-  for (const order of ORDERS)
+  for (const order of ORDERS) {
     await producer.send({ topic: 'orders', acks: isFixed ? -1 : 1, messages: [{ key: order, value: order }] });
+  }
 
   // The followers need a moment. Duplicates are another problem, so they do not count here.
   await shore.sleep(10_000);

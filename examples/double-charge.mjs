@@ -8,8 +8,9 @@ export default async function test(shore, { isFixed }) {
   const charges = [];
   const charge = async (order, idempotencyKey) => {
     await shore.sleep(10);
-    if (!idempotencyKey || !charges.some((earlier) => earlier.idempotencyKey === idempotencyKey))
+    if (!idempotencyKey || !charges.some((earlier) => earlier.idempotencyKey === idempotencyKey)) {
       charges.push({ order, idempotencyKey });
+    }
   };
   const consumer = await subscribe(kafkaOf(shore, 'payments'), 'payments');
   // The bug: Kafka delivers a record at least once, so the charge needs a key.

@@ -17,8 +17,9 @@ export function run(cwd, command, args, env = {}) {
     env: { ...process.env, ...env },
     maxBuffer: 1 << 28,
   });
-  if (status !== 0)
+  if (status !== 0) {
     throw new Error(`${command} ${args.join(' ')} failed: ${error?.message ?? (stdout + stderr).slice(-4000)}`);
+  }
   return stdout;
 }
 

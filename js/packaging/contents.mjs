@@ -18,8 +18,9 @@ export function checkContents(files, manifest) {
   assert.equal(manifest.dependencies, undefined, 'no runtime dependencies');
   assert.equal(manifest.optionalDependencies, undefined);
   assert.equal(manifest.peerDependencies, undefined);
-  for (const script of ['preinstall', 'install', 'postinstall', 'prepare'])
+  for (const script of ['preinstall', 'install', 'postinstall', 'prepare']) {
     assert.equal(manifest.scripts[script], undefined, `no ${script} script`);
+  }
   for (const file of named(manifest.exports).concat(
     Object.values(manifest.bin),
     manifest.main,

@@ -69,8 +69,9 @@ function project(name, tarball, links = [], more = []) {
   const directory = join(workDirectory, name);
   cpSync(join(here, 'projects', name), directory, { recursive: true });
   cpSync(join(here, 'order.mjs'), join(directory, 'order.mjs'));
-  if (!existsSync(join(directory, 'package.json')))
+  if (!existsSync(join(directory, 'package.json'))) {
     writeFileSync(join(directory, 'package.json'), '{ "private": true }\n');
+  }
   quietly(
     'npm',
     ['install', '--offline', '--no-audit', '--no-fund', '--no-save', '--package-lock=false', tarball, ...more],

@@ -56,8 +56,9 @@ export function actionText(method: string, fields: object): string {
   const given = Object.entries(checkOptions(fields, checksOf(method))).filter(([, value]) => value !== undefined);
   const words = given.flatMap(([name, value]) => {
     const kind = ACTIONS[method]![name]!;
-    if (kind === 'map')
+    if (kind === 'map') {
       return Object.entries(readConfigs(value)).map(([key, text]) => `${quote(`${name}.${key}`)}=${quote(text)}`);
+    }
     return Array.isArray(value) && value.length === 0
       ? []
       : [`${kebabCase(name)}=${quote(valueText(name, kind, value))}`];
@@ -72,8 +73,9 @@ function checksOf(method: string): Record<string, Check> {
 function valueText(name: string, kind: string, value: unknown): string {
   if (kind === 'api') checkName('API', value, API_NAMES);
   if (kind === 'error') checkName('error', value, ERROR_NAMES);
-  if (kind === 'duration' || (kind === 'interval' && value !== 'off'))
+  if (kind === 'duration' || (kind === 'interval' && value !== 'off')) {
     return `${Math.round(check(name, value as number, MILLIS) * 1_000)}us`;
+  }
   if (kind === 'node or client' && typeof value === 'string') return `client:${value}`;
   return value === Infinity ? 'forever' : String(value);
 }

@@ -207,10 +207,12 @@ function parse(args: string[]): ServeOptions {
     throw new InvalidOptionError('--durability written and synced need --data');
   }
   if (listen.length > 1) throw new InvalidOptionError('--listen takes one address here; use 0.0.0.0 or :: for all');
-  if (actions !== undefined && actions !== '-')
+  if (actions !== undefined && actions !== '-') {
     throw new InvalidOptionError(`--actions takes -, for the standard input, not \`${actions}\``);
-  if (brokers !== undefined && !/^\d+$/.test(brokers))
+  }
+  if (brokers !== undefined && !/^\d+$/.test(brokers)) {
     throw new InvalidOptionError(`--brokers takes a number, not \`${brokers}\``);
+  }
   return {
     port: parsePort(port),
     listen: stripBrackets(listen[0]!),
@@ -230,8 +232,9 @@ function parse(args: string[]): ServeOptions {
 
 function parseCredentials(text: string, port: string | undefined): Credentials {
   const [, user, password] = /^([^:]*):(.+)$/s.exec(text) ?? [];
-  if (user === undefined || !password || port === undefined)
+  if (user === undefined || !password || port === undefined) {
     throw new InvalidOptionError('--http-auth takes USER:PASSWORD, and needs --http');
+  }
   return { user, password };
 }
 
@@ -265,8 +268,9 @@ function parseHostPort(text: string): { host: string; port: number } {
 
 function parseTopic(text: string): { name: string; partitions: number } {
   const [, name, partitions = '1'] = /^([^:]+)(?::(\d+))?$/.exec(text) ?? [];
-  if (!name || !(Number(partitions) >= 1))
+  if (!name || !(Number(partitions) >= 1)) {
     throw new InvalidOptionError(`--topic takes name:partitions, not \`${text}\``);
+  }
   return { name, partitions: Number(partitions) };
 }
 

@@ -515,8 +515,9 @@ export class ClusterHost implements ClusterCallbacks {
       clients.length === 0 ||
       isAwaited ||
       performance.now() - (this.#idleSince ??= performance.now()) < IDLE_WARNING_MILLIS
-    )
+    ) {
       return;
+    }
     const names = [...new Set(clients.map(({ kind, clientId }) => `the ${kind} '${clientId}'`))].join(', ');
     const line = `kafka-shore: only these clients keep the process alive: ${names}. Disconnect them, or call shore.close().`;
     if (this.#platform.warnIfOtherwiseIdle?.(line)) this.#idleSince = Infinity;
@@ -557,8 +558,9 @@ export class ClusterHost implements ClusterCallbacks {
     this.#cluster.kill();
     this.#iterations += 1;
     this.#cancelSleep();
-    for (const done of this.#actions.values())
+    for (const done of this.#actions.values()) {
       done.reject(new ClosedError('The cluster stopped before the action was done.'));
+    }
     this.#actions.clear();
     this.#booting?.reject(new ClosedError('The cluster was closed while it was starting.'));
     this.#booting = undefined;
@@ -566,8 +568,9 @@ export class ClusterHost implements ClusterCallbacks {
     this.#fastForwarding = undefined;
     for (const client of [...this.#clients.keys()]) this.clientEvent(client, { type: 'closed' });
     for (const timer of this.#timers.keys()) this.timerExpired(timer);
-    for (const number of this.#httpRequests.keys())
+    for (const number of this.#httpRequests.keys()) {
       this.httpResponse(number, 503, '{"error":"The cluster has stopped.","status":503}');
+    }
     this.#isPaused = false;
     this.stopped();
   }

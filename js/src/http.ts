@@ -63,8 +63,9 @@ function checkSender(request: IncomingMessage, { user, password }: Credentials):
 
 async function respond(request: IncomingMessage, closed: AbortSignal): Promise<HttpResponse> {
   if (request.headers['transfer-encoding']) return failure(411, 'Send the body with a Content-Length.');
-  if (Number(request.headers['content-length']) > MAX_BODY_BYTES)
+  if (Number(request.headers['content-length']) > MAX_BODY_BYTES) {
     return failure(413, `The body has more than ${MAX_BODY_BYTES} bytes.`);
+  }
   const body = Buffer.concat(await request.toArray());
   return (await newestCluster()).requestHttp(request.method!, request.url!, request.rawHeaders, body, closed);
 }

@@ -114,8 +114,9 @@ export class Inspector {
   partitionsOf(topic: string, only: number | undefined): number[] {
     const count = this.#leaders(topic).length;
     if (count === 0) throw new BrokerError(UNKNOWN_TOPIC, `The topic '${topic}' does not exist.`);
-    if (only !== undefined && only >= count)
+    if (only !== undefined && only >= count) {
       throw new InvalidOptionError(`${topic} has no partition ${only}; its partitions are 0 to ${count - 1}`);
+    }
     return only === undefined ? Array.from({ length: count }, (_, partition) => partition) : [only];
   }
 

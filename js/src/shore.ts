@@ -118,8 +118,9 @@ export class KafkaShore implements AsyncDisposable {
   readonly #rules = new Map<string, { hits(): number; text: string }>();
 
   private constructor(platform: Platform, store: Store, layout: Layout, options: ClusterOptions) {
-    if (!(store instanceof Store))
+    if (!(store instanceof Store)) {
       throw new InvalidOptionError('KafkaShore has no public constructor; use await KafkaShore.create()');
+    }
     this.#platform = platform;
     this.#store = store;
     this.#options = options;
@@ -175,8 +176,9 @@ export class KafkaShore implements AsyncDisposable {
       );
     }
     await loadCore(options.wasm);
-    for (const name of Object.keys(clusterOptions.configs))
+    for (const name of Object.keys(clusterOptions.configs)) {
       checkName('broker config', name, (configNames ??= brokerConfigNames()));
+    }
     const platform = currentPlatform();
     const store = location.kind === 'memory' ? Store.inMemory(options.seed) : await platform.openStore(location);
     try {
@@ -187,10 +189,11 @@ export class KafkaShore implements AsyncDisposable {
       await shore.#boot();
       clusters.add(shore);
       const early = implicit ? [...implicit.#host.clientIds] : [];
-      if (early.length > 0)
+      if (early.length > 0) {
         console.warn(
           `kafka-shore: these clients connected before KafkaShore.create(), so they use another cluster: ${early.join(', ')}`,
         );
+      }
       implicit = undefined;
       return shore;
     } catch (error) {
@@ -364,7 +367,7 @@ export class KafkaShore implements AsyncDisposable {
     );
     await this.#inspect((inspector) => inspector.createTopic(name, options, configs));
     // Metadata takes time to reach the brokers of a sealed cluster.
-    if (this.#options.isSealed)
+    if (this.#options.isSealed) {
       await this.#wait(
         {
           goal: name,
@@ -373,6 +376,7 @@ export class KafkaShore implements AsyncDisposable {
         },
         {},
       );
+    }
   }
 
   /**
@@ -492,8 +496,9 @@ export class KafkaShore implements AsyncDisposable {
       const store = this.#storeInMemory();
       try {
         if (!Number.isFinite(snapshot?.now)) throw 'it is not a result of snapshot()';
-        if (snapshot.brokers !== this.#layout.brokers)
+        if (snapshot.brokers !== this.#layout.brokers) {
           throw `it needs a cluster with { brokers: ${format(snapshot.brokers)} }`;
+        }
         store.replace(snapshot);
       } catch (error) {
         throw new InvalidOptionError(`the snapshot cannot be restored: ${messageOf(error)}`);
@@ -578,10 +583,11 @@ export class KafkaShore implements AsyncDisposable {
   #reportUnusedRules(): void {
     const unused = [...this.#rules.values()].filter(({ hits }) => hits() === 0).map(({ text }) => text);
     this.#rules.clear();
-    if (unused.length > 0)
+    if (unused.length > 0) {
       console.warn(
         `kafka-shore: these rules have hit no request: ${unused.join(', ')}. If that is intended, remove() them.`,
       );
+    }
   }
 
   #endServices(): void {
@@ -619,8 +625,9 @@ export class KafkaShore implements AsyncDisposable {
     await this.#work.catch(() => undefined);
     if (this.#crash) throw this.#crash;
     // Waiting for the end of a failover costs no time with this clock.
-    if (this.#host.activity && !this.#host.isPaused)
+    if (this.#host.activity && !this.#host.isPaused) {
       return this.#wait({ goal: 'a broker', attempt: async (inspector) => ({ result: await use(inspector) }) }, {});
+    }
     const inspector = new Inspector(this.#openHost());
     try {
       return await use(inspector);

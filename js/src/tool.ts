@@ -31,11 +31,12 @@ function drive(tool: ToolProcess): void {
       if (tool.wantsInput()) stdin.resume();
       else stdin.pause();
       const millis = isOutputFull ? undefined : tool.nextWake();
-      if (millis !== undefined)
+      if (millis !== undefined) {
         timer = setTimeout(
           on(() => tool.wake()),
           millis,
         );
+      }
     };
 
   const handle = (output: ToolOutput): void => {
@@ -102,10 +103,11 @@ function drive(tool: ToolProcess): void {
   };
   stdout.on('error', on(closeOutput));
   // After the first signal, another one has its default effect.
-  for (const signal of ['SIGINT', 'SIGTERM'])
+  for (const signal of ['SIGINT', 'SIGTERM']) {
     process.once(
       signal,
       on(() => tool.interrupt()),
     );
+  }
   on(() => undefined)();
 }

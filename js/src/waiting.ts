@@ -75,8 +75,9 @@ export function consumedWait(host: ClusterHost, group: string): Wait<void> {
     },
     async describeState(inspector) {
       const progress = await inspector.groupProgress(group);
-      if (progress.partitions.length === 0 && progress.members === 0)
+      if (progress.partitions.length === 0 && progress.members === 0) {
         return 'It has no members and no committed offsets: its consumers have stopped, or have another groupId.';
+      }
       const lags = (await lagsOf(inspector, progress)).map(
         ({ name, offset, lag }) => `${plural(lag, 'record')} of ${name} from offset ${offset} on`,
       );
@@ -115,8 +116,9 @@ export async function waitFor<T>(
       problem = undefined;
       return result;
     } catch (error) {
-      if (!isTemporary(error, host) && !(wait.describeState && (error as BrokerError).errorCode === UNKNOWN_TOPIC))
+      if (!isTemporary(error, host) && !(wait.describeState && (error as BrokerError).errorCode === UNKNOWN_TOPIC)) {
         throw error;
+      }
       problem = error as Error;
       inspector?.close();
       return (inspector = undefined);

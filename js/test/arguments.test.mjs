@@ -33,8 +33,9 @@ function* mutations(value) {
   yield* VALUES;
   if (typeof value !== 'object' || value === null) return;
   for (const key of Object.keys(value)) {
-    for (const part of mutations(value[key]))
+    for (const part of mutations(value[key])) {
       yield Object.assign(Array.isArray(value) ? [...value] : { ...value }, { [key]: part });
+    }
   }
 }
 
@@ -43,11 +44,12 @@ async function fuzz(target, calls, isAcceptable) {
   for (const [method, ...args] of calls) {
     for (const mutated of [...mutations(args)].filter((mutated) => Array.isArray(mutated))) {
       const error = await (async () => void (await target[method](...mutated)))().catch((error) => error);
-      if (error && !isAcceptable(error))
+      if (error && !isAcceptable(error)) {
         throw new Error(
           `${method}(${JSON.stringify(mutated, (_, value) => (typeof value === 'bigint' ? 'bigint' : value))})`,
           { cause: error },
         );
+      }
     }
   }
 }
@@ -233,9 +235,10 @@ test('an error suggests the name that was meant', async (context) => {
     [() => shore.waitUntilConsumed('g', 1000), 'the argument with the options is an object, not 1000'],
     [() => shore.listen({ port: '9092' }), "port is a number from 0 to 65535, not '9092'"],
   ];
-  for (const [call, text] of cases)
+  for (const [call, text] of cases) {
     await assert.rejects(
       async () => call(),
       ({ code, message }) => (assert.ok(message.endsWith(text), message), code === 'INVALID_OPTION'),
     );
+  }
 });

@@ -67,7 +67,8 @@ for (const [
       [undefined, 405],
       ['kill-node node=1', 401, 'wrong'],
     ];
-    for (const [action, status, password] of statuses)
+    for (const [action, status, password] of statuses) {
       assert.equal((await call('/actions', action, password))[0], status, action);
+    }
   });
 }

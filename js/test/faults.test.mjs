@@ -115,8 +115,9 @@ test('a commit or a transaction that always gets a temporary error fails in the 
   const { shore, kafkaOf, consume } = await start(context);
   const [{ consumer }, producer] = [await consume(), kafkaOf('bank').producer({ transactionalId: 'bank' })];
   await producer.connect();
-  for (const api of ['OffsetCommit', 'InitProducerId'])
+  for (const api of ['OffsetCommit', 'InitProducerId']) {
     shore.fail({ api, error: 'COORDINATOR_LOAD_IN_PROGRESS', times: Infinity });
+  }
   await assert.rejects(consumer.commitOffsets([{ topic: 't', partition: 0, offset: '0' }]), {
     name: 'KafkaJSNumberOfRetriesExceeded',
   });
@@ -193,8 +194,9 @@ test('a handler that is slower than the session timeout loses its partitions, un
     const { shore, send, consume } = await start(context);
     await send();
     const { values } = await consume(async ({ heartbeat }, number) => {
-      for (let second = 0; second < 40 && number === 1; second += 1)
+      for (let second = 0; second < 40 && number === 1; second += 1) {
         await shore.sleep(1_000).then(sendsHeartbeats ? heartbeat : undefined);
+      }
     });
     await shore.waitUntilConsumed('g', PATIENT);
     assert.equal(values.length, deliveries);

@@ -170,8 +170,9 @@ test('sends keep their order whatever their options, and disconnect waits for th
   const producer = shore.kafka(noLogging).producer();
   await producer.connect();
   const numbers = Array.from({ length: 500 }, (_, index) => index);
-  for (const n of numbers)
+  for (const n of numbers) {
     void producer.send({ topic: 'orders', acks: (n % 3) - 1, compression: n % 5, messages: [{ value: `${n}` }] });
+  }
   await producer.disconnect();
   assert.deepEqual(await valuesOf(shore), numbers.map(String));
 });
@@ -230,13 +231,14 @@ test('under random faults, each acknowledged record is stored once and handled',
         [`cut-link from=shop to=${node}`, `heal-link from=shop to=${node}`],
         [`drop-connections from=shop responses=${1 + randomBelow(9)}`],
       ][randomBelow(3)];
-      for (const value of [...'abc'].map((ch) => ch + round))
+      for (const value of [...'abc'].map((ch) => ch + round)) {
         sends.push(
           send(producer, value).then(
             () => acknowledged.push(value),
             () => undefined,
           ),
         );
+      }
       await shore.fastForward(randomBelow(20));
       shore.act(fault);
       await shore.fastForward(randomBelow(40_000));
@@ -326,8 +328,9 @@ test('a seed reproduces every event, however busy the process is', async (t) => 
       kafka.producer(),
       ...[1, 2].map(() => kafka.consumer({ groupId: 'readers', heartbeatInterval: 100 })),
     ];
-    for (const client of [producer, ...consumers])
+    for (const client of [producer, ...consumers]) {
       for (const name of Object.values(client.events)) client.on(name, (event) => stall(events.push(event)));
+    }
     let calls = 0;
     await producer.connect();
     for (const consumer of consumers) {
@@ -379,8 +382,9 @@ test('records() reads what a consumer would', async (t) => {
     headers: { a: Buffer.from('b') },
   };
   assert.deepEqual(await shore.records('orders', { partition: 1 }), [tombstone]);
-  for (let count = 0; count < 12; count += 1)
+  for (let count = 0; count < 12; count += 1) {
     await producer.send({ topic: 'large', messages: [{ value: Buffer.alloc(900_000) }] });
+  }
   await shore
     .kafka()
     .admin()

@@ -18,10 +18,11 @@ export const HOSTS = {
 /** Returns the addresses of the brokers, and functions that act on the cluster and close it. */
 export async function serve({ brokers = 1, config = {}, profile = 'debug' } = {}) {
   const path = join(target, profile, 'shore');
-  if (!existsSync(path))
+  if (!existsSync(path)) {
     throw new Error(
       `${path} is missing; build it with: cargo build${profile === 'release' ? ' --release' : ''} -p shore`,
     );
+  }
   const configs = Object.entries(config).flatMap(([name, value]) => ['--config', `${name}=${value}`]);
   const shore = spawn(path, ['serve', '--port', '0', '--brokers', brokers, '--actions', '-', ...configs], {
     stdio: ['pipe', 'pipe', 'ignore'],

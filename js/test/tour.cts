@@ -172,7 +172,8 @@ async function administration(): Promise<void> {
 }
 
 (async () => {
-  for (const page of [customLogger, producing, consuming, transactions, assignersAndEvents, administration])
+  for (const page of [customLogger, producing, consuming, transactions, assignersAndEvents, administration]) {
     await page();
+  }
   console.log('the tour is over');
 })();

@@ -12,12 +12,14 @@ export function compare(kafka, ours) {
   for (let at = 0; at < Math.max(kafka.length, ours.length); at += 1) {
     const theirs = kafka[at];
     const mine = ours[at];
-    if (theirs?.label !== mine?.label)
+    if (theirs?.label !== mine?.label) {
       return [...all, { at, label: theirs?.label ?? mine.label, path: '', kafka: theirs?.label, ours: mine?.label }];
+    }
     const found = [];
     differences(theirs.response, mine.response, '', found);
-    for (const { path, ...values } of found)
+    for (const { path, ...values } of found) {
       all.push(explain({ at, label: theirs.label, path, ...values, responses: [theirs.response, mine.response] }));
+    }
   }
   return all;
 }
@@ -26,8 +28,9 @@ function differences(kafka, ours, path, found) {
   // A field that is absent has its default value, which may be an empty string: that is not null.
   if ((kafka === undefined) === (ours === undefined) && line(kafka) === line(ours)) return;
   const isScalar = (value) => value === null || typeof value !== 'object' || Buffer.isBuffer(value);
-  if (isScalar(kafka) || isScalar(ours) || Array.isArray(kafka) !== Array.isArray(ours))
+  if (isScalar(kafka) || isScalar(ours) || Array.isArray(kafka) !== Array.isArray(ours)) {
     return void found.push({ path, kafka, ours });
+  }
   if (Array.isArray(kafka) && kafka.length !== ours.length) return void found.push({ path, kafka, ours });
   for (const key of new Set([...Object.keys(kafka), ...Object.keys(ours)])) {
     differences(kafka[key], ours[key], path === '' ? key : `${path}.${key}`, found);
@@ -51,8 +54,9 @@ export function checkExplanations() {
     ' ',
   );
   for (const { name, fidelity } of EXPLAINED) {
-    if (!text.includes(fidelity))
+    if (!text.includes(fidelity)) {
       throw new Error(`explained.mjs, ${name}: docs/FIDELITY.md does not contain "${fidelity}"`);
+    }
   }
 }
 

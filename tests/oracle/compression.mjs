@@ -137,9 +137,10 @@ function lz4Block(block, out) {
   let at = 0;
   const count = (nibble) => {
     let all = nibble;
-    if (nibble === 15)
+    if (nibble === 15) {
       do all += block[at];
       while (block[at++] === 255);
+    }
     return all;
   };
   while (at < block.length) {

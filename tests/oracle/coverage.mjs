@@ -10,8 +10,9 @@ export function uncovered(versions, apis, played) {
   const covered = new Set();
   for (const responses of played) {
     if (responses instanceof Error) continue;
-    for (const { label, response } of responses)
+    for (const { label, response } of responses) {
       if (typeof response === 'object') covered.add(label.split(' ', 2).join(' '));
+    }
   }
   const nameOf = (key) => Object.values(apis).find((api) => api.key === key)?.name ?? `API ${key}`;
   return Object.entries(versions).flatMap(([key, [min, max]]) =>

@@ -478,13 +478,14 @@ class Random {
       `codec: ${this.from(['none', 'none', 'gzip', 'snappy', 'lz4', 'zstd'])}`,
       `records: [${records.join(', ')}]`,
     ];
-    if (this.isTransactional)
+    if (this.isTransactional) {
       options.push(
         'transactional: true, producerId: $x.producerId',
         `producerEpoch: ${this.from([0, 0, 0, 1])}, baseSequence: ${this.below(4)}`,
       );
-    else if (this.chance(4))
+    } else if (this.chance(4)) {
       options.push('producerId: $p.producerId, producerEpoch: 0', `baseSequence: ${this.below(4)}`);
+    }
     const wrong = [
       'crc: wrong',
       'magic: 1',
@@ -509,13 +510,14 @@ class Random {
   /** Returns a message set, which is usually valid. It is not compressed: when a fetch converts compressed messages back, the
    * result may exceed limits that differ between the brokers. */
   messages() {
-    if (this.chance(8))
+    if (this.chance(8)) {
       return this.from([
         '""',
         '0x0000',
         'batch{records: [{key: k, value: a}]}',
         'batch{crc: wrong, records: [{value: a}]}',
       ]);
+    }
     const count = this.from([1, 1, 2, 3]);
     const records = Array.from({ length: count }, (_, index) => {
       const wrong = this.chance(10)

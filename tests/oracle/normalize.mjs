@@ -212,11 +212,12 @@ export class Normalizer {
   order(value) {
     if (typeof value === 'number') return String(value).padStart(12, '0');
     if (Buffer.isBuffer(value)) return value.toString('hex');
-    if (Array.isArray(value))
+    if (Array.isArray(value)) {
       return value
         .map((item) => JSON.stringify(item))
         .sort()
         .join('\0');
+    }
     return this.labels.get(value) ?? String(value ?? '').replace(UUID_IN_TEXT, (uuid) => this.labels.get(uuid) ?? '');
   }
 

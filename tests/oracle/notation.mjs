@@ -162,8 +162,9 @@ export function block(value, indent = '  ') {
 
 function broken(value, indent) {
   const flat = line(value);
-  if (flat.length + indent.length <= WIDTH || value === null || typeof value !== 'object' || Buffer.isBuffer(value))
+  if (flat.length + indent.length <= WIDTH || value === null || typeof value !== 'object' || Buffer.isBuffer(value)) {
     return flat;
+  }
   const within = `${indent}  `;
   if (Array.isArray(value)) return `[\n${value.map((item) => `${within}${broken(item, within)}\n`).join('')}${indent}]`;
   return `{\n${block(value, within)}${indent}}`;

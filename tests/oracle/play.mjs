@@ -104,8 +104,9 @@ class Player {
 
   async record(step, body, response) {
     const label = step.as ? `${step.label} as ${step.as}` : step.label;
-    if (response === CLOSED || response === NOTHING)
+    if (response === CLOSED || response === NOTHING) {
       return void this.responses.push({ label, response: response.description });
+    }
     if (step.as) this.scope.responses[step.as] = response;
     if (step.node !== 'controller') await settle(this.broker, this.apis, step, body, response);
     this.responses.push({

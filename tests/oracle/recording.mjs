@@ -55,8 +55,9 @@ export class Recording {
         'data',
         frames((response) => {
           const exchange = waiting.get(response.readInt32BE());
-          if (exchange)
+          if (exchange) {
             Object.assign(exchange, { respondedAt: Date.now() - this.start, response: response.toString('hex') });
+          }
         }),
       );
     });

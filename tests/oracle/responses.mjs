@@ -55,8 +55,9 @@ function sections(file) {
   if (!existsSync(pathOf(file))) return new Map();
   const parts = readFileSync(pathOf(file), 'utf8').split(/\n# ([\w.-]+) ([0-9a-f]{32})\n/);
   const all = new Map();
-  for (let at = 1; at < parts.length; at += 3)
+  for (let at = 1; at < parts.length; at += 3) {
     all.set(parts[at], { transcriptHash: parts[at + 1], body: `${parts[at + 2].trimEnd()}\n` });
+  }
   return all;
 }
 
@@ -68,8 +69,9 @@ export function read(transcript) {
   const file = fileOf(transcript);
   const found = (files[file] ??= sections(file)).get(name);
   if (!found) throw new Error(`there are no recorded responses for ${name}; ${solution}`);
-  if (found.transcriptHash !== hash(text))
+  if (found.transcriptHash !== hash(text)) {
     throw new Error(`${name} has changed since its responses were recorded; ${solution}`);
+  }
   return found.body
     .split(/\n(?=\d+ )/)
     .filter((text) => text.trim())

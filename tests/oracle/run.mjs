@@ -38,10 +38,11 @@ function load(names) {
   const all = [...files, ...generated];
   const wanted = names.map((name) => basename(name, '.txt'));
   const unknown = wanted.find((name) => !all.includes(name));
-  if (unknown)
+  if (unknown) {
     throw new Error(
       `unknown transcript ${unknown}; the transcripts are ${files.join(', ')}, and ${generated[0]} to ${generated.at(-1)}`,
     );
+  }
   return (wanted.length > 0 ? wanted : all).map((name) => {
     const text = generated.includes(name) ? generate(name) : readFileSync(`${HERE}transcripts/${name}.txt`, 'utf8');
     return parseTranscript(name, text);
@@ -124,13 +125,15 @@ class Report {
     this.requests += ours.length;
     const found = compare(kafka, ours);
     const unexplained = found.filter((difference) => !difference.explained);
-    for (const { explained } of found)
+    for (const { explained } of found) {
       if (explained) this.explained.set(explained, (this.explained.get(explained) ?? 0) + 1);
+    }
     this.unexplained += unexplained.length;
-    if (unexplained.length > 0)
+    if (unexplained.length > 0) {
       console.log(
         `\n${name}: ${ours.length} responses, ${unexplained.length} unexplained differences\n${unexplained.map(format).join('\n')}`,
       );
+    }
   }
 
   /** Checks the recorded responses of Apache Kafka against its live responses. */
@@ -138,8 +141,9 @@ class Report {
     if (live instanceof Error) return;
     if (recorded instanceof Error) return this.fail(name, recorded.message);
     const changed = compare(recorded, live);
-    if (changed.length > 0)
+    if (changed.length > 0) {
       this.fail(name, `Apache Kafka responds differently than recorded:\n${changed.map(format).join('\n')}`);
+    }
   }
 
   fail(name, why) {
@@ -149,8 +153,9 @@ class Report {
 
   end() {
     console.log();
-    for (const [name, count] of [...this.explained].sort())
+    for (const [name, count] of [...this.explained].sort()) {
       console.log(`explained: ${String(count).padStart(5)} x ${name}`);
+    }
     console.log(
       `${this.requests} responses compared, ${this.unexplained} unexplained differences${this.failures ? `, ${this.failures} other failures` : ''}`,
     );
@@ -197,8 +202,9 @@ async function main(args) {
         )
       ).results
     : new Map(transcripts.map((transcript) => [transcript.name, recordedResponses(transcript)]));
-  for (const transcript of transcripts)
+  for (const transcript of transcripts) {
     report.transcript(transcript.name, kafka.get(transcript.name), ours.get(transcript.name));
+  }
   if (flags.includes('--record')) {
     responses.write(
       transcripts
@@ -206,15 +212,17 @@ async function main(args) {
         .filter(([, recorded]) => !(recorded instanceof Error)),
     );
   } else if (live) {
-    for (const transcript of transcripts)
+    for (const transcript of transcripts) {
       report.checkRecorded(transcript.name, recordedResponses(transcript), kafka.get(transcript.name));
+    }
   }
   if (names.length === 0) {
     const missing = uncovered(versions, loadApis(REFERENCE), ours.values());
     const unused = EXPLAINED.filter(({ name }) => !report.explained.has(name)).map(({ name }) => name);
     if (unused.length > 0) report.fail('explained.mjs', `no difference needs these explanations: ${unused.join('; ')}`);
-    if (missing.length > 0)
+    if (missing.length > 0) {
       report.fail('coverage', `advertised, but not covered by a transcript: ${missing.join(', ')}`);
+    }
   }
   return report.end();
 }
@@ -223,12 +231,13 @@ function show(results) {
   for (const [name, result] of results) {
     console.log(`# ${name}`);
     if (result instanceof Error) console.log(result.message);
-    else
+    else {
       result.forEach(({ label, response }, index) =>
         console.log(
           `\n${index + 1} ${label}${typeof response === 'string' ? `: ${response}` : `\n${block(response)}`}`,
         ),
       );
+    }
   }
   return true;
 }

@@ -136,8 +136,9 @@ function writeStruct(out, fields, value, version, flexible, path, skipsMissingFi
   for (const key of Object.keys(value)) {
     const known = fields.find((field) => field.name === key);
     if (!known) throw new Error(`${path} has no field ${key}; it has ${fields.map((field) => field.name).join(', ')}`);
-    if (!skipsMissingFields && !within(known.versions, version))
+    if (!skipsMissingFields && !within(known.versions, version)) {
       throw new Error(`${path}.${key} is not in version ${version}`);
+    }
   }
   const tagged = [];
   for (const field of fields) {
@@ -240,8 +241,9 @@ export class Reader {
   }
 
   raw(length) {
-    if (length < 0 || this.at + length > this.bytes.length)
+    if (length < 0 || this.at + length > this.bytes.length) {
       throw new Error(`the response ends within a field of ${length} bytes`);
+    }
     return this.bytes.subarray(this.at, (this.at += length));
   }
 
@@ -336,8 +338,9 @@ export function decodeResponse(api, version, correlation, frame) {
   const received = input.integer(4);
   if (received !== correlation) throw new Error(`a response to request ${received} instead of ${correlation}`);
   if (api.name === 'ApiVersions' && input.bytes.readInt16BE(4) === 35) return readWhole(input, api, 0, false);
-  if (flexible && api.name !== 'ApiVersions' && input.unsigned() !== 0)
+  if (flexible && api.name !== 'ApiVersions' && input.unsigned() !== 0) {
     throw new Error('tags in the header of a response');
+  }
   return readWhole(input, api, version, flexible);
 }
 

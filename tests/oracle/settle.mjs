@@ -97,10 +97,12 @@ async function waitForMetadata(broker, apis) {
 
 /** Waits until the broker has applied the changes of a request. */
 export async function settle(broker, apis, step, body, response) {
-  if (['EndTxn', 'InitProducerId'].includes(step.api) && body.transactionalId)
+  if (['EndTxn', 'InitProducerId'].includes(step.api) && body.transactionalId) {
     return waitForMarkers(broker, apis, body.transactionalId);
-  if (step.api === 'JoinGroup' && response.errorCode === MEMBER_ID_REQUIRED)
+  }
+  if (step.api === 'JoinGroup' && response.errorCode === MEMBER_ID_REQUIRED) {
     return waitForGroup(broker, apis, body.groupId);
+  }
   if (!CHANGES.includes(step.api) || body.validateOnly) return;
   const names = (response.topics ?? response.responses ?? response.results ?? [])
     .filter((topic) => topic.name && topic.errorCode === 0)
@@ -217,8 +219,9 @@ async function placeCoordinators(broker, apis) {
     configs: [{ name: 'cleanup.policy', value: 'compact' }],
   }));
   const created = await call(broker, apis, 'CreateTopics', { topics, timeoutMs: 30_000 });
-  if (errorCodes(created).some((code) => code !== 0))
+  if (errorCodes(created).some((code) => code !== 0)) {
     throw new Error(`${broker.name} does not create ${names}: ${line(created)}`);
+  }
   await waitForLeaders(broker, apis, names);
 }
 

@@ -107,8 +107,9 @@ function dumpSnapshot(node) {
     encoding: 'utf8',
   });
   const types = ['FEATURE_LEVEL', 'REGISTER_BROKER', 'TOPIC', 'PARTITION', 'CONFIG', 'CLIENT_QUOTA', 'PRODUCER_IDS'];
-  for (const text of ['SnapshotHeader', ...types.map((type) => `"${type}_RECORD"`), 'SnapshotFooter'])
+  for (const text of ['SnapshotHeader', ...types.map((type) => `"${type}_RECORD"`), 'SnapshotFooter']) {
     assert.ok(dump.includes(text), `${text} is missing from\n${dump}`);
+  }
   assert.doesNotMatch(dump, /isvalid: false|Error/);
   console.log(`kafka-dump-log reads ${file} of ${node.name}`);
 }

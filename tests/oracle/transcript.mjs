@@ -99,9 +99,9 @@ function readOptions(words) {
     else if (word === 'forwarded') Object.assign(options, { node: 'controller', isForwarded: true });
     else if (word === 'as') options.as = rest.shift();
     else if (word === 'later') options.later = true;
-    else if (word === 'client')
+    else if (word === 'client') {
       options.client = rest[0] === 'null' ? rest.shift() && null : rest.shift().replace(/^"(.*)"$/, '$1');
-    else if (word === 'again') options.again = rest.splice(0).map(errorCode);
+    } else if (word === 'again') options.again = rest.splice(0).map(errorCode);
     else throw new Error(`unknown option ${word}`);
   }
   if (options.later && !options.as) throw new Error('`later` needs a name for the response (as NAME)');

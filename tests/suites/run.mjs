@@ -65,8 +65,9 @@ function runTest(suite, test, broker, installDir, logFile) {
     });
     running.add(child);
     let out = '';
-    for (const stream of [child.stdout, child.stderr])
+    for (const stream of [child.stdout, child.stderr]) {
       stream.on('data', (chunk) => (out = (out + chunk).slice(-MAX_OUTPUT)));
+    }
     const seconds = test.limit ?? suite.limit;
     let late = false;
     const limit = setTimeout(() => {
@@ -151,8 +152,9 @@ async function runSuite(suite, wanted, { ours }) {
     suite.three?.test(test.name) ? [test, onThree(test, suite)] : [test],
   );
   const tests = all.filter((test) => wanted.length === 0 || wanted.some((part) => test.name.includes(part)));
-  if (tests.length === 0)
+  if (tests.length === 0) {
     throw new Error(`no test has this name; the tests are ${all.map((test) => test.name).join(', ')}`);
+  }
   const kafkaResults = ours ? readTable(suite.name) : await runTests(suite, tests, KAFKA, installDir);
   const ourResults = await runTests(suite, tests, OURS, installDir);
   const rows = tests.map(({ name }) => {

@@ -284,8 +284,9 @@ export function lowContrastText() {
       !textNodes.currentNode.textContent.trim() ||
       element.closest('.sr-only, :disabled, script, noscript, option') ||
       !element.checkVisibility()
-    )
+    ) {
       continue;
+    }
     if (element.getAnimations().length > 0) continue;
     const colors = [];
     let box = isSvg ? element.parentElement : element;

@@ -236,8 +236,9 @@ export const basics = {
     // At high speeds there are none.
     await setSpeed(page, 20);
     await waitForClock(page, 20);
-    for (let sample = 0; sample < 20; sample += 1)
+    for (let sample = 0; sample < 20; sample += 1) {
       assert.ok(!(await drawn()), 'no requests are animated above 5\u00d7');
+    }
     await setSpeed(page, 1);
     await until(drawn);
   },

@@ -43,11 +43,12 @@ export const brokers = {
         .getByText(/^down for/)
         .waitFor();
       // Its partitions have no leader until the controller notices.
-      if (leads > 0)
+      if (leads > 0) {
         await broker(page, id)
           .getByText(/^Leader, silent/)
           .first()
           .waitFor();
+      }
       await resume(page);
       await topic(page, 'orders').getByText('2 of 3 in sync').nth(2).waitFor();
       assert.equal(await broker(page, id).getByRole('toolbar').count(), 0, 'others lead');
@@ -63,8 +64,9 @@ export const brokers = {
     }
     // The panels list the events.
     await broker(page, 3).getByRole('button', { name: 'Broker 3', exact: true }).click();
-    for (const event of ['Killed', 'Fenced by the controller', 'Started'])
+    for (const event of ['Killed', 'Fenced by the controller', 'Started']) {
       await panel(page).getByText(event).first().waitFor();
+    }
     await showPartition(page, 'orders', 0);
     await panel(page)
       .getByText(/^Leader moved from broker \d to broker \d/)
@@ -238,8 +240,9 @@ export const brokers = {
     await broker(page, 3).getByText('2 links cut').waitFor();
     await broker(page, 3).getByRole('button', { name: 'Broker 3', exact: true }).click();
     await page.screenshot({ path: join(shots, 'links-cut.png') });
-    for (const other of ['to broker 1', 'to broker 2'])
+    for (const other of ['to broker 1', 'to broker 2']) {
       await panel(page).getByRole('checkbox', { name: other }).click();
+    }
     await broker(page, 3).getByText('2 links cut').waitFor({ state: 'detached' });
     await waitForNewRecords(page, await highWatermarks(page));
   },

@@ -226,11 +226,12 @@ export const code = {
     await add(page, 'Consumer');
     await runWithEdit(page, 'quickstart-events', 'payment-done');
     await waitForOutput(page, "value: 'paid'");
-    for (const name of ['my-app-2', 'my-app-3'])
+    for (const name of ['my-app-2', 'my-app-3']) {
       await card(page, `Consumer ${name}`)
         .getByText(/lag 0$/)
         .first()
         .waitFor();
+    }
 
     // The programs keep running while another tab is shown. Requests carry the card names, which anchor the animations.
     await page.getByRole('tab', { name: 'Requests' }).click();

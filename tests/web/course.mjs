@@ -74,8 +74,9 @@ export const course = {
     await tape(page, 'orders-0').getByRole('button').waitFor();
     await page.getByRole('button', { name: 'Share' }).click();
     const frames = [];
-    for (const what of ['lesson', 'run'])
+    for (const what of ['lesson', 'run']) {
       frames.push(await dialog(page).getByLabel(`HTML that embeds this ${what}`).inputValue());
+    }
 
     // The article has the same origin, so its frames could reach the visitor's storage.
     await page.route(`${url}article`, (route) => route.fulfill({ contentType: 'text/html', body: frames.join('') }));

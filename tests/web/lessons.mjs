@@ -69,8 +69,9 @@ async function play(page, url, name, onPage) {
     assert.ok(isComplete, `page ${index + 1} shows the callouts [${await visibleCallouts(page)}] of ${count}`);
     if (isEnd) return;
     if (/^predict:/m.test(text)) await lesson(page).getByRole('radio').first().check();
-    if (/^task:.*(\n .*)*\n +highlight:/.test(text.slice(text.indexOf('\ntask:') + 1)))
+    if (/^task:.*(\n .*)*\n +highlight:/.test(text.slice(text.indexOf('\ntask:') + 1))) {
       await assertHighlightTakesFocus(page);
+    }
     if (/^ +do:/m.test(text)) await button(page, 'Show me').click();
     await button(page, 'Next').click({ timeout: 180_000 });
   }

@@ -181,8 +181,9 @@ export async function addProducer(page, name, fields = {}, choices = {}) {
   await dialog(page)
     .getByLabel(/^Topic/)
     .selectOption(name);
-  for (const [label, choice] of Object.entries(choices))
+  for (const [label, choice] of Object.entries(choices)) {
     await dialog(page).getByLabel(label).first().selectOption(choice);
+  }
   await fill(page, fields, 'Add');
   await waitForDialogClose(page);
 }
@@ -191,8 +192,9 @@ export async function addProducer(page, name, fields = {}, choices = {}) {
 export async function addConsumer(page, fields, choices = {}) {
   await page.getByRole('button', { name: 'Add consumer' }).click();
   await unfold(page);
-  for (const [label, choice] of Object.entries(choices))
+  for (const [label, choice] of Object.entries(choices)) {
     await dialog(page).getByLabel(label).first().selectOption(choice);
+  }
   await fill(page, fields, 'Add');
   await waitForDialogClose(page);
 }

@@ -30,8 +30,9 @@ function keep(key, version, direction, frame) {
 function codecOf(frame) {
   for (let at = 0; at + 61 <= frame.length; at++) {
     const length = frame.readInt32BE(at + 8);
-    if (frame[at + 16] === 2 && frame[at + 21] === 0 && length >= 49 && at + 12 + length <= frame.length)
+    if (frame[at + 16] === 2 && frame[at + 21] === 0 && length >= 49 && at + 12 + length <= frame.length) {
       return frame[at + 22] & 7;
+    }
   }
   return 'none';
 }

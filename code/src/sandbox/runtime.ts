@@ -85,8 +85,9 @@ function provideGlobals(host: ClusterHost): void {
   ]);
   const require = (name: string) => {
     const found = modules.get(name.replace(/^node:/, ''));
-    if (!found)
+    if (!found) {
       throw new Error(`There is no module '${name}' here. A program can import ${[...modules.keys()].join(', ')}.`);
+    }
     return found;
   };
   const exit = (code = 0) =>

@@ -68,14 +68,16 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
     const failures = outcomes.flatMap(({ name, error }) =>
       error ? new errors.KafkaJSCreateTopicError(errorOf(error), name) : [],
     );
-    if (failures.some(({ type }) => type !== 'TOPIC_ALREADY_EXISTS'))
+    if (failures.some(({ type }) => type !== 'TOPIC_ALREADY_EXISTS')) {
       throw new errors.KafkaJSAggregateError('Topic creation errors', failures);
+    }
     if (failures.length > 0) return false;
-    if (waitForLeaders && !validateOnly)
+    if (waitForLeaders && !validateOnly) {
       await this.#waitForLeaders(
         requested.map(({ name }) => name),
         timeout,
       );
+    }
     return true;
   }
 
@@ -201,8 +203,9 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
     const group = readName('groupId', groupId);
     const offsets = fromOffsets({ topics: [{ topic, partitions: readArray('partitions', partitions, 1) }] }, BEGINNING);
     const { length: count } = await this.#partitionsOf(topic);
-    for (const { partition } of offsets)
+    for (const { partition } of offsets) {
       check(partition < count, 'partition', partition, `one of the ${count} partitions of ${topic}`);
+    }
     const { state } = await this.session.describeGroup(group);
     if (state !== 'Empty' && state !== 'Dead') {
       throw new errors.KafkaJSNonRetriableError(
@@ -327,8 +330,9 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
     for (const startedAt = this.session.now(); ; ) {
       const topics = await this.session.call<TopicDescription[]>({ type: 'describeTopics', names, creates: false });
       if (topics.every(({ error, partitions }) => !error && partitions.every(({ leader }) => leader >= 0))) return;
-      if (this.session.now() - startedAt >= timeout)
+      if (this.session.now() - startedAt >= timeout) {
         throw new errors.KafkaJSTimeout(`The new topics have no leaders after ${timeout} ms`);
+      }
       await (await this.session.host()).startTimer(LEADER_POLL_INTERVAL).done;
     }
   }
@@ -354,10 +358,11 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
       readName('resource name', name);
       if (readConstant('resource type', type, ConfigResourceTypes) <= ConfigResourceTypes.TOPIC) continue;
       const ids = (await this.describeCluster()).brokers.map(({ nodeId }) => String(nodeId));
-      if (!ids.includes(name))
+      if (!ids.includes(name)) {
         throw new errors.KafkaJSBrokerNotFound(
           `There is no broker ${name}. The running brokers are ${ids.join(', ')}.`,
         );
+      }
     }
     return resources;
   }

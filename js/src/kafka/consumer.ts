@@ -114,8 +114,9 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
   }
 
   async run(config: ConsumerRunConfig = {}): Promise<void> {
-    if (this.#runner)
+    if (this.#runner) {
       return this.logger().warn('run() was called, but the consumer is already running', { groupId: this.#groupId });
+    }
     this.#control.process?.groups.add(this.#groupId);
     await this.#start((this.#runConfig = { ...config }));
   }
@@ -155,8 +156,9 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
   }
 
   #member(): Member {
-    if (!this.#runner)
+    if (!this.#runner) {
       throw new KafkaJSNonRetriableError('Consumer group was not initialized, consumer#run must be called first');
+    }
     return this.#runner.member;
   }
 
@@ -224,11 +226,12 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
     const restart = await this.#shouldRestart(error);
     this.session.emit('CRASH', { error, groupId, restart });
     if (!restart && this.#runConfig === config) this.#endRun();
-    if (restart)
+    if (restart) {
       void this.#restartLater(
         config,
         (error as KafkaJSNumberOfRetriesExceeded).retryTime ?? this.session.context.retry.initialRetryTime,
       );
+    }
   }
 
   async #shouldRestart(error: Error): Promise<boolean> {

@@ -136,10 +136,11 @@ class ContextFactory {
   #warnAboutUnknownOptions(kind: keyof typeof OPTIONS, config: object): void {
     const validNames = OPTIONS[kind].split(/\s+/);
     for (const name of Object.keys(config)) {
-      if (!validNames.includes(name))
+      if (!validNames.includes(name)) {
         this.logger.warn(
           `${kind} has no option '${name}', so it has no effect. The options are ${validNames.join(', ')}.`,
         );
+      }
     }
   }
 }

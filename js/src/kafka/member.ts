@@ -169,8 +169,9 @@ export class Member {
 
   /** Without `partitions`, for the whole topic. */
   setPaused(topic: string, partitions: readonly number[] | undefined, isPaused: boolean): void {
-    if (!partitions || !this.#paused.has(topic))
+    if (!partitions || !this.#paused.has(topic)) {
       this.#paused.set(topic, { all: !partitions && isPaused, overrides: new Map() });
+    }
     for (const partition of partitions ?? []) this.#paused.get(topic)!.overrides.set(partition, isPaused);
     for (const progress of this.#partitions.values()) {
       if (progress.topic === topic) this.#pauseInCore(progress, this.isPaused(progress));
@@ -240,8 +241,9 @@ export class Member {
       case 'requestCompleted': {
         const { apiName, nodeId, sentAt } = event.request;
         // kafkajs always reports 0 batches.
-        if (apiName === 'Fetch')
+        if (apiName === 'Fetch') {
           this.#session.emit('FETCH', { nodeId: nodeId!, duration: this.#session.now() - sentAt, numberOfBatches: 0 });
+        }
         if (apiName === 'Heartbeat') this.#onHeartbeat();
       }
     }

@@ -93,8 +93,9 @@ function legacyMurmur2(bytes: Uint8Array): number {
   }
   const words = bytes.length & ~3;
   if (words < bytes.length) {
-    for (let position = bytes.length - 1; position >= words; position -= 1)
+    for (let position = bytes.length - 1; position >= words; position -= 1) {
       hash ^= bytes[position]! << (8 * (position - words));
+    }
     hash *= factor;
   }
   hash ^= hash >>> 13;

@@ -112,14 +112,16 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
   }
 
   async transaction(): Promise<Transaction> {
-    if (!this.#transactional)
+    if (!this.#transactional) {
       throw new KafkaJSNonRetriableError('A transaction needs a producer with the option transactionalId');
+    }
     // A restarted process would have a new producer, which fences the one that has crashed.
     if (isStopped(this.#transactionOwner)) this.#transactional.current?.abort();
-    else if (this.#isInTransaction())
+    else if (this.#isInTransaction()) {
       throw new KafkaJSNonRetriableError(
         'This producer has an ongoing transaction. End it before you begin another one.',
       );
+    }
     const owner = this.session.caller;
     this.#transactionOwner = owner;
     let client: CoreClient | undefined;
@@ -131,8 +133,9 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
     };
     const step = async (step: TransactionStep): Promise<void> => {
       await this.#waiting;
-      for (const call of callsOf(active().use((cluster, id) => cluster.transact(id, step))))
+      for (const call of callsOf(active().use((cluster, id) => cluster.transact(id, step)))) {
         await active().expectWithin(this.session.maxRequestTime, call);
+      }
     };
     const end = async (type: 'commit' | 'abort'): Promise<void> => {
       await step({ type });
@@ -228,12 +231,14 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
     const topics = new Map<string, Message[]>();
     for (const { topic, messages } of readArray('topicMessages', topicMessages)) {
       readName('topic', topic);
-      for (const message of readArray('messages', messages))
+      for (const message of readArray('messages', messages)) {
         check(message?.value !== undefined, 'value', undefined, 'a string, a Buffer or null');
+      }
       topics.set(topic, topics.get(topic)?.concat(messages) ?? messages);
     }
-    if (this.#state === 'disconnecting')
+    if (this.#state === 'disconnecting') {
       throw new KafkaJSNonRetriableError('The producer is disconnecting and takes no more messages');
+    }
     if (this.#state === 'disconnected') throw new KafkaJSError('The producer is disconnected');
     readConstant('compression', compression, CompressionTypes);
     if (

@@ -108,10 +108,12 @@ export class Runner {
       member.failure ||
       this.incarnation.hasCrashed ||
       (member.isRebalancing && REBALANCE_ERRORS.includes(((error.cause ?? error) as typeof error).type))
-    )
+    ) {
       return;
-    if (PROGRAMMING_ERRORS.includes(error.name) || error.retriable === false)
+    }
+    if (PROGRAMMING_ERRORS.includes(error.name) || error.retriable === false) {
       throw new KafkaJSNonRetriableError(error, { cause: error.cause ?? error });
+    }
     if (this.#failures.generation !== member.generation) this.#failures = { generation: member.generation, count: 0 };
     const { retry } = this.#session.context;
     if (++this.#failures.count > retry.retries) throw retriesExceeded(error, retry);
@@ -186,8 +188,9 @@ export class Runner {
       };
       const handler = this.#config.eachMessage ? 'eachMessage' : 'eachBatch';
       this.member.host.programErrors.set(`The handler of the group '${this.#consumer.groupId}'`, messageOf(error));
-      if (!(error instanceof KafkaJSError))
+      if (!(error instanceof KafkaJSError)) {
         this.#session.context.logger.error(`Error when calling ${handler}`, details);
+      }
       throw error;
     } finally {
       this.batchesInProgress -= 1;
@@ -222,8 +225,9 @@ export class Runner {
       // Markers and aborted messages may follow the last message.
       resolveOffset: (offset) => void (progress.next = readOffset(offset) === last ? position : Number(offset) + 1),
       commitOffsetsIfNecessary: async (offsets) => {
-        if (offsets || this.#isCommitDue())
+        if (offsets || this.#isCommitDue()) {
           await this.#session.track(() => member.commit(offsets?.topics ? fromOffsets(offsets) : member.uncommitted()));
+        }
       },
       uncommittedOffsets: () => toOffsets(member.uncommitted()),
       isRunning: () => this.#isRunning && !member.failure,

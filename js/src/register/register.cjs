@@ -7,8 +7,9 @@ const { pathToFileURL } = require('node:url');
 const KAFKAJS = String.raw`(^|[\\/]node_modules[\\/])kafkajs([\\/](index|src[\\/]errors)(\.js)?)?$`;
 
 if (typeof jest === 'object') {
-  for (const name of ['kafkajs', 'kafkajs/src/errors'])
+  for (const name of ['kafkajs', 'kafkajs/src/errors']) {
     jest.doMock(name, () => require('./node.cjs'), { virtual: !isInstalled(name) });
+  }
 } else {
   const [resolve, pattern] = [Module._resolveFilename, new RegExp(KAFKAJS)];
   Module._resolveFilename = function (request, ...rest) {

@@ -289,8 +289,9 @@ export class FileStore implements Files {
   /** Throws if the name could lead out of the directory, which would be a bug in the core. */
   #path(name: string): string {
     const parts = name.split('/');
-    if (parts.some((part) => ['', '.', '..'].includes(part) || /[\0\\]/.test(part)))
+    if (parts.some((part) => ['', '.', '..'].includes(part) || /[\0\\]/.test(part))) {
       throw new Error(`'${name}' is not a valid file name`);
+    }
     return path.join(this.#root, ...parts);
   }
 }

@@ -107,8 +107,9 @@ export const CASES = {
       messages: ['1700000000000', '1700000001000'].map((timestamp) => ({ value: 'a', timestamp })),
     });
     const found = [];
-    for (const time of [undefined, 1, 1_700_000_000_500, 1_800_000_000_000])
+    for (const time of [undefined, 1, 1_700_000_000_500, 1_800_000_000_000]) {
       found.push(await admin.fetchTopicOffsetsByTimestamp('t', time));
+    }
     return found;
   },
   'deleteTopicRecords deletes up to an offset': withTopic(async ({ admin, fill }) => [

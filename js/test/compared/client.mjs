@@ -44,8 +44,9 @@ export const CASES = {
   'connect and disconnect are events': async ({ kafka }) => {
     const events = [];
     for (const client of clientsOf(kafka)) {
-      for (const name of ['CONNECT', 'DISCONNECT'])
+      for (const name of ['CONNECT', 'DISCONNECT']) {
         client.on(client.events[name], (event) => events.push([event.type, typeof event.timestamp]));
+      }
       await client.connect();
       await client.disconnect();
     }

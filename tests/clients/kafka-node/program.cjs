@@ -34,11 +34,13 @@ async function main() {
   );
   print('first partition', await call(producer, 'send', [{ topic: 'three', key: 'user1', messages: 'a' }]));
   const keyed = new Producer(client, { partitionerType: 3 });
-  for (const key of ['user1', 'user2', 'a much longer key', undefined])
+  for (const key of ['user1', 'user2', 'a much longer key', undefined]) {
     print(`keyed ${key}`, await call(keyed, 'send', [{ topic: 'three', key, messages: 'b' }]));
+  }
   const cyclic = new HighLevelProducer(client);
-  for (let count = 0; count < 4; count += 1)
+  for (let count = 0; count < 4; count += 1) {
     print('cyclic', await call(cyclic, 'send', [{ topic: 'three', messages: 'c' }]));
+  }
   const custom = new Producer(client, { partitionerType: 4 }, (partitions) => partitions.at(-1));
   print('custom', await call(custom, 'send', [{ topic: 'three', messages: 'd' }]));
 

@@ -141,8 +141,9 @@ await until('the new member reads the new records', hasReadAll);
 await back.consumer.disconnect();
 
 const topicOffsets = await admin.fetchTopicOffsets(topic);
-for (const { partition, high, low } of topicOffsets)
+for (const { partition, high, low } of topicOffsets) {
   assert.deepEqual([Number(low), Number(high)], [0, ends[partition]]);
+}
 const {
   groups: [described],
 } = await admin.describeGroups([groupId]);

@@ -43,12 +43,13 @@ export function tests(dir) {
     if (/LOCAL|MANUAL|KNOWN_ISSUE\b/.test(flags) || name.endsWith('_mock')) continue;
     const setting = /\.scenario = "noautocreate"/.test(rest) ? 'noautocreate' : 'default';
     const key = `${name.split('_')[0]} ${setting}`;
-    if (!found.has(key))
+    if (!found.has(key)) {
       found.set(key, {
         name: setting === 'default' ? name : `${name} (noautocreate)`,
         number: name.split('_')[0],
         setting,
       });
+    }
   }
   return [...found.values()].flatMap((test) => splitIntoSubtests(test, dir));
 }

@@ -38,8 +38,9 @@ export class KafkaClient extends EventEmitter {
   }
 
   async loadMetadata(): Promise<void> {
-    for (const { name, partitions } of await this.session.describeTopics(null))
+    for (const { name, partitions } of await this.session.describeTopics(null)) {
       this.partitionCounts.set(name, partitions.length);
+    }
   }
 
   refreshMetadata(_topics: string[], callback?: Callback): void {

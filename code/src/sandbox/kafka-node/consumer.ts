@@ -94,8 +94,9 @@ export class Consumer extends EventEmitter {
         partitions: payloads,
       });
       for (const payload of payloads) payload.offset = 0;
-      for (const { topic, partition, offset } of committed)
+      for (const { topic, partition, offset } of committed) {
         this.setOffset(topic, partition, Math.max(Number(offset), 0));
+      }
     }
     let completedCommits = 0;
     const core = await client.session.open(

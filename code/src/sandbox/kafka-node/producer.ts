@@ -43,8 +43,9 @@ export class Producer extends EventEmitter {
     custom?: Partitioner,
   ) {
     super();
-    if ((custom !== undefined) !== (partitionerType === 4))
+    if ((custom !== undefined) !== (partitionerType === 4)) {
       throw new Error('A custom partitioner and partitionerType 4 need each other.');
+    }
     let count = 0;
     const partitioners: Partitioner[] = [
       (all) => all[0],
@@ -93,8 +94,9 @@ export class Producer extends EventEmitter {
     if (payloads.some(({ topic }) => !this.client.partitionCounts.has(topic))) await this.client.loadMetadata();
     if (this.#acks === 0) return { result: 'no ack' };
     const offsets: Record<string, Record<number, number>> = {};
-    for (const { topicName, partition, baseOffset } of sent)
+    for (const { topicName, partition, baseOffset } of sent) {
       (offsets[topicName] ??= {})[partition] = Number(baseOffset);
+    }
     return offsets;
   }
 
