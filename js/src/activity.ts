@@ -97,7 +97,7 @@ export class Activity {
   /** Who makes the call that is starting. Valid until that call first awaits. */
   caller: Caller = TEST;
   /** The cluster's time until which the faults of `explore` can keep a correct program from its work. */
-  disturbedUntil = 0;
+  faultsEndAt = 0;
   /** In `explore`, the cluster's time of the program's last send or handler. */
   progressAt = Infinity;
   readonly #onChange: () => void;

@@ -226,7 +226,7 @@ export class ClusterHost implements ClusterCallbacks {
   }
 
   /** A real clock in milliseconds. If the cluster skips idle time, it runs only while the cluster cannot. */
-  get patienceClock(): number {
+  get timeoutClock(): number {
     return this.activity ? this.#slept.millis + (performance.now() - this.#slept.since || 0) : performance.now();
   }
 
@@ -472,7 +472,7 @@ export class ClusterHost implements ClusterCallbacks {
     const millis = this.#iterate(hasSlept);
     if (millis === undefined) return this.#startSleep(undefined);
     if (millis === 0) return this.#scheduleIteration();
-    if (hasSlept) this.#nameIdleClients();
+    if (hasSlept) this.#warnAboutIdleClients();
     if (!this.activity) return this.#startSleep(millis);
     // The program's promise callbacks must run first, because they can start or finish calls.
     const iterations = this.#iterations;
@@ -502,11 +502,11 @@ export class ClusterHost implements ClusterCallbacks {
   #cancelSleep(): void {
     this.#sleep?.cancel();
     this.#sleep = undefined;
-    if (this.activity) this.#slept = { millis: this.patienceClock, since: NaN };
+    if (this.activity) this.#slept = { millis: this.timeoutClock, since: NaN };
   }
 
   /** A process that hangs because of a forgotten client would not say why. */
-  #nameIdleClients(): void {
+  #warnAboutIdleClients(): void {
     const clients = [...this.#clients.values()];
     const isAwaited =
       this.#timers.size + this.#actions.size + this.#connections.size > 0 ||

@@ -16,7 +16,7 @@ const NETWORK_EXCEPTION = 13;
 const TIMEOUT_MILLIS = 30_000;
 
 /** The records of a partition from some offset on. */
-export interface Reading {
+export interface ReadResult {
   readonly records: StoredRecord[];
   /** Where to continue. */
   readonly position: number;
@@ -134,7 +134,7 @@ export class Inspector {
     topic: string,
     partition: number,
     { from = 0, limit = Infinity, readUncommitted = false },
-  ): Promise<Reading> {
+  ): Promise<ReadResult> {
     const [operation, at, broker] = [
       `read ${topic}-${partition}`,
       { topic, partition },

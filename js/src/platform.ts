@@ -48,7 +48,7 @@ let ownCode: Code | undefined;
 type Code = WebAssembly.Module | Uint8Array<ArrayBuffer>;
 
 /** Called by the package's entry points. */
-export function provide(provided: Platform): void {
+export function providePlatform(provided: Platform): void {
   platform = provided;
 }
 

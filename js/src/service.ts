@@ -84,7 +84,7 @@ export class Supervisor<T = unknown> {
       this.#host.programErrors.set(`The start of the service '${this.#name}'`, messageOf(error));
       const reason = (error ?? new Error(`The start of the service '${this.#name}' threw ${error}.`)) as Error;
       if (++this.#failedStarts >= MAX_FAILED_STARTS) return this.#giveUp(reason);
-      // `explore` has the error in its story.
+      // `explore` has the error in its report.
       const warning = `kafka-shore: the service '${this.#name}' restarts, because it threw: ${messageOf(error)}`;
       if (!this.#host.activity?.observer) console.warn(warning);
       process.crash(`its start threw: ${messageOf(error)}`);

@@ -1,7 +1,7 @@
 // `waitForRecords`, `waitUntilConsumed` and `lag`.
 import { BrokerError, ClosedError, WaitTimeoutError } from './errors.js';
 import type { ClusterHost } from './host.js';
-import { Inspector, UNKNOWN_TOPIC, type GroupProgress, type Reading } from './inspector.js';
+import { Inspector, UNKNOWN_TOPIC, type GroupProgress, type ReadResult } from './inspector.js';
 import type { StoredRecord, WaitForRecordsOptions } from './types.js';
 
 /** Below the 5 seconds after which Jest and Vitest end a test, because their error says nothing about the state. */
@@ -31,7 +31,7 @@ export function recordsWait(
   topic: string,
   { count = 1, partition, readUncommitted }: WaitForRecordsOptions,
 ): Wait<StoredRecord[]> {
-  const readings: Reading[] = [];
+  const readings: ReadResult[] = [];
   const total = (): number => readings.reduce((sum, { records }) => sum + records.length, 0);
   return {
     goal: `${plural(count, 'record')} in ${partition === undefined ? topic : `${topic}-${partition}`}`,
@@ -101,7 +101,7 @@ export async function waitFor<T>(
   { timeout = DEFAULT_TIMEOUT_MILLIS, afterSkipping = Infinity }: Patience,
 ): Promise<T> {
   const start = host.wall;
-  let deadline = host.patienceClock + timeout;
+  let deadline = host.timeoutClock + timeout;
   let inspector: Inspector | undefined;
   let problem: Error | undefined;
 
@@ -110,7 +110,7 @@ export async function waitFor<T>(
     try {
       const result = await until(
         host,
-        Math.max(deadline, host.patienceClock + 100),
+        Math.max(deadline, host.timeoutClock + 100),
         use((inspector ??= new Inspector(host))),
       );
       problem = undefined;
@@ -129,13 +129,13 @@ export async function waitFor<T>(
     for (;;) {
       const done = await inspect(wait.attempt);
       const elapsed = host.wall - start;
-      const undisturbed = host.wall - Math.max(start, host.activity?.disturbedUntil ?? 0);
+      const undisturbed = host.wall - Math.max(start, host.activity?.faultsEndAt ?? 0);
       // A service with a polling loop keeps the clock skipping, so that the deadline would never come.
       const stalled = Math.min(undisturbed, host.wall - (host.activity?.progressAt ?? Infinity));
       const hasSkippedEnough = (maySkip ? undisturbed : stalled) >= MAX_SKIPPED_MILLIS;
       // Only `explore` knows whether the program makes progress. Elsewhere, the real time ends such a wait.
       const isOverdue = !maySkip && !host.activity?.observer && performance.now() >= realDeadline;
-      if (done || host.patienceClock >= deadline || hasSkippedEnough || isOverdue) return done;
+      if (done || host.timeoutClock >= deadline || hasSkippedEnough || isOverdue) return done;
       await host.whenRunning();
       const timer = host.startTimer(Math.round(Math.min(Math.max(elapsed / 8, 1), maySkip ? 5_000 : 20)));
       await until(host, deadline, timer.done);
@@ -145,7 +145,7 @@ export async function waitFor<T>(
 
   try {
     let done = host.activity && (await host.track(() => repeat(true), 'wait'));
-    if (host.activity) deadline = Math.min(deadline, host.patienceClock + afterSkipping);
+    if (host.activity) deadline = Math.min(deadline, host.timeoutClock + afterSkipping);
     done ??= await repeat(false);
     if (done) return done.result;
     const state =
@@ -189,12 +189,12 @@ function isTemporary(error: unknown, host: ClusterHost): boolean {
     : error instanceof BrokerError && TEMPORARY_ERRORS.includes(error.errorCode);
 }
 
-/** Gives up at a time on the host's `patienceClock`. That works while the cluster is paused, too. */
+/** Gives up at a time on the host's `timeoutClock`. That works while the cluster is paused, too. */
 async function until<T>(host: ClusterHost, deadline: number, work: Promise<T>): Promise<T | undefined> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const expired = new Promise<undefined>((resolve) => {
     const look = (): void => {
-      const left = deadline - host.patienceClock;
+      const left = deadline - host.timeoutClock;
       timer = setTimeout(left > 0 ? look : () => resolve(undefined), Math.max(left, 0));
     };
     look();

@@ -11,7 +11,7 @@ import { explore } from '../dist/node.js';
 
 /** The long run has more. */
 const FIXED_RUNS = process.env.SHORE_FIXED_RUNS ?? '6';
-const STORIES = {
+const REPORTS = {
   'retry-duplicates': /the retry of shop wrote offset \d+ of orders-\d again/,
   'early-commit': /billing crashed.*never got offset \d+ of orders-\d again: it was committed before/s,
   'double-charge': /the group payments got offset \d+ of orders-\d again/,
@@ -36,7 +36,7 @@ const KINDS = {
   'split-transaction': ['crashes'],
 };
 
-for (const [name, story] of Object.entries(STORIES)) {
+for (const [name, report] of Object.entries(REPORTS)) {
   const { default: example } = await import(`../../examples/${name}.mjs`);
 
   test(`${name}: the bug is found, and its run replays`, async () => {
@@ -48,7 +48,7 @@ for (const [name, story] of Object.entries(STORIES)) {
     );
     assert.equal(error.code, 'RUN_FAILED', error.stack);
     assert.ok(error.faults >= 1 && error.faults <= 3, error.message);
-    assert.match(error.message, story);
+    assert.match(error.message, report);
     assert.doesNotMatch(error.message, /not deterministic/);
     await assert.rejects(explore({ replay: error.replay }, buggy), { recording: error.recording });
   });
@@ -63,7 +63,7 @@ for (const [name, story] of Object.entries(STORIES)) {
 // Each search has its own process, so that the long run uses all cores.
 describe('the fixed version passes', { concurrency: availableParallelism() }, () => {
   const script = fileURLToPath(new URL('../../examples/run.mjs', import.meta.url));
-  for (const name of Object.keys(STORIES)) {
+  for (const name of Object.keys(REPORTS)) {
     test(name, async () => {
       const search = promisify(execFile)(process.execPath, [script, name, '--fixed', '--runs', FIXED_RUNS]);
       const { stdout } = await search.catch((error) => assert.fail(error.stdout + error.stderr));

@@ -99,7 +99,7 @@ async function connect(producer) {
 }
 
 const invoiceFor = ({ value }) => ({ topic: 'invoices', messages: [{ value }] });
-const storyOf = (replay, test) =>
+const reportOf = (replay, test) =>
   explore({ replay }, test).then(
     () => assert.fail('it has passed'),
     ({ message }) => message,
@@ -176,11 +176,11 @@ test('a crash falls between two calls of a handler', async () => {
     await shore.waitUntilConsumed('billing');
     assert.equal((await shore.records('invoices')).length, 1);
   };
-  assert.match(await storyOf('seed=1 crash-before@service-step:8', commitsAfterItsTransaction), /2 !== 1/);
+  assert.match(await reportOf('seed=1 crash-before@service-step:8', commitsAfterItsTransaction), /2 !== 1/);
 });
 
-test('the story of a group that has skipped to the latest offset claims no commit', async () => {
-  const story = await storyOf('seed=1 crash@service-step:3+5ms', async (shore) => {
+test('the report of a group that has skipped to the latest offset claims no commit', async () => {
+  const report = await reportOf('seed=1 crash@service-step:3+5ms', async (shore) => {
     await shore.createTopic('orders', { partitions: 1 });
     let handled = 0;
     await shore.service('billing', ({ kafka, sleep }) => {
@@ -192,9 +192,9 @@ test('the story of a group that has skipped to the latest offset claims no commi
     await shore.waitUntilConsumed('billing');
     assert.equal(handled, 1);
   });
-  assert.match(story, /the handler of offset 0 of orders-0 had not finished/);
-  assert.match(story, /had no committed offset for orders-0, so it started at the latest offset, 1/);
-  assert.doesNotMatch(story, /was committed/);
+  assert.match(report, /the handler of offset 0 of orders-0 had not finished/);
+  assert.match(report, /had no committed offset for orders-0, so it started at the latest offset, 1/);
+  assert.doesNotMatch(report, /was committed/);
 });
 
 test('a fault that has hit nothing is neither told nor counted, and its replay fails', async () => {
@@ -205,8 +205,8 @@ test('a fault that has hit nothing is neither told nor counted, and its replay f
   const replay = 'seed=1 lose-commit-response@handler:1 time-out@send:9';
   const message = /never fired: lose-commit-response@handler:1, time-out@send:9\./;
   await assert.rejects(explore({ replay }, neverCommits), { code: 'INVALID_OPTION', message });
-  const story = await storyOf(replay, (shore) => neverCommits(shore).then(() => assert.fail('wrong')));
-  assert.match(story, /without any fault:\nThen the test threw: wrong/);
+  const report = await reportOf(replay, (shore) => neverCommits(shore).then(() => assert.fail('wrong')));
+  assert.match(report, /without any fault:\nThen the test threw: wrong/);
 });
 
 test('a send error that nothing handles crashes its service, or else fails the run', async () => {
@@ -222,28 +222,28 @@ test('a send error that nothing handles crashes its service, or else fails the r
   };
   const inService = testOf((shore) => shore.service('billing', ({ kafka }) => forgetsSend(kafka)));
   const crash = /the service billing crashed, because nothing handled the error of a call/;
-  assert.match(await storyOf('seed=1 refuse-sends@service-send:1', inService), crash);
+  assert.match(await reportOf('seed=1 refuse-sends@service-send:1', inService), crash);
   const sendsOnce = testOf((shore) =>
     shore.service('relay', async ({ kafka }) => {
       const producer = await connect(kafka({ logLevel: 0 }).producer());
       await producer.send(invoiceFor({ value: 'a' })).catch(() => undefined);
     }),
   );
-  assert.match(await storyOf('seed=1 refuse-sends@service-send:1', sendsOnce), / s {2}relay gave up/);
+  assert.match(await reportOf('seed=1 refuse-sends@service-send:1', sendsOnce), / s {2}relay gave up/);
   const inTest = testOf((shore) => forgetsSend((config) => shore.kafka(config)));
   const failure = /a call failed, and nothing handled its error/;
-  assert.match(await storyOf('seed=1 refuse-sends@handler-send:1', inTest), failure);
+  assert.match(await reportOf('seed=1 refuse-sends@handler-send:1', inTest), failure);
 });
 
 test('a fault hits and names one client, although others have its clientId', async () => {
-  const story = await storyOf('seed=1 lose-response@send:2', async (shore) => {
+  const report = await reportOf('seed=1 lose-response@send:2', async (shore) => {
     await shore.createTopic('orders', { partitions: 1 });
     const producers = [await connect(new Kafka({ clientId: 'shop', ...QUIET }).producer())];
     producers.push(await connect(new Kafka({ clientId: 'shop', ...QUIET }).producer()));
     await Promise.all(producers.map((producer) => producer.send({ topic: 'orders', messages: [{ value: 'a' }] })));
     assert.fail('the end');
   });
-  assert.match(story, /the connection of shop-2 broke.*\n.*the retry of shop-2 wrote/);
+  assert.match(report, /the connection of shop-2 broke.*\n.*the retry of shop-2 wrote/);
 });
 
 test('a service gets send errors although the test sends to its topic with the same clientId', async () => {
@@ -290,13 +290,13 @@ test('skipped time does not end a transaction whose service waits for real I/O',
   );
 });
 
-test('a crash loop ends a wait, and the story tells of the transaction that causes it', async () => {
-  const story = await storyOf(
+test('a crash loop ends a wait, and the report mentions the transaction that causes it', async () => {
+  const report = await reportOf(
     'seed=1',
     transactionAround((context) => context.sleep(25_000)),
   );
-  assert.match(story, /Timed out waiting for 1 record/);
-  assert.match(story, /the transaction of relay had been open for 25\.\d s, longer than its transactionTimeout/);
+  assert.match(report, /Timed out waiting for 1 record/);
+  assert.match(report, /the transaction of relay had been open for 25\.\d s, longer than its transactionTimeout/);
 });
 
 test('an unhandled error in the last task of a run does not end the process', async (context) => {
@@ -353,8 +353,8 @@ test('the signal aborts only after the crashed code has come to a halt', async (
   });
 });
 
-test('a crash loses a pending send, and the story says so', async () => {
-  const story = await storyOf('seed=1 crash-sending@service-send:1', async (shore) => {
+test('a crash loses a pending send, and the report says so', async () => {
+  const report = await reportOf('seed=1 crash-sending@service-send:1', async (shore) => {
     const outbox = ['a'];
     await shore.createTopic('invoices');
     await shore.service('relay', async ({ kafka }) => {
@@ -363,8 +363,8 @@ test('a crash loses a pending send, and the story says so', async () => {
     });
     assert.equal((await shore.records('invoices')).length, 1);
   });
-  assert.match(story, /the service relay crashed, with 1 send pending/);
-  assert.match(story, /relay was closed while it sent a record to invoices-0\n/);
+  assert.match(report, /the service relay crashed, with 1 send pending/);
+  assert.match(report, /relay was closed while it sent a record to invoices-0\n/);
 });
 
 const forwards = (retries, onError) => async (shore) => {
@@ -383,11 +383,11 @@ const REFUSED_SEND = 'seed=1 refuse-sends@service-send:1';
 
 test('a swallowed send error is found although the backoffs would outlast the session', async () => {
   for (const retries of [8, 20]) {
-    const story = await storyOf(
+    const report = await reportOf(
       REFUSED_SEND,
       forwards(retries, () => undefined),
     );
-    assert.match(story, /billing\S* gave up on a record for invoices-0.*NOT_ENOUGH_REPLICAS/);
+    assert.match(report, /billing\S* gave up on a record for invoices-0.*NOT_ENOUGH_REPLICAS/);
     await explore(
       { replay: REFUSED_SEND },
       forwards(retries, (error) => Promise.reject(error)),
@@ -409,8 +409,8 @@ test('a directory that cannot be written does not hide the failure', async () =>
   );
 });
 
-test('the story has a failed send before the crash that it has caused, and no line twice', async () => {
-  const story = await storyOf(REFUSED_SEND, async (shore) => {
+test('the report has a failed send before the crash that it has caused, and no line twice', async () => {
+  const report = await reportOf(REFUSED_SEND, async (shore) => {
     await shore.createTopic('invoices', { partitions: 1 });
     await shore.service('billing', async ({ kafka, crash }) => {
       const producer = await connect(kafka(QUIET).producer());
@@ -418,10 +418,10 @@ test('the story has a failed send before the crash that it has caused, and no li
     });
     assert.fail('the end');
   });
-  assert.match(story, /began to fail.*\n.*gave up on a record.*\(and 2 more like this\)\n.*because it called crash/);
+  assert.match(report, /began to fail.*\n.*gave up on a record.*\(and 2 more like this\)\n.*because it called crash/);
 });
 
-test('the story tells of a handler that has outlived its session, and names who got its record again', async () => {
+test('the report mentions a handler that has outlived its session, and names who got its record again', async () => {
   const worksFor40Seconds = (commitsMeanwhile) => async (shore) => {
     await shore.createTopic('orders', { partitions: 1 });
     await send(1);
@@ -439,10 +439,13 @@ test('the story tells of a handler that has outlived its session, and names who 
     await shore.waitUntilConsumed('billing');
     assert.fail(`handled ${handled}`);
   };
-  const story = await storyOf('seed=1', worksFor40Seconds(false));
-  assert.match(story, /worker was still handling offset 0 of orders-0 after 40.\d s without a heartbeat, and lost its/);
-  assert.match(story, /the group billing got offset 0 of orders-0 again, in the service worker\n/);
-  assert.match(await storyOf('seed=1', worksFor40Seconds(true)), /any fault:\nThen the test threw: handled 1/);
+  const report = await reportOf('seed=1', worksFor40Seconds(false));
+  assert.match(
+    report,
+    /worker was still handling offset 0 of orders-0 after 40.\d s without a heartbeat, and lost its/,
+  );
+  assert.match(report, /the group billing got offset 0 of orders-0 again, in the service worker\n/);
+  assert.match(await reportOf('seed=1', worksFor40Seconds(true)), /any fault:\nThen the test threw: handled 1/);
 });
 
 test('a wait that times out mentions a handler that is stuck', async () => {
@@ -452,7 +455,7 @@ test('a wait that times out mentions a handler that is stuck', async () => {
     await new Promise((started) => runConsumer(kafka, { eachMessage: () => new Promise(() => started()) }));
     await shore.waitForRecords('orders', { count: 2, timeout: 50 });
   };
-  assert.match(await storyOf('seed=1', isStuck), /It has 1.*\nA handler of the group 'billing' is still running/);
+  assert.match(await reportOf('seed=1', isStuck), /It has 1.*\nA handler of the group 'billing' is still running/);
 });
 
 test('a fault that is enough by itself is found, although no pair with it fails', async () => {

@@ -9,7 +9,7 @@ import kafkajs from 'kafkajs';
 import { KafkaShore } from '../dist/node.js';
 import { until } from './until.mjs';
 
-const PATIENT = { timeout: 60_000 };
+const LONG_TIMEOUT = { timeout: 60_000 };
 
 /** A cluster with the topic `t`, and helpers for its clients. */
 async function start(context, options = { clock: 'auto' }, kafkaConfig = {}) {
@@ -107,7 +107,7 @@ test('a consumer survives the temporary errors of each of its APIs', async (cont
   await send();
   const { values } = await consume();
   await shore.sleep(10_000);
-  await shore.waitUntilConsumed('g', PATIENT);
+  await shore.waitUntilConsumed('g', LONG_TIMEOUT);
   assert.deepEqual([new Set(values), faults.map(({ hits }) => hits)], [new Set('a'), faults.map(() => 1)]);
 });
 
@@ -133,7 +133,7 @@ test('a crash stops the handler at its next call, and the record is delivered ag
     await shore.sleep(10);
     finished.push(number);
   });
-  await shore.waitUntilConsumed('g', PATIENT);
+  await shore.waitUntilConsumed('g', LONG_TIMEOUT);
   assert.deepEqual([values, finished], [['a', 'a'], [2]]);
   assert.throws(
     () => shore.client('biling').crash(),
@@ -151,7 +151,7 @@ test('a lazy connect() of a crashed handler serves the next handler', async (con
     await (connected ??= producer.connect());
     await producer.send({ topic: 'invoices', messages: [{ value: `${number}` }] });
   });
-  const invoices = await shore.waitForRecords('invoices', PATIENT);
+  const invoices = await shore.waitForRecords('invoices', LONG_TIMEOUT);
   assert.deepEqual(
     invoices.map(({ value }) => String(value)),
     ['2'],
@@ -169,7 +169,7 @@ test('a crash ends the transaction of its handler', async (context) => {
     if (number === 1) shore.client('billing').crash();
     await transaction.commit();
   });
-  const invoices = await shore.waitForRecords('invoices', PATIENT);
+  const invoices = await shore.waitForRecords('invoices', LONG_TIMEOUT);
   assert.deepEqual(
     invoices.map(({ value }) => String(value)),
     ['2'],
@@ -198,7 +198,7 @@ test('a handler that is slower than the session timeout loses its partitions, un
         await shore.sleep(1_000).then(sendsHeartbeats ? heartbeat : undefined);
       }
     });
-    await shore.waitUntilConsumed('g', PATIENT);
+    await shore.waitUntilConsumed('g', LONG_TIMEOUT);
     assert.equal(values.length, deliveries);
   }
 });
@@ -215,12 +215,12 @@ test('waits and lag understand transactions', async (context) => {
   const { consumer, values } = await consume();
   await transact('a', 'commit');
   await transact('b', 'abort');
-  await shore.waitUntilConsumed('g', PATIENT);
+  await shore.waitUntilConsumed('g', LONG_TIMEOUT);
   assert.deepEqual([values, await shore.lag('g')], [['a'], 0]);
   await consumer.disconnect();
   await transact('c', 'commit');
   await transact('d', 'nothing');
-  assert.deepEqual(valuesOf(await shore.waitForRecords('t', { count: 2, ...PATIENT })), ['a', 'c']);
+  assert.deepEqual(valuesOf(await shore.waitForRecords('t', { count: 2, ...LONG_TIMEOUT })), ['a', 'c']);
   assert.equal(await shore.lag('g'), 1);
 });
 
@@ -230,7 +230,7 @@ test('records before the start of a consumer are no lag', async (context) => {
   const { values } = await consume(undefined, { fromBeginning: false });
   await shore.sleep(100);
   await send('new');
-  await shore.waitUntilConsumed('g', PATIENT);
+  await shore.waitUntilConsumed('g', LONG_TIMEOUT);
   assert.deepEqual(values, ['new']);
 });
 
@@ -358,6 +358,6 @@ test('waitUntilConsumed waits for a handler that has committed before its work',
       .then(() => shore.sleep(2_000))
       .then(() => done.push(1));
   await consumer.run({ eachMessage });
-  await shore.waitUntilConsumed('g', PATIENT);
+  await shore.waitUntilConsumed('g', LONG_TIMEOUT);
   assert.equal(done.length, 1);
 });

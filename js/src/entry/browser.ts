@@ -1,7 +1,7 @@
 import { browser } from '../browser.js';
-import { provide, provideWasm } from '../platform.js';
+import { providePlatform, provideWasm } from '../platform.js';
 
-provide(browser);
+providePlatform(browser);
 // Bundlers recognize exactly this expression and include the file.
 provideWasm(() => fetch(new URL('./kafka-shore.wasm', import.meta.url)));
 

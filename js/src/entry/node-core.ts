@@ -2,9 +2,9 @@
 import { readFile } from 'node:fs/promises';
 
 import { node } from '../node.js';
-import { provide, provideWasm } from '../platform.js';
+import { providePlatform, provideWasm } from '../platform.js';
 
-provide(node);
+providePlatform(node);
 
 export function provideWasmFile(url: string): void {
   provideWasm(() => readFile(new URL(url)));

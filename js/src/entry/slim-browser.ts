@@ -1,6 +1,6 @@
 import { browser } from '../browser.js';
-import { provide } from '../platform.js';
+import { providePlatform } from '../platform.js';
 
-provide(browser);
+providePlatform(browser);
 
 export * from './api.js';

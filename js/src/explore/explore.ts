@@ -78,12 +78,12 @@ interface Run {
 interface Outcome {
   readonly error: unknown;
   /** Introduces the error in the report. */
-  readonly ending: string;
+  readonly heading: string;
 }
 
 interface Failure extends Run, Outcome {
   readonly fired: readonly PlannedFault[];
-  readonly story: string[];
+  readonly log: string[];
   readonly recording: Uint8Array;
 }
 
@@ -232,13 +232,13 @@ class Search {
   }
 
   #report(title: string, failure: Failure, repeatability: string): ExploreError {
-    const { seed, faults, fired, error, ending, story, recording } = failure;
+    const { seed, faults, fired, error, heading, log, recording } = failure;
     const replay = formatRun(seed, faults);
     const { file, problem } = this.#save(failure);
     const lines = [
       `${title}, ${fired.length > 0 ? `with ${plural(fired.length, 'fault')}` : 'without any fault'}:`,
-      ...story,
-      `${ending}: ${messageOf(error).trim()}`,
+      ...log,
+      `${heading}: ${messageOf(error).trim()}`,
       repeatability,
       `To repeat it, add this option: replay: '${replay}'`,
       'To rewind and inspect it:',
@@ -279,9 +279,9 @@ class Search {
       if (!outcome) return { injector, fired: injector.fired };
       // Records are only lost at the end of a failover.
       if (injector.outageEnd > host.wall) await host.fastForward(injector.outageEnd - host.wall);
-      const { fired, story } = injector;
+      const { fired, log } = injector;
       const recording = host.use((cluster) => cluster.recording());
-      return { injector, fired, failure: { seed, faults, fired, ...outcome, story: story.tell(), recording } };
+      return { injector, fired, failure: { seed, faults, fired, ...outcome, log: log.format(), recording } };
     } finally {
       discard();
     }
@@ -290,11 +290,11 @@ class Search {
   /** Returns nothing if the test has passed. */
   async #runTest(shore: KafkaShore, injector: Injector, timeout: number): Promise<Outcome | undefined> {
     const outcome = new Deferred<Outcome | undefined>();
-    const endWith = (ending: string) => (error: unknown) => outcome.resolve({ ending, error });
+    const endWith = (heading: string) => (error: unknown) => outcome.resolve({ heading, error });
     const watchdog = new Watchdog(injector, timeout);
     watchdog.expired.catch(endWith('Then the run was stopped'));
     shore.on('error', endWith('Then the cluster failed'));
-    // Such a rejection ends a real process. Here it would end the test runner, without a story.
+    // Such a rejection ends a real process. Here it would end the test runner, without a report.
     this.#claimRejection = (error) => {
       const caller = injector.findCaller(error);
       if (caller?.process) caller.process.crash(`nothing handled the error of a call: ${messageOf(error)}`);

@@ -1,7 +1,7 @@
 // The faults of `explore`. Each begins at something that the program does, because the duration of a test is unknown.
 import { InvalidOptionError } from '../errors.js';
 import { drawFaults } from '../wasm/kafka_shore.js';
-import type { Strike } from './strike.js';
+import type { Injection } from './injection.js';
 
 export type FaultKind =
   | 'leaderChanges'
@@ -16,8 +16,8 @@ export type FaultKind =
 /** @internal */
 export interface PlannedFault {
   readonly name: string;
-  readonly moment: Moment;
-  /** The fault begins with this moment of its kind. The first one is 1. */
+  readonly trigger: Trigger;
+  /** The fault begins with this trigger of its kind. The first one is 1. */
   readonly number: number;
   readonly delay: number;
 }
@@ -32,17 +32,17 @@ export interface PlannedFault {
  *
  * @internal
  */
-export type Moment = 'send' | 'handler' | 'handler-send' | 'service-send' | 'service-step' | 'shared-handler';
+export type Trigger = 'send' | 'handler' | 'handler-send' | 'service-send' | 'service-step' | 'shared-handler';
 /** @internal */
-export type Counts = ReadonlyMap<Moment, number>;
+export type Counts = ReadonlyMap<Trigger, number>;
 
 /** @internal */
 export interface FaultType {
   readonly kind: FaultKind;
-  readonly moments: readonly Moment[];
-  /** The choices for the time between the moment and the fault, in milliseconds. */
+  readonly triggers: readonly Trigger[];
+  /** The choices for the time between the trigger and the fault, in milliseconds. */
   readonly delays?: readonly number[];
-  begin(strike: Strike): void;
+  begin(injection: Injection): void;
 }
 
 /**
@@ -75,55 +75,60 @@ const REPEATABLE_SENDS = ['service-send', 'handler-send'] as const;
 export const FAULTS: Readonly<Record<string, FaultType>> = {
   'stop-leader': {
     kind: 'leaderChanges',
-    moments: ANY,
-    begin: (strike) => strike.takeOutLeader('began to shut down', 'stop-node node=', 'start-node node='),
+    triggers: ANY,
+    begin: (injection) => injection.beginLeaderOutage('began to shut down', 'stop-node node=', 'start-node node='),
   },
   'kill-leader': {
     kind: 'leaderChanges',
-    moments: ANY,
+    triggers: ANY,
     delays: [0, 1, 2, 3],
-    begin: (strike) => strike.takeOutLeader('was killed', 'kill-node node=', 'start-node node='),
+    begin: (injection) => injection.beginLeaderOutage('was killed', 'kill-node node=', 'start-node node='),
   },
   'isolate-leader': {
     kind: 'leaderChanges',
-    moments: ANY,
-    begin: (strike) => strike.takeOutLeader('was cut off from the other nodes', 'isolate of=', 'reconnect of='),
+    triggers: ANY,
+    begin: (injection) =>
+      injection.beginLeaderOutage('was cut off from the other nodes', 'isolate of=', 'reconnect of='),
   },
-  'lose-response': { kind: 'lostResponses', moments: ['send'], begin: (strike) => strike.closeConnection('Produce') },
-  'time-out': { kind: 'lostResponses', moments: ['send'], begin: (strike) => strike.dropResponse() },
+  'lose-response': {
+    kind: 'lostResponses',
+    triggers: ['send'],
+    begin: (injection) => injection.closeConnection('Produce'),
+  },
+  'time-out': { kind: 'lostResponses', triggers: ['send'], begin: (injection) => injection.dropResponse() },
   'lose-commit-response': {
     kind: 'lostResponses',
-    moments: ['handler'],
-    begin: (strike) => strike.closeConnection('OffsetCommit'),
+    triggers: ['handler'],
+    begin: (injection) => injection.closeConnection('OffsetCommit'),
   },
   'refuse-sends': {
     kind: 'sendErrors',
-    moments: REPEATABLE_SENDS,
-    begin: (strike) => strike.failSends('NOT_ENOUGH_REPLICAS', { isApplied: false }),
+    triggers: REPEATABLE_SENDS,
+    begin: (injection) => injection.failSends('NOT_ENOUGH_REPLICAS', { isApplied: false }),
   },
   'fail-stored-sends': {
     kind: 'sendErrors',
-    moments: REPEATABLE_SENDS,
-    begin: (strike) => strike.failSends('NOT_ENOUGH_REPLICAS_AFTER_APPEND', { isApplied: true }),
+    triggers: REPEATABLE_SENDS,
+    begin: (injection) => injection.failSends('NOT_ENOUGH_REPLICAS_AFTER_APPEND', { isApplied: true }),
   },
-  rebalance: { kind: 'rebalances', moments: ['handler'], begin: (strike) => strike.rebalance() },
+  rebalance: { kind: 'rebalances', triggers: ['handler'], begin: (injection) => injection.rebalance() },
   'move-partitions': {
     kind: 'partitionMoves',
-    moments: ['shared-handler'],
-    begin: (strike) => strike.movePartitions(),
+    triggers: ['shared-handler'],
+    begin: (injection) => injection.movePartitions(),
   },
-  'cut-off': { kind: 'cutOffs', moments: ['handler'], begin: (strike) => strike.cutOff() },
+  'cut-off': { kind: 'cutOffs', triggers: ['handler'], begin: (injection) => injection.cutOff() },
   crash: {
     kind: 'crashes',
-    moments: ['service-step'],
+    triggers: ['service-step'],
     delays: [0, 1, 2, 3, 5, 8, 13, 21, 34, 55],
-    begin: (strike) => strike.crash(),
+    begin: (injection) => injection.crash(),
   },
   // A random delay seldom hits the short time between two calls, such as a transaction and the commit of its offsets.
-  'crash-before': { kind: 'crashes', moments: ['service-step'], begin: (strike) => strike.crash() },
-  'crash-sending': { kind: 'crashes', moments: ['service-send'], begin: (strike) => strike.crashWhileSending() },
-  'crash-after': { kind: 'crashes', moments: ['handler'], begin: (strike) => strike.crashAfterHandler() },
-  'slow-leader': { kind: 'slowLinks', moments: ANY, begin: (strike) => strike.slowDownLeader() },
+  'crash-before': { kind: 'crashes', triggers: ['service-step'], begin: (injection) => injection.crash() },
+  'crash-sending': { kind: 'crashes', triggers: ['service-send'], begin: (injection) => injection.crashWhileSending() },
+  'crash-after': { kind: 'crashes', triggers: ['handler'], begin: (injection) => injection.crashAfterHandler() },
+  'slow-leader': { kind: 'slowLinks', triggers: ANY, begin: (injection) => injection.slowDownLeader() },
 };
 
 /**
@@ -134,8 +139,8 @@ export const FAULTS: Readonly<Record<string, FaultType>> = {
 export function planFaults(seed: number, kinds: readonly FaultKind[], counts: Counts): PlannedFault[] {
   const choicesOf = (kind: FaultKind) =>
     Object.entries(FAULTS)
-      .flatMap(([name, type]) => type.moments.map((moment) => ({ name, type, moment })))
-      .filter(({ type, moment }) => type.kind === kind && counts.has(moment));
+      .flatMap(([name, type]) => type.triggers.map((trigger) => ({ name, type, trigger })))
+      .filter(({ type, trigger }) => type.kind === kind && counts.has(trigger));
   const possible = kinds.filter((kind) => choicesOf(kind).length > 0);
   return possible.flatMap((kind) => {
     const choices = choicesOf(kind);
@@ -148,9 +153,9 @@ export function planFaults(seed: number, kinds: readonly FaultKind[], counts: Co
         random = Math.floor(random / bound);
         return drawn;
       };
-      const { name, type, moment } = choices[below(choices.length)]!;
-      const number = 1 + below(counts.get(moment)!);
-      return { name, moment, number, delay: type.delays?.[below(type.delays.length)] ?? 0 };
+      const { name, type, trigger } = choices[below(choices.length)]!;
+      const number = 1 + below(counts.get(trigger)!);
+      return { name, trigger, number, delay: type.delays?.[below(type.delays.length)] ?? 0 };
     });
   });
 }
@@ -161,8 +166,8 @@ export function formatRun(seed: number, faults: readonly PlannedFault[]): string
 }
 
 /** @internal */
-export function formatFault({ name, moment, number, delay }: PlannedFault): string {
-  return `${name}@${moment}:${number}${delay > 0 ? `+${delay}ms` : ''}`;
+export function formatFault({ name, trigger, number, delay }: PlannedFault): string {
+  return `${name}@${trigger}:${number}${delay > 0 ? `+${delay}ms` : ''}`;
 }
 
 /** @internal */
@@ -173,10 +178,10 @@ export function parseRun(text: string): { seed: number; faults: PlannedFault[] }
   const [, seed] = /^seed=(\d{1,15})$/.exec(first) ?? [];
   if (!seed) throw invalid(first);
   const faults = words.map((word) => {
-    const [, name = '', moment, number, delay] = /^([a-z-]+)@([a-z-]+):(\d+)(?:\+(\d{1,6})ms)?$/.exec(word) ?? [];
+    const [, name = '', trigger, number, delay] = /^([a-z-]+)@([a-z-]+):(\d+)(?:\+(\d{1,6})ms)?$/.exec(word) ?? [];
     const type = FAULTS[name];
-    if (!type?.moments?.includes(moment as Moment) || (delay && !type.delays)) throw invalid(word);
-    return { name, moment: moment as Moment, number: Number(number), delay: Number(delay ?? 0) };
+    if (!type?.triggers?.includes(trigger as Trigger) || (delay && !type.delays)) throw invalid(word);
+    return { name, trigger: trigger as Trigger, number: Number(number), delay: Number(delay ?? 0) };
   });
   return { seed: Number(seed), faults };
 }

@@ -5,20 +5,20 @@ import type { CoreClient } from '../kafka/core-client.js';
 import type { Session } from '../kafka/session.js';
 import type { TopicPartition } from '../kafka/types/common.js';
 import type { ServiceProcess } from '../service.js';
-import { FAULTS, type FaultKind, type Moment, type PlannedFault } from './faults.js';
-import { Story } from './story.js';
-import { Strike, type Target } from './strike.js';
+import { FAULTS, type FaultKind, type Trigger, type PlannedFault } from './faults.js';
+import { RunLog } from './run-log.js';
+import { Injection, type Target } from './injection.js';
 
 /** After this many crashes without a fault, waits are no longer extended. A crash loop would otherwise never time out. */
 const MAX_OWN_CRASHES = 10;
 
-/** Follows the program of one run, and begins each fault when the program reaches its moment. */
+/** Follows the program of one run, and begins each fault when the program reaches its trigger. */
 export class Injector implements Observer {
   readonly host: ClusterHost;
-  readonly story: Story;
-  readonly counts = new Map<Moment, number>();
+  readonly log: RunLog;
+  readonly counts = new Map<Trigger, number>();
   /** The faults that have begun. */
-  readonly #strikes = new Map<PlannedFault, Strike>();
+  readonly #injections = new Map<PlannedFault, Injection>();
   readonly #faults: readonly PlannedFault[];
   /** The cluster's time at which the last outage ends. */
   outageEnd = 0;
@@ -43,13 +43,13 @@ export class Injector implements Observer {
   constructor(host: ClusterHost, faults: readonly PlannedFault[]) {
     this.host = host;
     this.#faults = faults;
-    this.story = new Story(host);
+    this.log = new RunLog(host);
     host.activity!.progressAt = host.wall;
   }
 
   /** The faults that have had an effect. */
   get fired(): PlannedFault[] {
-    return this.#faults.filter((fault) => this.#strikes.get(fault)?.hasFired());
+    return this.#faults.filter((fault) => this.#injections.get(fault)?.hasFired());
   }
 
   /** Grows whenever the program sends or handles records. */
@@ -60,7 +60,7 @@ export class Injector implements Observer {
   /** The faults of these kinds that the program has given no chance. */
   describeSkipped(kinds: readonly FaultKind[]): string[] {
     const skipped = [];
-    const has = (moment: Moment): boolean => this.counts.has(moment);
+    const has = (trigger: Trigger): boolean => this.counts.has(trigger);
     if (kinds.includes('crashes') && this.#groupsWithoutService.size > 0) {
       const groups = [...this.#groupsWithoutService].map((group) => `'${group}'`).join(', ');
       const what = 'crashes that interrupt a handler or lose memory';
@@ -88,37 +88,37 @@ export class Injector implements Observer {
   }
 
   calling({ process, handler }: Caller): void {
-    if (handler?.isRunning) this.story.addWork(handler);
-    if (process) this.#reach('service-step', { process });
+    if (handler?.isRunning) this.log.addWork(handler);
+    if (process) this.#countTrigger('service-step', { process });
   }
 
   rejecting(caller: Caller, error: unknown): void {
     this.#rejections.set(error, caller);
-    if (caller.handler?.isRunning) this.story.addWork(caller.handler);
-    for (const strike of this.#strikes.values()) strike.reactions.rejecting?.(caller, error);
+    if (caller.handler?.isRunning) this.log.addWork(caller.handler);
+    for (const injection of this.#injections.values()) injection.hooks.rejecting?.(caller, error);
   }
 
   sending(caller: Caller, client: CoreClient, partition: TopicPartition): boolean {
     const route = `${client.id} ${partition.topic}`;
     const isShared = this.#testSends.has(route);
     const target = { client, partition, isShared, process: caller.process, consumer: caller.handler?.consumer };
-    this.#reach('send', target);
+    this.#countTrigger('send', target);
     if (caller === TEST) {
       this.#testSends.add(route);
       return false;
     }
     if (isShared) this.#sharedTopics.add(partition.topic);
-    this.#reach(caller.process ? 'service-send' : 'handler-send', target);
-    return [...this.#strikes.values()].some((strike) => strike.failedSend === target);
+    this.#countTrigger(caller.process ? 'service-send' : 'handler-send', target);
+    return [...this.#injections.values()].some((injection) => injection.failedSend === target);
   }
 
   substituted(original: CoreClient, substitute: CoreClient, closed: Promise<unknown>): void {
     const [name, alias] = [original, substitute].map((client) => this.nameOf(client));
-    if (name !== undefined && alias !== undefined) this.story.addAlias(alias, name, closed);
-    for (const strike of this.#strikes.values()) strike.reactions.substituted?.(original, substitute, closed);
+    if (name !== undefined && alias !== undefined) this.log.addAlias(alias, name, closed);
+    for (const injection of this.#injections.values()) injection.hooks.substituted?.(original, substitute, closed);
   }
 
-  /** The name of a client in the cluster and in the story. Unlike its `clientId`, it is unique. */
+  /** The name of a client in the cluster and in the log. Unlike its `clientId`, it is unique. */
   nameOf(client: CoreClient | undefined): string | undefined {
     return client && this.host.use((cluster) => cluster.nameOfClient(client.id));
   }
@@ -127,26 +127,26 @@ export class Injector implements Observer {
     const { groupId, process } = consumer;
     const target = { client: consumer.member()?.client, partition: delivery, process, consumer };
     this.sessionTimeout = Math.max(this.sessionTimeout, consumer.sessionTimeout);
-    if (process) this.#reach('service-step', target);
+    if (process) this.#countTrigger('service-step', target);
     else this.#groupsWithoutService.add(groupId);
     if (process?.hasEnded) return;
     const { topic, partition, offsets } = delivery;
     this.host.use((cluster) => {
       for (const offset of offsets) cluster.reportConsumed(groupId, topic, partition, BigInt(offset));
     });
-    this.story.addDelivery(consumer, delivery);
-    this.#reach('handler', target);
+    this.log.addDelivery(consumer, delivery);
+    this.#countTrigger('handler', target);
     const hasPeer = [...this.host.consumers].some((other) => other !== consumer && other.groupId === groupId);
-    if (hasPeer) this.#reach('shared-handler', target);
+    if (hasPeer) this.#countTrigger('shared-handler', target);
   }
 
   handled(handler: Handler): void {
-    this.story.addWork(handler);
-    for (const strike of this.#strikes.values()) strike.reactions.handled?.(handler);
+    this.log.addWork(handler);
+    for (const injection of this.#injections.values()) injection.hooks.handled?.(handler);
   }
 
   opened(session: Session): void {
-    for (const strike of this.#strikes.values()) strike.reactions.opened?.(session);
+    for (const injection of this.#injections.values()) injection.hooks.opened?.(session);
   }
 
   isDrained(memberId: string): boolean {
@@ -155,36 +155,36 @@ export class Injector implements Observer {
 
   assigned(consumer: RunningConsumer, partitions: readonly TopicPartition[]): void {
     this.sessionTimeout = Math.max(this.sessionTimeout, consumer.sessionTimeout);
-    this.story.addAssignment(consumer, partitions);
-    for (const strike of this.#strikes.values()) strike.reactions.assigned?.(consumer, partitions);
+    this.log.addAssignment(consumer, partitions);
+    for (const injection of this.#injections.values()) injection.hooks.assigned?.(consumer, partitions);
   }
 
   positioned(consumer: RunningConsumer, partition: TopicPartition, offset: number): void {
-    this.story.addStart(consumer, partition, offset);
+    this.log.addStart(consumer, partition, offset);
   }
 
   crashed(process: ServiceProcess, interrupted: readonly Handler[], cause: string | undefined): void {
     this.hasCrashedService = true;
     if (cause !== undefined) this.#ownCrashes += 1;
-    if (cause === undefined || this.#ownCrashes <= MAX_OWN_CRASHES) this.disturb(0);
-    this.story.addCrash(process, interrupted, cause);
-    for (const strike of this.#strikes.values()) strike.reactions.crashed?.(process, interrupted, cause);
+    if (cause === undefined || this.#ownCrashes <= MAX_OWN_CRASHES) this.extendWaits(0);
+    this.log.addCrash(process, interrupted, cause);
+    for (const injection of this.#injections.values()) injection.hooks.crashed?.(process, interrupted, cause);
   }
 
   transactionOverdue(producer: CoreClient, openMillis: number): void {
     const seconds = (openMillis / 1_000).toFixed(1);
     const name = this.nameOf(producer) ?? 'a producer';
-    this.story.add(`the transaction of ${name} had been open for ${seconds} s, longer than its transactionTimeout`);
+    this.log.add(`the transaction of ${name} had been open for ${seconds} s, longer than its transactionTimeout`);
   }
 
   restarted({ name }: ServiceProcess): void {
-    this.story.add(`the service ${name} started again`);
+    this.log.add(`the service ${name} started again`);
   }
 
   /** Makes waits outlast a fault of this duration, and the session that it may leave behind. */
-  disturb(millis: number): void {
+  extendWaits(millis: number): void {
     const activity = this.host.activity!;
-    activity.disturbedUntil = Math.max(activity.disturbedUntil, this.host.wall + millis + this.sessionTimeout);
+    activity.faultsEndAt = Math.max(activity.faultsEndAt, this.host.wall + millis + this.sessionTimeout);
   }
 
   /** Does nothing if the run is over by then. */
@@ -192,17 +192,17 @@ export class Injector implements Observer {
     void this.host.startTimer(millis).done.then(() => this.host.activity!.observer === this && run());
   }
 
-  #reach(moment: Moment, target: Target): void {
-    const number = (this.counts.get(moment) ?? 0) + 1;
-    this.counts.set(moment, number);
-    const isProgress = (moment === 'send' || moment === 'handler') && this.#ownCrashes <= MAX_OWN_CRASHES;
+  #countTrigger(trigger: Trigger, target: Target): void {
+    const number = (this.counts.get(trigger) ?? 0) + 1;
+    this.counts.set(trigger, number);
+    const isProgress = (trigger === 'send' || trigger === 'handler') && this.#ownCrashes <= MAX_OWN_CRASHES;
     if (isProgress) this.host.activity!.progressAt = this.host.wall;
-    for (const fault of this.#faults.filter((fault) => fault.moment === moment && fault.number === number)) {
+    for (const fault of this.#faults.filter((fault) => fault.trigger === trigger && fault.number === number)) {
       const type = FAULTS[fault.name]!;
-      const strike = new Strike(this, target, `explore-${this.#strikes.size + 1}`);
-      this.#strikes.set(fault, strike);
-      if (type.delays) this.after(fault.delay, () => type.begin(strike));
-      else type.begin(strike);
+      const injection = new Injection(this, target, `explore-${this.#injections.size + 1}`);
+      this.#injections.set(fault, injection);
+      if (type.delays) this.after(fault.delay, () => type.begin(injection));
+      else type.begin(injection);
     }
   }
 }

@@ -21,17 +21,17 @@ export class Watchdog {
   readonly #expired = new Deferred<never>();
   readonly #injector: Injector;
   readonly #timeout: number;
-  readonly #start: { readonly real: number; readonly patience: number };
+  readonly #start: { readonly real: number; readonly waited: number };
   /** The program's progress, and the clocks at its last change. */
-  #seen = { progress: -1, wall: 0, patience: 0 };
+  #seen = { progress: -1, wall: 0, waited: 0 };
   #isSkipping = false;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(injector: Injector, timeout: number) {
     this.#injector = injector;
     this.#timeout = timeout;
-    this.#start = { real: performance.now(), patience: injector.host.patienceClock };
-    this.#look();
+    this.#start = { real: performance.now(), waited: injector.host.timeoutClock };
+    this.#check();
   }
 
   get expired(): Promise<never> {
@@ -42,21 +42,21 @@ export class Watchdog {
     clearTimeout(this.#timer);
   }
 
-  #look(): void {
+  #check(): void {
     const { host, progress } = this.#injector;
-    const waited = host.patienceClock - this.#start.patience;
+    const waited = host.timeoutClock - this.#start.waited;
     const simulated = performance.now() - this.#start.real - waited;
     if (waited + simulated * SIMULATION_WEIGHT > this.#timeout) return this.#expired.reject(this.#timeoutError());
-    if (progress !== this.#seen.progress) this.#seen = { progress, wall: host.wall, patience: host.patienceClock };
+    if (progress !== this.#seen.progress) this.#seen = { progress, wall: host.wall, waited: host.timeoutClock };
     else this.#skipIfStuck();
-    this.#timer = setTimeout(() => this.#look(), INTERVAL_MILLIS);
+    this.#timer = setTimeout(() => this.#check(), INTERVAL_MILLIS);
   }
 
   #skipIfStuck(): void {
     const { host } = this.#injector;
-    const { isIdle, disturbedUntil } = host.activity!;
-    const isStuck = isIdle || host.patienceClock - this.#seen.patience > STALL_MILLIS;
-    const hasSkippedEnough = host.wall - Math.max(this.#seen.wall, disturbedUntil) >= MAX_SKIPPED_MILLIS;
+    const { isIdle, faultsEndAt } = host.activity!;
+    const isStuck = isIdle || host.timeoutClock - this.#seen.waited > STALL_MILLIS;
+    const hasSkippedEnough = host.wall - Math.max(this.#seen.wall, faultsEndAt) >= MAX_SKIPPED_MILLIS;
     if (!isStuck || hasSkippedEnough || this.#isSkipping) return;
     this.#isSkipping = true;
     void host.sleep(SKIP_MILLIS, isIdle ? 'wait' : 'work').then(() => (this.#isSkipping = false));

@@ -28,19 +28,19 @@ export class Kafka {
   }
 
   producer(config: ProducerConfig = {}): Producer {
-    return Client.toPlainObject(new ProducerClient(contexts.get(this)!.make('Producer', config), config));
+    return Client.toPlainObject(new ProducerClient(contexts.get(this)!.create('Producer', config), config));
   }
 
   consumer(config: ConsumerConfig): Consumer {
     const factory = contexts.get(this)!;
-    const context = factory.make('Consumer', { ...config });
+    const context = factory.create('Consumer', { ...config });
     return Client.toPlainObject(
       new ConsumerClient(context, { ...config, retry: { ...factory.config.retry, ...config?.retry } }),
     );
   }
 
   admin(config: AdminConfig = {}): Admin {
-    return Client.toPlainObject(new AdminClient(contexts.get(this)!.make('Admin', config), ADMIN_EVENTS));
+    return Client.toPlainObject(new AdminClient(contexts.get(this)!.create('Admin', config), ADMIN_EVENTS));
   }
 
   logger(): Logger {
@@ -65,7 +65,7 @@ export function kafkaOf(config: Partial<KafkaConfig>, host: ClusterHost): Kafka 
  * @internal
  */
 export function sessionOf(host: ClusterHost, clientId = 'kafka-shore'): Session {
-  return new Session(contexts.get(kafkaOf({ clientId }, host))!.make('Admin', {}), ADMIN_EVENTS);
+  return new Session(contexts.get(kafkaOf({ clientId }, host))!.create('Admin', {}), ADMIN_EVENTS);
 }
 
 /**
@@ -112,7 +112,7 @@ class ContextFactory {
     this.#warnAboutUnknownOptions('Kafka', config);
   }
 
-  make(kind: 'Producer' | 'Consumer' | 'Admin', clientConfig: Partial<ConsumerConfig>): Context {
+  create(kind: 'Producer' | 'Consumer' | 'Admin', clientConfig: Partial<ConsumerConfig>): Context {
     this.#warnAboutUnknownOptions(kind, clientConfig);
     const { clientId, connectionTimeout, requestTimeout, enforceRequestTimeout = true, retry } = this.config;
     return {

@@ -13,7 +13,7 @@ interface Line {
   readonly at: number;
   readonly text: string;
   /** Asked at the end of the run. */
-  readonly isTrue?: () => boolean;
+  readonly hasHappened?: () => boolean;
 }
 
 /** A handler that a crash has interrupted. */
@@ -27,7 +27,7 @@ interface Interruption {
 }
 
 /** What went wrong in a run: its faults, and what they did to records. Each line states something that was observed. */
-export class Story {
+export class RunLog {
   readonly #host: ClusterHost;
   readonly #lines: Line[] = [];
   readonly #delivered = new Set<string>();
@@ -44,8 +44,8 @@ export class Story {
     this.#host = host;
   }
 
-  add(text: string, isTrue?: () => boolean): void {
-    this.#lines.push({ at: this.#uptime(), text, isTrue });
+  add(text: string, hasHappened?: () => boolean): void {
+    this.#lines.push({ at: this.#uptime(), text, hasHappened });
   }
 
   /** Another client can get the name `alias` once this one has `closed`. */
@@ -72,7 +72,7 @@ export class Story {
     for (const partition of partitions) this.#owners.set(keyOf(consumer.groupId, partition), consumer);
   }
 
-  /** A handler shows that it is at work. Tells that if its consumer turns out to have lost its session. */
+  /** A handler shows that it is at work. Logs that if its consumer turns out to have lost its session. */
   addWork(handler: Handler): void {
     const { consumer, delivery } = handler;
     const member = consumer.member();
@@ -112,10 +112,12 @@ export class Story {
     }
   }
 
-  tell(): string[] {
-    const observed = this.#lines.filter(({ isTrue }) => isTrue?.() ?? true);
+  format(): string[] {
+    const observed = this.#lines.filter(({ hasHappened }) => hasHappened?.() ?? true);
     const interruptions = [...this.#interruptions.values()].map((interruption) => this.#describe(interruption));
-    const incidents = this.#host.use((cluster) => cluster.incidents()).map(([at, text]) => this.#rename(at, text));
+    const incidents = this.#host
+      .use((cluster) => cluster.incidents())
+      .map(([at, text]) => this.#resolveAliases(at, text));
     // The program reacts to a failed send within the same millisecond. Other incidents follow from what was observed.
     const failedSends = incidents.filter(({ text }) => text.includes(' gave up on a record '));
     const others = incidents.filter((incident) => !failedSends.includes(incident));
@@ -123,7 +125,7 @@ export class Story {
     return summarize(lines.map(({ at, text }) => `${(at / 1_000).toFixed(3).padStart(8)} s  ${text}`));
   }
 
-  #rename(at: number, text: string): Line {
+  #resolveAliases(at: number, text: string): Line {
     for (const { alias, name, from, to } of this.#aliases) {
       if (from <= at && at <= to) text = ` ${text}`.replace(` ${alias} `, () => ` ${name} `).slice(1);
     }

@@ -6,9 +6,9 @@ import type { CoreClient } from '../kafka/core-client.js';
 import type { TopicPartition } from '../kafka/types/common.js';
 import type { ServiceProcess } from '../service.js';
 import type { Injector } from './injector.js';
-import { describeConsumer, describeDelivery, nameOf } from './story.js';
+import { describeConsumer, describeDelivery, nameOf } from './run-log.js';
 
-/** What the program does when a fault begins. The moment determines which fields are set. */
+/** What the program does when a fault begins. The trigger determines which fields are set. */
 export interface Target {
   readonly client?: CoreClient;
   /** Whether the test has used the same producer for the same topic. */
@@ -30,11 +30,11 @@ const MOVE_MILLIS = 1_000;
 const STUCK_SEND_MILLIS = 50;
 const SLOW_MILLIS = 2_000;
 
-/** One fault in one run. It tells the story only what has happened, and has not fired if that is nothing. */
-export class Strike {
+/** One fault in one run. It logs only what has happened, and has not fired if that is nothing. */
+export class Injection {
   hasFired = (): boolean => false;
   /** What a fault in progress does when the program continues. */
-  reactions: Partial<Observer> = {};
+  hooks: Partial<Observer> = {};
   /** The send whose attempts this fault makes fail. */
   failedSend: Target | undefined;
   readonly #injector: Injector;
@@ -53,12 +53,12 @@ export class Strike {
   }
 
   /** Only one broker is out at a time, and the next outage waits for its recovery. So the cluster loses nothing. */
-  takeOutLeader(what: string, begin: string, end: string): void {
+  beginLeaderOutage(what: string, begin: string, end: string): void {
     const leader = this.#leader();
     const isRecovering = this.#host.wall < this.#injector.outageEnd + OUTAGE_MILLIS;
     if (leader === undefined || isRecovering || !this.#act(begin + leader)) return;
     this.#injector.outageEnd = this.#host.wall + OUTAGE_MILLIS;
-    this.#tell(`broker ${leader}, the leader of ${nameOf(this.#target.partition!)}, ${what}`);
+    this.#logEffect(`broker ${leader}, the leader of ${nameOf(this.#target.partition!)}, ${what}`);
     // A broker that stops cleanly can take longer.
     const repair = (): void => {
       if (!this.#act(end + leader) && !this.#host.readyBrokers().includes(leader)) {
@@ -71,18 +71,18 @@ export class Strike {
   slowDownLeader(): void {
     const leader = this.#leader();
     if (leader === undefined || !this.#act(`set-latency of=${leader} latency=150ms jitter=100ms`)) return;
-    this.#tell(`the links of broker ${leader}, the leader of ${nameOf(this.#target.partition!)}, became slow`);
+    this.#logEffect(`the links of broker ${leader}, the leader of ${nameOf(this.#target.partition!)}, became slow`);
     this.#injector.after(SLOW_MILLIS, () => this.#act(`set-latency of=${leader} latency=1ms`));
   }
 
   closeConnection(api: string): void {
     const hasHit = this.#addRule(`close-connection applied=true api=${api}`);
-    this.#tell(`the connection of ${this.#clientName} broke after its next ${api}, which got no response`, hasHit);
+    this.#logEffect(`the connection of ${this.#clientName} broke after its next ${api}, which got no response`, hasHit);
   }
 
   dropResponse(): void {
     const hasHit = this.#addRule('drop-response api=Produce');
-    this.#tell(`the response to the next Produce of ${this.#clientName} was lost`, hasHit);
+    this.#logEffect(`the response to the next Produce of ${this.#clientName} was lost`, hasHit);
   }
 
   /** Lasts until the program has seen an error, or has crashed. */
@@ -95,51 +95,51 @@ export class Strike {
     const hits = [this.#addRule(rule)];
     const hasHit = (): boolean => hits.some((hasRuleHit) => hasRuleHit());
     const substituteRule = `${this.#ruleName}-substitute`;
-    this.reactions.substituted = (original, substitute) => {
+    this.hooks.substituted = (original, substitute) => {
       if (original !== client || hits.length > 1) return;
       hits.push(this.#addRule(rule, substituteRule, this.#injector.nameOf(substitute)));
     };
     this.failedSend = this.#target;
-    this.#tell(`the Produce requests of ${this.#clientName} for ${topic} began to fail with ${error}`, hasHit);
+    this.#logEffect(`the Produce requests of ${this.#clientName} for ${topic} began to fail with ${error}`, hasHit);
     const end = (): void => {
-      if (!this.reactions.rejecting) return;
-      this.reactions = {};
-      this.#injector.disturb(0);
+      if (!this.hooks.rejecting) return;
+      this.hooks = {};
+      this.#injector.extendWaits(0);
       this.#host.removeRule(this.#ruleName);
       this.#host.removeRule(substituteRule);
     };
-    this.reactions.rejecting = (caller) => {
+    this.hooks.rejecting = (caller) => {
       if (process ? caller.process === process : caller.handler?.consumer === consumer) end();
     };
-    this.reactions.crashed = (crashed) => {
+    this.hooks.crashed = (crashed) => {
       if (crashed === process) end();
     };
     this.#injector.after(MAX_ERROR_MILLIS, end);
   }
 
   rebalance(): void {
-    if (this.#beginRebalance()) this.#tell(`the group ${this.#target.consumer!.groupId} began a rebalance`);
+    if (this.#beginRebalance()) this.#logEffect(`the group ${this.#target.consumer!.groupId} began a rebalance`);
   }
 
   /** The group's leader leaves the consumer out for one generation. */
   movePartitions(): void {
-    const { drained, story } = this.#injector;
+    const { drained, log } = this.#injector;
     const consumer = this.#target.consumer!;
     const isGroupBusy = [...drained].some(({ groupId }) => groupId === consumer.groupId);
     if (isGroupBusy || !this.#beginRebalance()) return;
     drained.add(consumer);
-    this.#tell(`the group ${consumer.groupId} began a rebalance`);
-    const tellReturn: Observer['assigned'] = (member, partitions) => {
+    this.#logEffect(`the group ${consumer.groupId} began a rebalance`);
+    const logReturn: Observer['assigned'] = (member, partitions) => {
       if (member !== consumer || partitions.length === 0) return;
-      this.reactions = {};
-      story.add(`${describeConsumer(consumer)} was assigned ${partitions.map(nameOf).join(', ')}`);
+      this.hooks = {};
+      log.add(`${describeConsumer(consumer)} was assigned ${partitions.map(nameOf).join(', ')}`);
     };
-    this.reactions.assigned = (member, partitions) => {
+    this.hooks.assigned = (member, partitions) => {
       if (member !== consumer) return;
       drained.delete(consumer);
-      this.reactions = partitions.length === 0 ? { assigned: tellReturn } : {};
+      this.hooks = partitions.length === 0 ? { assigned: logReturn } : {};
       if (partitions.length > 0) return;
-      story.add(`${describeConsumer(consumer)} lost all its partitions to the rest of its group`);
+      log.add(`${describeConsumer(consumer)} lost all its partitions to the rest of its group`);
       this.#injector.after(MOVE_MILLIS, () => this.#beginRebalance());
     };
   }
@@ -159,16 +159,16 @@ export class Strike {
     };
     isolate();
     // A client that gives up is replaced by a new one.
-    this.reactions.opened = isolate;
+    this.hooks.opened = isolate;
     const millis = consumer!.sessionTimeout + CUT_OFF_MARGIN_MILLIS;
-    this.#injector.disturb(millis);
-    this.#tell(`${describeConsumer(consumer!)} was cut off from the cluster`);
+    this.#injector.extendWaits(millis);
+    this.#logEffect(`${describeConsumer(consumer!)} was cut off from the cluster`);
     this.#injector.after(millis, () => {
-      this.reactions = {};
+      this.hooks = {};
       this.#injector.cutOff.delete(victim);
       const reconnected = [...isolated].filter((client) => this.#actOnClient('reconnect', client));
       if (reconnected.length === 0) return;
-      this.#injector.story.add(`${describeConsumer(consumer!)} could reach the cluster again`);
+      this.#injector.log.add(`${describeConsumer(consumer!)} could reach the cluster again`);
     });
   }
 
@@ -182,7 +182,7 @@ export class Strike {
   /** The send is still in a buffer of the process, so the crash loses it. */
   crashWhileSending(): void {
     const hasHit = this.#addRule(`drop-request api=Produce topic=${quote(this.#target.partition!.topic)}`);
-    this.#tell(`the next Produce of ${this.#clientName} did not reach its broker`, hasHit);
+    this.#logEffect(`the next Produce of ${this.#clientName} did not reach its broker`, hasHit);
     this.#injector.after(STUCK_SEND_MILLIS, () => {
       this.#host.removeRule(this.#ruleName);
       this.crash();
@@ -195,14 +195,14 @@ export class Strike {
    */
   crashAfterHandler(): void {
     const consumer = this.#target.consumer!;
-    this.reactions.handled = (handler) => {
+    this.hooks.handled = (handler) => {
       if (handler.consumer !== consumer || (!consumer.process && handler.incarnation.handlers.size > 0)) return;
-      this.reactions = {};
+      this.hooks = {};
       if (consumer.process) return this.crash();
       if (!this.#host.consumers.has(consumer)) return;
       consumer.kill({ restarts: true });
       const handled = describeDelivery(handler.delivery);
-      this.#tell(`${describeConsumer(consumer)} crashed after it had handled ${handled}, and restarted`);
+      this.#logEffect(`${describeConsumer(consumer)} crashed after it had handled ${handled}, and restarted`);
     };
   }
 
@@ -212,10 +212,10 @@ export class Strike {
     return leader === -1 ? undefined : leader;
   }
 
-  #tell(text: string, isTrue = (): boolean => true): void {
-    this.hasFired = isTrue;
-    this.#injector.disturb(0);
-    this.#injector.story.add(text, isTrue);
+  #logEffect(text: string, hasHappened = (): boolean => true): void {
+    this.hasFired = hasHappened;
+    this.#injector.extendWaits(0);
+    this.#injector.log.add(text, hasHappened);
   }
 
   /** Returns whether the rule has hit a request so far. */
