@@ -21,19 +21,20 @@ export class Editor {
     const extensions = [
       // Tab is not bound, so that it moves the focus out of the editor.
       keymap.of([{ key: 'Mod-Enter', run }, ...defaultKeymap, ...historyKeymap]),
-      [
-        typescriptLanguage,
-        history(),
-        lineNumbers(),
-        indentOnInput(),
-        bracketMatching(),
-        errorLine,
-        theme,
-        syntaxHighlighting(colors),
-      ],
+      typescriptLanguage,
+      history(),
+      lineNumbers(),
+      indentOnInput(),
+      bracketMatching(),
+      errorLine,
+      theme,
+      syntaxHighlighting(colors),
+
       EditorView.lineWrapping,
       EditorView.contentAttributes.of({ 'aria-label': `Code of ${name}`, tabindex: '0' }),
-      EditorView.updateListener.of(({ docChanged }) => docChanged && on.change()),
+      EditorView.updateListener.of(({ docChanged }) => {
+        if (docChanged) on.change();
+      }),
     ];
     this.#view = new EditorView({ doc: source, root, parent: root, extensions });
   }

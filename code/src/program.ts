@@ -40,7 +40,9 @@ export class Program {
     this.lastEntry.textContent = 'no output yet';
     this.editor.clearError();
     this.hasFailed = false;
-    const run: Run = new Run(this.editor.source, (entry) => this.#run === run && this.#add(entry));
+    const run: Run = new Run(this.editor.source, (entry) => {
+      if (this.#run === run) this.#add(entry);
+    });
     this.#run = run;
     this.#onState();
   }
@@ -55,7 +57,8 @@ export class Program {
     if (line) row.append(' ', element('button', { onclick: () => this.editor.goTo(line) }, `line ${line}`));
     this.#entries.append(row);
     if (this.#entries.childElementCount > MAX_ENTRIES) this.#entries.firstElementChild?.remove();
-    if (kind === 'failed' || !(isEnd(entry) || kind === 'note')) this.lastEntry.textContent = text;
+    const isProgramOutput = !isEnd(entry) && kind !== 'note';
+    if (isProgramOutput || kind === 'failed') this.lastEntry.textContent = text;
     if (!isEnd(entry)) return;
     if (line) this.editor.markError(line);
     this.#run = undefined;

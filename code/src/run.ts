@@ -50,7 +50,10 @@ export class Run {
     const toPage = new MessageChannel();
     const toCluster = new MessageChannel();
     this.#port = toPage.port1;
-    this.#port.onmessage = ({ data }) => (isEnd(data) ? this.end(data) : this.#onEntry(data));
+    this.#port.onmessage = ({ data }) => {
+      if (isEnd(data)) this.end(data);
+      else this.#onEntry(data);
+    };
     cluster.postMessage(toCluster.port1, [toCluster.port1]);
     // The frame has an opaque origin, so the target origin must be '*'.
     frame.postMessage({ runtime, wasm, source } satisfies Start, '*', [toPage.port2, toCluster.port2]);
@@ -62,9 +65,12 @@ export class Run {
     document.body.append(this.#frame);
     const frame = this.#frame.contentWindow!;
     const { signal } = this.#ended;
-    return new Promise((resolve) =>
-      addEventListener('message', ({ source }) => source === frame && resolve(frame), { signal }),
-    );
+    return new Promise((resolve) => {
+      const onMessage = ({ source }: MessageEvent) => {
+        if (source === frame) resolve(frame);
+      };
+      addEventListener('message', onMessage, { signal });
+    });
   }
 }
 
@@ -75,6 +81,8 @@ function loadFiles(): Promise<[ArrayBuffer, ArrayBuffer]> {
     return response.arrayBuffer();
   };
   files ??= Promise.all([load('runtime.js'), load('kafka-shore.wasm')]);
-  files.catch(() => (files = undefined));
+  files.catch(() => {
+    files = undefined;
+  });
   return files;
 }

@@ -31,13 +31,11 @@ const tabs = new Map<string, Tab>();
 
 /** Each lesson has its own programs, initially `programs`. Both arguments are empty outside of lessons. */
 export function tabOf(lesson: string, programs: InitialProgram[]): Tab {
-  const tab =
-    tabs.get(lesson) ??
-    new Tab(
-      `kafka-shore programs ${lesson}`.trim(),
-      programs.length > 0 ? programs : FIRST_PROGRAMS,
-      programs.length > 0,
-    );
+  const existing = tabs.get(lesson);
+  if (existing) return existing;
+  const storageKey = `kafka-shore programs ${lesson}`.trim();
+  const isLesson = programs.length > 0;
+  const tab = new Tab(storageKey, isLesson ? programs : FIRST_PROGRAMS, isLesson);
   tabs.set(lesson, tab);
   return tab;
 }
@@ -77,12 +75,10 @@ class Tab {
   constructor(storageKey: string, initial: InitialProgram[], isLesson: boolean) {
     this.#storageKey = storageKey;
     this.#initial = initial;
-    const remove = element('button', { className: 'button slim plain', onclick: () => this.#deleteShown() }, 'Delete');
-    const rename = element('button', { className: 'button slim plain', onclick: () => this.#renameShown() }, 'Rename');
-    const onclick = () => this.#restore();
-    const files = isLesson
-      ? [element('button', { className: 'button slim plain', onclick }, 'Restore')]
-      : [this.#menu(), rename, remove];
+    const remove = plainButton('Delete', () => this.#deleteShown());
+    const rename = plainButton('Rename', () => this.#renameShown());
+    const restore = plainButton('Restore', () => this.#restore());
+    const files = isLesson ? [restore] : [this.#menu(), rename, remove];
     const actions = element('div', { className: 'program-actions' }, ...files, this.#stop, this.#run);
     this.tools = element('div', { className: 'code-tools' }, this.#chips, this.#unsaved, actions);
     for (const [name, source] of this.#load()) this.#add(name, source);
@@ -108,12 +104,8 @@ class Tab {
 
   #menu(): HTMLElement {
     const options = Object.entries(MENU).map(([value, label]) => element('option', { value }, label));
-    const menu = element(
-      'select',
-      { ariaLabel: 'New program' },
-      element('option', { value: '', hidden: true }, 'New'),
-      ...options,
-    );
+    const placeholder = element('option', { value: '', hidden: true }, 'New');
+    const menu = element('select', { ariaLabel: 'New program' }, placeholder, ...options);
     menu.onchange = () => {
       this.#show(this.#add(menu.value));
       this.#save();
@@ -171,8 +163,11 @@ class Tab {
   }
 
   #showFirst(): void {
-    if (this.#programs.size === 0) for (const [name, source] of this.#initial) this.#add(name, source);
-    this.#show([...this.#programs.keys()][0]!);
+    if (this.#programs.size === 0) {
+      for (const [name, source] of this.#initial) this.#add(name, source);
+    }
+    const [first] = this.#programs.keys();
+    this.#show(first!);
   }
 
   #show(program: Program): void {
@@ -186,13 +181,9 @@ class Tab {
 
   #update(): void {
     for (const [program, chip] of this.#programs) {
-      const [dot, state] = program.isRunning
-        ? ['on', 'Running']
-        : program.hasFailed
-          ? ['dot-error', 'Failed']
-          : ['off', 'Not running'];
+      const { dot, title } = statusOf(program);
       chip.firstElementChild!.className = `dot ${dot}`;
-      chip.title = state;
+      chip.title = title;
       chip.ariaPressed = String(program === this.#shown);
       program.output.classList.toggle('running', program.isRunning);
     }
@@ -204,10 +195,8 @@ class Tab {
   #load(): [name: string, source: string][] {
     if (IS_EMBEDDED) return [];
     try {
-      return Object.entries(JSON.parse(localStorage.getItem(this.#storageKey) ?? '{}')).map(([name, source]) => [
-        name,
-        String(source),
-      ]);
+      const sources = JSON.parse(localStorage.getItem(this.#storageKey) ?? '{}');
+      return Object.entries(sources).map(([name, source]) => [name, String(source)]);
     } catch {
       return [];
     }
@@ -223,4 +212,14 @@ class Tab {
       this.#unsaved.hidden = false;
     }
   }
+}
+
+function plainButton(label: string, onclick: () => void): HTMLButtonElement {
+  return element('button', { className: 'button slim plain', onclick }, label);
+}
+
+function statusOf(program: Program): { dot: string; title: string } {
+  if (program.isRunning) return { dot: 'on', title: 'Running' };
+  if (program.hasFailed) return { dot: 'dot-error', title: 'Failed' };
+  return { dot: 'off', title: 'Not running' };
 }

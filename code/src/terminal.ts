@@ -6,15 +6,18 @@ import { isEnd } from './sandbox/messages.js';
 /** `status` is the exit status, with the last output. */
 export type OnOutput = (line: string | undefined, isError: boolean, status?: number) => void;
 
-/** There is no package.json, so a script means the file that tutorials give it: `produce:user` is `producer-user.ts`. */
+/**
+ * There is no package.json, so a script means the file that tutorials give it: `produce:user` is `producer-user.ts`.
+ */
 export function findFile(programs: Program[], wanted: string): Program | undefined {
+  const exact = programs.find(({ name }) => name === wanted);
+  if (exact) return exact;
   const stem = (name: string) => name.replace(/\.[cm]?[jt]s$/, '');
   const script = wanted.replace(/^(produce|consume)\b/, '$1r').replaceAll(':', '-');
-  const stems = [stem(wanted), script, ...(['start', 'dev'].includes(wanted) ? ['index', 'main', 'program'] : [])];
-  return (
-    programs.find(({ name }) => name === wanted) ??
-    stems.flatMap((one) => programs.filter(({ name }) => stem(name) === one))[0]
-  );
+  const candidates = [stem(wanted), script];
+  if (wanted === 'start' || wanted === 'dev') candidates.push('index', 'main', 'program');
+  const [best] = candidates.flatMap((candidate) => programs.filter(({ name }) => stem(name) === candidate));
+  return best;
 }
 
 export function runInTerminal({ name, editor }: Program, onOutput: OnOutput): Run {

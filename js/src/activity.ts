@@ -41,14 +41,17 @@ export interface RunningConsumer {
   readonly startOffsets: ReadonlyMap<string, number>;
   /** Its member of the group. A restart has a new one. */
   member(): Pick<Member, 'id' | 'lastHeartbeat' | 'client'> | undefined;
-  /** Whether a batch is in progress, even between two of its handlers. */
-  isHandling(): boolean;
-  hasRunningHandler(): boolean;
+  batchesInProgress(): readonly BatchInProgress[];
   /** Ends it at once. Returns the handlers that it has interrupted. */
   kill(options: { restarts: boolean }): Handler[];
 }
 
-/** Sees what the program does. */
+export interface BatchInProgress {
+  /** False between two handler calls, while the consumer commits or sends a heartbeat. */
+  isInHandler: boolean;
+}
+
+/** The hooks through which `explore` follows the program. */
 export interface Observer {
   calling(caller: Caller): void;
   rejecting(caller: Caller, error: unknown): void;
@@ -82,7 +85,11 @@ export interface Transaction {
 /** How many real milliseconds the clock waits for the owner of an old transaction. Then it counts as abandoned. */
 const TRANSACTION_WAIT_MILLIS = 2_000;
 
-/** A `wait` only watches the program. A `sleep` does so too if the test makes it, and otherwise stands for `work`. */
+/**
+ * - `work`: a call of the program, such as a send
+ * - `wait`: the test watches the program
+ * - `sleep`: counts as `wait` if the test makes it, and otherwise as `work`
+ */
 export type CallKind = 'work' | 'sleep' | 'wait';
 
 interface Call {
@@ -114,11 +121,10 @@ export class Activity {
   /** Whether a call is pending, and every running handler has one. */
   get waitsForCluster(): boolean {
     if (this.#calls.size === 0 || this.#waitsForTransaction()) return false;
-    // A handler without a call may wait for a lock whose holder has one. `explore` cannot sit out its faults in real
+    // A handler without a call may wait for a lock whose holder has one. `explore` cannot wait for its faults in real
     // time.
-    if (this.observer) for (const call of this.#calls) if (call.isWork) return true;
-    for (const handler of this.#running) if (handler.pendingCalls === 0) return false;
-    return true;
+    if (this.observer && [...this.#calls].some((call) => call.isWork)) return true;
+    return [...this.#running].every((handler) => handler.pendingCalls > 0);
   }
 
   get isIdle(): boolean {
@@ -130,7 +136,8 @@ export class Activity {
     if (this.#isFrozen || isStopped(caller)) return never();
     runAs(TEST, () => this.observer?.calling(caller));
     const mayBeProgram = caller !== TEST || !followsAwaits();
-    const call = { caller, isWork: kind === 'work' || (kind === 'sleep' && mayBeProgram) };
+    const isWork = kind === 'work' || (kind === 'sleep' && mayBeProgram);
+    const call = { caller, isWork };
     return callUntilStopped(caller, async () => {
       try {
         return await this.#startCall(call, start);
@@ -138,7 +145,7 @@ export class Activity {
         if (!isStopped(caller)) this.observer?.rejecting(caller, error);
         throw error;
       } finally {
-        if (this.#calls.delete(call)) this.#count(caller.handler, -1);
+        if (this.#calls.delete(call)) this.#updateHandler(caller.handler, -1);
         if (this.#isFrozen) await never();
       }
     });
@@ -156,7 +163,7 @@ export class Activity {
     } finally {
       handler.isRunning = false;
       this.#running.delete(handler);
-      this.#count(handler, 0);
+      this.#updateHandler(handler, 0);
     }
     if (!handler.isStopped) this.observer?.handled(handler);
   }
@@ -167,8 +174,12 @@ export class Activity {
 
   /** Forgets the handlers and calls that a crash has stopped. */
   forgetStopped(): void {
-    for (const handler of this.#running) if (handler.isStopped) this.#running.delete(handler);
-    for (const call of this.#calls) if (isStopped(call.caller)) this.#calls.delete(call);
+    for (const handler of this.#running) {
+      if (handler.isStopped) this.#running.delete(handler);
+    }
+    for (const call of this.#calls) {
+      if (isStopped(call.caller)) this.#calls.delete(call);
+    }
     this.#onChange();
   }
 
@@ -189,15 +200,16 @@ export class Activity {
       const isOwnCall = ({ caller }: Call): boolean => caller.process === owner.process;
       if (!transaction.isOld() || [...this.#calls].some(isOwnCall)) continue;
       const now = performance.now();
-      this.#transactions.set(transaction, since ?? now);
-      if (now - (since ?? now) < TRANSACTION_WAIT_MILLIS) return true;
+      const waitingSince = since ?? now;
+      this.#transactions.set(transaction, waitingSince);
+      if (now - waitingSince < TRANSACTION_WAIT_MILLIS) return true;
     }
     return false;
   }
 
   #startCall<T>(call: Call, start: () => Promise<T>): Promise<T> {
     this.#calls.add(call);
-    this.#count(call.caller.handler, 1);
+    this.#updateHandler(call.caller.handler, 1);
     this.caller = call.caller;
     try {
       return start();
@@ -206,9 +218,9 @@ export class Activity {
     }
   }
 
-  #count(handler: Handler | undefined, change: number): void {
+  #updateHandler(handler: Handler | undefined, addedCalls: number): void {
     if (handler) {
-      handler.pendingCalls += change;
+      handler.pendingCalls += addedCalls;
       if (handler.isRunning || handler.pendingCalls > 0) handler.incarnation.handlers.add(handler);
       else handler.incarnation.handlers.delete(handler);
     }

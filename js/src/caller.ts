@@ -18,8 +18,12 @@ export function callUntilStopped<T>(caller: Caller, start: () => Promise<T>): Pr
     if (isStopped(caller)) return;
     // Calls within this one must not stop halfway.
     runAs(TEST, start).then(
-      (value) => isStopped(caller) || resolve(value),
-      (error: unknown) => isStopped(caller) || reject(error),
+      (value) => {
+        if (!isStopped(caller)) resolve(value);
+      },
+      (error: unknown) => {
+        if (!isStopped(caller)) reject(error);
+      },
     );
   });
 }

@@ -120,3 +120,8 @@ export function messageOf(thrown: unknown): string {
   const message = (thrown as Error | null | undefined)?.message;
   return typeof message === 'string' ? message : String(thrown);
 }
+
+/** The code of a system error, such as `ENOENT`. */
+export function codeOf(thrown: unknown): unknown {
+  return (thrown as { code?: unknown } | undefined)?.code;
+}

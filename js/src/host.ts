@@ -4,7 +4,9 @@ import { Deferred } from './deferred.js';
 import { ClosedError, CoreFailedError, InvalidOptionError, StoreFailedError, messageOf } from './errors.js';
 import type { ClusterCallbacks } from './imports.js';
 import type { Platform, Sleep } from './platform.js';
+import { Rules } from './rules.js';
 import type { ServiceProcess, Supervisor } from './service.js';
+import { Stopwatch } from './stopwatch.js';
 import { Cluster, takePanicMessage, type ClientEvent, type NodeOptions, type Store } from './wasm/kafka_shore.js';
 
 /** The client's end of a connection. */
@@ -59,6 +61,7 @@ const IDLE_WARNING_MILLIS = 5_000;
 export class ClusterHost implements ClusterCallbacks {
   /** Set if the clock skips idle time. */
   readonly activity: Activity | undefined;
+  readonly rules = new Rules(this);
   readonly consumers = new Set<RunningConsumer>();
   readonly services = new Map<string, Supervisor>();
   /** The last error of each handler and service, by its description. It often explains why a wait has timed out. */
@@ -71,10 +74,10 @@ export class ClusterHost implements ClusterCallbacks {
   /** How far fast-forwarding has moved the cluster's wall clock ahead of the real one, in milliseconds. */
   #wallOffsetMillis = 0;
   #sleep: Sleep | undefined;
-  /** The real time that finished sleeps have taken, and the start of the current one. */
-  #slept = { millis: 0, since: NaN };
-  /** When the clients were first seen idle, or `Infinity` once they have been named. */
+  readonly #sleepTime = new Stopwatch();
+  /** When the clients were first seen idle. */
   #idleSince: number | undefined;
+  #hasWarnedAboutIdleClients = false;
   #iterations = 0;
   #isIterationScheduled = false;
   #isEarlyIterationScheduled = false;
@@ -89,9 +92,7 @@ export class ClusterHost implements ClusterCallbacks {
   #heldConnections = 0;
   readonly #clients = new Map<number, ClientEntry>();
   readonly #actions = new Map<number, Deferred>();
-  /** The final counts of the rules are saved here before the nodes end. */
-  readonly #rules = new Map<string, { hits: number }>();
-  #clientsClosed: (() => void) | undefined;
+  #clientsClosed: Deferred | undefined;
   readonly #timers = new Map<number, Deferred>();
   #lastTimer = 0;
   readonly #httpRequests = new Map<number, (response: HttpResponse) => void>();
@@ -112,7 +113,8 @@ export class ClusterHost implements ClusterCallbacks {
   /** Starts a node on the store, and resolves when it serves clients. `wall` sets its clock. */
   async boot(options: NodeOptions, wall = Date.now() + this.#wallOffsetMillis): Promise<void> {
     await this.#store.waitUntilIdle();
-    const { promise: booted } = (this.#booting = new Deferred());
+    this.#booting = new Deferred();
+    const booted = this.#booting.promise;
     this.#call((cluster) => cluster.boot(this.#store, options, wall));
     this.#runIteration();
     const failure = await booted;
@@ -135,7 +137,7 @@ export class ClusterHost implements ClusterCallbacks {
   setTerminalError(error: Error | undefined): void {
     this.#terminalError = error;
     this.#outage?.resolve();
-    this.#outage &&= new Deferred();
+    if (this.#outage) this.#outage = new Deferred();
   }
 
   get isClosed(): boolean {
@@ -151,7 +153,8 @@ export class ClusterHost implements ClusterCallbacks {
     if (wall !== undefined) {
       await this.#closeClients();
       this.#wallOffsetMillis = wall - Date.now();
-      const { promise: stopped } = (this.#stopping = new Deferred());
+      this.#stopping = new Deferred();
+      const stopped = this.#stopping.promise;
       this.#call((cluster) => cluster.stop());
       this.#runIteration();
       await stopped;
@@ -175,7 +178,8 @@ export class ClusterHost implements ClusterCallbacks {
 
   /** Advances virtual time as fast as possible, also for the package's own clients. */
   async fastForward(millis: number): Promise<void> {
-    const { promise: done } = (this.#fastForwarding = new Deferred());
+    this.#fastForwarding = new Deferred();
+    const done = this.#fastForwarding.promise;
     this.#call((cluster) => cluster.fastForward(millis));
     this.#scheduleIteration();
     await done;
@@ -189,23 +193,14 @@ export class ClusterHost implements ClusterCallbacks {
   /** Like `act`, but resolves when the action is done. */
   async actAndWait(action: string): Promise<void> {
     const done = new Deferred();
-    this.#actions.set(
-      this.use((cluster) => cluster.actAndTrack(action)),
-      done,
-    );
+    const ticket = this.use((cluster) => cluster.actAndTrack(action));
+    this.#actions.set(ticket, done);
     await done.promise;
   }
 
-  /** Executes the action for the rule with this name. Returns a function that reads its hits, also after it has ended. */
-  addRule(name: string, action: string): () => number {
-    this.act(action);
-    const saved = { hits: 0 };
-    this.#rules.set(name, saved);
-    return () => (saved.hits = this.#cluster.ruleHits(name) ?? saved.hits);
-  }
-
-  removeRule(name: string): void {
-    if (this.#cluster.ruleHits(name) !== undefined) this.act(`remove-rule name=${name}`);
+  /** `undefined` if the running nodes have no such rule. */
+  ruleHits(name: string): number | undefined {
+    return this.#cluster.ruleHits(name);
   }
 
   /** Runs an explicit call of the program. A call on something that a service owns ends with that `owner`. */
@@ -225,9 +220,13 @@ export class ClusterHost implements ClusterCallbacks {
     return this.track(wait, kind, owner);
   }
 
-  /** A real clock in milliseconds. If the cluster skips idle time, it runs only while the cluster cannot. */
+  /** The real milliseconds that count towards timeouts. With `clock: 'auto'`, only those in which the host sleeps. */
   get timeoutClock(): number {
-    return this.activity ? this.#slept.millis + (performance.now() - this.#slept.since || 0) : performance.now();
+    return this.activity ? this.#sleepTime.elapsedMillis : performance.now();
+  }
+
+  consumersOf(group: string): RunningConsumer[] {
+    return [...this.consumers].filter(({ groupId }) => groupId === group);
   }
 
   /** The ids of this package's connected clients. */
@@ -239,12 +238,15 @@ export class ClusterHost implements ClusterCallbacks {
   crashClients(clientId: string): void {
     const names = this.clientIds;
     if (!names.has(clientId)) {
-      throw new InvalidOptionError(
-        `no connected client has the clientId '${clientId}'; there are: ${[...names].join(', ') || 'none'}`,
-      );
+      const connected = [...names].join(', ') || 'none';
+      throw new InvalidOptionError(`no connected client has the clientId '${clientId}'; there are: ${connected}`);
     }
-    for (const consumer of [...this.consumers]) if (consumer.clientId === clientId) consumer.kill({ restarts: true });
-    for (const [id, client] of [...this.#clients]) if (client.clientId === clientId) this.abortClient(id);
+    for (const consumer of [...this.consumers]) {
+      if (consumer.clientId === clientId) consumer.kill({ restarts: true });
+    }
+    for (const [id, client] of [...this.#clients]) {
+      if (client.clientId === clientId) this.abortClient(id);
+    }
   }
 
   /** Closes a client at once. It sends nothing more. */
@@ -255,7 +257,7 @@ export class ClusterHost implements ClusterCallbacks {
 
   /** Calls into the wasm core, and turns argument errors into exceptions. */
   use<T>(call: (cluster: Cluster) => T): T {
-    if (this.#idleSince !== Infinity) this.#idleSince = undefined;
+    this.#idleSince = undefined;
     try {
       return call(this.#cluster);
     } catch (error) {
@@ -275,7 +277,8 @@ export class ClusterHost implements ClusterCallbacks {
    */
   runEarlyIteration(): void {
     if (!this.#platform.afterMicrotasks || this.#isEarlyIterationScheduled) return;
-    if (this.#earlyIterations++ >= MAX_EARLY_ITERATIONS) return;
+    if (this.#earlyIterations >= MAX_EARLY_ITERATIONS) return;
+    this.#earlyIterations += 1;
     this.#isEarlyIterationScheduled = true;
     this.#scheduleIteration();
     // Clients rely on getting no event while their promises are still settling.
@@ -318,10 +321,9 @@ export class ClusterHost implements ClusterCallbacks {
       const number = ++this.#lastHttpRequest;
       this.use((cluster) => cluster.requestHttp(number, method, path, headers, body));
       this.#httpRequests.set(number, resolve);
-      signal?.addEventListener(
-        'abort',
-        () => this.#httpRequests.has(number) && this.use((cluster) => cluster.cancelHttp(number)),
-      );
+      signal?.addEventListener('abort', () => {
+        if (this.#httpRequests.has(number)) this.use((cluster) => cluster.cancelHttp(number));
+      });
     });
   }
 
@@ -416,7 +418,7 @@ export class ClusterHost implements ClusterCallbacks {
   clientEvent(client: number, event: ClientEvent): void {
     const listener = this.#clients.get(client)?.listener;
     if (event.type === 'closed') this.#clients.delete(client);
-    if (this.#clients.size === 0) this.#clientsClosed?.();
+    if (this.#clients.size === 0) this.#clientsClosed?.resolve();
     if (listener) callListener(() => listener(event));
   }
 
@@ -470,16 +472,26 @@ export class ClusterHost implements ClusterCallbacks {
   #runIteration(hasSlept = false): void {
     this.#cancelSleep();
     const millis = this.#iterate(hasSlept);
-    if (millis === undefined) return this.#startSleep(undefined);
-    if (millis === 0) return this.#scheduleIteration();
-    if (hasSlept) this.#warnAboutIdleClients();
-    if (!this.activity) return this.#startSleep(millis);
-    // The program's promise callbacks must run first, because they can start or finish calls.
+    if (millis === undefined) {
+      this.#startSleep(undefined);
+    } else if (millis === 0) {
+      this.#scheduleIteration();
+    } else {
+      if (hasSlept) this.#warnAboutIdleClients();
+      if (this.activity) this.#skipOrSleep(this.activity, millis);
+      else this.#startSleep(millis);
+    }
+  }
+
+  #skipOrSleep(activity: Activity, millis: number): void {
     const iterations = this.#iterations;
+    // The program's promise callbacks must run first, because they can start or finish calls.
     this.#platform.soon(() => {
-      if (this.#isIterationScheduled || iterations !== this.#iterations) return;
-      const maySkip =
-        (this.activity!.waitsForCluster || this.#stopping) && this.#connections.size + this.#httpRequests.size === 0;
+      const isOutdated = this.#isIterationScheduled || iterations !== this.#iterations;
+      if (isOutdated) return;
+      const isAwaited = activity.waitsForCluster || this.#stopping !== undefined;
+      const hasRealTimeClients = this.#connections.size > 0 || this.hasHttpRequests;
+      const maySkip = isAwaited && !hasRealTimeClients;
       if (maySkip && this.#call((cluster) => cluster.skip())) this.#runIteration();
       else this.#startSleep(millis);
     });
@@ -493,43 +505,38 @@ export class ClusterHost implements ClusterCallbacks {
 
   /** Without `millis`, until the next input. */
   #startSleep(millis: number | undefined): void {
-    if (this.activity) this.#slept.since = performance.now();
+    if (this.activity) this.#sleepTime.start();
     if (millis === undefined) return;
-    this.#sleep = this.#platform.sleep(() => this.#isIterationScheduled || this.#runIteration(true), millis);
+    this.#sleep = this.#platform.sleep(() => {
+      if (!this.#isIterationScheduled) this.#runIteration(true);
+    }, millis);
     this.#sleep.hold(this.#keepsProcessAlive);
   }
 
   #cancelSleep(): void {
     this.#sleep?.cancel();
     this.#sleep = undefined;
-    if (this.activity) this.#slept = { millis: this.timeoutClock, since: NaN };
+    this.#sleepTime.stop();
   }
 
   /** A process that hangs because of a forgotten client would not say why. */
   #warnAboutIdleClients(): void {
+    if (this.#hasWarnedAboutIdleClients || this.#clients.size === 0) return;
     const clients = [...this.#clients.values()];
-    const isAwaited =
-      this.#timers.size + this.#actions.size + this.#connections.size > 0 ||
-      clients.some((client) => client.hasPendingCalls());
-    if (
-      clients.length === 0 ||
-      isAwaited ||
-      performance.now() - (this.#idleSince ??= performance.now()) < IDLE_WARNING_MILLIS
-    ) {
-      return;
-    }
-    const names = [...new Set(clients.map(({ kind, clientId }) => `the ${kind} '${clientId}'`))].join(', ');
-    const line = `kafka-shore: only these clients keep the process alive: ${names}. Disconnect them, or call shore.close().`;
-    if (this.#platform.warnIfOtherwiseIdle?.(line)) this.#idleSince = Infinity;
+    const hasOtherWork = this.#timers.size + this.#actions.size + this.#connections.size > 0;
+    if (hasOtherWork || clients.some((client) => client.hasPendingCalls())) return;
+    this.#idleSince ??= performance.now();
+    if (performance.now() - this.#idleSince < IDLE_WARNING_MILLIS) return;
+    const names = new Set(clients.map(({ kind, clientId }) => `the ${kind} '${clientId}'`));
+    const problem = `only these clients keep the process alive: ${[...names].join(', ')}`;
+    const line = `kafka-shore: ${problem}. Disconnect them, or call shore.close().`;
+    this.#hasWarnedAboutIdleClients = this.#platform.warnIfOtherwiseIdle?.(line) ?? false;
   }
 
   /** Whether someone is waiting for the cluster, so that its timer must keep the process alive. */
   get #keepsProcessAlive(): boolean {
-    return (
-      this.#heldConnections + this.#clients.size + this.#timers.size + this.#actions.size > 0 ||
-      this.#booting !== undefined ||
-      this.#stopping !== undefined
-    );
+    const isInUse = this.#heldConnections + this.#clients.size + this.#timers.size + this.#actions.size > 0;
+    return isInUse || this.#booting !== undefined || this.#stopping !== undefined;
   }
 
   /** Calls the core. A panic ends this cluster and no other. */
@@ -553,8 +560,7 @@ export class ClusterHost implements ClusterCallbacks {
   }
 
   #discardNodes(): void {
-    for (const [name, saved] of this.#rules) saved.hits = this.#cluster.ruleHits(name) ?? saved.hits;
-    this.#rules.clear();
+    this.rules.saveFinalHits();
     this.#cluster.kill();
     this.#iterations += 1;
     this.#cancelSleep();
@@ -586,11 +592,14 @@ export class ClusterHost implements ClusterCallbacks {
   /** Lets consumers leave their groups, so that no rebalance waits for them. Times out if no broker is running. */
   async #closeClients(): Promise<void> {
     if (this.#clients.size === 0) return;
-    const closed = new Promise<void>((resolve) => (this.#clientsClosed = resolve));
-    this.#call((cluster) => [...this.#clients.keys()].forEach((client) => cluster.closeClient(client)));
+    const closed = new Deferred();
+    this.#clientsClosed = closed;
+    this.#call((cluster) => {
+      for (const client of [...this.#clients.keys()]) cluster.closeClient(client);
+    });
     this.#scheduleIteration();
-    const timeout = this.#platform.sleep(() => this.#clientsClosed?.(), MAX_CLOSE_MILLIS);
-    await closed;
+    const timeout = this.#platform.sleep(() => closed.resolve(), MAX_CLOSE_MILLIS);
+    await closed.promise;
     timeout.cancel();
   }
 
@@ -603,10 +612,8 @@ export class ClusterHost implements ClusterCallbacks {
 }
 
 function panicError(error: unknown): CoreFailedError {
-  return new CoreFailedError(
-    `The broker failed, which is a bug in kafka-shore: ${takePanicMessage() ?? messageOf(error)}`,
-    error,
-  );
+  const reason = takePanicMessage() ?? messageOf(error);
+  return new CoreFailedError(`The broker failed, which is a bug in kafka-shore: ${reason}`, error);
 }
 
 /** Calls a user's listener. An error that it throws is reported as uncaught and does not affect the core. */

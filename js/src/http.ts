@@ -33,7 +33,8 @@ export async function listenForHttp(port: number, credentials: Credentials): Pro
     response.writeHead(status, { 'Content-Type': 'application/json', ...challenge }).end(body);
   });
   limitConnections(server, anonymous);
-  await once(server.listen(port, '127.0.0.1'), 'listening').catch((error: unknown) => {
+  server.listen(port, '127.0.0.1');
+  await once(server, 'listening').catch((error: unknown) => {
     throw new ListenError(`cannot listen on port ${port} of --http: ${messageOf(error)}`, error);
   });
   return server;
@@ -67,7 +68,8 @@ async function respond(request: IncomingMessage, closed: AbortSignal): Promise<H
     return failure(413, `The body has more than ${MAX_BODY_BYTES} bytes.`);
   }
   const body = Buffer.concat(await request.toArray());
-  return (await newestCluster()).requestHttp(request.method!, request.url!, request.rawHeaders, body, closed);
+  const host = await newestCluster();
+  return host.requestHttp(request.method!, request.url!, request.rawHeaders, body, closed);
 }
 
 function failure(status: number, error: string): HttpResponse {

@@ -1,4 +1,5 @@
 import { toBuffer } from './bytes.js';
+import { ErrorCode } from './error-codes.js';
 import { BrokerError, ClosedError, InvalidOptionError } from './errors.js';
 import type { ClusterHost } from './host.js';
 import { AssignerProtocol } from './kafka/assigners.js';
@@ -6,13 +7,10 @@ import { CoreClient } from './kafka/core-client.js';
 import { BEGINNING, END } from './kafka/offsets.js';
 import { decodeRecords } from './kafka/records.js';
 import { readRetry } from './kafka/retry.js';
-import type { GroupDescription } from './kafka/types/common.js';
-import type { ProducerState, StoredRecord, TopicOptions, TransactionState } from './types.js';
+import type { GroupDescription, MemberDescription } from './kafka/types/common.js';
+import type { ProducerState, RecordsOptions, StoredRecord, TopicOptions, TransactionState } from './types.js';
 import type { AdminCall, CallOutcome, Failure, GroupOffset, ListedOffset } from './wasm/kafka_shore.js';
 
-export const UNKNOWN_TOPIC = 3;
-const LEADER_NOT_AVAILABLE = 5;
-const NETWORK_EXCEPTION = 13;
 const TIMEOUT_MILLIS = 30_000;
 
 /** The records of a partition from some offset on. */
@@ -57,11 +55,10 @@ export class Inspector {
   }
 
   /** Reads one partition or all, up to their current end. */
-  async records(topic: string, partition: number | undefined, readUncommitted: boolean): Promise<StoredRecord[]> {
-    const readings = this.partitionsOf(topic, partition).map((partition) =>
-      this.read(topic, partition, { readUncommitted }),
-    );
-    return (await Promise.all(readings)).flatMap(({ records }) => records);
+  async records(topic: string, { partition, readUncommitted }: RecordsOptions): Promise<StoredRecord[]> {
+    const partitions = this.partitionsOf(topic, partition);
+    const results = await Promise.all(partitions.map((index) => this.read(topic, index, { readUncommitted })));
+    return results.flatMap(({ records }) => records);
   }
 
   async producers(topic: string, partition: number): Promise<ProducerState[]> {
@@ -78,7 +75,9 @@ export class Inspector {
       const ids = await this.#call<string[]>('list transactions', { type: 'listTransactions', broker });
       return this.#call('describe transactions', { type: 'describeTransactions', broker, ids });
     };
-    return (await Promise.all([...this.#client.host.readyBrokers()].map(describe))).flat();
+    const brokers = [...this.#client.host.readyBrokers()];
+    const byBroker = await Promise.all(brokers.map(describe));
+    return byBroker.flat();
   }
 
   /** Includes the partitions that the members have subscribed to, but have not committed an offset for. */
@@ -90,30 +89,34 @@ export class Inspector {
       group,
       partitions: null,
     });
-    const subscribed = members.flatMap(({ memberMetadata: bytes }) =>
-      bytes.length > 0 ? AssignerProtocol.MemberMetadata.decode(toBuffer(bytes))!.topics : [],
-    );
-    const { host } = this.#client;
     // A consumer whose session has expired is no member, but it will join again.
-    const consumers = [...host.consumers].filter(({ groupId }) => groupId === group);
-    subscribed.push(...consumers.flatMap(({ topics }) => [...topics.keys()]));
-    const offsetOf = (topic: string, partition: number): number => {
-      const found = Number(
-        committed.find((entry) => entry.topic === topic && entry.partition === partition)?.offset ?? -1,
-      );
+    const consumers = this.#client.host.consumersOf(group);
+    const topics = new Set([
+      ...members.flatMap(subscribedTopicsOf),
+      ...consumers.flatMap((consumer) => [...consumer.topics.keys()]),
+      ...committed.map(({ topic }) => topic),
+    ]);
+    const nextOffsetOf = (topic: string, partition: number): number => {
+      const commit = committed.find((entry) => entry.topic === topic && entry.partition === partition);
+      if (commit && Number(commit.offset) >= 0) return Number(commit.offset);
       const starts = consumers.map(({ startOffsets }) => startOffsets.get(`${topic}-${partition}`) ?? 0);
-      return found >= 0 ? found : Math.max(0, ...starts);
+      return Math.max(0, ...starts);
     };
-    const partitions = [...new Set([...subscribed, ...committed.map(({ topic }) => topic)])].flatMap((topic) =>
-      Array.from(this.#leaders(topic), (_, partition) => ({ topic, partition, offset: offsetOf(topic, partition) })),
-    );
+    const partitions = [];
+    for (const topic of topics) {
+      for (const partition of this.#leaders(topic).keys()) {
+        partitions.push({ topic, partition, offset: nextOffsetOf(topic, partition) });
+      }
+    }
     return { state, members: members.length, partitions };
   }
 
   /** All partitions of a topic, or only one. Fails if they do not exist. */
   partitionsOf(topic: string, only: number | undefined): number[] {
     const count = this.#leaders(topic).length;
-    if (count === 0) throw new BrokerError(UNKNOWN_TOPIC, `The topic '${topic}' does not exist.`);
+    if (count === 0) {
+      throw new BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `The topic '${topic}' does not exist.`);
+    }
     if (only !== undefined && only >= count) {
       throw new InvalidOptionError(`${topic} has no partition ${only}; its partitions are 0 to ${count - 1}`);
     }
@@ -121,10 +124,11 @@ export class Inspector {
   }
 
   leaderOf(topic: string, partition: number): number {
-    const leader = this.#leaders(topic)[this.partitionsOf(topic, partition)[0]!]!;
+    const [index] = this.partitionsOf(topic, partition);
+    const leader = this.#leaders(topic)[index!]!;
     if (this.#client.host.readyBrokers().includes(leader)) return leader;
     throw new BrokerError(
-      LEADER_NOT_AVAILABLE,
+      ErrorCode.LEADER_NOT_AVAILABLE,
       `${topic}-${partition} has no running leader. Start its broker, or let time pass until another one leads.`,
     );
   }
@@ -135,38 +139,33 @@ export class Inspector {
     partition: number,
     { from = 0, limit = Infinity, readUncommitted = false },
   ): Promise<ReadResult> {
-    const [operation, at, broker] = [
-      `read ${topic}-${partition}`,
-      { topic, partition },
-      this.leaderOf(topic, partition),
-    ];
-    const list = async (timestamp: number) =>
-      Number(
-        (await this.#call<ListedOffset[]>(operation, { type: 'listOffsets', partition: at, timestamp, broker }))[0]!
-          .offset,
-      );
-    // A new leader refuses to name its end while that could be below the end of the old one. Only this clock waits for it.
-    const [first] = await Promise.all([list(BEGINNING), this.#client.host.activity && list(END)]);
+    const operation = `read ${topic}-${partition}`;
+    const target = { broker: this.leaderOf(topic, partition), partition: { topic, partition } };
+    const listOffset = async (timestamp: number): Promise<number> => {
+      const [listed] = await this.#call<ListedOffset[]>(operation, { type: 'listOffsets', ...target, timestamp });
+      return Number(listed!.offset);
+    };
+    const queries = [listOffset(BEGINNING)];
+    // A new leader refuses this query while its end could be below that of the old one. The error makes the caller
+    // retry, which costs no time with `clock: 'auto'`.
+    if (this.#client.host.activity) queries.push(listOffset(END));
+    const [logStart] = await Promise.all(queries);
     const records: StoredRecord[] = [];
-    from = Math.max(from, first);
-    for (let end = Infinity; from < end && records.length < limit; ) {
-      const fetched = await this.#call<Uint8Array>(operation, {
-        type: 'fetch',
-        broker,
-        partition: at,
-        offset: from,
-        readUncommitted,
-      });
+    let next = Math.max(from, logStart!);
+    let end = Infinity;
+    while (next < end && records.length < limit) {
+      const request: AdminCall = { type: 'fetch', ...target, offset: next, readUncommitted };
+      const fetched = await this.#call<Uint8Array>(operation, request);
       const { messages, position, highWatermark } = decodeRecords(fetched)[0]!;
       for (const { offset, timestamp, key, value, headers } of messages) {
-        if (Number(offset) >= from) records.push({ partition, offset, timestamp, key, value, headers });
+        if (Number(offset) >= next) records.push({ partition, offset, timestamp, key, value, headers });
       }
       // An open transaction stops the read before the high watermark.
-      if (position <= from) break;
+      if (position <= next) break;
       end = Math.min(end, highWatermark);
-      from = position;
+      next = position;
     }
-    return { records, position: from };
+    return { records, position: next };
   }
 
   #leaders(topic: string): Int32Array {
@@ -175,17 +174,30 @@ export class Inspector {
 
   /** Turns the errors of kafkajs, and errors within the result, into those of our own API. */
   async #call<T>(operation: string, call: AdminCall): Promise<T> {
-    const fail = ({ code, message, name }: { code?: number | null; message: string; name?: string }): never => {
-      if (typeof code === 'number') throw new BrokerError(code, `The broker cannot ${operation}: ${message}`);
-      if (name === 'KafkaJSNonRetriableError') throw new InvalidOptionError(message);
-      throw name?.includes('Connection')
-        ? new ClosedError('The broker closed the connection.')
-        : new BrokerError(NETWORK_EXCEPTION, `The broker cannot ${operation}: ${message}`);
-    };
-    const send = async () =>
-      this.#client.expect<T>(this.#client.use((cluster, id) => cluster.callAdmin(id, call, TIMEOUT_MILLIS, 0)));
-    const result = await send().catch(fail);
-    const error = Array.isArray(result) && (result as { error?: Failure }[]).find((entry) => entry.error)?.error;
-    return error ? fail(error) : result;
+    let result: T;
+    try {
+      const callId = this.#client.use((cluster, id) => cluster.callAdmin(id, call, TIMEOUT_MILLIS, 0));
+      result = await this.#client.expect<T>(callId);
+    } catch (error) {
+      throw toOwnError(operation, error as Error);
+    }
+    const entries: { error?: Failure }[] = Array.isArray(result) ? result : [];
+    for (const { error } of entries) {
+      if (error) throw toOwnError(operation, error);
+    }
+    return result;
   }
+}
+
+function toOwnError(operation: string, error: { code?: number | null; message: string; name?: string }): Error {
+  const message = `The broker cannot ${operation}: ${error.message}`;
+  if (typeof error.code === 'number') return new BrokerError(error.code, message);
+  if (error.name === 'KafkaJSNonRetriableError') return new InvalidOptionError(error.message);
+  if (error.name?.includes('Connection')) return new ClosedError('The broker closed the connection.');
+  return new BrokerError(ErrorCode.NETWORK_EXCEPTION, message);
+}
+
+function subscribedTopicsOf({ memberMetadata }: MemberDescription): string[] {
+  if (memberMetadata.length === 0) return [];
+  return AssignerProtocol.MemberMetadata.decode(toBuffer(memberMetadata))!.topics;
 }

@@ -1,7 +1,7 @@
 import type { Server, Socket } from 'node:net';
 
 import { InvalidOptionError, ListenError, messageOf } from './errors.js';
-import type { ClusterHost } from './host.js';
+import type { ClusterHost, Peer } from './host.js';
 import type { Listener, ListenOptions } from './types.js';
 
 /** The listener stops reading from a client that has not read this many bytes of its responses. */
@@ -31,34 +31,35 @@ export async function listen(
   return {
     host: bound.address,
     port: bound.port,
-    close: () =>
-      (closing ??= new Promise((resolve) => {
+    close() {
+      closing ??= new Promise((resolve) => {
         server.close(() => resolve());
         for (const socket of sockets) socket.destroy();
-      })),
+      });
+      return closing;
+    },
   };
 }
 
 function attach(host: ClusterHost, broker: number, socket: Socket, idleMillis: number): void {
   let isMuted = false;
-  const updateFlow = (): void =>
-    void (isMuted || socket.writableLength > MAX_UNREAD_BYTES ? socket.pause() : socket.resume());
-  const connection = host.connect(
-    {
-      data(bytes) {
-        if (!socket.write(bytes)) updateFlow();
-      },
-      ended: () => socket.destroySoon(),
-      mute(muted) {
-        isMuted = muted;
-        updateFlow();
-      },
+  const updateFlow = (): void => {
+    if (isMuted || socket.writableLength > MAX_UNREAD_BYTES) socket.pause();
+    else socket.resume();
+  };
+  const peer: Peer = {
+    data(bytes) {
+      if (!socket.write(bytes)) updateFlow();
     },
-    broker,
-    socket.remoteAddress ?? 'unknown',
-    // The TCP socket already keeps the process alive.
-    false,
-  );
+    ended: () => socket.destroySoon(),
+    mute(muted) {
+      isMuted = muted;
+      updateFlow();
+    },
+  };
+  // The TCP socket already keeps the process alive.
+  const isHeld = false;
+  const connection = host.connect(peer, broker, socket.remoteAddress ?? 'unknown', isHeld);
   socket.on('data', (bytes) => host.write(connection, bytes));
   socket.on('drain', updateFlow);
   socket.on('end', () => host.disconnect(connection));

@@ -7,14 +7,14 @@ import { runInThisContext } from 'node:vm';
 
 import { StoreFailedError, UnsupportedError, messageOf } from './errors.js';
 import { listen } from './listener.js';
-import type { Platform, Sleep } from './platform.js';
+import type { AsyncContext, Platform, Sleep } from './platform.js';
 import { FileStore } from './store/file.js';
 import { initSync, Store } from './wasm/kafka_shore.js';
 
 /** Jest gives each test file a copy of `process`, whose `nextTick` its fake timers replace. */
 const realProcess = runInThisContext('process') as NodeJS.Process;
 const { nextTick } = realProcess;
-const context = new AsyncLocalStorage<any>();
+const context = new AsyncLocalStorage<unknown>();
 const sleeps = new Set<NodeJS.Timeout>();
 
 export const node: Platform = {
@@ -47,16 +47,20 @@ export const node: Platform = {
         sleeps.delete(timer);
         clearTimeout(timer);
       },
-      hold: (isHeld) => void (isHeld ? timer.ref() : timer.unref()),
+      hold(isHeld) {
+        if (isHeld) timer.ref();
+        else timer.unref();
+      },
     };
   },
-  asyncContext: () => context,
+  asyncContext: <T>() => context as AsyncContext<T>,
   catchRejections(claim) {
     // Node calls all listeners, and that of a test runner would fail the test.
     const others = realProcess.listeners('unhandledRejection');
     const listener = (reason: unknown, promise: Promise<unknown>): void => {
       if (claim(reason)) return;
-      if (others.length === 0 && realProcess.listenerCount('unhandledRejection') === 1) throw reason;
+      const isOnlyListener = others.length === 0 && realProcess.listenerCount('unhandledRejection') === 1;
+      if (isOnlyListener) throw reason;
       for (const other of others) other(reason, promise);
     };
     realProcess.removeAllListeners('unhandledRejection').on('unhandledRejection', listener);
@@ -68,7 +72,8 @@ export const node: Platform = {
   warnIfOtherwiseIdle(line) {
     // Pipes and terminals are the standard streams. The timer whose callback runs now is still listed.
     const resources = process.getActiveResourcesInfo().filter((name) => name !== 'PipeWrap' && name !== 'TTYWrap');
-    if (resources.length > [...sleeps].filter((timer) => timer.hasRef()).length + 1) return false;
+    const heldSleeps = [...sleeps].filter((timer) => timer.hasRef());
+    if (resources.length > heldSleeps.length + 1) return false;
     // A test runner may have torn down its console by now.
     writeSync(2, `${line}\n`);
     return true;

@@ -1,3 +1,4 @@
+import { isSameBytes } from './bytes.js';
 import { InvalidOptionError, messageOf } from './errors.js';
 import type { ClusterHost } from './host.js';
 import type { Listener, ListenOptions, WasmSource } from './types.js';
@@ -63,20 +64,17 @@ export function currentPlatform(): Platform {
 
 /** Loads the core at the first call. Later calls may pass the same code again, but no other. */
 export async function loadCore(wasmOption: WasmSource | undefined): Promise<void> {
-  if (!loading) {
-    loading = load(wasmOption).catch((error: unknown) => {
-      loading = undefined;
-      throw error;
-    });
-    await loading;
-  } else if (wasmOption === undefined) {
-    await loading;
-  } else if (
-    !isSameCode(await readCode(wasmOption), await loading.then(async () => ownCode ?? readCode(await packagedWasm!())))
-  ) {
-    throw new InvalidOptionError(
-      "the option 'wasm' is not the code that the first call of create() loaded; all clusters of a process share that one",
-    );
+  const isFirstCall = loading === undefined;
+  loading ??= load(wasmOption).catch((error: unknown) => {
+    loading = undefined;
+    throw error;
+  });
+  if (isFirstCall || wasmOption === undefined) return loading;
+  const [code] = await Promise.all([readCode(wasmOption), loading]);
+  const loadedCode = ownCode ?? (await readCode(await packagedWasm!()));
+  if (!isSameCode(code, loadedCode)) {
+    const problem = "the option 'wasm' is not the code that the first call of create() loaded";
+    throw new InvalidOptionError(`${problem}; all clusters of a process share that one`);
   }
 }
 
@@ -86,7 +84,8 @@ async function load(wasmOption: WasmSource | undefined): Promise<void> {
     throw new InvalidOptionError("kafka-shore/slim needs the option 'wasm': the bytes of kafka-shore/kafka-shore.wasm");
   }
   const code = await readCode(source);
-  await currentPlatform().instantiate(code instanceof WebAssembly.Module ? code : await compile(code));
+  const module = code instanceof WebAssembly.Module ? code : await compile(code);
+  await currentPlatform().instantiate(module);
   if (wasmOption !== undefined) ownCode = code;
 }
 
@@ -108,5 +107,5 @@ async function readCode(source: WasmSource): Promise<Code> {
 /** A module equals only itself. */
 function isSameCode(one: Code, other: Code): boolean {
   if (one instanceof WebAssembly.Module || other instanceof WebAssembly.Module) return one === other;
-  return one.length === other.length && one.every((byte, index) => byte === other[index]);
+  return isSameBytes(one, other);
 }

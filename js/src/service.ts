@@ -54,9 +54,9 @@ export class Supervisor<T = unknown> {
   }
 
   /** Whether the service is about to consume in this group again. */
-  isReturningTo(group: string): boolean {
-    const isBack = ({ groupId, process }: RunningConsumer): boolean => groupId === group && process === this.#process;
-    return !this.#isReady && this.groups.has(group) && ![...this.#host.consumers].some(isBack);
+  willRejoin(group: string): boolean {
+    const hasRejoined = this.#host.consumersOf(group).some(({ process }) => process === this.#process);
+    return !this.#isReady && this.groups.has(group) && !hasRejoined;
   }
 
   /** Ends the service with its cluster. Pending calls stay pending, because their test is over. */
@@ -79,17 +79,25 @@ export class Supervisor<T = unknown> {
       this.#isReady = true;
       this.#ready.resolve({ process, value });
     };
-    const onFailure = (error: unknown): void => {
-      if (process.hasEnded) return;
-      this.#host.programErrors.set(`The start of the service '${this.#name}'`, messageOf(error));
-      const reason = (error ?? new Error(`The start of the service '${this.#name}' threw ${error}.`)) as Error;
-      if (++this.#failedStarts >= MAX_FAILED_STARTS) return this.#giveUp(reason);
-      // `explore` has the error in its report.
-      const warning = `kafka-shore: the service '${this.#name}' restarts, because it threw: ${messageOf(error)}`;
-      if (!this.#host.activity?.observer) console.warn(warning);
-      process.crash(`its start threw: ${messageOf(error)}`);
-    };
-    runAs({ process }, async () => this.#start(process.context())).then(onReady, onFailure);
+    const started = runAs({ process }, async () => this.#start(process.context()));
+    started.then(onReady, (error: unknown) => this.#handleFailedStart(process, error));
+  }
+
+  #handleFailedStart(process: ServiceProcess, error: unknown): void {
+    if (process.hasEnded) return;
+    const source = `The start of the service '${this.#name}'`;
+    const message = messageOf(error);
+    this.#host.programErrors.set(source, message);
+    this.#failedStarts += 1;
+    if (this.#failedStarts >= MAX_FAILED_STARTS) {
+      this.#giveUp((error as Error | undefined) ?? new Error(`${source} threw ${error}.`));
+      return;
+    }
+    // `explore` has the error in its report.
+    if (!this.#host.activity?.observer) {
+      console.warn(`kafka-shore: the service '${this.#name}' restarts, because it threw: ${message}`);
+    }
+    process.crash(`its start threw: ${message}`);
   }
 
   #crash(process: ServiceProcess, cause: string | undefined): void {
@@ -101,10 +109,10 @@ export class Supervisor<T = unknown> {
     // release, or it could take a lock that nobody frees.
     void this.#host.startTimer(0).done.then(() => process.release());
     const pause = runAs(TEST, () => this.#host.sleep(RESTART_MILLIS, 'work'));
-    pause.then(
-      () => this.#stopReason || this.#startProcess(),
-      () => this.end(),
-    );
+    const restart = (): void => {
+      if (!this.#stopReason) this.#startProcess();
+    };
+    pause.then(restart, () => this.end());
   }
 
   #giveUp(error: Error): void {
@@ -163,10 +171,11 @@ export class ServiceProcess {
   }
 
   context(): ServiceContext {
-    const asProcess = <T>(run: () => T): T => runAs({ process: this }, run);
     return {
-      kafka: (config = {}) =>
-        asProcess(() => kafkaOf({ clientId: this.name, ...check('the config', config, OBJECT) }, this.#host)),
+      kafka: (config = {}) => {
+        check('the config', config, OBJECT);
+        return runAs({ process: this }, () => kafkaOf({ clientId: this.name, ...config }, this.#host));
+      },
       sleep: async (millis) => this.#host.sleep(check('the time', millis, MILLIS), 'work', this),
       signal: this.#controller.signal,
       crash: () => this.crash('it called crash()'),

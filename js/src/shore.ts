@@ -5,6 +5,7 @@ import {
   FLAG,
   FUNCTION,
   MILLIS,
+  MIN_INT,
   NAME,
   OBJECT,
   TEXT,
@@ -17,6 +18,7 @@ import {
   readConfigs,
 } from './arguments.js';
 import { toBuffer } from './bytes.js';
+import { groupHasConsumed, querySucceeds, readTotalLag, topicExists, topicHasRecords } from './conditions.js';
 import {
   ClosedError,
   InvalidOptionError,
@@ -58,7 +60,7 @@ import type {
   WaitOptions,
 } from './types.js';
 import { parseUri } from './uri.js';
-import { consumedWait, lagOf, recordsWait, waitFor, type Wait } from './waiting.js';
+import { waitFor, type Condition } from './waiting.js';
 import { Store, brokerConfigNames, type Layout, type NodeOptions } from './wasm/kafka_shore.js';
 
 interface Address {
@@ -70,6 +72,7 @@ interface Address {
 const IN_PROCESS: Address = { host: 'kafka-shore', port: 9092 };
 /** A broker that has crashed more often than this is not started again. */
 const MAX_CRASHES = 3;
+const MAX_BROKERS = 100;
 const MAX_FAST_FORWARD_MILLIS = 10 * 365 * 24 * 3_600_000;
 /**
  * The time at which a cluster with a seed starts.
@@ -87,7 +90,7 @@ const clusters = new Set<KafkaShore>();
 /** The default cluster while it starts. Clients create it if the process has no cluster. */
 let starting: Promise<KafkaShore> | undefined;
 /** The cluster that `new Kafka` has started because there was none. */
-let implicit: KafkaShore | undefined;
+let implicitCluster: KafkaShore | undefined;
 let configNames: string[] | undefined;
 
 /** A Kafka cluster in this process. */
@@ -114,8 +117,6 @@ export class KafkaShore implements AsyncDisposable {
   #crash: Error | undefined;
   #crashes = 0;
   #ruleCount = 0;
-  /** The rules that the test has not removed, by name. */
-  readonly #rules = new Map<string, { hits(): number; text: string }>();
 
   private constructor(platform: Platform, store: Store, layout: Layout, options: ClusterOptions) {
     if (!(store instanceof Store)) {
@@ -125,10 +126,8 @@ export class KafkaShore implements AsyncDisposable {
     this.#store = store;
     this.#options = options;
     this.#layout = layout;
-    this.#advertised = consecutiveAddresses(
-      options.isSealed ? { ...IN_PROCESS, host: 'localhost' } : IN_PROCESS,
-      layout.brokers,
-    );
+    const firstAddress = options.isSealed ? { ...IN_PROCESS, host: 'localhost' } : IN_PROCESS;
+    this.#advertised = consecutiveAddresses(firstAddress, layout.brokers);
     this.#clusterId = store.clusterId;
     const events = {
       log: (line: string) => this.#emit('log', line),
@@ -142,10 +141,9 @@ export class KafkaShore implements AsyncDisposable {
   /** Opens or creates the store at `uri` and starts a cluster on it. */
   static create(uri: string, options?: CreateOptions): Promise<KafkaShore>;
   static async create(first?: string | CreateOptions, options?: CreateOptions): Promise<KafkaShore> {
-    const hasUri = options !== undefined || !(first === undefined || OBJECT[1](first));
-    return hasUri
-      ? KafkaShore.#start(first ?? 'memory://', options === undefined ? {} : options, false)
-      : KafkaShore.#start('memory://', (first ?? {}) as CreateOptions, false);
+    if (options !== undefined) return KafkaShore.#start(first ?? 'memory://', options);
+    if (OBJECT.isValid(first)) return KafkaShore.#start('memory://', first as CreateOptions);
+    return KafkaShore.#start(first ?? 'memory://', {});
   }
 
   /**
@@ -154,7 +152,7 @@ export class KafkaShore implements AsyncDisposable {
    * @internal
    */
   static async seal(options: CreateOptions): Promise<{ shore: KafkaShore; host: ClusterHost; discard(): void }> {
-    const shore = await KafkaShore.#start('memory://', { ...options, clock: 'auto' }, true);
+    const shore = await KafkaShore.#start('memory://', { ...options, clock: 'auto' }, { isSealed: true });
     const discard = (): void => {
       clusters.delete(shore);
       shore.#closed = Promise.resolve();
@@ -167,7 +165,7 @@ export class KafkaShore implements AsyncDisposable {
     return { shore, host: shore.#host, discard };
   }
 
-  static async #start(uri: unknown, options: CreateOptions, isSealed: boolean): Promise<KafkaShore> {
+  static async #start(uri: unknown, options: CreateOptions, { isSealed = false } = {}): Promise<KafkaShore> {
     const location = parseUri(uri);
     const clusterOptions = { ...readOptions(options), isSealed };
     if (options.seed !== undefined && location.kind !== 'memory') {
@@ -177,7 +175,8 @@ export class KafkaShore implements AsyncDisposable {
     }
     await loadCore(options.wasm);
     for (const name of Object.keys(clusterOptions.configs)) {
-      checkName('broker config', name, (configNames ??= brokerConfigNames()));
+      configNames ??= brokerConfigNames();
+      checkName('broker config', name, configNames);
     }
     const platform = currentPlatform();
     const store = location.kind === 'memory' ? Store.inMemory(options.seed) : await platform.openStore(location);
@@ -188,13 +187,7 @@ export class KafkaShore implements AsyncDisposable {
       const shore = new KafkaShore(platform, store, layout, clusterOptions);
       await shore.#boot();
       clusters.add(shore);
-      const early = implicit ? [...implicit.#host.clientIds] : [];
-      if (early.length > 0) {
-        console.warn(
-          `kafka-shore: these clients connected before KafkaShore.create(), so they use another cluster: ${early.join(', ')}`,
-        );
-      }
-      implicit = undefined;
+      KafkaShore.#warnAboutEarlyClients();
       return shore;
     } catch (error) {
       await store.close();
@@ -202,16 +195,33 @@ export class KafkaShore implements AsyncDisposable {
     }
   }
 
+  static #warnAboutEarlyClients(): void {
+    if (!implicitCluster) return;
+    const clientIds = [...implicitCluster.#host.clientIds];
+    implicitCluster = undefined;
+    if (clientIds.length === 0) return;
+    const problem = 'these clients connected before KafkaShore.create(), so they use another cluster';
+    console.warn(`kafka-shore: ${problem}: ${clientIds.join(', ')}`);
+  }
+
+  // Tells `new Kafka` where to find its cluster.
   static {
-    const start = () =>
-      (starting ??= this.create('memory://')
-        .then((shore) => (implicit = shore))
-        .finally(() => (starting = undefined)));
-    const peek = () => {
+    const peek = (): ClusterHost | undefined => {
       const newest = [...clusters].at(-1);
-      return newest && newest.#host;
+      return newest ? newest.#host : undefined;
     };
-    provideCluster({ peek, find: async () => peek() ?? (await start()).#host });
+    const find = async (): Promise<ClusterHost> => {
+      const host = peek();
+      if (host) return host;
+      starting ??= KafkaShore.create();
+      try {
+        implicitCluster = await starting;
+        return implicitCluster.#host;
+      } finally {
+        starting = undefined;
+      }
+    };
+    provideCluster({ peek, find });
   }
 
   /** Clients of this cluster, with the API of kafkajs. */
@@ -244,7 +254,7 @@ export class KafkaShore implements AsyncDisposable {
 
   /** One of the brokers, whose ids are 1 and up. */
   broker(id: number): BrokerControl {
-    if (!(Number.isInteger(id) && id >= 1 && id <= this.#layout.brokers)) {
+    if (!integer(1, this.#layout.brokers).isValid(id)) {
       throw new InvalidOptionError(`there is no broker ${format(id)}; the brokers are 1 to ${this.#layout.brokers}`);
     }
     return {
@@ -329,21 +339,11 @@ export class KafkaShore implements AsyncDisposable {
           `This cluster already listens on ${this.#listener.host}:${this.#listener.port}; close that listener first.`,
         );
       }
-      const listeners: Listener[] = [];
-      const closeAll = async (): Promise<void> => void (await Promise.all(listeners.map((opened) => opened.close())));
-      try {
-        for (let broker = 1; broker <= this.#layout.brokers; broker++) {
-          const port = options.port ? options.port + broker - 1 : options.port;
-          listeners.push(await this.#platform.listen(this.#host, broker, { ...options, port }));
-        }
-      } catch (error) {
-        await closeAll();
-        throw error;
-      }
+      const listeners = await this.#listenForEachBroker(options);
       const [first] = listeners as [Listener];
       const close = async (): Promise<void> => {
         if (this.#listener === listener) this.#listener = undefined;
-        await closeAll();
+        await closeAll(listeners);
       };
       const listener: Listener = { host: first.host, port: first.port, close };
       this.#listener = listener;
@@ -351,9 +351,9 @@ export class KafkaShore implements AsyncDisposable {
         host: options.advertisedHost ?? advertisedHostFor(opened.host),
         port: options.advertisedPort ? options.advertisedPort + index : opened.port,
       }));
-      const now = this.now();
+      const timeBeforeStop = this.now();
       await this.#host.stop();
-      await this.#boot(this.#options.seed === undefined ? this.now() : now);
+      await this.#boot(this.#options.seed === undefined ? this.now() : timeBeforeStop);
       return listener;
     });
   }
@@ -361,22 +361,11 @@ export class KafkaShore implements AsyncDisposable {
   /** Creates a topic with a CreateTopics request. */
   async createTopic(name: string, options: TopicOptions = {}): Promise<void> {
     check('a topic', name, NAME);
-    const configs = readConfigs(
-      checkOptions(options, { partitions: integer(-(2 ** 31)), replication: integer(-1, 32_767), configs: OBJECT })
-        .configs ?? {},
-    );
+    checkOptions(options, { partitions: integer(MIN_INT), replication: integer(-1, 32_767), configs: OBJECT });
+    const configs = readConfigs(options.configs ?? {});
     await this.#inspect((inspector) => inspector.createTopic(name, options, configs));
     // Metadata takes time to reach the brokers of a sealed cluster.
-    if (this.#options.isSealed) {
-      await this.#wait(
-        {
-          goal: name,
-          attempt: async () =>
-            this.#host.use((cluster) => cluster.leaders(name)).length > 0 ? { result: 0 } : undefined,
-        },
-        {},
-      );
-    }
+    if (this.#options.isSealed) await this.#wait(topicExists(this.#host, name));
   }
 
   /**
@@ -384,37 +373,30 @@ export class KafkaShore implements AsyncDisposable {
    */
   async records(topic: string, options: RecordsOptions = {}): Promise<StoredRecord[]> {
     check('a topic', topic, NAME);
-    const { partition, readUncommitted = false } = checkOptions(options, {
-      partition: PARTITION,
-      readUncommitted: FLAG,
-    });
-    return this.#inspect((inspector) => inspector.records(topic, partition, readUncommitted));
+    checkOptions(options, { partition: PARTITION, readUncommitted: FLAG });
+    return this.#inspect((inspector) => inspector.records(topic, options));
   }
 
   /** Waits until a topic has at least `count` records, and returns them all. The topic need not exist yet. */
   async waitForRecords(topic: string, options: WaitForRecordsOptions = {}): Promise<StoredRecord[]> {
     checkOptions(options, { count: integer(0), partition: PARTITION, readUncommitted: FLAG, timeout: MILLIS });
-    return this.#wait(recordsWait(check('a topic', topic, NAME), options), options);
+    check('a topic', topic, NAME);
+    return this.#wait(topicHasRecords(topic, options), options);
   }
 
   /** Waits until a group has committed all records of its topics, and its handlers have returned. */
   async waitUntilConsumed(groupId: string, options: WaitOptions = {}): Promise<void> {
-    await this.#wait(
-      consumedWait(this.#openHost(), check('a group id', groupId, NAME)),
-      checkOptions(options, { timeout: MILLIS }),
-    );
+    const host = this.#openHost();
+    check('a group id', groupId, NAME);
+    checkOptions(options, { timeout: MILLIS });
+    await this.#wait(groupHasConsumed(host, groupId), options);
   }
 
   /** The number of records that a group has not committed. Markers and aborted or open transactions do not count. */
   async lag(groupId: string): Promise<number> {
     check('a group id', groupId, NAME);
-    return this.#wait(
-      {
-        goal: `the coordinator of '${groupId}'`,
-        attempt: async (inspector) => ({ result: await lagOf(inspector, groupId) }),
-      },
-      {},
-    );
+    const goal = `the coordinator of '${groupId}'`;
+    return this.#wait(querySucceeds(goal, (inspector) => readTotalLag(inspector, groupId)));
   }
 
   /** The id of the broker that leads a partition. */
@@ -452,7 +434,8 @@ export class KafkaShore implements AsyncDisposable {
    * clients of `kafka()` share this clock. Other clients run in real time, so their group sessions expire.
    */
   async fastForward(millis: number): Promise<void> {
-    if (!(typeof millis === 'number' && millis >= 0 && millis <= MAX_FAST_FORWARD_MILLIS)) {
+    const isValid = typeof millis === 'number' && millis >= 0 && millis <= MAX_FAST_FORWARD_MILLIS;
+    if (!isValid) {
       throw new InvalidOptionError(
         `fastForward takes milliseconds, at most ${MAX_FAST_FORWARD_MILLIS} (10 years), not ${format(millis)}`,
       );
@@ -495,9 +478,9 @@ export class KafkaShore implements AsyncDisposable {
     await this.#exclusively(async () => {
       const store = this.#storeInMemory();
       try {
-        if (!Number.isFinite(snapshot?.now)) throw 'it is not a result of snapshot()';
+        if (!Number.isFinite(snapshot?.now)) throw new Error('it is not a result of snapshot()');
         if (snapshot.brokers !== this.#layout.brokers) {
-          throw `it needs a cluster with { brokers: ${format(snapshot.brokers)} }`;
+          throw new Error(`it needs a cluster with { brokers: ${format(snapshot.brokers)} }`);
         }
         store.replace(snapshot);
       } catch (error) {
@@ -509,7 +492,8 @@ export class KafkaShore implements AsyncDisposable {
       this.#reportUnusedRules();
       this.#host.kill();
       // Clients of other packages stamp records with the real time, which brokers refuse if it is far ahead of theirs.
-      await this.#bootFresh(this.#options.seed === undefined ? Math.max(snapshot.now, Date.now()) : snapshot.now);
+      const wall = this.#options.seed === undefined ? Math.max(snapshot.now, Date.now()) : snapshot.now;
+      await this.#bootFresh(wall);
       const session = sessionOf(this.#host);
       await this.#host.track(() => removeAllMembers(session).finally(() => session.disconnect()));
     });
@@ -533,7 +517,9 @@ export class KafkaShore implements AsyncDisposable {
   /** Ends connections, stops the broker and closes the store. Further calls return the same promise. */
   close(): Promise<void> {
     // `explore` still needs its cluster after the test.
-    return this.#options.isSealed ? Promise.resolve() : (this.#closed ??= this.#shutDown());
+    if (this.#options.isSealed) return Promise.resolve();
+    this.#closed ??= this.#shutDown();
+    return this.#closed;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -557,32 +543,37 @@ export class KafkaShore implements AsyncDisposable {
     return this.#host;
   }
 
+  async #listenForEachBroker(options: ListenOptions): Promise<Listener[]> {
+    const listeners: Listener[] = [];
+    try {
+      for (let broker = 1; broker <= this.#layout.brokers; broker += 1) {
+        const port = options.port ? options.port + broker - 1 : 0;
+        listeners.push(await this.#platform.listen(this.#host, broker, { ...options, port }));
+      }
+      return listeners;
+    } catch (error) {
+      await closeAll(listeners);
+      throw error;
+    }
+  }
+
   #refuseIfSealed(method: string): void {
     if (!this.#options.isSealed) return;
-    throw new UnsupportedError(
-      `explore() cannot record a run that uses ${method}(). Each run gets a new cluster; use the clients of this package with it.`,
-    );
+    const remedy = 'Each run gets a new cluster; use the clients of this package with it.';
+    throw new UnsupportedError(`explore() cannot record a run that uses ${method}(). ${remedy}`);
   }
 
   #addRule(method: keyof Actions, options: RuleOptions): Fault {
-    const [host, name] = [this.#openHost(), `fault-${++this.#ruleCount}`];
-    const hits = host.addRule(name, ruleText(method, options, name));
-    this.#rules.set(name, { hits, text: `${method} ${JSON.stringify(options)}` });
-    return {
-      get hits() {
-        return hits();
-      },
-      remove: () => {
-        this.#rules.delete(name);
-        host.removeRule(name);
-      },
-    };
+    const { rules } = this.#openHost();
+    this.#ruleCount += 1;
+    const name = `fault-${this.#ruleCount}`;
+    const action = ruleText(method, options, name);
+    return rules.add(name, action, `${method} ${JSON.stringify(options)}`);
   }
 
   /** A test whose rule has hit nothing passes without testing anything. */
   #reportUnusedRules(): void {
-    const unused = [...this.#rules.values()].filter(({ hits }) => hits() === 0).map(({ text }) => text);
-    this.#rules.clear();
+    const unused = this.#host.rules.takeUnused();
     if (unused.length > 0) {
       console.warn(
         `kafka-shore: these rules have hit no request: ${unused.join(', ')}. If that is intended, remove() them.`,
@@ -600,16 +591,14 @@ export class KafkaShore implements AsyncDisposable {
     if (consumers.length === 0) return;
     for (const consumer of consumers) consumer.kill({ restarts: false });
     const names = consumers.map(({ clientId, groupId }) => `'${clientId}' in the group '${groupId}'`).join(', ');
-    console.warn(
-      `kafka-shore: ${method}() has stopped these consumers, which were still running: ${names}. Disconnect them at the end of their test.`,
-    );
+    const problem = `${method}() has stopped these consumers, which were still running: ${names}`;
+    console.warn(`kafka-shore: ${problem}. Disconnect them at the end of their test.`);
   }
 
-  #wait<T>(wait: Wait<T>, { timeout }: WaitOptions): Promise<T> {
-    return waitFor(this.#openHost(), wait, {
-      timeout,
-      afterSkipping: this.#options.isSealed && timeout === undefined ? SEALED_WAIT_MILLIS : undefined,
-    });
+  #wait<T>(condition: Condition<T>, { timeout }: WaitOptions = {}): Promise<T> {
+    const givesUpEarly = this.#options.isSealed && timeout === undefined;
+    const timeoutAfterSkipping = givesUpEarly ? SEALED_WAIT_MILLIS : undefined;
+    return waitFor(this.#openHost(), condition, { timeout, timeoutAfterSkipping });
   }
 
   #storeInMemory(): Store {
@@ -625,9 +614,7 @@ export class KafkaShore implements AsyncDisposable {
     await this.#work.catch(() => undefined);
     if (this.#crash) throw this.#crash;
     // Waiting for the end of a failover costs no time with this clock.
-    if (this.#host.activity && !this.#host.isPaused) {
-      return this.#wait({ goal: 'a broker', attempt: async (inspector) => ({ result: await use(inspector) }) }, {});
-    }
+    if (this.#host.activity && !this.#host.isPaused) return this.#wait(querySucceeds('a broker', use));
     const inspector = new Inspector(this.#openHost());
     try {
       return await use(inspector);
@@ -642,7 +629,8 @@ export class KafkaShore implements AsyncDisposable {
       data: (bytes: Uint8Array) => void socket.emit('data', toBuffer(bytes)),
       ended: () => socket.ended(),
     };
-    const socket: ShoreSocket = new ShoreSocket(this.#host, this.#host.connect(peer, broker, address, true));
+    const connection = this.#host.connect(peer, broker, address, true);
+    const socket: ShoreSocket = new ShoreSocket(this.#host, connection);
     if (this.#crash) socket.destroy(this.#crash);
     return socket;
   }
@@ -650,7 +638,8 @@ export class KafkaShore implements AsyncDisposable {
   /** Restarts a crashed broker on its store, as after a killed process. Gives up after several crashes. */
   #recover(error: CoreFailedError): void {
     this.#emit('error', error);
-    if (++this.#crashes > MAX_CRASHES || this.#options.isSealed) this.#setCrash(error);
+    this.#crashes += 1;
+    if (this.#crashes > MAX_CRASHES || this.#options.isSealed) this.#setCrash(error);
     else void this.#exclusively(() => this.#boot()).catch(() => this.#setCrash(error));
   }
 
@@ -706,21 +695,13 @@ export class KafkaShore implements AsyncDisposable {
 
 type ClusterOptions = Omit<NodeOptions, 'addresses' | 'controllers'> & { readonly skipsIdleTime: boolean };
 
-const MAX_BROKERS = 100;
-
 /** The addresses of `count` brokers on consecutive ports. */
 function consecutiveAddresses({ host, port }: Address, count: number): Address[] {
   return Array.from({ length: count }, (_, index) => ({ host, port: port + index }));
 }
 
 function readOptions(options: CreateOptions): Omit<ClusterOptions, 'isSealed'> {
-  const {
-    clock,
-    config = {},
-    durability,
-    memoryBytes,
-    seed,
-  } = checkOptions(options, {
+  checkOptions(options, {
     brokers: integer(1, MAX_BROKERS),
     clock: oneOf('real', 'auto'),
     config: OBJECT,
@@ -729,10 +710,15 @@ function readOptions(options: CreateOptions): Omit<ClusterOptions, 'isSealed'> {
     seed: integer(0, Number.MAX_SAFE_INTEGER),
     wasm: OBJECT,
   });
+  const { clock, config = {}, durability, memoryBytes, seed } = options;
   return { durability, memoryBytes, seed, configs: readConfigs(config), skipsIdleTime: clock === 'auto' };
 }
 
 /** A host that clients can connect to, even if the listener accepts connections on all addresses. */
 function advertisedHostFor(host: string): string {
   return host === '0.0.0.0' || host === '::' ? 'localhost' : host;
+}
+
+async function closeAll(listeners: readonly Listener[]): Promise<void> {
+  await Promise.all(listeners.map((listener) => listener.close()));
 }

@@ -1,4 +1,4 @@
-import { check } from './arguments.js';
+import { check, type Check } from './arguments.js';
 
 /** The cluster that a socket is connected to. */
 export interface Transport {
@@ -10,6 +10,11 @@ export interface Transport {
 }
 
 type Listener = (...args: never[]) => void;
+
+const DATA: Check = {
+  expected: 'a string or bytes',
+  isValid: (value) => typeof value === 'string' || ArrayBuffer.isView(value),
+};
 
 /**
  * A connection to the cluster in this process, with the parts of `net.Socket` that Kafka clients use. Writes may
@@ -78,8 +83,9 @@ export class ShoreSocket {
   /** Never asks the writer to wait for 'drain': the cluster copies the bytes at once. */
   write(data: Uint8Array | string, encoding?: unknown, callback?: unknown): boolean {
     const done = typeof encoding === 'function' ? encoding : callback;
-    check('the data', data, ['a string or bytes', (value) => typeof value === 'string' || ArrayBuffer.isView(value)]);
-    if (this.#open) this.#transport.write(this.#connection, typeof data === 'string' ? fromText(data, encoding) : data);
+    check('the data', data, DATA);
+    const bytes = typeof data === 'string' ? fromText(data, encoding) : data;
+    if (this.#open) this.#transport.write(this.#connection, bytes);
     if (typeof done === 'function') {
       const error = this.#open ? undefined : new Error('This socket has been ended');
       queueMicrotask(() => (done as (error?: Error) => void)(error));

@@ -8,106 +8,120 @@ import { ToolProcess, type ToolOutput } from './wasm/kafka_shore.js';
 export function runTool(name: string, words: string[]): boolean {
   const { stdin, stdout } = process;
   const tool = ToolProcess.start(name, words, Boolean(stdin.isTTY && stdout.isTTY), readFileSync);
-  if (tool) drive(tool);
+  if (tool) new ToolDriver(tool).start();
   return tool !== undefined;
 }
 
-function drive(tool: ToolProcess): void {
-  const { stdin, stdout, stderr } = process;
-  const sockets = new Map<number, Socket>();
-  let timer: NodeJS.Timeout | undefined;
-  let isOutputFull = false;
-  let isOutputClosed = false;
-  let hasExited = false;
+class ToolDriver {
+  readonly #tool: ToolProcess;
+  readonly #sockets = new Map<number, Socket>();
+  #timer: NodeJS.Timeout | undefined;
+  #isOutputFull = false;
+  #isOutputClosed = false;
+  #hasExited = false;
 
-  /** Passes an event to the tool, and carries out what follows. */
-  const on =
-    <T extends unknown[]>(input: (...values: T) => void) =>
-    (...values: T): void => {
-      input(...values);
-      clearTimeout(timer);
-      for (let output; !isOutputFull && (output = tool.poll()); ) handle(output);
-      if (hasExited) return;
-      if (tool.wantsInput()) stdin.resume();
-      else stdin.pause();
-      const millis = isOutputFull ? undefined : tool.nextWake();
-      if (millis !== undefined) {
-        timer = setTimeout(
-          on(() => tool.wake()),
-          millis,
-        );
-      }
-    };
-
-  const handle = (output: ToolOutput): void => {
-    switch (output.type) {
-      case 'dial': {
-        const socket = connect({ host: output.host, port: output.port, noDelay: true, autoSelectFamily: true });
-        socket.on(
-          'connect',
-          on(() => tool.connected(output.socket)),
-        );
-        socket.on(
-          'data',
-          on((bytes: Buffer) => tool.receive(output.socket, bytes)),
-        );
-        socket.on(
-          'close',
-          on(() => (sockets.delete(output.socket), tool.disconnected(output.socket))),
-        );
-        // Node emits 'close' after each error.
-        socket.on('error', () => undefined);
-        return void sockets.set(output.socket, socket);
-      }
-      case 'send':
-        return void sockets.get(output.socket)?.write(output.bytes);
-      case 'close': {
-        // With acks=0, the last request may not have left yet.
-        const socket = sockets.get(output.socket);
-        return socket?.connecting ? void socket.destroy() : socket?.destroySoon();
-      }
-      case 'stdout':
-        isOutputFull = !isOutputClosed && !stdout.write(output.bytes);
-        return;
-      case 'stderr':
-        return void stderr.write(output.bytes);
-      case 'exit':
-        hasExited = true;
-        process.exitCode ??= output.status;
-        return void stdin.destroy();
-    }
-  };
-
-  if (tool.wantsInput()) {
-    stdin.on(
-      'data',
-      on((bytes: Buffer) => tool.writeInput(bytes)),
-    );
-    stdin.on(
-      'end',
-      on(() => tool.writeInput(undefined)),
-    );
+  constructor(tool: ToolProcess) {
+    this.#tool = tool;
   }
-  stdout.on(
-    'drain',
-    on(() => (isOutputFull = false)),
-  );
-  const closeOutput = (error: NodeJS.ErrnoException): void => {
-    if (error.code !== 'EPIPE' && !isOutputClosed) {
-      stderr.write(`kafka-shore: cannot write the output: ${error.message}\n`);
+
+  start(): void {
+    const { stdin, stdout } = process;
+    if (this.#tool.wantsInput()) {
+      this.#forward(stdin, 'data', (bytes: Buffer) => this.#tool.writeInput(bytes));
+      this.#forward(stdin, 'end', () => this.#tool.writeInput(undefined));
+    }
+    this.#forward(stdout, 'drain', () => {
+      this.#isOutputFull = false;
+    });
+    this.#forward(stdout, 'error', (error: NodeJS.ErrnoException) => this.#closeOutput(error));
+    // After the first signal, another one has its default effect.
+    for (const signal of ['SIGINT', 'SIGTERM']) {
+      process.once(signal, () => {
+        this.#tool.interrupt();
+        this.#poll();
+      });
+    }
+    this.#poll();
+  }
+
+  /** Passes each such event to the tool, and then executes the tool's outputs. */
+  #forward<T>(source: NodeJS.EventEmitter, event: string, input: (value: T) => void): void {
+    source.on(event, (value: T) => {
+      input(value);
+      this.#poll();
+    });
+  }
+
+  #poll(): void {
+    clearTimeout(this.#timer);
+    while (!this.#isOutputFull) {
+      const output = this.#tool.poll();
+      if (!output) break;
+      this.#execute(output);
+    }
+    if (this.#hasExited) return;
+    if (this.#tool.wantsInput()) process.stdin.resume();
+    else process.stdin.pause();
+    const millis = this.#isOutputFull ? undefined : this.#tool.nextWake();
+    if (millis === undefined) return;
+    this.#timer = setTimeout(() => {
+      this.#tool.wake();
+      this.#poll();
+    }, millis);
+  }
+
+  #execute(output: ToolOutput): void {
+    switch (output.type) {
+      case 'dial':
+        this.#connect(output.socket, output.host, output.port);
+        break;
+      case 'send':
+        this.#sockets.get(output.socket)?.write(output.bytes);
+        break;
+      case 'close':
+        this.#disconnect(output.socket);
+        break;
+      case 'stdout':
+        if (!this.#isOutputClosed) this.#isOutputFull = !process.stdout.write(output.bytes);
+        break;
+      case 'stderr':
+        process.stderr.write(output.bytes);
+        break;
+      case 'exit':
+        this.#hasExited = true;
+        process.exitCode ??= output.status;
+        process.stdin.destroy();
+        break;
+    }
+  }
+
+  #connect(id: number, host: string, port: number): void {
+    const socket = connect({ host, port, noDelay: true, autoSelectFamily: true });
+    this.#sockets.set(id, socket);
+    this.#forward(socket, 'connect', () => this.#tool.connected(id));
+    this.#forward(socket, 'data', (bytes: Buffer) => this.#tool.receive(id, bytes));
+    this.#forward(socket, 'close', () => {
+      this.#sockets.delete(id);
+      this.#tool.disconnected(id);
+    });
+    // Node emits 'close' after each error.
+    socket.on('error', () => undefined);
+  }
+
+  /** Flushes the socket first: with acks=0, the last request may not have left yet. */
+  #disconnect(id: number): void {
+    const socket = this.#sockets.get(id);
+    if (socket?.connecting) socket.destroy();
+    else socket?.destroySoon();
+  }
+
+  #closeOutput(error: NodeJS.ErrnoException): void {
+    if (error.code !== 'EPIPE' && !this.#isOutputClosed) {
+      process.stderr.write(`kafka-shore: cannot write the output: ${error.message}\n`);
       process.exitCode = 1;
     }
-    isOutputClosed = true;
-    isOutputFull = false;
-    tool.closeOutput();
-  };
-  stdout.on('error', on(closeOutput));
-  // After the first signal, another one has its default effect.
-  for (const signal of ['SIGINT', 'SIGTERM']) {
-    process.once(
-      signal,
-      on(() => tool.interrupt()),
-    );
+    this.#isOutputClosed = true;
+    this.#isOutputFull = false;
+    this.#tool.closeOutput();
   }
-  on(() => undefined)();
 }

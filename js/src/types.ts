@@ -9,8 +9,8 @@ export interface CreateOptions {
   /** The number of brokers. By default as many as the store has, or 1. With 3 or more, topics have three replicas. */
   readonly brokers?: number;
   /**
-   * With `auto`, the cluster skips idle time while a call such as `send` or `waitForRecords` is pending and every running
-   * handler awaits such a call. The default is `real`.
+   * With `auto`, the cluster skips idle time while a call such as `send` or `waitForRecords` is pending and every
+   * running handler awaits such a call. The default is `real`.
    */
   readonly clock?: 'real' | 'auto';
   /** Broker configs, as in `server.properties`. */
@@ -46,6 +46,7 @@ export type SocketFactory = (options: {
 }) => KafkaSocket;
 
 /** The parts of `net.Socket` that Kafka clients use. The loose type is accepted where a `net.Socket` is expected. */
+// biome-ignore lint/suspicious/noExplicitAny: the declarations must compile without Node's types.
 export type KafkaSocket = ShoreSocket & any;
 
 export interface KafkaShoreEvents {
@@ -224,7 +225,9 @@ export interface Listener {
 }
 
 /** Node's `Buffer`. Where that is missing, a `Uint8Array` whose `toString()` returns its text. */
-export type Buffer = typeof globalThis extends { Buffer: { isBuffer(value: any): value is infer T } } ? T : Uint8Array;
+export type Buffer = typeof globalThis extends { Buffer: { isBuffer(value: unknown): value is infer T } }
+  ? T
+  : Uint8Array;
 
 /** WebAssembly code: bytes, a compiled module or a response of `fetch`. */
 export type WasmSource = WasmCode | PromiseLike<WasmCode>;

@@ -1,207 +1,193 @@
-// `waitForRecords`, `waitUntilConsumed` and `lag`.
+// Polls a condition until it holds, and explains a timeout. The conditions are in conditions.ts.
+import { Deferred } from './deferred.js';
+import { ErrorCode } from './error-codes.js';
 import { BrokerError, ClosedError, WaitTimeoutError } from './errors.js';
 import type { ClusterHost } from './host.js';
-import { Inspector, UNKNOWN_TOPIC, type GroupProgress, type ReadResult } from './inspector.js';
-import type { StoredRecord, WaitForRecordsOptions } from './types.js';
+import { Inspector } from './inspector.js';
+import { formatSeconds } from './text.js';
+import type { WaitOptions } from './types.js';
+
+export interface Condition<T> {
+  /** Completes "Timed out waiting for". */
+  readonly goal: string;
+  check(inspector: Inspector): Promise<CheckResult<T>>;
+  /** Explains a timeout. Without this method, a missing topic fails at once, and a timeout throws the last error. */
+  describeState?(inspector: Inspector): Promise<string>;
+}
+
+/** `undefined` if the condition does not hold yet. */
+type CheckResult<T> = { result: T } | undefined;
+
+interface PollOptions extends WaitOptions {
+  /** Limits the real milliseconds that a wait takes after it has skipped all the time that it may. */
+  readonly timeoutAfterSkipping?: number;
+}
 
 /** Below the 5 seconds after which Jest and Vitest end a test, because their error says nothing about the state. */
 const DEFAULT_TIMEOUT_MILLIS = 4_000;
 /** One wait skips at most this much time. It is enough for several session and request timeouts in a row. */
 const MAX_SKIPPED_MILLIS = 300_000;
-/** Errors that end when a failover does: no leader, a timeout, a broken connection, a coordinator that moves or loads. */
-const TEMPORARY_ERRORS = [5, 6, 7, 13, 14, 15, 16, 56, 78, 88, 100];
+/** A query gets this much time even after the deadline. */
+const MIN_QUERY_MILLIS = 100;
+const MAX_SKIPPING_INTERVAL_MILLIS = 5_000;
+const MAX_REAL_INTERVAL_MILLIS = 20;
+/** Errors that end when a failover does. */
+const TEMPORARY_ERRORS: readonly number[] = [
+  ErrorCode.LEADER_NOT_AVAILABLE,
+  ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  ErrorCode.REQUEST_TIMED_OUT,
+  ErrorCode.NETWORK_EXCEPTION,
+  ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+  ErrorCode.COORDINATOR_NOT_AVAILABLE,
+  ErrorCode.NOT_COORDINATOR,
+  ErrorCode.KAFKA_STORAGE_ERROR,
+  ErrorCode.OFFSET_NOT_AVAILABLE,
+  ErrorCode.UNSTABLE_OFFSET_COMMIT,
+  ErrorCode.UNKNOWN_TOPIC_ID,
+];
 
-const STUCK_HINT = 'Does it wait for a lock, a fake timer, or a call of a crashed handler?';
-
-export interface Wait<T> {
-  /** Completes "Timed out waiting for". */
-  readonly goal: string;
-  /** Returns the result, or nothing if it is too early. */
-  attempt(inspector: Inspector): Promise<{ result: T } | undefined>;
-  describeState?(inspector: Inspector): Promise<string>;
+/** Polls on the cluster's clock, so that a seeded run stays deterministic. */
+export function waitFor<T>(host: ClusterHost, condition: Condition<T>, options: PollOptions): Promise<T> {
+  return new Poller(host, condition, options).run();
 }
 
-export interface Patience {
-  readonly timeout?: number;
-  /** Limits the real time that a wait takes after it has skipped all that it may. */
-  readonly afterSkipping?: number;
-}
+class Poller<T> {
+  readonly #host: ClusterHost;
+  readonly #condition: Condition<T>;
+  readonly #timeout: number;
+  readonly #timeoutAfterSkipping: number;
+  /** On the cluster's clock. */
+  readonly #startedAt: number;
+  /** On the host's `timeoutClock`. */
+  #deadline: number;
+  #inspector: Inspector | undefined;
+  /** Set if the latest query has failed. */
+  #lastError: Error | undefined;
 
-export function recordsWait(
-  topic: string,
-  { count = 1, partition, readUncommitted }: WaitForRecordsOptions,
-): Wait<StoredRecord[]> {
-  const readings: ReadResult[] = [];
-  const total = (): number => readings.reduce((sum, { records }) => sum + records.length, 0);
-  return {
-    goal: `${plural(count, 'record')} in ${partition === undefined ? topic : `${topic}-${partition}`}`,
-    async attempt(inspector) {
-      for (const index of inspector.partitionsOf(topic, partition)) {
-        const { records, position } = await inspector.read(topic, index, {
-          from: readings[index]?.position,
-          readUncommitted,
-        });
-        readings[index] = { records: readings[index]?.records.concat(records) ?? records, position };
-      }
-      return total() >= count ? { result: readings.flatMap(({ records }) => records) } : undefined;
-    },
-    async describeState(inspector) {
-      const hidden = (await inspector.records(topic, partition, true)).length - total();
-      const details = readings.flatMap(({ records }, index) => `${records.length} in partition ${index}`).join(', ');
-      return `It has ${total()}${readings.length > 1 ? ` (${details})` : ''}${hidden > 0 ? `, and ${hidden} in open or aborted transactions` : ''}.`;
-    },
-  };
-}
-
-export function consumedWait(host: ClusterHost, group: string): Wait<void> {
-  // A handler may commit before its work.
-  const isHandling = (): boolean =>
-    [...host.consumers].some((consumer) => consumer.groupId === group && consumer.isHandling());
-  const hasNoLag = async (inspector: Inspector): Promise<boolean> => {
-    if ([...host.services.values()].some((service) => service.isReturningTo(group))) return false;
-    const progress = await inspector.groupProgress(group);
-    // During a rebalance, the members' subscriptions are unknown.
-    if (progress.partitions.length === 0 || !['Stable', 'Empty'].includes(progress.state)) return false;
-    return (await lagsOf(inspector, progress, 1)).length === 0;
-  };
-  return {
-    goal: `the group '${group}' to consume everything`,
-    async attempt(inspector) {
-      // A producer learns of its commit before the records become visible, so the lag must be read after this.
-      const isCommitting = async () => (await inspector.transactions()).some(({ state }) => state === 'PrepareCommit');
-      return (await hasNoLag(inspector)) && !(await isCommitting()) && (await hasNoLag(inspector)) && !isHandling()
-        ? { result: undefined }
-        : undefined;
-    },
-    async describeState(inspector) {
-      const progress = await inspector.groupProgress(group);
-      if (progress.partitions.length === 0 && progress.members === 0) {
-        return 'It has no members and no committed offsets: its consumers have stopped, or have another groupId.';
-      }
-      const lags = (await lagsOf(inspector, progress)).map(
-        ({ name, offset, lag }) => `${plural(lag, 'record')} of ${name} from offset ${offset} on`,
-      );
-      return `It is ${progress.state} with ${plural(progress.members, 'member')}${lags.length > 0 ? `, and has not committed ${lags.join(', ')}` : ''}.`;
-    },
-  };
-}
-
-export async function lagOf(inspector: Inspector, group: string): Promise<number> {
-  const progress = await inspector.groupProgress(group);
-  if (progress.partitions.length === 0 && progress.members === 0) {
-    throw new BrokerError(69, `The group '${group}' has no members and no committed offsets.`);
+  constructor(host: ClusterHost, condition: Condition<T>, options: PollOptions) {
+    this.#host = host;
+    this.#condition = condition;
+    this.#timeout = options.timeout ?? DEFAULT_TIMEOUT_MILLIS;
+    this.#timeoutAfterSkipping = options.timeoutAfterSkipping ?? Infinity;
+    this.#startedAt = host.wall;
+    this.#deadline = host.timeoutClock + this.#timeout;
   }
-  return (await lagsOf(inspector, progress)).reduce((sum, { lag }) => sum + lag, 0);
-}
 
-/** Repeats an attempt on the cluster's clock, so that a seeded run stays deterministic. */
-export async function waitFor<T>(
-  host: ClusterHost,
-  wait: Wait<T>,
-  { timeout = DEFAULT_TIMEOUT_MILLIS, afterSkipping = Infinity }: Patience,
-): Promise<T> {
-  const start = host.wall;
-  let deadline = host.timeoutClock + timeout;
-  let inspector: Inspector | undefined;
-  let problem: Error | undefined;
-
-  const inspect = async <Result>(use: (inspector: Inspector) => Promise<Result>): Promise<Result | undefined> => {
-    await host.whenRunning();
+  async run(): Promise<T> {
+    const host = this.#host;
     try {
-      const result = await until(
-        host,
-        Math.max(deadline, host.timeoutClock + 100),
-        use((inspector ??= new Inspector(host))),
-      );
-      problem = undefined;
-      return result;
-    } catch (error) {
-      if (!isTemporary(error, host) && !(wait.describeState && (error as BrokerError).errorCode === UNKNOWN_TOPIC)) {
-        throw error;
+      let done: CheckResult<T>;
+      if (host.activity) {
+        // The clock skips idle time while a tracked call is pending.
+        done = await host.track(() => this.#pollWhileSkipping(), 'wait');
+        this.#deadline = Math.min(this.#deadline, host.timeoutClock + this.#timeoutAfterSkipping);
       }
-      problem = error as Error;
-      inspector?.close();
-      return (inspector = undefined);
+      done ??= await this.#pollInRealTime();
+      if (!done) throw await this.#explainTimeout();
+      return done.result;
+    } finally {
+      this.#inspector?.close();
     }
-  };
-  const repeat = async (maySkip: boolean): Promise<{ result: T } | undefined> => {
-    const realDeadline = performance.now() + timeout;
+  }
+
+  #pollWhileSkipping(): Promise<CheckResult<T>> {
+    return this.#poll(MAX_SKIPPING_INTERVAL_MILLIS, () => this.#millisWithoutFault() >= MAX_SKIPPED_MILLIS);
+  }
+
+  /** A service with a polling loop keeps the clock skipping, so `#deadline` may never come. Two other limits apply. */
+  #pollInRealTime(): Promise<CheckResult<T>> {
+    const { activity } = this.#host;
+    const realDeadline = performance.now() + this.#timeout;
+    return this.#poll(MAX_REAL_INTERVAL_MILLIS, () => {
+      // Only `explore` knows whether the program makes progress.
+      const millisWithoutProgress = this.#host.wall - (activity?.progressAt ?? Infinity);
+      const isStalled = Math.min(millisWithoutProgress, this.#millisWithoutFault()) >= MAX_SKIPPED_MILLIS;
+      const isOverdue = !activity?.observer && performance.now() >= realDeadline;
+      return isStalled || isOverdue;
+    });
+  }
+
+  async #poll(maxIntervalMillis: number, shouldGiveUp: () => boolean): Promise<CheckResult<T>> {
+    const host = this.#host;
     for (;;) {
-      const done = await inspect(wait.attempt);
-      const elapsed = host.wall - start;
-      const undisturbed = host.wall - Math.max(start, host.activity?.faultsEndAt ?? 0);
-      // A service with a polling loop keeps the clock skipping, so that the deadline would never come.
-      const stalled = Math.min(undisturbed, host.wall - (host.activity?.progressAt ?? Infinity));
-      const hasSkippedEnough = (maySkip ? undisturbed : stalled) >= MAX_SKIPPED_MILLIS;
-      // Only `explore` knows whether the program makes progress. Elsewhere, the real time ends such a wait.
-      const isOverdue = !maySkip && !host.activity?.observer && performance.now() >= realDeadline;
-      if (done || host.timeoutClock >= deadline || hasSkippedEnough || isOverdue) return done;
+      const done = await this.#query(this.#condition.check);
+      if (done) return done;
+      if (host.timeoutClock >= this.#deadline || shouldGiveUp()) return undefined;
+      // The interval grows with the elapsed time, so a long wait needs few checks.
+      const backoff = Math.max((host.wall - this.#startedAt) / 8, 1);
+      const interval = Math.round(Math.min(backoff, maxIntervalMillis));
       await host.whenRunning();
-      const timer = host.startTimer(Math.round(Math.min(Math.max(elapsed / 8, 1), maySkip ? 5_000 : 20)));
-      await until(host, deadline, timer.done);
+      const timer = host.startTimer(interval);
+      await withDeadline(host, this.#deadline, timer.done);
       timer.finish();
     }
-  };
+  }
 
-  try {
-    let done = host.activity && (await host.track(() => repeat(true), 'wait'));
-    if (host.activity) deadline = Math.min(deadline, host.timeoutClock + afterSkipping);
-    done ??= await repeat(false);
-    if (done) return done.result;
-    const state =
-      (wait.describeState && (await inspect(wait.describeState))) ?? problem?.message ?? 'The brokers do not respond.';
-    if (problem && !wait.describeState) throw problem;
-    const program = describeProgram(host);
-    throw new WaitTimeoutError(
-      `Timed out waiting for ${wait.goal}, after ${((host.wall - start) / 1_000).toFixed(1)} s on the cluster's clock. ${state}${program}`,
-    );
-  } finally {
-    inspector?.close();
+  /** Returns nothing after a temporary error, or if no response arrives in time. */
+  async #query<Result>(query: (inspector: Inspector) => Promise<Result>): Promise<Result | undefined> {
+    const host = this.#host;
+    await host.whenRunning();
+    try {
+      const deadline = Math.max(this.#deadline, host.timeoutClock + MIN_QUERY_MILLIS);
+      this.#inspector ??= new Inspector(host);
+      const result = await withDeadline(host, deadline, query(this.#inspector));
+      this.#lastError = undefined;
+      return result;
+    } catch (error) {
+      if (!this.#isTemporary(error)) throw error;
+      this.#lastError = error as Error;
+      this.#inspector?.close();
+      this.#inspector = undefined;
+      return undefined;
+    }
+  }
+
+  #isTemporary(error: unknown): boolean {
+    if (error instanceof ClosedError) return !this.#host.isClosed;
+    if (!(error instanceof BrokerError)) return false;
+    if (error.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return this.#condition.describeState !== undefined;
+    return TEMPORARY_ERRORS.includes(error.errorCode);
+  }
+
+  #millisWithoutFault(): number {
+    const faultsEndAt = this.#host.activity?.faultsEndAt ?? 0;
+    return this.#host.wall - Math.max(this.#startedAt, faultsEndAt);
+  }
+
+  async #explainTimeout(): Promise<Error> {
+    const { goal, describeState } = this.#condition;
+    if (!describeState && this.#lastError) return this.#lastError;
+    const described = describeState ? await this.#query(describeState) : undefined;
+    const state = described ?? this.#lastError?.message ?? 'The brokers do not respond.';
+    const elapsed = formatSeconds(this.#host.wall - this.#startedAt);
+    const problem = `Timed out waiting for ${goal}, after ${elapsed} on the cluster's clock.`;
+    return new WaitTimeoutError(`${problem} ${state}${describeProgram(this.#host)}`);
   }
 }
 
 /** The running handlers and the last errors. One line for each, with a line break in front. */
 export function describeProgram(host: ClusterHost): string {
-  const busy = [...host.consumers].filter((consumer) => consumer.hasRunningHandler());
-  const handlers = [...new Set(busy.map(({ groupId }) => groupId))].map(
-    (group) => `\nA handler of the group '${group}' is still running. ${STUCK_HINT}`,
-  );
-  const errors = [...host.programErrors].map(([source, message]) => `\n${source} last threw: ${message}`);
-  return [...handlers, ...errors].join('');
-}
-
-/** The partitions with records that the group has not committed. */
-async function lagsOf(
-  inspector: Inspector,
-  { partitions }: GroupProgress,
-  limit = Infinity,
-): Promise<{ name: string; offset: number; lag: number }[]> {
-  const lags = partitions.map(async ({ topic, partition, offset }) => {
-    const { records } = await inspector.read(topic, partition, { from: offset, limit });
-    return { name: `${topic}-${partition}`, offset, lag: records.length };
-  });
-  return (await Promise.all(lags)).filter(({ lag }) => lag > 0);
-}
-
-function isTemporary(error: unknown, host: ClusterHost): boolean {
-  return error instanceof ClosedError
-    ? !host.isClosed
-    : error instanceof BrokerError && TEMPORARY_ERRORS.includes(error.errorCode);
+  const busyGroups = new Set<string>();
+  for (const consumer of host.consumers) {
+    if (consumer.batchesInProgress().some((batch) => batch.isInHandler)) busyGroups.add(consumer.groupId);
+  }
+  const hint = 'Does it wait for a lock, a fake timer, or a call of a crashed handler?';
+  let text = '';
+  for (const group of busyGroups) text += `\nA handler of the group '${group}' is still running. ${hint}`;
+  for (const [source, message] of host.programErrors) text += `\n${source} last threw: ${message}`;
+  return text;
 }
 
 /** Gives up at a time on the host's `timeoutClock`. That works while the cluster is paused, too. */
-async function until<T>(host: ClusterHost, deadline: number, work: Promise<T>): Promise<T | undefined> {
+async function withDeadline<T>(host: ClusterHost, deadline: number, work: Promise<T>): Promise<T | undefined> {
+  const expired = new Deferred<undefined>();
   let timer: ReturnType<typeof setTimeout> | undefined;
-  const expired = new Promise<undefined>((resolve) => {
-    const look = (): void => {
-      const left = deadline - host.timeoutClock;
-      timer = setTimeout(left > 0 ? look : () => resolve(undefined), Math.max(left, 0));
-    };
-    look();
-  });
-  return Promise.race([work, expired]).finally(() => clearTimeout(timer));
-}
-
-export function plural(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+  // That clock can be slower than the real one, so one timer may not be enough.
+  const checkDeadline = (): void => {
+    const remaining = deadline - host.timeoutClock;
+    if (remaining > 0) timer = setTimeout(checkDeadline, remaining);
+    else timer = setTimeout(() => expired.resolve(undefined), 0);
+  };
+  checkDeadline();
+  return Promise.race([work, expired.promise]).finally(() => clearTimeout(timer));
 }

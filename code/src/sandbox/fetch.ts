@@ -8,16 +8,13 @@ export function fetchOf(host: ClusterHost): typeof fetch {
     const url = new URL(input instanceof Request ? input.url : input, 'http://localhost/');
     // Reading a body from a `Request` takes real time, during which the program would seem to have ended.
     const { method = 'GET', headers, body } = init ?? {};
-    if (input instanceof Request || (body != null && typeof body !== 'string')) {
+    const isBodySupported = body == null || typeof body === 'string';
+    if (input instanceof Request || !isBodySupported) {
       throw new TypeError('In the Code tab, fetch takes a URL and a string as its body.');
     }
     const bytes = new TextEncoder().encode(body ?? '');
-    const response = await host.requestHttp(
-      method.toUpperCase(),
-      url.pathname + url.search,
-      [...new Headers(headers)].flat(),
-      bytes,
-    );
+    const namesAndValues = [...new Headers(headers)].flat();
+    const response = await host.requestHttp(method.toUpperCase(), url.pathname + url.search, namesAndValues, bytes);
     const native = new Response(response.body, {
       status: response.status,
       headers: { 'Content-Type': 'application/json' },

@@ -14,9 +14,9 @@ import {
 
 // Without the attribute `sandbox`, a program would have the origin of the page, and with it the stored cluster.
 if (self.origin === 'null') {
-  onmessage = ({ source, data, ports: [page, cluster] }) => {
+  self.onmessage = ({ source, data, ports: [page, cluster] }) => {
     if (source !== parent || !page || !cluster) return;
-    onmessage = null;
+    self.onmessage = null;
     run(data, page, cluster);
   };
   parent.postMessage('ready', '*');
@@ -39,17 +39,24 @@ function run(start: Start, page: MessagePort, cluster: MessagePort): void {
   };
   const stop = (reason: string) => end({ kind: 'stopped', text: `Stopped: ${reason}` });
 
+  const forward = (entry: Entry) => {
+    const isWithinLimits = entries.take() && entriesThisTick <= ENTRIES_PER_TICK;
+    entriesThisTick += 1;
+    if (isWithinLimits) page.postMessage(entry);
+    else stop('the program sent too many messages');
+  };
+
   worker.onmessage = ({ data }) => {
     if (data instanceof Uint8Array && mayReply) {
       mayReply = false;
       entriesThisTick = 0;
-      return cluster.postMessage(data.slice());
+      cluster.postMessage(data.slice());
+      return;
     }
     const entry = readEntry(data);
     if (!entry) stop('the program sent a malformed message');
     else if (isEnd(entry)) end(entry);
-    else if (entries.take() && entriesThisTick++ <= ENTRIES_PER_TICK) page.postMessage(entry);
-    else stop('the program sent too many messages');
+    else forward(entry);
   };
   worker.onerror = (event) => {
     event.preventDefault();
@@ -71,5 +78,6 @@ function run(start: Start, page: MessagePort, cluster: MessagePort): void {
 function readEntry(data: unknown): Entry | undefined {
   const { kind, text, line } = Object(data);
   if (![...OUTPUTS, ...ENDS].includes(kind) || typeof text !== 'string') return undefined;
-  return { kind, text: text.slice(0, MAX_TEXT_LENGTH), line: Number.isInteger(line) && line > 0 ? line : undefined };
+  const hasLine = Number.isInteger(line) && line > 0;
+  return { kind, text: text.slice(0, MAX_TEXT_LENGTH), line: hasLine ? line : undefined };
 }

@@ -31,23 +31,32 @@ export function kafkaModule(host: ClusterHost) {
 
 /** The log lines of kafkajs are JSON, which would bury the output of the program in a narrow pane. */
 function printCompact({ namespace, level, log }: api.LogEntry): void {
-  const print = printer(level === api.logLevel.ERROR ? 'error' : level === api.logLevel.WARN ? 'warn' : 'note');
-  // Only the loggers of the clients have a namespace. The program's own log entries keep all their fields.
+  const print = printer(outputKindOf(level));
   const { timestamp, logger, message, ...fields } = log;
-  const details = namespace ? [fields.error, fields.memberAssignment] : [Object.keys(fields).length > 0 && fields];
-  print('%s', namespace ? `[${namespace}] ${message}` : message, ...details.filter(Boolean));
+  // Only the loggers of the clients have a namespace. The program's own log entries keep all their fields.
+  if (namespace) {
+    const details = [fields.error, fields.memberAssignment].filter(Boolean);
+    print('%s', `[${namespace}] ${message}`, ...details);
+  } else {
+    const details = Object.keys(fields).length > 0 ? [fields] : [];
+    print('%s', message, ...details);
+  }
+}
+
+function outputKindOf(level: api.logLevel) {
+  if (level === api.logLevel.ERROR) return 'error';
+  return level === api.logLevel.WARN ? 'warn' : 'note';
 }
 
 /** Reports the records that the handlers receive, for cards and goals. Shows the line of an error that they throw. */
 function watchHandlers(consumer: api.Consumer, group: string, host: ClusterHost): api.Consumer {
   type Received = Pick<api.Batch, 'topic' | 'partition' | 'messages'>;
-  const watch =
-    <T>(handler: (payload: T) => Promise<void>, received: (payload: T) => Received) =>
-    async (payload: T) => {
+  function watch<T>(handler: (payload: T) => Promise<void>, received: (payload: T) => Received) {
+    return async (payload: T) => {
       const { topic, partition, messages } = received(payload);
-      host.use((cluster) =>
-        messages.forEach(({ offset }) => cluster.reportConsumed(group, topic, partition, BigInt(offset))),
-      );
+      host.use((cluster) => {
+        for (const { offset } of messages) cluster.reportConsumed(group, topic, partition, BigInt(offset));
+      });
       try {
         await handler(payload);
       } catch (error) {
@@ -56,15 +65,17 @@ function watchHandlers(consumer: api.Consumer, group: string, host: ClusterHost)
         throw error;
       }
     };
+  }
   const run = consumer.run.bind(consumer);
-  consumer.run = ({ eachMessage, eachBatch, ...config } = {}) =>
-    run({
-      ...config,
-      ...(eachMessage && {
-        eachMessage: watch(eachMessage, ({ topic, partition, message }) => ({ topic, partition, messages: [message] })),
-      }),
-      ...(eachBatch && { eachBatch: watch(eachBatch, ({ batch }) => batch) }),
-    });
+  consumer.run = (config = {}) => {
+    const { eachMessage, eachBatch } = config;
+    const watched = { ...config };
+    if (eachMessage) {
+      watched.eachMessage = watch(eachMessage, (payload) => ({ ...payload, messages: [payload.message] }));
+    }
+    if (eachBatch) watched.eachBatch = watch(eachBatch, ({ batch }) => batch);
+    return run(watched);
+  };
   return consumer;
 }
 

@@ -39,7 +39,9 @@ export class RateLimiter {
 
   take(): boolean {
     const now = performance.now();
-    this.#tokens = Math.min(this.#tokens + ((now - this.#lastMillis) / 1_000) * this.#perSecond, 10 * this.#perSecond);
+    const elapsedSeconds = (now - this.#lastMillis) / 1_000;
+    const capacity = 10 * this.#perSecond;
+    this.#tokens = Math.min(this.#tokens + elapsedSeconds * this.#perSecond, capacity);
     this.#lastMillis = now;
     if (this.#tokens < 1) return false;
     this.#tokens -= 1;

@@ -18,6 +18,12 @@ export function replaceConsole(): void {
   const log = printer('info');
   const warn = printer('warn');
   const error = printer('error');
+  const counts = new Map<string, number>();
+  const starts = new Map<string, number>();
+  const logTime = (label = 'default') => {
+    const elapsed = clusterMillis() - (starts.get(label) ?? NaN);
+    log('%s: %dms', label, Math.round(elapsed));
+  };
   Object.assign(console, {
     log,
     info: log,
@@ -27,16 +33,16 @@ export function replaceConsole(): void {
     trace: log,
     warn,
     error,
-  });
-  const counts = new Map<string, number>();
-  const starts = new Map<string, number>();
-  const logTime = (label = 'default') =>
-    log('%s: %dms', label, Math.round(clusterMillis() - (starts.get(label) ?? NaN)));
-  Object.assign(console, {
     group: log,
     groupCollapsed: log,
-    assert: (condition: unknown, ...values: unknown[]) => void (condition || error('Assertion failed:', ...values)),
-    count: (label = 'default') => log('%s: %d', label, counts.set(label, (counts.get(label) ?? 0) + 1).get(label)),
+    assert(condition: unknown, ...values: unknown[]) {
+      if (!condition) error('Assertion failed:', ...values);
+    },
+    count(label = 'default') {
+      const count = (counts.get(label) ?? 0) + 1;
+      counts.set(label, count);
+      log('%s: %d', label, count);
+    },
     countReset: (label = 'default') => void counts.delete(label),
     time: (label = 'default') => void starts.set(label, clusterMillis()),
     timeLog: logTime,
@@ -46,7 +52,8 @@ export function replaceConsole(): void {
 
 export function printer(kind: Entry['kind']): (...values: unknown[]) => void {
   return (...values) => {
-    if (entriesThisTick++ >= ENTRIES_PER_TICK || !rateLimiter.take()) droppedEntries += 1;
+    entriesThisTick += 1;
+    if (entriesThisTick > ENTRIES_PER_TICK || !rateLimiter.take()) droppedEntries += 1;
     else postMessage({ kind, text: textOf(values), line: values.map(lineOf).find(Boolean) } satisfies Entry);
   };
 }

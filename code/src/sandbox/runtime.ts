@@ -41,18 +41,22 @@ function start({ wasm, source }: Start): void {
   let state: 'new' | 'running' | 'returned' = 'new';
   const reply = () => postMessage(host.use((cluster) => cluster.takeReports()));
   addEventListener('message', async ({ data }) => {
-    await runTimers(
-      host.use((cluster) => cluster.follow(data)),
-      yieldToEventLoop,
-    );
+    const clusterMillis = host.use((cluster) => cluster.follow(data));
+    await runTimers(clusterMillis, yieldToEventLoop);
     if (state === 'new') {
       state = 'running';
-      main().then(() => (state = 'returned'), fail);
+      main().then(() => {
+        state = 'returned';
+      }, fail);
     }
     for (let count = 0; count < YIELDS_PER_TICK; count += 1) await yieldToEventLoop();
     // As in Node, a program ends when it has neither timers nor connections.
     const isIdle = state === 'returned' && !hasTimers() && !host.hasHttpRequests;
-    if (isIdle && !host.use((cluster) => cluster.hasMoreToReport())) return end({ kind: 'finished', text: 'Finished' });
+    const hasFinished = isIdle && !host.use((cluster) => cluster.hasMoreToReport());
+    if (hasFinished) {
+      end({ kind: 'finished', text: 'Finished' });
+      return;
+    }
     finishTickOutput();
     reply();
   });
@@ -69,7 +73,8 @@ function compile(source: string, host: ClusterHost): (() => Promise<void>) | und
     return undefined;
   }
   provideGlobals(host);
-  return (0, eval)(`(async () => {${code}\n})\n//# sourceURL=${FILE}`);
+  // biome-ignore lint/security/noGlobalEval: the sandbox exists to run this code. An indirect eval hides our variables.
+  return globalThis.eval(`(async () => {${code}\n})\n//# sourceURL=${FILE}`);
 }
 
 /** Defines the globals that Node programs expect. */
@@ -90,8 +95,10 @@ function provideGlobals(host: ClusterHost): void {
     }
     return found;
   };
-  const exit = (code = 0) =>
-    end(code === 0 ? { kind: 'finished', text: 'Finished' } : { kind: 'failed', text: `Exit code ${code}` });
+  const exit = (code = 0) => {
+    if (code === 0) end({ kind: 'finished', text: 'Finished' });
+    else end({ kind: 'failed', text: `Exit code ${code}` });
+  };
   const exports = {};
   // Many samples wait for SIGTERM to disconnect. No signal arrives here.
   const on = (): object => process;

@@ -13,20 +13,23 @@ let now = 0;
 
 export function replaceTimers(): void {
   const clear = (id: number) => void timers.delete(id);
+
+  const setImmediate = (callback: () => void, ...values: unknown[]) => timerFactory(false)(callback, 0, ...values);
   Object.assign(globalThis, {
     setTimeout: timerFactory(false),
     setInterval: timerFactory(true),
     clearTimeout: clear,
     clearInterval: clear,
+    setImmediate,
+    clearImmediate: clear,
   });
-  const setImmediate = (callback: () => void, ...values: unknown[]) => timerFactory(false)(callback, 0, ...values);
-  Object.assign(globalThis, { setImmediate, clearImmediate: clear });
 }
 
 function timerFactory(repeats: boolean) {
   return (callback: (...values: unknown[]) => void, millis?: number, ...values: unknown[]): number => {
     const delay = Math.max(1, Number(millis) || 0);
-    timers.set(++lastId, { due: now + delay, interval: repeats ? delay : undefined, call: () => callback(...values) });
+    lastId += 1;
+    timers.set(lastId, { due: now + delay, interval: repeats ? delay : undefined, call: () => callback(...values) });
     return lastId;
   };
 }
@@ -41,7 +44,8 @@ export const hasTimers = (): boolean => timers.size > 0;
 /** Fires each due timer once, in order. It yields after each one, so that its promises settle first. */
 export async function runTimers(millis: number, yieldToEventLoop: () => Promise<void>): Promise<void> {
   now = millis;
-  const due = [...timers].filter(([, timer]) => timer.due <= now).sort(([, one], [, other]) => one.due - other.due);
+  const due = [...timers].filter(([, timer]) => timer.due <= now);
+  due.sort(([, one], [, other]) => one.due - other.due);
   for (const [id, timer] of due) {
     if (!timers.has(id)) continue;
     if (timer.interval === undefined) timers.delete(id);

@@ -1,4 +1,5 @@
 import { FUNCTION, MILLIS, NAME, OBJECT, check, checkName, checkOptions, integer } from '../arguments.js';
+import { isSameBytes } from '../bytes.js';
 import { Deferred } from '../deferred.js';
 import {
   CoreFailedError,
@@ -12,7 +13,7 @@ import { consoleLog } from '../kafka/logger.js';
 import { currentPlatform } from '../platform.js';
 import { KafkaShore } from '../shore.js';
 import type { CreateOptions } from '../types.js';
-import { plural } from '../waiting.js';
+import { plural } from '../text.js';
 import { Shrinker } from '../wasm/kafka_shore.js';
 import { FAILOVER_CONFIG, KINDS, formatFault, formatRun, parseRun, planFaults } from './faults.js';
 import type { FaultKind, PlannedFault } from './faults.js';
@@ -63,8 +64,9 @@ export class ExploreError extends KafkaShoreError {
     { recording, ...details }: Pick<ExploreError, 'replay' | 'faults' | 'file' | 'recording'>,
   ) {
     super('RUN_FAILED', message, { cause });
+    Object.assign(this, details);
     // Test runners would print all the bytes of an enumerable property.
-    Object.defineProperty(Object.assign(this, details), 'recording', { value: recording });
+    Object.defineProperty(this, 'recording', { value: recording });
   }
 }
 
@@ -99,7 +101,7 @@ const REPETITION_MILLIS = 3_000;
 /** If a report takes longer than this, a warning has the failed run. */
 const SLOW_REPORT_MILLIS = 10_000;
 
-/** Runs take turns, because `new Kafka` uses the newest cluster of the process. */
+/** Searches run one at a time, because `new Kafka` uses the newest cluster of the process. */
 let queue: Promise<unknown> = Promise.resolve();
 
 /**
@@ -109,8 +111,9 @@ let queue: Promise<unknown> = Promise.resolve();
 export function explore(test: Test): Promise<ExploreResult>;
 export function explore(options: ExploreOptions, test: Test): Promise<ExploreResult>;
 export async function explore(first: ExploreOptions | Test, second?: Test): Promise<ExploreResult> {
-  const [options, test] =
-    typeof first === 'function' && second === undefined ? [{}, first] : [first as ExploreOptions, second!];
+  const hasOnlyTest = typeof first === 'function' && second === undefined;
+  const options = hasOnlyTest ? {} : (first as ExploreOptions);
+  const test = hasOnlyTest ? (first as Test) : second!;
   const search = new Search(options, check('the test', test, FUNCTION));
   const result = queue.then(() => search.run());
   queue = result.catch(() => undefined);
@@ -127,7 +130,7 @@ class Search {
     this.#options = checkOptions(options, {
       runs: integer(1),
       brokers: integer(1, 16),
-      faults: ['an array of names', Array.isArray],
+      faults: { expected: 'an array of names', isValid: Array.isArray },
       seed: integer(0),
       replay: NAME,
       timeout: MILLIS,
@@ -144,7 +147,8 @@ class Search {
     consoleLog.isMuted = replay === undefined;
     const release = currentPlatform().catchRejections((error) => this.#claimRejection(error));
     try {
-      return await (replay === undefined ? this.#search() : this.#replay(parseRun(replay)));
+      if (replay === undefined) return await this.#search();
+      return await this.#replay(parseRun(replay));
     } finally {
       release();
       consoleLog.isMuted = false;
@@ -153,12 +157,15 @@ class Search {
 
   async #search(): Promise<ExploreResult> {
     const { runs = 100, seed: firstSeed = 1 } = this.#options;
-    const kinds = [...new Set(this.#options.faults ?? (Object.keys(KINDS) as FaultKind[]))];
+    const allKinds = Object.keys(KINDS) as FaultKind[];
+    const kinds = [...new Set(this.#options.faults ?? allKinds)];
+    // The first run has no faults. It counts the triggers for the others.
     let first: Injector | undefined;
     let faults = 0;
     for (let index = 0; index < runs; index += 1) {
       const seed = firstSeed + index;
-      const result = await this.#runOnce({ seed, faults: first ? planFaults(seed, kinds, first.counts) : [] });
+      const planned = first ? planFaults(seed, kinds, first.counts) : [];
+      const result = await this.#runOnce({ seed, faults: planned });
       if (result.failure) throw await this.#investigate(`Run ${index + 1} of ${runs} has failed`, result.failure);
       first ??= result.injector;
       faults += result.fired.length;
@@ -199,14 +206,16 @@ class Search {
   async #shrink(failure: Failure): Promise<Failure> {
     const { seed, faults } = failure;
     const shrinker = new Shrinker(faults.length);
-    for (let kept; (kept = shrinker.candidate()); ) {
-      const { failure: smaller } = await this.#runOnce({ seed, faults: Array.from(kept, (index) => faults[index]!) });
+    for (let indexes = shrinker.candidate(); indexes; indexes = shrinker.candidate()) {
+      const kept = Array.from(indexes, (index) => faults[index]!);
+      const { failure: smaller } = await this.#runOnce({ seed, faults: kept });
       shrinker.report(smaller !== undefined);
       failure = smaller ?? failure;
     }
     shrinker.free();
+    if (failure.faults.length <= 1) return failure;
     // One fault can hide the effect of another, so removing them one by one can miss a fault that is enough by itself.
-    for (const fault of failure.faults.length > 1 ? faults : []) {
+    for (const fault of faults) {
       const { failure: single } = await this.#runOnce({ seed, faults: [fault] });
       if (single) return single;
     }
@@ -215,17 +224,11 @@ class Search {
 
   /** Empty if the run repeats exactly. */
   async #describeRepeatability(failure: Failure): Promise<string> {
-    const { recording } = failure;
-    const isSame = (other: Failure): boolean =>
-      other.recording.length === recording.length && other.recording.every((byte, index) => byte === recording[index]);
-    // A timeout ends in real time, so even equal runs have recordings of different lengths then.
-    const hasTimedOut = ({ error }: Failure) => error instanceof WaitTimeoutError || error instanceof RunTimeoutError;
-    const isRepeated = (other: Failure | undefined) => other && (isSame(other) || [failure, other].every(hasTimedOut));
     const repeat = async () => (await this.#runOnce(failure)).failure;
     const deadline = performance.now() + REPETITION_MILLIS;
     const repeats = [await repeat()];
     if (performance.now() < deadline) repeats.push(await repeat());
-    if (repeats.every(isRepeated)) return '';
+    if (repeats.every((other) => other && isSameFailure(failure, other))) return '';
     while (repeats.length < REPETITIONS && performance.now() < deadline) repeats.push(await repeat());
     const count = `This run failed in ${repeats.filter(Boolean).length} of ${plural(repeats.length, 'repetition')}.`;
     return `The test is not deterministic: it may use real timers, a database, Date or Math.random. ${count}`;
@@ -235,8 +238,9 @@ class Search {
     const { seed, faults, fired, error, heading, log, recording } = failure;
     const replay = formatRun(seed, faults);
     const { file, problem } = this.#save(failure);
+    const faultCount = fired.length > 0 ? `with ${plural(fired.length, 'fault')}` : 'without any fault';
     const lines = [
-      `${title}, ${fired.length > 0 ? `with ${plural(fired.length, 'fault')}` : 'without any fault'}:`,
+      `${title}, ${faultCount}:`,
       ...log,
       `${heading}: ${messageOf(error).trim()}`,
       repeatability,
@@ -247,7 +251,8 @@ class Search {
       `  3. Under "Open a run from a file", choose ${file ?? 'a file with the bytes of error.recording'}`,
       problem,
     ];
-    return new ExploreError(lines.filter(Boolean).join('\n'), error, { replay, faults: fired.length, file, recording });
+    const message = lines.filter(Boolean).join('\n');
+    return new ExploreError(message, error, { replay, faults: fired.length, file, recording });
   }
 
   /** A file that cannot be written must not hide the failure. */
@@ -266,7 +271,8 @@ class Search {
     const configs = { ...CLUSTER_CONFIG, 'min.insync.replicas': brokers >= 3 ? 2 : 1, ...config };
     const { shore, host, discard } = await KafkaShore.seal({ brokers, seed, config: configs, wasm });
     const activity = host.activity!;
-    const injector = (activity.observer = new Injector(host, faults));
+    const injector = new Injector(host, faults);
+    activity.observer = injector;
     try {
       const outcome = await this.#runTest(shore, injector, timeout);
       activity.freeze();
@@ -301,7 +307,18 @@ class Search {
       else if (caller) endWith('Then a call failed, and nothing handled its error')(error);
       return caller !== undefined;
     };
-    (async () => this.#test(shore))().then(() => outcome.resolve(undefined), endWith('Then the test threw'));
+    const runTest = async () => this.#test(shore);
+    runTest().then(() => outcome.resolve(undefined), endWith('Then the test threw'));
     return outcome.promise.finally(() => watchdog.stop());
   }
+}
+
+function isSameFailure(one: Failure, other: Failure): boolean {
+  // A timeout ends in real time, so even equal runs have recordings of different lengths then.
+  if (hasTimedOut(one) && hasTimedOut(other)) return true;
+  return isSameBytes(one.recording, other.recording);
+}
+
+function hasTimedOut({ error }: Failure): boolean {
+  return error instanceof WaitTimeoutError || error instanceof RunTimeoutError;
 }

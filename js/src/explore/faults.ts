@@ -17,7 +17,7 @@ export type FaultKind =
 export interface PlannedFault {
   readonly name: string;
   readonly trigger: Trigger;
-  /** The fault begins with this trigger of its kind. The first one is 1. */
+  /** Which occurrence of the trigger begins the fault. The first one is 1. */
   readonly number: number;
   readonly delay: number;
 }
@@ -50,15 +50,15 @@ export interface FaultType {
  *
  * @internal
  */
-export const KINDS: Readonly<Record<FaultKind, readonly [percent: number, maxFaults: number]>> = {
-  leaderChanges: [45, 2],
-  lostResponses: [45, 2],
-  sendErrors: [25, 1],
-  rebalances: [25, 2],
-  partitionMoves: [35, 2],
-  cutOffs: [20, 1],
-  crashes: [50, 2],
-  slowLinks: [35, 2],
+export const KINDS: Readonly<Record<FaultKind, { percent: number; maxFaults: number }>> = {
+  leaderChanges: { percent: 45, maxFaults: 2 },
+  lostResponses: { percent: 45, maxFaults: 2 },
+  sendErrors: { percent: 25, maxFaults: 1 },
+  rebalances: { percent: 25, maxFaults: 2 },
+  partitionMoves: { percent: 35, maxFaults: 2 },
+  cutOffs: { percent: 20, maxFaults: 1 },
+  crashes: { percent: 50, maxFaults: 2 },
+  slowLinks: { percent: 35, maxFaults: 2 },
 };
 
 /**
@@ -137,27 +137,36 @@ export const FAULTS: Readonly<Record<string, FaultType>> = {
  * @internal
  */
 export function planFaults(seed: number, kinds: readonly FaultKind[], counts: Counts): PlannedFault[] {
-  const choicesOf = (kind: FaultKind) =>
-    Object.entries(FAULTS)
-      .flatMap(([name, type]) => type.triggers.map((trigger) => ({ name, type, trigger })))
-      .filter(({ type, trigger }) => type.kind === kind && counts.has(trigger));
-  const possible = kinds.filter((kind) => choicesOf(kind).length > 0);
+  const possible = kinds.filter((kind) => candidatesOf(kind, counts).length > 0);
+  // With few kinds, most runs would otherwise have no fault.
+  const boost = Math.max(5 / possible.length, 1);
   return possible.flatMap((kind) => {
-    const choices = choicesOf(kind);
-    const [usualPercent, maxFaults] = KINDS[kind];
-    // With few kinds, most runs would otherwise have no fault.
-    const percent = Math.min(Math.round(usualPercent * Math.max(5 / possible.length, 1)), 100);
-    return [...drawFaults(seed, kind, percent, maxFaults)].map((random) => {
-      const below = (bound: number): number => {
-        const drawn = random % bound;
-        random = Math.floor(random / bound);
-        return drawn;
-      };
-      const { name, type, trigger } = choices[below(choices.length)]!;
-      const number = 1 + below(counts.get(trigger)!);
-      return { name, trigger, number, delay: type.delays?.[below(type.delays.length)] ?? 0 };
-    });
+    const { percent, maxFaults } = KINDS[kind];
+    const boostedPercent = Math.min(Math.round(percent * boost), 100);
+    const randomNumbers = drawFaults(seed, kind, boostedPercent, maxFaults);
+    return Array.from(randomNumbers, (random) => chooseFault(kind, counts, random));
   });
+}
+
+/** Derives all choices from one random number. */
+function chooseFault(kind: FaultKind, counts: Counts, random: number): PlannedFault {
+  const drawBelow = (bound: number): number => {
+    const drawn = random % bound;
+    random = Math.floor(random / bound);
+    return drawn;
+  };
+  const pick = <T>(choices: readonly T[]): T => choices[drawBelow(choices.length)]!;
+  const { name, type, trigger } = pick(candidatesOf(kind, counts));
+  const number = 1 + drawBelow(counts.get(trigger)!);
+  const delay = type.delays ? pick(type.delays) : 0;
+  return { name, trigger, number, delay };
+}
+
+/** The faults of a kind, once for each of their triggers that the program reaches. */
+function candidatesOf(kind: FaultKind, counts: Counts) {
+  return Object.entries(FAULTS)
+    .flatMap(([name, type]) => type.triggers.map((trigger) => ({ name, type, trigger })))
+    .filter(({ type, trigger }) => type.kind === kind && counts.has(trigger));
 }
 
 /** @internal */
@@ -167,7 +176,8 @@ export function formatRun(seed: number, faults: readonly PlannedFault[]): string
 
 /** @internal */
 export function formatFault({ name, trigger, number, delay }: PlannedFault): string {
-  return `${name}@${trigger}:${number}${delay > 0 ? `+${delay}ms` : ''}`;
+  const text = `${name}@${trigger}:${number}`;
+  return delay > 0 ? `${text}+${delay}ms` : text;
 }
 
 /** @internal */
@@ -178,9 +188,11 @@ export function parseRun(text: string): { seed: number; faults: PlannedFault[] }
   const [, seed] = /^seed=(\d{1,15})$/.exec(first) ?? [];
   if (!seed) throw invalid(first);
   const faults = words.map((word) => {
+    // For example `crash@service-step:3+5ms`.
     const [, name = '', trigger, number, delay] = /^([a-z-]+)@([a-z-]+):(\d+)(?:\+(\d{1,6})ms)?$/.exec(word) ?? [];
     const type = FAULTS[name];
-    if (!type?.triggers?.includes(trigger as Trigger) || (delay && !type.delays)) throw invalid(word);
+    if (!type?.triggers?.includes(trigger as Trigger)) throw invalid(word);
+    if (delay && !type.delays) throw invalid(word);
     return { name, trigger: trigger as Trigger, number: Number(number), delay: Number(delay ?? 0) };
   });
   return { seed: Number(seed), faults };

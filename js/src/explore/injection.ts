@@ -56,21 +56,22 @@ export class Injection {
   beginLeaderOutage(what: string, begin: string, end: string): void {
     const leader = this.#leader();
     const isRecovering = this.#host.wall < this.#injector.outageEnd + OUTAGE_MILLIS;
-    if (leader === undefined || isRecovering || !this.#act(begin + leader)) return;
+    if (leader === undefined || isRecovering) return;
+    if (!this.#act(begin + leader)) return;
     this.#injector.outageEnd = this.#host.wall + OUTAGE_MILLIS;
     this.#logEffect(`broker ${leader}, the leader of ${nameOf(this.#target.partition!)}, ${what}`);
     // A broker that stops cleanly can take longer.
     const repair = (): void => {
-      if (!this.#act(end + leader) && !this.#host.readyBrokers().includes(leader)) {
-        this.#injector.after(OUTAGE_MILLIS, repair);
-      }
+      const isRepaired = this.#act(end + leader) || this.#host.readyBrokers().includes(leader);
+      if (!isRepaired) this.#injector.after(OUTAGE_MILLIS, repair);
     };
     this.#injector.after(OUTAGE_MILLIS, repair);
   }
 
   slowDownLeader(): void {
     const leader = this.#leader();
-    if (leader === undefined || !this.#act(`set-latency of=${leader} latency=150ms jitter=100ms`)) return;
+    if (leader === undefined) return;
+    if (!this.#act(`set-latency of=${leader} latency=150ms jitter=100ms`)) return;
     this.#logEffect(`the links of broker ${leader}, the leader of ${nameOf(this.#target.partition!)}, became slow`);
     this.#injector.after(SLOW_MILLIS, () => this.#act(`set-latency of=${leader} latency=1ms`));
   }
@@ -105,11 +106,12 @@ export class Injection {
       if (!this.hooks.rejecting) return;
       this.hooks = {};
       this.#injector.extendWaits(0);
-      this.#host.removeRule(this.#ruleName);
-      this.#host.removeRule(substituteRule);
+      this.#host.rules.remove(this.#ruleName);
+      this.#host.rules.remove(substituteRule);
     };
     this.hooks.rejecting = (caller) => {
-      if (process ? caller.process === process : caller.handler?.consumer === consumer) end();
+      const isTarget = process ? caller.process === process : caller.handler?.consumer === consumer;
+      if (isTarget) end();
     };
     this.hooks.crashed = (crashed) => {
       if (crashed === process) end();
@@ -137,8 +139,9 @@ export class Injection {
     this.hooks.assigned = (member, partitions) => {
       if (member !== consumer) return;
       drained.delete(consumer);
-      this.hooks = partitions.length === 0 ? { assigned: logReturn } : {};
+      this.hooks = {};
       if (partitions.length > 0) return;
+      this.hooks.assigned = logReturn;
       log.add(`${describeConsumer(consumer)} lost all its partitions to the rest of its group`);
       this.#injector.after(MOVE_MILLIS, () => this.#beginRebalance());
     };
@@ -184,7 +187,7 @@ export class Injection {
     const hasHit = this.#addRule(`drop-request api=Produce topic=${quote(this.#target.partition!.topic)}`);
     this.#logEffect(`the next Produce of ${this.#clientName} did not reach its broker`, hasHit);
     this.#injector.after(STUCK_SEND_MILLIS, () => {
-      this.#host.removeRule(this.#ruleName);
+      this.#host.rules.remove(this.#ruleName);
       this.crash();
     });
   }
@@ -196,9 +199,13 @@ export class Injection {
   crashAfterHandler(): void {
     const consumer = this.#target.consumer!;
     this.hooks.handled = (handler) => {
-      if (handler.consumer !== consumer || (!consumer.process && handler.incarnation.handlers.size > 0)) return;
+      const mayHoldLock = !consumer.process && handler.incarnation.handlers.size > 0;
+      if (handler.consumer !== consumer || mayHoldLock) return;
       this.hooks = {};
-      if (consumer.process) return this.crash();
+      if (consumer.process) {
+        this.crash();
+        return;
+      }
       if (!this.#host.consumers.has(consumer)) return;
       consumer.kill({ restarts: true });
       const handled = describeDelivery(handler.delivery);
@@ -218,11 +225,12 @@ export class Injection {
     this.#injector.log.add(text, hasHappened);
   }
 
-  /** Returns whether the rule has hit a request so far. */
+  /** The returned function tells whether the rule has hit a request so far. */
   #addRule(rule: string, name = this.#ruleName, client = this.#clientName): () => boolean {
     if (client === undefined) return () => false;
-    const hits = this.#host.addRule(name, `${rule} client=${quote(`client:${client}`)} name=${name}`);
-    return () => hits() > 0;
+    const target = quote(`client:${client}`);
+    const added = this.#host.rules.add(name, `${rule} client=${target} name=${name}`);
+    return () => added.hits > 0;
   }
 
   #beginRebalance(): boolean {
@@ -231,7 +239,9 @@ export class Injection {
 
   #actOnClient(verb: string, client: CoreClient): boolean {
     const name = this.#injector.nameOf(client);
-    return name !== undefined && this.#act(`${verb} of=${quote(`client:${name}`)}`);
+    if (name === undefined) return false;
+    const target = quote(`client:${name}`);
+    return this.#act(`${verb} of=${target}`);
   }
 
   /** Returns false if the action does not apply, such as killing a broker that the test has stopped. */

@@ -5,11 +5,14 @@ import type { CoreClient } from '../kafka/core-client.js';
 import type { Session } from '../kafka/session.js';
 import type { TopicPartition } from '../kafka/types/common.js';
 import type { ServiceProcess } from '../service.js';
+import { formatSeconds } from '../text.js';
 import { FAULTS, type FaultKind, type Trigger, type PlannedFault } from './faults.js';
 import { RunLog } from './run-log.js';
 import { Injection, type Target } from './injection.js';
 
-/** After this many crashes without a fault, waits are no longer extended. A crash loop would otherwise never time out. */
+/**
+ * After this many crashes without a fault, waits are no longer extended. A crash loop would otherwise never time out.
+ */
 const MAX_OWN_CRASHES = 10;
 
 /** Follows the program of one run, and begins each fault when the program reaches its trigger. */
@@ -68,7 +71,8 @@ export class Injector implements Observer {
     } else if (kinds.includes('crashes') && !has('service-step')) {
       skipped.push('crashes, because the test has no shore.service()');
     }
-    if (kinds.includes('sendErrors') && !has('service-send') && !has('handler-send') && !has('handler')) {
+    const hasOnlyTestSends = !has('service-send') && !has('handler-send') && !has('handler');
+    if (kinds.includes('sendErrors') && hasOnlyTestSends) {
       skipped.push('sends that fail after all retries, because no shore.service() sends records');
     }
     if (kinds.includes('sendErrors') && this.#sharedTopics.size > 0) {
@@ -113,7 +117,8 @@ export class Injector implements Observer {
   }
 
   substituted(original: CoreClient, substitute: CoreClient, closed: Promise<unknown>): void {
-    const [name, alias] = [original, substitute].map((client) => this.nameOf(client));
+    const name = this.nameOf(original);
+    const alias = this.nameOf(substitute);
     if (name !== undefined && alias !== undefined) this.log.addAlias(alias, name, closed);
     for (const injection of this.#injections.values()) injection.hooks.substituted?.(original, substitute, closed);
   }
@@ -136,8 +141,8 @@ export class Injector implements Observer {
     });
     this.log.addDelivery(consumer, delivery);
     this.#countTrigger('handler', target);
-    const hasPeer = [...this.host.consumers].some((other) => other !== consumer && other.groupId === groupId);
-    if (hasPeer) this.#countTrigger('shared-handler', target);
+    const isGroupShared = this.host.consumersOf(groupId).some((other) => other !== consumer);
+    if (isGroupShared) this.#countTrigger('shared-handler', target);
   }
 
   handled(handler: Handler): void {
@@ -172,9 +177,9 @@ export class Injector implements Observer {
   }
 
   transactionOverdue(producer: CoreClient, openMillis: number): void {
-    const seconds = (openMillis / 1_000).toFixed(1);
+    const age = formatSeconds(openMillis);
     const name = this.nameOf(producer) ?? 'a producer';
-    this.log.add(`the transaction of ${name} had been open for ${seconds} s, longer than its transactionTimeout`);
+    this.log.add(`the transaction of ${name} had been open for ${age}, longer than its transactionTimeout`);
   }
 
   restarted({ name }: ServiceProcess): void {
@@ -189,7 +194,9 @@ export class Injector implements Observer {
 
   /** Does nothing if the run is over by then. */
   after(millis: number, run: () => unknown): void {
-    void this.host.startTimer(millis).done.then(() => this.host.activity!.observer === this && run());
+    void this.host.startTimer(millis).done.then(() => {
+      if (this.host.activity!.observer === this) run();
+    });
   }
 
   #countTrigger(trigger: Trigger, target: Target): void {
@@ -197,7 +204,8 @@ export class Injector implements Observer {
     this.counts.set(trigger, number);
     const isProgress = (trigger === 'send' || trigger === 'handler') && this.#ownCrashes <= MAX_OWN_CRASHES;
     if (isProgress) this.host.activity!.progressAt = this.host.wall;
-    for (const fault of this.#faults.filter((fault) => fault.trigger === trigger && fault.number === number)) {
+    const triggered = this.#faults.filter((fault) => fault.trigger === trigger && fault.number === number);
+    for (const fault of triggered) {
       const type = FAULTS[fault.name]!;
       const injection = new Injection(this, target, `explore-${this.#injections.size + 1}`);
       this.#injections.set(fault, injection);

@@ -3,7 +3,7 @@ import type { ClusterHost } from '../host.js';
 import type { TopicPartition } from '../kafka/types/common.js';
 import type { ServiceProcess } from '../service.js';
 import { SEEDED_START } from '../shore.js';
-import { plural } from '../waiting.js';
+import { formatSeconds, plural } from '../text.js';
 
 /** Of many lines that differ only in their numbers, this many are shown. */
 const MAX_SIMILAR_LINES = 2;
@@ -12,7 +12,7 @@ interface Line {
   /** The cluster's uptime in milliseconds. */
   readonly at: number;
   readonly text: string;
-  /** Asked at the end of the run. */
+  /** Called at the end of the run. If it returns false, the line is left out. */
   readonly hasHappened?: () => boolean;
 }
 
@@ -52,7 +52,9 @@ export class RunLog {
   addAlias(alias: string, name: string, closed: Promise<unknown>): void {
     const entry = { alias, name, from: this.#uptime(), to: Infinity };
     this.#aliases.push(entry);
-    void closed.then(() => (entry.to = this.#uptime() + 1));
+    void closed.then(() => {
+      entry.to = this.#uptime() + 1;
+    });
   }
 
   addDelivery(consumer: RunningConsumer, delivery: Delivery): void {
@@ -84,7 +86,7 @@ export class RunLog {
     const { id } = member;
     const isReplaced = this.#owners.get(keyOf(consumer.groupId, delivery)) !== consumer;
     const work = `${describeConsumer(consumer)} was still handling ${describeDelivery(delivery)}`;
-    const text = `${work} after ${(silence / 1_000).toFixed(1)} s without a heartbeat, and lost its session`;
+    const text = `${work} after ${formatSeconds(silence)} without a heartbeat, and lost its session`;
     this.add(text, () => isReplaced || member.id !== id);
   }
 
@@ -97,18 +99,16 @@ export class RunLog {
 
   addCrash({ name, pendingSends }: ServiceProcess, handlers: readonly Handler[], cause: string | undefined): void {
     const running = handlers.find(({ isRunning }) => isRunning);
-    const parts = [
-      `the service ${name} crashed`,
-      running && ` while it handled ${describeDelivery(running.delivery)}`,
-      pendingSends > 0 && `, with ${plural(pendingSends, 'send')} pending`,
-      cause && `, because ${cause}`,
-    ];
-    this.add(parts.filter(Boolean).join(''));
+    let text = `the service ${name} crashed`;
+    if (running) text += ` while it handled ${describeDelivery(running.delivery)}`;
+    if (pendingSends > 0) text += `, with ${plural(pendingSends, 'send')} pending`;
+    if (cause) text += `, because ${cause}`;
+    this.add(text);
     for (const { consumer, delivery, isRunning: wasRunning } of handlers) {
       const group = consumer.groupId;
-      const interruption = { at: this.#uptime(), group, delivery, wasRunning };
+      const key = keyOf(group, delivery, delivery.offsets.at(-1)!);
       const wasCommitted = this.#isCommitted(group, delivery);
-      this.#interruptions.set(keyOf(group, delivery, delivery.offsets.at(-1)!), { ...interruption, wasCommitted });
+      this.#interruptions.set(key, { at: this.#uptime(), group, delivery, wasRunning, wasCommitted });
     }
   }
 
@@ -122,12 +122,14 @@ export class RunLog {
     const failedSends = incidents.filter(({ text }) => text.includes(' gave up on a record '));
     const others = incidents.filter((incident) => !failedSends.includes(incident));
     const lines = [...failedSends, ...observed, ...interruptions, ...others].sort((one, other) => one.at - other.at);
-    return summarize(lines.map(({ at, text }) => `${(at / 1_000).toFixed(3).padStart(8)} s  ${text}`));
+    return summarize(lines.map(formatLine));
   }
 
   #resolveAliases(at: number, text: string): Line {
     for (const { alias, name, from, to } of this.#aliases) {
-      if (from <= at && at <= to) text = ` ${text}`.replace(` ${alias} `, () => ` ${name} `).slice(1);
+      if (at < from || at > to) continue;
+      // The spaces match whole words only. The function keeps a `$` in the name from being a pattern.
+      text = ` ${text}`.replace(` ${alias} `, () => ` ${name} `).slice(1);
     }
     return { at, text };
   }
@@ -155,6 +157,11 @@ export class RunLog {
   #uptime(): number {
     return this.#host.wall - SEEDED_START;
   }
+}
+
+function formatLine({ at, text }: Line): string {
+  const seconds = (at / 1_000).toFixed(3);
+  return `${seconds.padStart(8)} s  ${text}`;
 }
 
 /** Shows the first different lines of each kind. The last of them counts the rest. */

@@ -46,7 +46,10 @@ export class Watchdog {
     const { host, progress } = this.#injector;
     const waited = host.timeoutClock - this.#start.waited;
     const simulated = performance.now() - this.#start.real - waited;
-    if (waited + simulated * SIMULATION_WEIGHT > this.#timeout) return this.#expired.reject(this.#timeoutError());
+    if (waited + simulated * SIMULATION_WEIGHT > this.#timeout) {
+      this.#expired.reject(this.#timeoutError());
+      return;
+    }
     if (progress !== this.#seen.progress) this.#seen = { progress, wall: host.wall, waited: host.timeoutClock };
     else this.#skipIfStuck();
     this.#timer = setTimeout(() => this.#check(), INTERVAL_MILLIS);
@@ -59,12 +62,15 @@ export class Watchdog {
     const hasSkippedEnough = host.wall - Math.max(this.#seen.wall, faultsEndAt) >= MAX_SKIPPED_MILLIS;
     if (!isStuck || hasSkippedEnough || this.#isSkipping) return;
     this.#isSkipping = true;
-    void host.sleep(SKIP_MILLIS, isIdle ? 'wait' : 'work').then(() => (this.#isSkipping = false));
+    void host.sleep(SKIP_MILLIS, isIdle ? 'wait' : 'work').then(() => {
+      this.#isSkipping = false;
+    });
   }
 
   #timeoutError(): Error {
     const { host, hasCrashedService } = this.#injector;
     const problem = `The test has not finished within ${this.#timeout} ms, the option timeout of explore().`;
-    return new RunTimeoutError(problem + (hasCrashedService ? CRASH_HINT : '') + describeProgram(host));
+    const hint = hasCrashedService ? CRASH_HINT : '';
+    return new RunTimeoutError(problem + hint + describeProgram(host));
   }
 }

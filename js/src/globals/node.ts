@@ -1,5 +1,5 @@
-// The build replaces each use of these globals by this module's exports. Test runners replace the globals with fake timers,
-// and jsdom lacks some of them.
+// The build replaces each use of these globals by this module's exports. Test runners replace the globals with fake
+// timers, and jsdom lacks some of them.
 import { performance as realPerformance } from 'node:perf_hooks';
 import timers from 'node:timers';
 import { runInNewContext } from 'node:vm';

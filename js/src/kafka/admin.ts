@@ -1,3 +1,4 @@
+import { ErrorCode } from '../error-codes.js';
 import type {
   AdminCall,
   CallOutcome,
@@ -28,6 +29,7 @@ import type {
   GroupOffsets,
   GroupOverview,
   IResourceConfigEntry,
+  ITopicConfig,
   ResourceConfigQuery,
 } from './types/admin.js';
 import type { TopicPartition } from './types/common.js';
@@ -36,6 +38,8 @@ import type { AdminEvents } from './types/events.js';
 type Options<Method extends Exclude<keyof Admin, 'events'>> = NonNullable<Parameters<Admin[Method]>[0]>;
 
 const DEFAULT_TIMEOUT = 5_000;
+/** Lets the broker choose the partition count or the replication factor. */
+const BROKER_DEFAULT = -1;
 /** The interval at which `createTopics` polls for leaders, in milliseconds. */
 const LEADER_POLL_INTERVAL = 20;
 
@@ -50,21 +54,9 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
     waitForLeaders = true,
     timeout = DEFAULT_TIMEOUT,
   }: Options<'createTopics'>) {
-    const requested = readTopics('topics', topics).map(
-      ({ topic, numPartitions, replicationFactor, replicaAssignment, configEntries }) => ({
-        name: topic,
-        partitions: readNumber('numPartitions', numPartitions ?? -1, -1),
-        replication: readNumber('replicationFactor', replicationFactor ?? -1, -1),
-        replicas: readArray('replicaAssignment', replicaAssignment ?? []).map(
-          ({ partition, replicas }): [number, number[]] => [partition, readReplicas(replicas)],
-        ),
-        configs: readConfigs(configEntries ?? []),
-      }),
-    );
-    const outcomes = await this.#alter(
-      { type: 'createTopics', topics: requested, validateOnly: Boolean(validateOnly) },
-      timeout,
-    );
+    const requested = readTopics('topics', topics).map(readNewTopic);
+    const call: AdminCall = { type: 'createTopics', topics: requested, validateOnly: Boolean(validateOnly) };
+    const outcomes = await this.#alter(call, timeout);
     const failures = outcomes.flatMap(({ name, error }) =>
       error ? new errors.KafkaJSCreateTopicError(errorOf(error), name) : [],
     );
@@ -72,12 +64,8 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
       throw new errors.KafkaJSAggregateError('Topic creation errors', failures);
     }
     if (failures.length > 0) return false;
-    if (waitForLeaders && !validateOnly) {
-      await this.#waitForLeaders(
-        requested.map(({ name }) => name),
-        timeout,
-      );
-    }
+    const names = requested.map(({ name }) => name);
+    if (waitForLeaders && !validateOnly) await this.#waitForLeaders(names, timeout);
     return true;
   }
 
@@ -98,7 +86,7 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
         validateOnly: Boolean(validateOnly),
       };
     });
-    throwFirst((await Promise.all(calls.map((call) => this.#alter(call, timeout)))).flat());
+    throwFirst(await this.#alterAll(calls, timeout));
     return true;
   }
 
@@ -150,12 +138,12 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
         partitions: missing.map((entry) => failureOf(entry, error)),
       });
     }
-    const outcomes = await Promise.all(
-      requested.map((entry) => this.#alter({ type: 'deleteRecords', partition: entry, offset: entry.offset })),
+    const outcomes = await this.#alterAll(
+      requested.map((entry) => ({ type: 'deleteRecords', partition: entry, offset: entry.offset })),
     );
-    const failures = outcomes
-      .flat()
-      .flatMap(({ error }, index) => (error ? failureOf(requested[index]!, errorOf(error)) : []));
+    const failures = outcomes.flatMap(({ error }, index) =>
+      error ? failureOf(requested[index]!, errorOf(error)) : [],
+    );
     if (failures.length === 0) return;
     const cause = new errors.KafkaJSDeleteTopicRecordsError({ topic, partitions: failures });
     throw new errors.KafkaJSNonRetriableError(cause, { cause });
@@ -166,27 +154,25 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
   }
 
   async describeGroups(groupIds: string[]) {
-    return {
-      groups: await Promise.all(readNames('groupId', groupIds).map((groupId) => this.session.describeGroup(groupId))),
-    };
+    const descriptions = readNames('groupId', groupIds).map((groupId) => this.session.describeGroup(groupId));
+    return { groups: await Promise.all(descriptions) };
   }
 
   async deleteGroups(groupIds: string[]) {
-    const outcomes = (
-      await Promise.all(readNames('groupId', groupIds).map((group) => this.#alter({ type: 'deleteGroup', group })))
-    ).flat();
+    const groups = readNames('groupId', groupIds);
+    const outcomes = await this.#alterAll(groups.map((group) => ({ type: 'deleteGroup', group })));
     const failed = outcomes.flatMap(({ name, error }) =>
       error ? { groupId: name, errorCode: error.code!, error: errorOf(error) } : [],
     );
     if (failed.length > 0) throw new errors.KafkaJSDeleteGroupsError('Error in DeleteGroups', failed);
-    return outcomes.map(({ name }) => ({ groupId: name, errorCode: 0 }));
+    return outcomes.map(({ name }) => ({ groupId: name, errorCode: ErrorCode.NONE }));
   }
 
   async fetchOffsets({ groupId, topics, resolveOffsets }: Options<'fetchOffsets'>) {
     const group = readName('groupId', groupId);
     const names = readNames('topic', topics ?? []);
-    const partitions =
-      names.length === 0 ? null : (await Promise.all(names.map((topic) => this.#partitionsOf(topic)))).flat();
+    const partitionsByTopic = await Promise.all(names.map((topic) => this.#partitionsOf(topic)));
+    const partitions = names.length === 0 ? null : partitionsByTopic.flat();
     const found = await this.session.call<GroupOffset[]>({ type: 'fetchGroupOffsets', group, partitions });
     throwFirst(found);
     const offsets = byTopic(found, ({ partition, offset, metadata }) => ({
@@ -194,9 +180,8 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
       offset,
       metadata: metadata || null,
     }));
-    return resolveOffsets
-      ? Promise.all(offsets.map((topicOffsets) => this.#resolveOffsets(groupId, topicOffsets)))
-      : offsets;
+    if (!resolveOffsets) return offsets;
+    return Promise.all(offsets.map((topicOffsets) => this.#resolveOffsets(groupId, topicOffsets)));
   }
 
   async setOffsets({ groupId, topic, partitions }: Options<'setOffsets'>) {
@@ -218,15 +203,14 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
   async resetOffsets({ groupId, topic, earliest }: Options<'resetOffsets'>) {
     readName('groupId', groupId);
     const offset = String(earliest ? BEGINNING : END);
-    await this.setOffsets({
-      groupId,
-      topic,
-      partitions: (await this.#partitionsOf(topic)).map(({ partition }) => ({ partition, offset })),
-    });
+    const all = await this.#partitionsOf(topic);
+    const partitions = all.map(({ partition }) => ({ partition, offset }));
+    await this.setOffsets({ groupId, topic, partitions });
   }
 
   async describeConfigs({ resources, includeSynonyms }: Options<'describeConfigs'>) {
-    const described = (await this.#readResources(resources)).map(async ({ type, name, configNames }) => {
+    await this.#checkResources(resources);
+    const described = resources.map(async ({ type, name, configNames }) => {
       const names = readArray('configNames', configNames ?? []);
       const found = await this.session.call<ResourceConfigs[]>({ type: 'describeConfigs', kind: type, name });
       throwFirst(found);
@@ -234,13 +218,14 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
       const entries = found[0]!.configEntries as ConfigEntries[];
       const selected = entries.filter(({ configName }) => names.length === 0 || names.includes(configName));
       const configEntries = includeSynonyms ? selected : selected.map((entry) => ({ ...entry, configSynonyms: [] }));
-      return { errorCode: 0, errorMessage: '', resourceType: type, resourceName: name, configEntries };
+      return { errorCode: ErrorCode.NONE, errorMessage: '', resourceType: type, resourceName: name, configEntries };
     });
     return { resources: await Promise.all(described), throttleTime: 0 };
   }
 
   async alterConfigs({ resources, validateOnly }: Options<'alterConfigs'>) {
-    const calls = (await this.#readResources(resources)).map(({ type, name, configEntries }): AdminCall => {
+    await this.#checkResources(resources);
+    const calls = resources.map(({ type, name, configEntries }): AdminCall => {
       return {
         type: 'replaceConfigs',
         kind: type,
@@ -249,10 +234,10 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
         validateOnly: Boolean(validateOnly),
       };
     });
-    throwFirst((await Promise.all(calls.map((call) => this.#alter(call)))).flat());
+    throwFirst(await this.#alterAll(calls));
     return {
       resources: resources.map(({ type, name }) => ({
-        errorCode: 0,
+        errorCode: ErrorCode.NONE,
         errorMessage: null,
         resourceType: type,
         resourceName: name,
@@ -261,14 +246,13 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
   }
 
   async alterPartitionReassignments({ topics, timeout }: Options<'alterPartitionReassignments'>) {
-    const partitions = readTopics('topics', topics).flatMap(({ topic, partitionAssignment }) =>
-      readArray('partitionAssignment', partitionAssignment).map(
-        ({ partition, replicas }): [TopicPartition, number[]] => [
-          { topic, partition: readNumber('partition', partition) },
-          readReplicas(replicas),
-        ],
-      ),
-    );
+    const partitions: [TopicPartition, number[]][] = [];
+    for (const { topic, partitionAssignment } of readTopics('topics', topics)) {
+      for (const { partition, replicas } of readArray('partitionAssignment', partitionAssignment)) {
+        const topicPartition = { topic, partition: readNumber('partition', partition) };
+        partitions.push([topicPartition, readReplicas(replicas)]);
+      }
+    }
     const [topLevel, ...outcomes] = await this.#alter({ type: 'reassign', partitions }, timeout);
     throwFirst([topLevel!]);
     const failures = outcomes.flatMap(({ name, partition, error }) =>
@@ -312,6 +296,11 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
     return this.session.call(call, readNumber('timeout', timeout));
   }
 
+  async #alterAll(calls: AdminCall[], timeout?: number): Promise<CallOutcome[]> {
+    const outcomes = await Promise.all(calls.map((call) => this.#alter(call, timeout)));
+    return outcomes.flat();
+  }
+
   /**
    * In some calls, kafkajs exhausts its retries on a missing topic. These clients throw the same error without the
    * wait.
@@ -327,13 +316,17 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
   }
 
   async #waitForLeaders(names: string[], timeout: number): Promise<void> {
-    for (const startedAt = this.session.now(); ; ) {
+    const hasLeaders = ({ error, partitions }: TopicDescription) =>
+      !error && partitions.every(({ leader }) => leader >= 0);
+    const startedAt = this.session.now();
+    for (;;) {
       const topics = await this.session.call<TopicDescription[]>({ type: 'describeTopics', names, creates: false });
-      if (topics.every(({ error, partitions }) => !error && partitions.every(({ leader }) => leader >= 0))) return;
+      if (topics.every(hasLeaders)) return;
       if (this.session.now() - startedAt >= timeout) {
         throw new errors.KafkaJSTimeout(`The new topics have no leaders after ${timeout} ms`);
       }
-      await (await this.session.host()).startTimer(LEADER_POLL_INTERVAL).done;
+      const host = await this.session.host();
+      await host.startTimer(LEADER_POLL_INTERVAL).done;
     }
   }
 
@@ -347,24 +340,28 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
     const watermarks = await this.fetchTopicOffsets(topic);
     const resolved = partitions.map(({ offset, ...entry }) => {
       const { high, low } = watermarks.find(({ partition }) => partition === entry.partition)!;
-      return { ...entry, offset: offset === String(BEGINNING) ? low : offset === String(END) ? high : offset };
+      if (offset === String(BEGINNING)) return { ...entry, offset: low };
+      if (offset === String(END)) return { ...entry, offset: high };
+      return { ...entry, offset };
     });
     await this.setOffsets({ groupId, topic, partitions: resolved });
     return { topic, partitions: resolved };
   }
 
-  async #readResources<T extends Pick<ResourceConfigQuery, 'type' | 'name'>>(resources: T[]): Promise<T[]> {
+  async #checkResources(resources: Pick<ResourceConfigQuery, 'type' | 'name'>[]): Promise<void> {
     for (const { type, name } of readArray('resources', resources, 1)) {
       readName('resource name', name);
-      if (readConstant('resource type', type, ConfigResourceTypes) <= ConfigResourceTypes.TOPIC) continue;
-      const ids = (await this.describeCluster()).brokers.map(({ nodeId }) => String(nodeId));
+      readConstant('resource type', type, ConfigResourceTypes);
+      const isBroker = type === ConfigResourceTypes.BROKER || type === ConfigResourceTypes.BROKER_LOGGER;
+      if (!isBroker) continue;
+      const { brokers } = await this.describeCluster();
+      const ids = brokers.map(({ nodeId }) => String(nodeId));
       if (!ids.includes(name)) {
         throw new errors.KafkaJSBrokerNotFound(
           `There is no broker ${name}. The running brokers are ${ids.join(', ')}.`,
         );
       }
     }
-    return resources;
   }
 }
 
@@ -374,18 +371,25 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
  */
 export async function removeAllMembers(session: Session): Promise<void> {
   for (const { groupId: group } of await listGroups(session)) {
-    const members = (await session.describeGroup(group)).members.map(({ memberId }) => memberId);
+    const description = await session.describeGroup(group);
+    const members = description.members.map(({ memberId }) => memberId);
     if (members.length > 0) throwFirst(await session.call({ type: 'removeMembers', group, members }));
   }
 }
 
 async function listGroups(session: Session): Promise<GroupOverview[]> {
   const { brokers } = await session.call<ClusterDescription>({ type: 'describeCluster' });
-  return (
-    await Promise.all(
-      brokers.map(({ nodeId }) => session.call<GroupOverview[]>({ type: 'listGroups', broker: nodeId })),
-    )
-  ).flat();
+  const calls = brokers.map(({ nodeId }) => session.call<GroupOverview[]>({ type: 'listGroups', broker: nodeId }));
+  const groupsByBroker = await Promise.all(calls);
+  return groupsByBroker.flat();
+}
+
+function readNewTopic({ topic, numPartitions, replicationFactor, replicaAssignment, configEntries }: ITopicConfig) {
+  const partitions = readNumber('numPartitions', numPartitions ?? BROKER_DEFAULT, BROKER_DEFAULT);
+  const replication = readNumber('replicationFactor', replicationFactor ?? BROKER_DEFAULT, BROKER_DEFAULT);
+  const assignments = readArray('replicaAssignment', replicaAssignment ?? []);
+  const replicas = assignments.map((entry): [number, number[]] => [entry.partition, readReplicas(entry.replicas)]);
+  return { name: topic, partitions, replication, replicas, configs: readConfigs(configEntries ?? []) };
 }
 
 function readNames(what: string, names: string[]): string[] {
@@ -406,7 +410,8 @@ function readConfigs(entries: IResourceConfigEntry[]): Record<string, string> {
 
 function readAcl(acl: AclFilter, isFilter: boolean): AclFilter {
   for (const field of ['resourceName', 'principal', 'host'] as const) {
-    check(typeof acl[field] === 'string' || (isFilter && acl[field] === undefined), field, acl[field], 'a string');
+    const isWildcard = isFilter && acl[field] === undefined;
+    check(isWildcard || typeof acl[field] === 'string', field, acl[field], 'a string');
   }
   readConstant('resourceType', acl.resourceType, AclResourceTypes);
   readConstant('resourcePatternType', acl.resourcePatternType, ResourcePatternTypes);

@@ -6,14 +6,7 @@ export const MAX_INT = 2 ** 31 - 1;
 const MAX_NAME_LENGTH = 10_000;
 
 export function check(isValid: unknown, what: string, value: unknown, expected: string): asserts isValid {
-  if (isValid) return;
-  const formatted =
-    typeof value === 'string'
-      ? `'${value.slice(0, 80)}'`
-      : Array.isArray(value)
-        ? `[${value.length} items]`
-        : String(value);
-  throw new KafkaJSNonRetriableError(`Invalid ${what} ${formatted}: expected ${expected}`);
+  if (!isValid) throw new KafkaJSNonRetriableError(`Invalid ${what} ${format(value)}: expected ${expected}`);
 }
 
 export function readName(what: string, value: unknown): string {
@@ -29,17 +22,14 @@ export function readNumber(what: string, value: unknown, min = 0): number {
 }
 
 export function readOffset(value: unknown, min = 0): number {
-  check(/^-?\d+$/.test(String(value)) && Number(value) >= min, 'offset', value, `a whole number of at least ${min}`);
+  const isInteger = /^-?\d+$/.test(String(value));
+  check(isInteger && Number(value) >= min, 'offset', value, `a whole number of at least ${min}`);
   return Math.min(Number(value), Number.MAX_SAFE_INTEGER);
 }
 
 export function readArray<T>(what: string, value: T[] | undefined, minLength: 0 | 1 = 0): T[] {
-  check(
-    Array.isArray(value) && value.length >= minLength,
-    what,
-    value,
-    minLength > 0 ? 'an array that is not empty' : 'an array',
-  );
+  const expected = minLength > 0 ? 'an array that is not empty' : 'an array';
+  check(Array.isArray(value) && value.length >= minLength, what, value, expected);
   return value;
 }
 
@@ -50,16 +40,17 @@ export function readTopics<T extends { topic: string }>(
   minLength: 0 | 1 = 0,
 ): T[] {
   const entries = readArray(what, value, minLength);
-  check(
-    new Set(entries.map((entry) => readName('topic', entry?.topic))).size === entries.length,
-    what,
-    value,
-    'each topic once',
-  );
+  const names = new Set(entries.map((entry) => readName('topic', entry?.topic)));
+  check(names.size === entries.length, what, value, 'each topic once');
   return entries;
 }
 
 export function readConstant(what: string, value: unknown, constants: object): number {
   check(typeof value === 'number' && value in constants, what, value, 'one of the exported constants');
   return value;
+}
+
+function format(value: unknown): string {
+  if (typeof value === 'string') return `'${value.slice(0, 80)}'`;
+  return Array.isArray(value) ? `[${value.length} items]` : String(value);
 }

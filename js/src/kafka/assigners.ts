@@ -69,9 +69,11 @@ export const AssignerProtocol: {
 
 function encode(version: number, body: number[], userData: Uint8Array | string | null = NO_DATA): Buffer {
   const data = typeof userData === 'string' ? encoder.encode(userData) : userData;
-  return toBuffer(Uint8Array.from([...short(version), ...body, ...int(data?.length ?? -1), ...(data ?? [])]));
+  const nullableBytes = data ? [...int(data.length), ...data] : int(-1);
+  return toBuffer(Uint8Array.from([...short(version), ...body, ...nullableBytes]));
 }
 
+// These return big-endian bytes. `Uint8Array.from` keeps the low 8 bits of each.
 const short = (value: number): number[] => [value >> 8, value];
 const int = (value: number): number[] => [...short(value >> 16), ...short(value)];
 const array = <T>(items: T[], write: (item: T) => number[]): number[] => [
@@ -90,7 +92,9 @@ function readerOf(source: Uint8Array) {
   let cursor = 0;
   const skip = (length: number): number => {
     if (length < 0 || cursor + length > source.length) throw new RangeError("The assigner's data is truncated.");
-    return (cursor += length) - length;
+    const start = cursor;
+    cursor += length;
+    return start;
   };
   const take = (length: number) => (length === -1 ? null : slice(skip(length), length)) as Buffer;
   const read = {

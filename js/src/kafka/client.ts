@@ -2,6 +2,8 @@ import type { EventNames } from './events.js';
 import type { Logger } from './logger.js';
 import { Session, type Context, type Listener } from './session.js';
 
+type Method = (...args: unknown[]) => Promise<void>;
+
 const SYNCHRONOUS_METHODS = ['on', 'logger', 'isIdempotent', 'pause', 'resume', 'paused', 'seek'];
 /** If a service called these on a client from outside, that client would survive its crashes. */
 const OWNER_METHODS = ['connect', 'run'];
@@ -39,12 +41,13 @@ export abstract class Client<Names extends EventNames> {
       .flatMap(Object.getOwnPropertyNames)
       .filter((name) => name !== 'constructor');
     const methodOf = (name: string) => {
-      const method = (client as any)[name].bind(client);
+      const method = (client[name as keyof T] as Method).bind(client);
       if (SYNCHRONOUS_METHODS.includes(name)) return method;
       if (CLOSING_METHODS.includes(name)) return () => client.session.trackClosing(method);
       const needsOwner = OWNER_METHODS.includes(name);
       return (...args: unknown[]) => client.session.track(() => method(...args), needsOwner);
     };
-    return { events: client.events, ...Object.fromEntries(names.map((name) => [name, methodOf(name)])) } as T;
+    const methods = Object.fromEntries(names.map((name) => [name, methodOf(name)]));
+    return { events: client.events, ...methods } as T;
   }
 }

@@ -1,3 +1,4 @@
+import { ErrorCode } from '../error-codes.js';
 import type { ClusterDescription, TopicDescription } from '../wasm/kafka_shore.js';
 import { notImplemented } from './failures.js';
 import { BEGINNING, END } from './offsets.js';
@@ -16,7 +17,9 @@ export function clusterOf(session: Session): Cluster {
     findLeaderForPartitions(topic, partitions) {
       const byLeader: Record<string, number[]> = {};
       for (const { partitionId, leader } of cluster.findTopicPartitionMetadata(topic)) {
-        if (partitions.includes(partitionId)) (byLeader[leader] ??= []).push(partitionId);
+        if (!partitions.includes(partitionId)) continue;
+        byLeader[leader] ??= [];
+        byLeader[leader].push(partitionId);
       }
       return byLeader;
     },
@@ -27,7 +30,7 @@ export function clusterOf(session: Session): Cluster {
         brokers,
         topicMetadata: all.map(({ name, partitions }) => ({
           topic: name,
-          topicErrorCode: 0,
+          topicErrorCode: ErrorCode.NONE,
           partitionMetadata: partitions,
         })),
       };

@@ -18,6 +18,7 @@ export function builtInCodec(): never {
  * All four codecs are built in. Programs for kafkajs register theirs here; a producer then logs that it does not use
  * them.
  */
+// biome-ignore lint/suspicious/noExplicitAny: kafkajs declares this type.
 export const CompressionCodecs: Record<Exclude<CompressionTypes, CompressionTypes.None>, () => any> = {
   [CompressionTypes.GZIP]: builtInCodec,
   [CompressionTypes.Snappy]: builtInCodec,

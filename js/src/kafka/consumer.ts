@@ -1,5 +1,6 @@
 import type { Handler, RunningConsumer } from '../activity.js';
 import type { ClusterHost, Timer } from '../host.js';
+import type { ConsumerOptions } from '../wasm/kafka_shore.js';
 import { MAX_INT, check, readArray, readName, readNumber } from './arguments.js';
 import { PartitionAssigners } from './assigners.js';
 import { Client } from './client.js';
@@ -45,31 +46,9 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
 
   constructor(context: Context, config: ConsumerConfig) {
     super(context, CONSUMER_EVENTS);
-    const readOption = (name: keyof ConsumerConfig, fallback: number, min = 0): number =>
-      readNumber(name, config[name] ?? fallback, min);
-    const groupId = (this.#groupId = readName('groupId', config.groupId));
-    const options = {
-      client: context.options,
-      groupId,
-      topics: this.#topics,
-      sessionTimeout: readOption('sessionTimeout', 30_000),
-      rebalanceTimeout: readOption('rebalanceTimeout', 60_000),
-      heartbeatInterval: readOption('heartbeatInterval', 3_000),
-      minBytes: readOption('minBytes', 1),
-      maxBytes: readOption('maxBytes', 10_485_760),
-      maxBytesPerPartition: readOption('maxBytesPerPartition', 1_048_576),
-      maxWaitTime: readOption('maxWaitTimeInMs', 5_000),
-      maxInFlight: readOption('maxInFlightRequests', MAX_INT, 1),
-      readUncommitted: Boolean(config.readUncommitted),
-      rackId: config.rackId ? readName('rackId', config.rackId) : '',
-    };
-    const { heartbeatInterval, sessionTimeout } = options;
-    check(
-      heartbeatInterval < sessionTimeout,
-      'heartbeatInterval',
-      heartbeatInterval,
-      `less than sessionTimeout (${sessionTimeout}), ideally a third of it`,
-    );
+    const options = readConsumerOptions(context, config, this.#topics);
+    const { groupId, sessionTimeout } = options;
+    this.#groupId = groupId;
     const cluster = clusterOf(this.session);
     const factories = readArray('partitionAssigners', config.partitionAssigners ?? [PartitionAssigners.roundRobin], 1);
     const assigners = factories.map((createAssigner) => createAssigner({ cluster, groupId, logger: context.logger }));
@@ -83,8 +62,7 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
       topics: this.#topics,
       startOffsets,
       member: () => this.#runner?.member,
-      isHandling: () => Boolean(this.#runner?.batchesInProgress),
-      hasRunningHandler: () => Boolean(this.#runner?.runningHandlers),
+      batchesInProgress: () => [...(this.#runner?.batches ?? [])],
       kill: ({ restarts }) => this.#kill(restarts),
     };
     context.process?.consumers.add(this.#control);
@@ -99,13 +77,11 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
 
   async subscribe(subscription: Partial<ConsumerSubscribeTopics & ConsumerSubscribeTopic>): Promise<void> {
     if (this.#runner) throw new KafkaJSNonRetriableError('Cannot subscribe to topic while consumer is running');
-    const requested = readArray(
-      'topics',
-      subscription.topics ?? (subscription.topic ? [subscription.topic] : undefined),
-    );
-    const existing = requested.some((topic) => topic instanceof RegExp)
-      ? (await this.session.describeTopics(null)).map(({ name }) => name)
-      : [];
+    const singleTopic = subscription.topic ? [subscription.topic] : undefined;
+    const requested = readArray('topics', subscription.topics ?? singleTopic);
+    const hasPattern = requested.some((topic) => topic instanceof RegExp);
+    const described = hasPattern ? await this.session.describeTopics(null) : [];
+    const existing = described.map(({ name }) => name);
     const names = requested.flatMap((topic) =>
       topic instanceof RegExp ? existing.filter((name) => name.search(topic) >= 0) : readName('topic', topic),
     );
@@ -115,10 +91,12 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
 
   async run(config: ConsumerRunConfig = {}): Promise<void> {
     if (this.#runner) {
-      return this.logger().warn('run() was called, but the consumer is already running', { groupId: this.#groupId });
+      this.logger().warn('run() was called, but the consumer is already running', { groupId: this.#groupId });
+      return;
     }
     this.#control.process?.groups.add(this.#groupId);
-    await this.#start((this.#runConfig = { ...config }));
+    this.#runConfig = { ...config };
+    await this.#start(this.#runConfig);
   }
 
   async stop(): Promise<void> {
@@ -167,10 +145,7 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
     if (this.session.hasEnded) return;
     const checked = readArray('topics', topics).map((entry) => ({
       topic: readName('topic', entry?.topic),
-      partitions:
-        entry.partitions === undefined
-          ? undefined
-          : readArray('partitions', entry.partitions).map((partition) => readNumber('partition', partition)),
+      partitions: readPartitions(entry.partitions),
     }));
     const member = this.#member();
     for (const { topic, partitions } of checked) member.setPaused(topic, partitions, isPaused);
@@ -181,8 +156,11 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
     const runner = new Runner(this.session, new Member(this.session, this.#membership), this.#control, config);
     this.#runner = runner;
     this.logger().info('Starting', { groupId: this.#groupId });
-    const register = (host: ClusterHost) =>
-      this.#runConfig === config && (this.#host = host).consumers.add(this.#control);
+    const register = (host: ClusterHost) => {
+      if (this.#runConfig !== config) return;
+      this.#host = host;
+      host.consumers.add(this.#control);
+    };
     this.session.host().then(register, () => undefined);
     const crash = (error: Error) => (runner.incarnation.hasCrashed ? undefined : this.#crash(error, config));
     this.#started = Promise.race([runner.joined, runner.run().catch(crash)]);
@@ -196,13 +174,15 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
   }
 
   #kill(restarts: boolean): Handler[] {
-    const [config, interrupted] = [this.#runConfig, this.#runner?.kill() ?? []];
+    const config = this.#runConfig;
+    const interrupted = this.#runner?.kill() ?? [];
     this.#runner = undefined;
     this.#endRun();
     this.session.abort();
     if (restarts && config) {
       this.#host?.consumers.add(this.#control);
-      void this.#start((this.#runConfig = { ...config }));
+      this.#runConfig = { ...config };
+      void this.#start(this.#runConfig);
     }
     return interrupted;
   }
@@ -225,21 +205,22 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
     await this.session.disconnect();
     const restart = await this.#shouldRestart(error);
     this.session.emit('CRASH', { error, groupId, restart });
-    if (!restart && this.#runConfig === config) this.#endRun();
     if (restart) {
-      void this.#restartLater(
-        config,
-        (error as KafkaJSNumberOfRetriesExceeded).retryTime ?? this.session.context.retry.initialRetryTime,
-      );
+      const { retryTime } = error as KafkaJSNumberOfRetriesExceeded;
+      void this.#restartLater(config, retryTime ?? this.session.context.retry.initialRetryTime);
+    } else if (this.#runConfig === config) {
+      this.#endRun();
     }
   }
 
   async #shouldRestart(error: Error): Promise<boolean> {
     let rootCause = error as KafkaJSError;
     while (rootCause.cause) rootCause = rootCause.cause as KafkaJSError;
-    if (!(error instanceof KafkaJSNumberOfRetriesExceeded || rootCause.retriable)) return false;
+    const isRetriable = error instanceof KafkaJSNumberOfRetriesExceeded || rootCause.retriable;
+    if (!isRetriable) return false;
+    if (!this.#restartOnFailure) return true;
     try {
-      return !this.#restartOnFailure || Boolean(await this.#restartOnFailure(error));
+      return Boolean(await this.#restartOnFailure(error));
     } catch (failure) {
       this.logger().error('restartOnFailure has failed, so the consumer restarts', {
         groupId: this.#groupId,
@@ -257,4 +238,37 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
     await this.#restart.done;
     if (this.#runConfig === config) await this.#start(config);
   }
+}
+
+function readConsumerOptions(context: Context, config: ConsumerConfig, topics: Map<string, boolean>): ConsumerOptions {
+  const readOption = (name: keyof ConsumerConfig, fallback: number, min = 0): number =>
+    readNumber(name, config[name] ?? fallback, min);
+  const options = {
+    client: context.options,
+    groupId: readName('groupId', config.groupId),
+    topics,
+    sessionTimeout: readOption('sessionTimeout', 30_000),
+    rebalanceTimeout: readOption('rebalanceTimeout', 60_000),
+    heartbeatInterval: readOption('heartbeatInterval', 3_000),
+    minBytes: readOption('minBytes', 1),
+    maxBytes: readOption('maxBytes', 10_485_760),
+    maxBytesPerPartition: readOption('maxBytesPerPartition', 1_048_576),
+    maxWaitTime: readOption('maxWaitTimeInMs', 5_000),
+    maxInFlight: readOption('maxInFlightRequests', MAX_INT, 1),
+    readUncommitted: Boolean(config.readUncommitted),
+    rackId: config.rackId ? readName('rackId', config.rackId) : '',
+  };
+  const { heartbeatInterval, sessionTimeout } = options;
+  check(
+    heartbeatInterval < sessionTimeout,
+    'heartbeatInterval',
+    heartbeatInterval,
+    `less than sessionTimeout (${sessionTimeout}), ideally a third of it`,
+  );
+  return options;
+}
+
+function readPartitions(partitions: number[] | undefined): number[] | undefined {
+  if (partitions === undefined) return undefined;
+  return readArray('partitions', partitions).map((partition) => readNumber('partition', partition));
 }

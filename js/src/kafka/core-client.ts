@@ -11,7 +11,7 @@ import {
 import { errorOf } from './failures.js';
 import { retriesExceeded, totalRetryTime } from './retry.js';
 
-class Call extends Deferred<any> {
+class Call extends Deferred<unknown> {
   /** When the client first failed to reach a broker during this call. */
   blockedSince: number | undefined;
 }
@@ -36,7 +36,10 @@ export class CoreClient {
     this.host = host;
     this.#retry = retry;
     const listener = (event: ClientEvent): void => {
-      if ('call' in event) return this.settle(event.call, event.error && errorOf(event.error), event.result);
+      if ('call' in event) {
+        this.settle(event.call, event.error && errorOf(event.error), event.result);
+        return;
+      }
       if (event.type === 'unreachable') this.#abortIfRetriesExhausted(event.broker);
       if (event.type === 'closed') this.#finish();
       owner.listener(event);
@@ -63,7 +66,7 @@ export class CoreClient {
   expect<T>(callId: number): Promise<T> {
     const call = new Call();
     this.#calls.set(callId, call);
-    return call.promise;
+    return call.promise as Promise<T>;
   }
 
   /** Like `expect`, for calls that the core would retry for ever. After this time, the whole client fails. */
@@ -72,11 +75,8 @@ export class CoreClient {
     let isPending = true;
     void timer.done.then(() => {
       if (!isPending || this.failure) return;
-      const failure = retriesExceeded(
-        new KafkaJSError(`The coordinator has not accepted the request within ${millis} ms`),
-        this.#retry,
-      );
-      this.settle(callId, failure);
+      const cause = new KafkaJSError(`The coordinator has not accepted the request within ${millis} ms`);
+      this.settle(callId, retriesExceeded(cause, this.#retry));
       this.abort();
     });
     try {
@@ -113,14 +113,15 @@ export class CoreClient {
    */
   #abortIfRetriesExhausted(broker: string): void {
     const now = this.host.wall;
-    let since = this.#isClosing && this.#calls.size === 0 ? -Infinity : Infinity;
-    for (const call of this.#calls.values()) since = Math.min(since, (call.blockedSince ??= now));
-    if (now - since < totalRetryTime(this.#retry)) return;
+    const calls = [...this.#calls.values()];
+    for (const call of calls) call.blockedSince ??= now;
+    const retryTime = totalRetryTime(this.#retry);
+    const isExhausted = calls.some((call) => now - call.blockedSince! >= retryTime);
+    const isOnlyClosing = this.#isClosing && calls.length === 0;
+    if (!isExhausted && !isOnlyClosing) return;
     this.useIfOpen((cluster, client) => cluster.abortClient(client));
-    this.failure ??= retriesExceeded(
-      new KafkaJSConnectionError(`Connection error: ${broker} cannot be reached`, { broker }),
-      this.#retry,
-    );
+    const cause = new KafkaJSConnectionError(`Connection error: ${broker} cannot be reached`, { broker });
+    this.failure ??= retriesExceeded(cause, this.#retry);
   }
 
   #finish(): void {
@@ -148,8 +149,13 @@ export class LazyClient {
   async get(): Promise<CoreClient> {
     if (this.current) return this.current;
     this.#opening ??= this.#open()
-      .then((client) => (this.#client = client))
-      .finally(() => (this.#opening = undefined));
+      .then((client) => {
+        this.#client = client;
+        return client;
+      })
+      .finally(() => {
+        this.#opening = undefined;
+      });
     return this.#opening;
   }
 

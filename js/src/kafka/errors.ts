@@ -245,8 +245,14 @@ export type KafkaJSErrorMetadata = {
 };
 export type KafkaJSNumberOfRetriesExceededMetadata = { retryCount: number; retryTime: number };
 export type KafkaJSConnectionErrorMetadata = { broker?: string; code?: string };
-export type KafkaJSRequestTimeoutErrorMetadata = Record<'broker' | 'clientId', string> &
-  Record<'correlationId' | 'createdAt' | 'sentAt' | 'pendingDuration', number>;
+export type KafkaJSRequestTimeoutErrorMetadata = {
+  broker: string;
+  clientId: string;
+  correlationId: number;
+  createdAt: number;
+  sentAt: number;
+  pendingDuration: number;
+};
 export type KafkaJSDeleteGroupsErrorGroups = { groupId: string; errorCode: number; error: KafkaJSError };
 export type KafkaJSDeleteTopicRecordsErrorTopic = {
   topic: string;

@@ -52,19 +52,30 @@ export interface Payloads {
   STOP: null;
   CRASH: { groupId: string; error: Error; restart: boolean };
   REBALANCING: Member;
-  RECEIVED_UNSUBSCRIBED_TOPICS: Member & { generationId: number } & Record<
-      'assignedTopics' | 'topicsSubscribed' | 'topicsNotSubscribed',
-      string[]
-    >;
+  RECEIVED_UNSUBSCRIBED_TOPICS: Member & {
+    generationId: number;
+    assignedTopics: string[];
+    topicsSubscribed: string[];
+    topicsNotSubscribed: string[];
+  };
 }
 
 type Link = { broker: string; clientId: string };
-type Request = Link & { apiName: string } & Record<
-    'apiKey' | 'apiVersion' | 'correlationId' | 'createdAt' | 'sentAt' | 'pendingDuration',
-    number
-  >;
+type Request = Link & {
+  apiName: string;
+  apiKey: number;
+  apiVersion: number;
+  correlationId: number;
+  createdAt: number;
+  sentAt: number;
+  pendingDuration: number;
+};
 type Member = { groupId: string; memberId: string };
-type BatchSummary = TopicPartition & { batchSize: number } & Record<
-    'highWatermark' | 'offsetLag' | 'offsetLagLow' | 'firstOffset' | 'lastOffset',
-    string
-  >;
+type BatchSummary = TopicPartition & {
+  batchSize: number;
+  highWatermark: string;
+  offsetLag: string;
+  offsetLagLow: string;
+  firstOffset: string;
+  lastOffset: string;
+};

@@ -28,19 +28,20 @@ export class Kafka {
   }
 
   producer(config: ProducerConfig = {}): Producer {
-    return Client.toPlainObject(new ProducerClient(contexts.get(this)!.create('Producer', config), config));
+    const context = contexts.get(this)!.create('Producer', config);
+    return Client.toPlainObject(new ProducerClient(context, config));
   }
 
   consumer(config: ConsumerConfig): Consumer {
     const factory = contexts.get(this)!;
     const context = factory.create('Consumer', { ...config });
-    return Client.toPlainObject(
-      new ConsumerClient(context, { ...config, retry: { ...factory.config.retry, ...config?.retry } }),
-    );
+    const retry = { ...factory.config.retry, ...config?.retry };
+    return Client.toPlainObject(new ConsumerClient(context, { ...config, retry }));
   }
 
   admin(config: AdminConfig = {}): Admin {
-    return Client.toPlainObject(new AdminClient(contexts.get(this)!.create('Admin', config), ADMIN_EVENTS));
+    const context = contexts.get(this)!.create('Admin', config);
+    return Client.toPlainObject(new AdminClient(context, ADMIN_EVENTS));
   }
 
   logger(): Logger {
@@ -65,7 +66,9 @@ export function kafkaOf(config: Partial<KafkaConfig>, host: ClusterHost): Kafka 
  * @internal
  */
 export function sessionOf(host: ClusterHost, clientId = 'kafka-shore'): Session {
-  return new Session(contexts.get(kafkaOf({ clientId }, host))!.create('Admin', {}), ADMIN_EVENTS);
+  const kafka = kafkaOf({ clientId }, host);
+  const context = contexts.get(kafka)!.create('Admin', {});
+  return new Session(context, ADMIN_EVENTS);
 }
 
 /**
@@ -87,14 +90,39 @@ export function provideCluster(source: ClusterSource): void {
   processClusters = source;
 }
 
-const SHARED_OPTIONS = 'retry metadataMaxAge allowAutoTopicCreation maxInFlightRequests';
+const SHARED_OPTIONS = ['retry', 'metadataMaxAge', 'allowAutoTopicCreation', 'maxInFlightRequests'];
 const OPTIONS = {
-  Kafka: `brokers clientId connectionTimeout requestTimeout enforceRequestTimeout retry logLevel logCreator authenticationTimeout
-    reauthenticationThreshold ssl sasl socketFactory`,
-  Producer: `createPartitioner idempotent transactionalId transactionTimeout ${SHARED_OPTIONS}`,
-  Consumer: `groupId partitionAssigners sessionTimeout rebalanceTimeout heartbeatInterval minBytes maxBytes maxBytesPerPartition
-    maxWaitTimeInMs readUncommitted rackId ${SHARED_OPTIONS}`,
-  Admin: 'retry',
+  Kafka: [
+    'brokers',
+    'clientId',
+    'connectionTimeout',
+    'requestTimeout',
+    'enforceRequestTimeout',
+    'retry',
+    'logLevel',
+    'logCreator',
+    'authenticationTimeout',
+    'reauthenticationThreshold',
+    'ssl',
+    'sasl',
+    'socketFactory',
+  ],
+  Producer: ['createPartitioner', 'idempotent', 'transactionalId', 'transactionTimeout', ...SHARED_OPTIONS],
+  Consumer: [
+    'groupId',
+    'partitionAssigners',
+    'sessionTimeout',
+    'rebalanceTimeout',
+    'heartbeatInterval',
+    'minBytes',
+    'maxBytes',
+    'maxBytesPerPartition',
+    'maxWaitTimeInMs',
+    'readUncommitted',
+    'rackId',
+    ...SHARED_OPTIONS,
+  ],
+  Admin: ['retry'],
 };
 
 class ContextFactory {
@@ -134,7 +162,7 @@ class ContextFactory {
 
   /** kafkajs ignores unknown options, so they must not be errors here. */
   #warnAboutUnknownOptions(kind: keyof typeof OPTIONS, config: object): void {
-    const validNames = OPTIONS[kind].split(/\s+/);
+    const validNames = OPTIONS[kind];
     for (const name of Object.keys(config)) {
       if (!validNames.includes(name)) {
         this.logger.warn(

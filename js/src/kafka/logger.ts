@@ -22,15 +22,12 @@ export interface LogEntry {
 export interface LoggerEntryContent {
   readonly timestamp: string;
   readonly message: string;
+  // biome-ignore lint/suspicious/noExplicitAny: kafkajs declares this type.
   [key: string]: any;
 }
 
 export type logCreator = (level: logLevel) => (entry: LogEntry) => void;
 
-/**
- * Writes lines of JSON to the console, unless `create` gives it another target. `KAFKAJS_LOG_LEVEL` overrides the
- * level.
- */
 /**
  * While `explore` searches, the logs of its runs would bury the result.
  *
@@ -38,10 +35,13 @@ export type logCreator = (level: logLevel) => (entry: LogEntry) => void;
  */
 export const consoleLog = { isMuted: false };
 
+/**
+ * Writes lines of JSON to the console, unless `create` gives it another target. `KAFKAJS_LOG_LEVEL` overrides the
+ * level.
+ */
 export function createLogger(level: logLevel, create: logCreator = () => toConsole): Logger {
-  const forced = logLevel[globalThis.process?.env?.KAFKAJS_LOG_LEVEL?.toUpperCase() as keyof typeof logLevel] as
-    | logLevel
-    | undefined;
+  const forcedName = globalThis.process?.env?.KAFKAJS_LOG_LEVEL?.toUpperCase();
+  const forced: logLevel | undefined = logLevel[forcedName as keyof typeof logLevel];
   let sharedLevel = forced ?? level;
   const write = create(sharedLevel);
   const loggerFor = (namespace: string, ownLevel?: logLevel): Logger => {
@@ -60,7 +60,9 @@ export function createLogger(level: logLevel, create: logCreator = () => toConso
       info: methodFor(logLevel.INFO),
       debug: methodFor(logLevel.DEBUG),
       namespace: (name, level) => loggerFor(name, forced ?? level),
-      setLogLevel: (level) => void (sharedLevel = level),
+      setLogLevel: (level) => {
+        sharedLevel = level;
+      },
     };
   };
   // Contrary to its own types, kafkajs gives the root logger no namespace.

@@ -29,6 +29,8 @@ export interface Progress extends TopicPartition {
   committed: number;
 }
 
+type EventOf<Type> = Extract<ClientEvent, { type: Type }>;
+
 /** The id of the call that waits for the first assignment. Commits count from 0. */
 const JOIN_CALL = -1;
 /** How often a heartbeat without a response is tried again. The core reports neither an unsent nor a lost one. */
@@ -158,7 +160,8 @@ export class Member {
 
   /** Applies the queued seeks for the assigned partitions, and returns them. */
   applySeeks(): OffsetEntry[] {
-    const seeks = this.isRebalancing ? [] : [...this.#seeks.values()].filter((seek) => this.progressOf(seek));
+    if (this.isRebalancing) return [];
+    const seeks = [...this.#seeks.values()].filter((seek) => this.progressOf(seek));
     for (const seek of seeks) {
       this.#seeks.delete(keyOf(seek));
       this.progressOf(seek)!.next = seek.offset;
@@ -169,10 +172,13 @@ export class Member {
 
   /** Without `partitions`, for the whole topic. */
   setPaused(topic: string, partitions: readonly number[] | undefined, isPaused: boolean): void {
-    if (!partitions || !this.#paused.has(topic)) {
-      this.#paused.set(topic, { all: !partitions && isPaused, overrides: new Map() });
+    if (partitions) {
+      const paused = this.#paused.get(topic) ?? { all: false, overrides: new Map() };
+      for (const partition of partitions) paused.overrides.set(partition, isPaused);
+      this.#paused.set(topic, paused);
+    } else {
+      this.#paused.set(topic, { all: isPaused, overrides: new Map() });
     }
-    for (const partition of partitions ?? []) this.#paused.get(topic)!.overrides.set(partition, isPaused);
     for (const progress of this.#partitions.values()) {
       if (progress.topic === topic) this.#pauseInCore(progress, this.isPaused(progress));
     }
@@ -210,7 +216,8 @@ export class Member {
   }
 
   readonly #recordCommitted = (groupId: string, offsets: readonly OffsetEntry[]): void => {
-    for (const entry of groupId === this.#ids.groupId ? offsets : []) {
+    if (groupId !== this.#ids.groupId) return;
+    for (const entry of offsets) {
       const progress = this.progressOf(entry);
       if (progress) progress.committed = entry.offset;
     }
@@ -219,25 +226,33 @@ export class Member {
   #handle(event: ClientEvent): void {
     switch (event.type) {
       case 'hasRecords':
-        return this.onChange();
+        this.onChange();
+        break;
       case 'needsProtocols':
-        return void this.#offerProtocols().catch((error: Error) => this.#fail(error));
+        this.#offerProtocols().catch((error: Error) => this.#fail(error));
+        break;
       case 'needsAssignment':
-        return void this.#assignMembers(event).catch((error: Error) => this.#fail(error));
+        this.#assignMembers(event).catch((error: Error) => this.#fail(error));
+        break;
       case 'assigned':
-        return this.#onAssigned(event);
+        this.#onAssigned(event);
+        break;
       case 'startsAt':
         this.host.activity?.observer?.positioned(this.#membership.consumer, event.partition, event.offset);
-        return void this.#membership.startOffsets.set(keyOf(event.partition), event.offset);
+        this.#membership.startOffsets.set(keyOf(event.partition), event.offset);
+        break;
       case 'committed':
-        return this.#client!.settle(this.#completedCommits++, event.error && errorOf(event.error));
+        this.#client!.settle(this.#completedCommits++, event.error && errorOf(event.error));
+        break;
       case 'failed':
-        return this.#fail(errorOf(event.error));
+        this.#fail(errorOf(event.error));
+        break;
       case 'closed':
-        return this.#fail(this.#client!.failure!);
+        this.#fail(this.#client!.failure!);
+        break;
       case 'requestSent':
         if (event.request.apiName === 'Fetch') this.#session.emit('FETCH_START', { nodeId: event.request.nodeId! });
-        return;
+        break;
       case 'requestCompleted': {
         const { apiName, nodeId, sentAt } = event.request;
         // kafkajs always reports 0 batches.
@@ -271,16 +286,12 @@ export class Member {
     this.isRebalancing = true;
     this.#joinedAt = this.#session.now();
     const protocols = this.#membership.assigners.map((assigner) => assigner.protocol({ topics: this.#topics() }));
-    const pairs = protocols.map(({ name, metadata }) => pairOf('protocol', name, metadata));
+    const pairs = protocols.map(({ name, metadata }) => readNamedBytes('protocol', name, metadata));
     this.#client!.useIfOpen((cluster, id) => cluster.offerProtocols(id, pairs));
     this.onChange();
   }
 
-  async #assignMembers({
-    generation,
-    protocol,
-    members,
-  }: Extract<ClientEvent, { type: 'needsAssignment' }>): Promise<void> {
+  async #assignMembers({ generation, protocol, members }: EventOf<'needsAssignment'>): Promise<void> {
     if (this.#isStopping) return;
     const assigner = this.#membership.assigners.find(({ name }) => name === protocol);
     check(assigner, 'protocol', protocol, 'the name of one of partitionAssigners');
@@ -288,19 +299,14 @@ export class Member {
     const all = members.map(([memberId, metadata]) => ({ memberId, memberMetadata: toBuffer(metadata) }));
     const eligible = all.filter(({ memberId }) => !this.host.activity?.observer?.isDrained(memberId));
     const group = { topics: this.#topics(), members: eligible.length > 0 ? eligible : all };
-    const pairs = (await assigner.assign(group)).map(({ memberId, memberAssignment }) =>
-      pairOf('assignment', memberId, memberAssignment),
+    const assignments = await assigner.assign(group);
+    const pairs = assignments.map(({ memberId, memberAssignment }) =>
+      readNamedBytes('assignment', memberId, memberAssignment),
     );
     this.#client!.useIfOpen((cluster, id) => cluster.assignMembers(id, generation, pairs));
   }
 
-  #onAssigned({
-    generation,
-    memberId,
-    leaderId,
-    protocol,
-    partitions,
-  }: Extract<ClientEvent, { type: 'assigned' }>): void {
+  #onAssigned({ generation, memberId, leaderId, protocol, partitions }: EventOf<'assigned'>): void {
     this.#ids.memberId = memberId;
     this.generation = generation;
     this.isRebalancing = false;
@@ -363,7 +369,7 @@ function keyOf({ topic, partition }: TopicPartition): string {
 }
 
 /** Validates a name and bytes that an assigner returned. */
-function pairOf(what: string, name: string, bytes: Uint8Array): [string, Uint8Array] {
+function readNamedBytes(what: string, name: string, bytes: Uint8Array): [string, Uint8Array] {
   check(ArrayBuffer.isView(bytes), `${what} of an assigner`, bytes, 'a Buffer from AssignerProtocol');
   return [readName(`name in the ${what} of an assigner`, name), new Uint8Array(bytes)];
 }

@@ -14,12 +14,8 @@ export function readOffsetEntry(
   min = 0,
 ): OffsetEntry {
   check(metadata == null || typeof metadata === 'string', 'metadata', metadata, 'a string or null');
-  check(
-    new TextEncoder().encode(metadata ?? '').length <= MAX_STRING_BYTES,
-    'metadata',
-    metadata,
-    `at most ${MAX_STRING_BYTES} bytes`,
-  );
+  const metadataBytes = new TextEncoder().encode(metadata ?? '').length;
+  check(metadataBytes <= MAX_STRING_BYTES, 'metadata', metadata, `at most ${MAX_STRING_BYTES} bytes`);
   return {
     topic: readName('topic', topic),
     partition: readNumber('partition', partition),
@@ -54,7 +50,6 @@ export function byTopic<P extends TopicPartition, T>(
 
 /** The partition ids of each topic. */
 export function toAssignment(entries: Iterable<TopicPartition>): Record<string, number[]> {
-  return Object.fromEntries(
-    byTopic(entries, ({ partition }) => partition).map(({ topic, partitions }) => [topic, partitions]),
-  );
+  const topics = byTopic(entries, ({ partition }) => partition);
+  return Object.fromEntries(topics.map(({ topic, partitions }) => [topic, partitions]));
 }

@@ -15,10 +15,8 @@ function partitionerWith(hash: (key: Uint8Array) => number): ICustomPartitioner 
       }
       const counter = counters.get(topic) ?? drawRandom();
       counters.set(topic, counter + 1);
-      const partitions =
-        partitionMetadata.every(hasLeader) || !partitionMetadata.some(hasLeader)
-          ? partitionMetadata
-          : partitionMetadata.filter(hasLeader);
+      const isPartlyOffline = !partitionMetadata.every(hasLeader) && partitionMetadata.some(hasLeader);
+      const partitions = isPartlyOffline ? partitionMetadata.filter(hasLeader) : partitionMetadata;
       return partitions[counter % partitions.length]!.partitionId;
     };
   };

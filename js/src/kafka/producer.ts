@@ -1,5 +1,6 @@
-import { TEST, isStopped, type Caller } from '../caller.js';
-import type { StartResult, ClientEvent, ProducerOptions, TransactionStep } from '../wasm/kafka_shore.js';
+import { isStopped, type Caller } from '../caller.js';
+import { ErrorCode } from '../error-codes.js';
+import type { ClientEvent, ProducerOptions } from '../wasm/kafka_shore.js';
 import { check, readArray, readConstant, readName, readNumber } from './arguments.js';
 import { Client } from './client.js';
 import { CompressionCodecs, CompressionTypes, builtInCodec } from './constants.js';
@@ -12,12 +13,12 @@ import {
   type KafkaJSProtocolError,
 } from './errors.js';
 import { PRODUCER_EVENTS } from './events.js';
-import { errorOf } from './failures.js';
-import { fromOffsets } from './offsets.js';
+import { callsOf } from './failures.js';
 import { Partitioners, withRandomSource } from './partitioners.js';
 import { encodeMessages } from './records.js';
 import { afterRetries, retriesExceeded } from './retry.js';
 import type { Context } from './session.js';
+import { ProducerTransaction } from './transaction.js';
 import type { PartitionMetadata } from './types/common.js';
 import type { ProducerEvents } from './types/events.js';
 import type {
@@ -57,12 +58,10 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
   readonly #topics = new Map<string, { expires: number; partitions: PartitionMetadata[] }>();
   readonly #loading = new Map<string, Promise<void>>();
   /** Settles when the sends that wait for a client or for metadata have started. Later sends queue up behind them. */
-  #waiting: Promise<unknown> | undefined;
+  #queuedSends: Promise<unknown> | undefined;
   /** The client that has a producer id for transactions. */
   #initialized: CoreClient | undefined;
-  #isInTransaction: () => boolean = () => false;
-  /** Who has begun the latest transaction. */
-  #transactionOwner = TEST;
+  #latestTransaction: ProducerTransaction | undefined;
   #state: 'disconnected' | 'connected' | 'disconnecting' = 'disconnected';
   #timeouts = 0;
   /** The latest request timeout. It becomes the cause of the pending sends that fail without a response. */
@@ -71,12 +70,8 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
 
   constructor(context: Context, config: ProducerConfig) {
     super(context, PRODUCER_EVENTS);
-    check(
-      !config.idempotent || context.retry.retries > 0,
-      'retry.retries',
-      context.retry.retries,
-      'at least 1 for an idempotent producer',
-    );
+    const { retries } = context.retry;
+    if (config.idempotent) check(retries > 0, 'retry.retries', retries, 'at least 1 for an idempotent producer');
     this.#config = config;
     this.#partitioner = (config.createPartitioner ?? Partitioners.DefaultPartitioner)();
     this.#plain = this.#lazyClient(null);
@@ -93,7 +88,7 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
 
   override async disconnect(): Promise<void> {
     this.#state = 'disconnecting';
-    await this.#waiting;
+    await this.#queuedSends;
     await Promise.all([this.#plain.close(), this.#transactional?.close()]);
     this.#state = 'disconnected';
     await super.disconnect();
@@ -112,84 +107,68 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
   }
 
   async transaction(): Promise<Transaction> {
+    const transaction = await this.#beginTransaction();
+    const track = this.#watchTransaction(transaction);
+    const send = async (options: ProducerBatch, topicMessages: ProducerBatch['topicMessages']) => {
+      const source = { current: transaction.activeClient(), get: async () => transaction.activeClient() };
+      return this.#send(options, topicMessages, source);
+    };
+    return {
+      send: (record) => track(() => send(record, [record])),
+      sendBatch: (batch) => track(() => send(batch, batch?.topicMessages)),
+      sendOffsets: (offsets) => track(() => transaction.sendOffsets(offsets)),
+      commit: () => track(() => transaction.end('commit')),
+      abort: () => track(() => transaction.end('abort')),
+      isActive: () => transaction.isActive,
+    };
+  }
+
+  async #beginTransaction(): Promise<ProducerTransaction> {
     if (!this.#transactional) {
       throw new KafkaJSNonRetriableError('A transaction needs a producer with the option transactionalId');
     }
-    // A restarted process would have a new producer, which fences the one that has crashed.
-    if (isStopped(this.#transactionOwner)) this.#transactional.current?.abort();
-    else if (this.#isInTransaction()) {
+    const previous = this.#latestTransaction;
+    if (previous && isStopped(previous.owner)) {
+      // A restarted process would have a new producer, which fences the one that has crashed.
+      this.#transactional.current?.abort();
+    } else if (previous?.isActive) {
       throw new KafkaJSNonRetriableError(
         'This producer has an ongoing transaction. End it before you begin another one.',
       );
     }
-    const owner = this.session.caller;
-    this.#transactionOwner = owner;
-    let client: CoreClient | undefined;
-    let hasEnded = false;
-    const isActive = (this.#isInTransaction = () => !hasEnded && !client?.failure);
-    const active = (): CoreClient => {
-      if (hasEnded) throw new KafkaJSNonRetriableError('Cannot continue to use transaction once ended');
-      return client!;
-    };
-    const step = async (step: TransactionStep): Promise<void> => {
-      await this.#waiting;
-      for (const call of callsOf(active().use((cluster, id) => cluster.transact(id, step)))) {
-        await active().expectWithin(this.session.maxRequestTime, call);
-      }
-    };
-    const end = async (type: 'commit' | 'abort'): Promise<void> => {
-      await step({ type });
-      hasEnded = true;
-    };
-    const send = async (options: ProducerBatch, topicMessages: ProducerBatch['topicMessages']) =>
-      this.#send(options, topicMessages, { current: active(), get: async () => active() });
+    const transaction = new ProducerTransaction(this.session, () => this.#queuedSends);
+    this.#latestTransaction = transaction;
     try {
-      client = await this.#transactional.get();
-      if (this.#initialized !== client) await step({ type: 'init' });
-      this.#initialized = client;
-      await step({ type: 'begin' });
+      transaction.client = await this.#transactional.get();
+      if (this.#initialized !== transaction.client) await transaction.runStep({ type: 'init' });
+      this.#initialized = transaction.client;
+      await transaction.runStep({ type: 'begin' });
+      return transaction;
     } catch (error) {
-      hasEnded = true;
+      transaction.hasEnded = true;
       throw error;
     }
-    // The core runs one transaction step at a time, but programs send the offsets of several partitions at once.
-    let sendingOffsets: Promise<unknown> = Promise.resolve();
-    const sendOffsets: Transaction['sendOffsets'] = async ({ consumerGroupId, topics }) => {
-      const groupId = readName('consumerGroupId', consumerGroupId);
-      const offsets = fromOffsets({ topics });
-      const sent = sendingOffsets.then(() => step({ type: 'sendOffsets', groupId, offsets }));
-      sendingOffsets = sent.catch(() => undefined);
-      await sent;
-      for (const listener of this.session.context.offsetListeners) listener(groupId, offsets);
-    };
-    const track = this.#watchTransaction(client, owner, isActive);
-    return {
-      send: (record) => track(() => send(record, [record])),
-      sendBatch: (batch) => track(() => send(batch, batch?.topicMessages)),
-      sendOffsets: (offsets) => track(() => sendOffsets(offsets)),
-      commit: () => track(() => end('commit')),
-      abort: () => track(() => end('abort')),
-      isActive,
-    };
   }
 
-  /** Tells the clock and `explore` about a transaction that has just begun. Returns the function that runs its calls. */
-  #watchTransaction(
-    client: CoreClient,
-    owner: Caller,
-    isOpen: () => boolean,
-  ): <T>(call: () => Promise<T>) => Promise<T> {
+  /**
+   * Tells the clock and `explore` about a transaction that has just begun. Returns the function that runs its calls.
+   */
+  #watchTransaction(transaction: ProducerTransaction): <T>(call: () => Promise<T>) => Promise<T> {
     const { session } = this;
     const timeout = this.#config.transactionTimeout ?? DEFAULT_TRANSACTION_TIMEOUT;
     const begunAt = session.now();
     const age = (): number => session.now() - begunAt;
-    session.activity?.addTransaction({ owner, isOpen, isOld: () => age() > timeout / 2 });
+    session.activity?.addTransaction({
+      owner: transaction.owner,
+      isOpen: () => transaction.isActive,
+      isOld: () => age() > timeout / 2,
+    });
     let isReported = false;
     return (call) =>
       session.track(() => {
         if (age() > timeout && !isReported) {
           isReported = true;
-          session.activity?.observer?.transactionOverdue(client, age());
+          session.activity?.observer?.transactionOverdue(transaction.client!, age());
         }
         return call();
       });
@@ -200,9 +179,10 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
     topicMessages: ProducerBatch['topicMessages'],
     source: ClientSource,
   ): Promise<RecordMetadata[]> {
-    const send = this.#readSend(options, topicMessages, source !== this.#plain || this.isIdempotent());
+    const isTransactional = source !== this.#plain;
+    const send = this.#readSend(options, topicMessages, isTransactional || this.isIdempotent());
     const client = source.current;
-    const isReady = client && !this.#waiting && this.#unknownTopics(send).length === 0;
+    const isReady = client && !this.#queuedSends && this.#unknownTopics(send).length === 0;
     const batches = isReady ? this.#startSend(client, send) : await this.#startSendLater(source, send);
     const earlierTimeouts = this.#timeouts;
     const { process } = this.session.context;
@@ -241,17 +221,17 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
     }
     if (this.#state === 'disconnected') throw new KafkaJSError('The producer is disconnected');
     readConstant('compression', compression, CompressionTypes);
-    if (
-      compression !== CompressionTypes.None &&
-      CompressionCodecs[compression] !== builtInCodec &&
-      !this.#hasLoggedCodec
-    ) {
-      this.#hasLoggedCodec = true;
-      this.logger().info(
-        `The built-in codec for ${CompressionTypes[compression]} is used instead of the one in CompressionCodecs`,
-      );
-    }
+    this.#logIgnoredCodec(compression);
     return { caller: this.session.caller, topics, acks, compression, timeout: readNumber('timeout', timeout) };
+  }
+
+  #logIgnoredCodec(compression: CompressionTypes): void {
+    const hasCustomCodec = compression !== CompressionTypes.None && CompressionCodecs[compression] !== builtInCodec;
+    if (!hasCustomCodec || this.#hasLoggedCodec) return;
+    this.#hasLoggedCodec = true;
+    this.logger().info(
+      `The built-in codec for ${CompressionTypes[compression]} is used instead of the one in CompressionCodecs`,
+    );
   }
 
   #unknownTopics({ topics }: SendArgs): string[] {
@@ -261,12 +241,12 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
 
   #startSendLater(source: ClientSource, send: SendArgs): Promise<Promise<RecordMetadata>[]> {
     // Sends look up their topics concurrently, so that they also fail together if no broker responds.
-    const ready = Promise.all([source.get(), this.#loadTopics(this.#unknownTopics(send)), this.#waiting]);
+    const ready = Promise.all([source.get(), this.#loadTopics(this.#unknownTopics(send)), this.#queuedSends]);
     const started = ready.then(([client]) => this.#startSend(client, send));
-    const waiting: Promise<unknown> = Promise.allSettled([this.#waiting, started]).then(() => {
-      if (this.#waiting === waiting) this.#waiting = undefined;
+    const waiting: Promise<unknown> = Promise.allSettled([this.#queuedSends, started]).then(() => {
+      if (this.#queuedSends === waiting) this.#queuedSends = undefined;
     });
-    this.#waiting = waiting;
+    this.#queuedSends = waiting;
     return started;
   }
 
@@ -281,7 +261,9 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
         partitions: found!.partitions,
       });
     };
-    for (const topic of topics) if (!this.#loading.has(topic)) this.#loading.set(topic, load(topic));
+    for (const topic of topics) {
+      if (!this.#loading.has(topic)) this.#loading.set(topic, load(topic));
+    }
     await Promise.all(topics.map((topic) => this.#loading.get(topic)));
   }
 
@@ -296,6 +278,7 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
       const records = encodeMessages(messages, partitions);
       const destination = { topic, partition: partitions[0] ?? 0 };
       const isBoundToFail = client.host.activity?.observer?.sending(caller, client, destination);
+      // The next topic would overwrite the bytes, so they are copied.
       encoded.push({ topic, records: topics.size > 1 ? records.slice() : records, isBoundToFail });
     }
     const batches = [];
@@ -330,7 +313,7 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
     const partitionMetadata = this.#topics.get(topic)!.partitions;
     return messages.map((message) => {
       const chosen = this.#partitioner({ topic, partitionMetadata, message });
-      if (partitionMetadata[Number(chosen ?? NaN)]) return Number(chosen);
+      if (chosen != null && partitionMetadata[Number(chosen)]) return Number(chosen);
       this.#topics.get(topic)!.expires = 0;
       throw new KafkaJSNonRetriableError(
         `${topic} has no partition ${chosen}. Its partitions are 0 to ${partitionMetadata.length - 1}.`,
@@ -341,10 +324,12 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
   /** The core reports a retriable error only after its last retry. */
   #wrapError(error: KafkaJSProtocolError, earlierTimeouts: number): Error {
     if (!error.retriable || error instanceof KafkaJSConnectionClosedError) return error;
-    // An error without a type is the delivery timeout.
-    const hasNoResponse = error.type === 'NETWORK_EXCEPTION' || error.type === undefined;
-    const timeout = this.#timeouts > earlierTimeouts ? this.#lastTimeout : undefined;
-    const cause = hasNoResponse ? (timeout ?? (error.type ? new KafkaJSConnectionClosedError(error) : error)) : error;
+    const isDeliveryTimeout = error.type === undefined;
+    const isNetworkError = error.type === 'NETWORK_EXCEPTION';
+    const hasRequestTimedOut = this.#timeouts > earlierTimeouts;
+    let cause: Error = error;
+    if (hasRequestTimedOut && (isDeliveryTimeout || isNetworkError)) cause = this.#lastTimeout!;
+    else if (isNetworkError) cause = new KafkaJSConnectionClosedError(error);
     return retriesExceeded(cause, this.session.context.retry);
   }
 
@@ -372,7 +357,9 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
 
   #handle(event: ClientEvent): void {
     // The next client may connect to another cluster, or one that was reset.
-    if (event.type === 'closed') for (const topic of this.#topics.values()) topic.expires = 0;
+    if (event.type === 'closed') {
+      for (const topic of this.#topics.values()) topic.expires = 0;
+    }
     if (event.type === 'requestTimedOut') {
       this.#timeouts += 1;
       this.#lastTimeout = new KafkaJSRequestTimeoutError(
@@ -383,11 +370,6 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
   }
 }
 
-function callsOf(started: StartResult): number[] {
-  if (!Array.isArray(started)) throw errorOf(started);
-  return started;
-}
-
 function metadataOf(
   topicName: string,
   [partition, baseOffset, logAppendTime, logStartOffset]: SentBatch,
@@ -395,7 +377,7 @@ function metadataOf(
   return {
     topicName,
     partition,
-    errorCode: 0,
+    errorCode: ErrorCode.NONE,
     baseOffset: String(baseOffset),
     logAppendTime: String(logAppendTime),
     logStartOffset: String(logStartOffset),

@@ -9,7 +9,8 @@ import type { Message } from './types/producer.js';
 /** Writes messages for the core, each with its partition. The bytes are valid until the next call. */
 export function encodeMessages(messages: readonly Message[], partitions: readonly number[]): Uint8Array {
   const writer = new Writer();
-  messages.forEach(({ timestamp, key, value, headers }, index) => {
+  for (let index = 0; index < messages.length; index += 1) {
+    const { timestamp, key, value, headers } = messages[index]!;
     check(timestamp == null || Number.isFinite(Number(timestamp)), 'timestamp', timestamp, 'milliseconds since 1970');
     writer.int(partitions[index]!);
     writer.float(timestamp == null ? NaN : Number(timestamp));
@@ -17,7 +18,7 @@ export function encodeMessages(messages: readonly Message[], partitions: readonl
     writer.bytes('value', value);
     if (headers) writeHeaders(writer, headers);
     else writer.int(0);
-  });
+  }
   return writer.finish();
 }
 
@@ -33,17 +34,28 @@ function writeHeaders(writer: Writer, headers: IHeaders): void {
   }
 }
 
-/** Scratch buffer, reused across sends so that only very large ones allocate. */
-let scratch: { bytes: Buffer; view: DataView } | undefined;
+interface Memory {
+  readonly bytes: Buffer;
+  readonly view: DataView;
+}
 
-function allocate(size: number): NonNullable<typeof scratch> {
+const SCRATCH_BYTES = 1 << 20;
+/** Scratch buffer, reused across sends so that only very large ones allocate. */
+let scratch: Memory | undefined;
+
+function allocate(size: number): Memory {
   const bytes = toBuffer(new Uint8Array(size));
   return { bytes, view: viewOf(bytes) };
 }
 
 class Writer {
-  #memory = (scratch ??= allocate(1 << 20));
+  #memory: Memory;
   #cursor = 0;
+
+  constructor() {
+    scratch ??= allocate(SCRATCH_BYTES);
+    this.#memory = scratch;
+  }
 
   int(value: number): void {
     this.#reserve(4).view.setInt32(this.#cursor, value, true);
@@ -56,7 +68,10 @@ class Writer {
   }
 
   bytes(what: string, value: unknown): void {
-    if (value == null) return this.int(-1);
+    if (value == null) {
+      this.int(-1);
+      return;
+    }
     const start = this.#cursor + 4;
     let length: number;
     if (typeof value === 'string') {
@@ -64,12 +79,8 @@ class Writer {
       // Node's own method is several times as fast for short strings.
       length = bytes.write?.(value, start) ?? encoder.encodeInto(value, bytes.subarray(start)).written;
     } else {
-      check(
-        ArrayBuffer.isView(value) && value.byteLength === (value as Uint8Array).length,
-        what,
-        value,
-        'a string, a Buffer or null',
-      );
+      const isBytes = ArrayBuffer.isView(value) && value.byteLength === (value as Uint8Array).length;
+      check(isBytes, what, value, 'a string, a Buffer or null');
       length = value.byteLength;
       this.#reserve(4 + length).bytes.set(value as Uint8Array, start);
     }
@@ -81,7 +92,7 @@ class Writer {
     return new Uint8Array(this.#memory.bytes.buffer, 0, this.#cursor);
   }
 
-  #reserve(size: number): NonNullable<typeof scratch> {
+  #reserve(size: number): Memory {
     const { bytes } = this.#memory;
     if (this.#cursor + size > bytes.length) {
       this.#memory = allocate(2 * this.#cursor + size);
@@ -106,7 +117,11 @@ export function decodeRecords(buffer: Uint8Array): FetchedRecords[] {
   const view = viewOf(buffer);
   const slice = slicerOf(buffer);
   let cursor = 0;
-  const skip = (length: number): number => (cursor += length) - length;
+  const skip = (length: number): number => {
+    const start = cursor;
+    cursor += length;
+    return start;
+  };
   const int = (): number => view.getInt32(skip(4), true);
   const float = (): number => view.getFloat64(skip(8), true);
   const bytes = (): Buffer | null => {

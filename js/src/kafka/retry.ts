@@ -49,5 +49,6 @@ export function retriesExceeded(last: Error, retry: Retry): KafkaJSNumberOfRetri
 }
 
 function retryTime({ initialRetryTime, multiplier, maxRetryTime }: Retry, count: number): number {
-  return Math.round(Math.min(Math.max(initialRetryTime, 1) * multiplier ** count, maxRetryTime));
+  const backoff = Math.max(initialRetryTime, 1) * multiplier ** count;
+  return Math.round(Math.min(backoff, maxRetryTime));
 }

@@ -1,6 +1,7 @@
-import { Incarnation, type Handler, type RunningConsumer } from '../activity.js';
+import { Incarnation, type BatchInProgress, type Handler, type RunningConsumer } from '../activity.js';
 import { never, runAs } from '../caller.js';
 import { Deferred } from '../deferred.js';
+import { ErrorCode } from '../error-codes.js';
 import { messageOf } from '../errors.js';
 import type { OffsetEntry } from '../wasm/kafka_shore.js';
 import { readNumber, readOffset } from './arguments.js';
@@ -18,18 +19,21 @@ const PROGRAMMING_ERRORS = ['RangeError', 'ReferenceError', 'SyntaxError', 'Type
 /** After these errors, the member joins again. Then it or another member reads the uncommitted messages again. */
 const REBALANCE_ERRORS = ['REBALANCE_IN_PROGRESS', 'ILLEGAL_GENERATION', 'UNKNOWN_MEMBER_ID'];
 const REBALANCE = {
-  code: 27,
+  code: ErrorCode.REBALANCE_IN_PROGRESS,
   type: 'REBALANCE_IN_PROGRESS',
   message: 'The group is rebalancing, so a rejoin is needed.',
   isRetriable: false,
 };
 
+interface ActiveBatch extends BatchInProgress {
+  readonly progress: Progress;
+}
+
 /** Calls the handlers of a consumer, from `run` until `stop` or a crash. */
 export class Runner {
   readonly member: Member;
   readonly incarnation = new Incarnation();
-  batchesInProgress = 0;
-  runningHandlers = 0;
+  readonly batches = new Set<ActiveBatch>();
   readonly #consumer: RunningConsumer;
   readonly #session: Session;
   readonly #config: ConsumerRunConfig;
@@ -55,7 +59,8 @@ export class Runner {
 
   /** Rejects if a handler has failed permanently, or if the member cannot join the group. */
   run(): Promise<void> {
-    return (this.#running = this.#joinAndRead());
+    this.#running = this.#joinAndRead();
+    return this.#running;
   }
 
   async stop(): Promise<void> {
@@ -94,35 +99,39 @@ export class Runner {
     const seeks = this.member.applySeeks();
     if (seeks.length > 0) return this.#autoCommit(seeks);
     const fetched = this.member.poll();
-    if (fetched.length > 0) await this.#process(fetched);
-    else await new Promise<void>((resolve) => (this.member.onChange = resolve));
+    if (fetched.length > 0) {
+      await this.#process(fetched);
+      return;
+    }
+    await new Promise<void>((resolve) => {
+      this.member.onChange = resolve;
+    });
   }
 
   /** Waits before the next attempt, or throws if there is none. */
   async #prepareRetry(thrown: unknown): Promise<void> {
-    const error = (
-      typeof thrown === 'object' && thrown !== null ? thrown : new Error(String(thrown))
-    ) as KafkaJSProtocolError;
+    const isObject = typeof thrown === 'object' && thrown !== null;
+    const error = (isObject ? thrown : new Error(String(thrown))) as KafkaJSProtocolError;
+    const cause = (error.cause ?? error) as KafkaJSProtocolError;
     const { member } = this;
-    if (
-      member.failure ||
-      this.incarnation.hasCrashed ||
-      (member.isRebalancing && REBALANCE_ERRORS.includes(((error.cause ?? error) as typeof error).type))
-    ) {
-      return;
-    }
+    const willRejoin = member.isRebalancing && REBALANCE_ERRORS.includes(cause.type);
+    if (willRejoin || member.failure || this.incarnation.hasCrashed) return;
     if (PROGRAMMING_ERRORS.includes(error.name) || error.retriable === false) {
-      throw new KafkaJSNonRetriableError(error, { cause: error.cause ?? error });
+      throw new KafkaJSNonRetriableError(error, { cause });
     }
     if (this.#failures.generation !== member.generation) this.#failures = { generation: member.generation, count: 0 };
     const { retry } = this.#session.context;
-    if (++this.#failures.count > retry.retries) throw retriesExceeded(error, retry);
-    await this.#sleep((await this.#session.host()).use((cluster) => cluster.backoff(retry, this.#failures.count)));
+    this.#failures.count += 1;
+    if (this.#failures.count > retry.retries) throw retriesExceeded(error, retry);
+    const host = await this.#session.host();
+    const backoff = host.use((cluster) => cluster.backoff(retry, this.#failures.count));
+    await this.#sleep(backoff);
   }
 
   /** Ends early if the consumer stops or has to join again. */
   async #sleep(millis: number): Promise<void> {
-    const timer = (await this.#session.host()).startTimer(millis);
+    const host = await this.#session.host();
+    const timer = host.startTimer(millis);
     this.member.onChange = () => {
       if (!this.#mayContinue()) timer.finish();
     };
@@ -143,7 +152,8 @@ export class Runner {
         const progress = this.member.progressOf(records);
         let next = Number(records.messages[0]!.offset);
         if (progress && errors.length === 0 && this.#mayHandle(progress)) {
-          if (progress.committed < 0 || progress.committed === progress.next) progress.committed = next;
+          const hasNothingToCommit = progress.committed < 0 || progress.committed === progress.next;
+          if (hasNothingToCommit) progress.committed = next;
           progress.next = next;
           await this.#processBatch(progress, records).catch((error: unknown) => errors.push(error));
           next = progress.next;
@@ -151,7 +161,8 @@ export class Runner {
         if (next !== records.position) this.member.moveTo(records, next);
       }
     };
-    await Promise.all(fetched.slice(0, this.#concurrency).map(drainQueue));
+    const workers = Array.from({ length: Math.min(fetched.length, this.#concurrency) }, drainQueue);
+    await Promise.all(workers);
     if (errors.length > 0) throw errors[0];
   }
 
@@ -161,45 +172,36 @@ export class Runner {
 
   async #processBatch(progress: Progress, records: FetchedRecords): Promise<void> {
     const batch = batchOf(records);
-    const { topic, partition, highWatermark, messages } = batch;
-    const offsets = {
-      firstOffset: batch.firstOffset()!,
-      lastOffset: batch.lastOffset(),
-      offsetLag: batch.offsetLag(),
-      offsetLagLow: batch.offsetLagLow(),
-    };
-    const summary = { topic, partition, highWatermark, batchSize: messages.length, ...offsets };
+    const summary = summarizeBatch(batch);
     const startedAt = this.#session.now();
     this.#session.emit('START_BATCH_PROCESS', summary);
-    this.batchesInProgress += 1;
+    const active = { progress, isInHandler: false };
+    this.batches.add(active);
     try {
-      await (this.#config.eachMessage
-        ? this.#callEachMessage(progress, batch)
-        : this.#callEachBatch(progress, batch, records.position));
+      if (this.#config.eachMessage) await this.#callEachMessage(active, batch);
+      else await this.#callEachBatch(active, batch, records.position);
       this.#session.emit('END_BATCH_PROCESS', { ...summary, duration: this.#session.now() - startedAt });
     } catch (error) {
       if (this.incarnation.hasCrashed) return;
-      const details = {
-        topic,
-        partition,
-        offset: String(progress.next),
-        error,
-        stack: (error as Error | undefined)?.stack,
-      };
-      const handler = this.#config.eachMessage ? 'eachMessage' : 'eachBatch';
-      this.member.host.programErrors.set(`The handler of the group '${this.#consumer.groupId}'`, messageOf(error));
-      if (!(error instanceof KafkaJSError)) {
-        this.#session.context.logger.error(`Error when calling ${handler}`, details);
-      }
+      this.#reportHandlerError(progress, error);
       throw error;
     } finally {
-      this.batchesInProgress -= 1;
+      this.batches.delete(active);
       await this.#autoCommit();
     }
     if (this.member.isHeartbeatDue) await this.member.heartbeat();
   }
 
-  async #callEachMessage(progress: Progress, { topic, partition, messages }: Batch): Promise<void> {
+  #reportHandlerError({ topic, partition, next }: Progress, error: unknown): void {
+    this.member.host.programErrors.set(`The handler of the group '${this.#consumer.groupId}'`, messageOf(error));
+    if (error instanceof KafkaJSError) return;
+    const handler = this.#config.eachMessage ? 'eachMessage' : 'eachBatch';
+    const details = { topic, partition, offset: String(next), error, stack: (error as Error | undefined)?.stack };
+    this.#session.context.logger.error(`Error when calling ${handler}`, details);
+  }
+
+  async #callEachMessage(active: ActiveBatch, { topic, partition, messages }: Batch): Promise<void> {
+    const { progress } = active;
     const { eachMessage } = this.#config;
     const heartbeat = this.#heartbeat;
     const pause = this.#pauseOf(progress);
@@ -207,27 +209,35 @@ export class Runner {
       if (!this.#mayHandle(progress)) return;
       const next = Number(message.offset) + 1;
       const payload = { topic, partition, message, heartbeat, pause };
-      await this.#callHandler(progress, [message], () => eachMessage!(payload));
+      await this.#callHandler(active, [message], () => eachMessage!(payload));
       progress.next = next;
       if (this.member.isHeartbeatDue) await this.member.heartbeat();
       if (this.#isCommitDue()) await this.#autoCommit();
     }
   }
 
-  async #callEachBatch(progress: Progress, batch: Batch, position: number): Promise<void> {
+  async #callEachBatch(active: ActiveBatch, batch: Batch, position: number): Promise<void> {
+    const { progress } = active;
     const { member } = this;
     const { eachBatch, eachBatchAutoResolve = true } = this.#config;
     // Without a handler, the same messages would be fetched again and again.
-    if (!eachBatch) return void this.#pauseOf(progress)();
+    if (!eachBatch) {
+      member.setPaused(progress.topic, [progress.partition], true);
+      return;
+    }
     const last = Number(batch.messages.at(-1)!.offset);
     const payload: EachBatchPayload = {
       batch,
       // Markers and aborted messages may follow the last message.
-      resolveOffset: (offset) => void (progress.next = readOffset(offset) === last ? position : Number(offset) + 1),
+      resolveOffset: (offset) => {
+        progress.next = readOffset(offset) === last ? position : Number(offset) + 1;
+      },
       commitOffsetsIfNecessary: async (offsets) => {
-        if (offsets || this.#isCommitDue()) {
-          await this.#session.track(() => member.commit(offsets?.topics ? fromOffsets(offsets) : member.uncommitted()));
-        }
+        if (!offsets && !this.#isCommitDue()) return;
+        await this.#session.track(() => {
+          const entries = offsets?.topics ? fromOffsets(offsets) : member.uncommitted();
+          return member.commit(entries);
+        });
       },
       uncommittedOffsets: () => toOffsets(member.uncommitted()),
       isRunning: () => this.#isRunning && !member.failure,
@@ -235,21 +245,21 @@ export class Runner {
       heartbeat: this.#heartbeat,
       pause: this.#pauseOf(progress),
     };
-    await this.#callHandler(progress, batch.messages, () => eachBatch(payload));
+    await this.#callHandler(active, batch.messages, () => eachBatch(payload));
     if (eachBatchAutoResolve) progress.next = position;
   }
 
-  async #callHandler(progress: Progress, messages: KafkaMessage[], handler: () => Promise<void>): Promise<void> {
+  async #callHandler(active: ActiveBatch, messages: KafkaMessage[], handler: () => Promise<void>): Promise<void> {
     const { activity } = this.member.host;
     const { process } = this.#consumer;
-    this.runningHandlers += 1;
+    active.isInHandler = true;
     try {
       if (!activity) return await (process ? runAs({ process }, handler) : handler());
-      const { topic, partition } = progress;
+      const { topic, partition } = active.progress;
       const delivery = { topic, partition, offsets: messages.map(({ offset }) => offset) };
       await activity.handle({ consumer: this.#consumer, incarnation: this.incarnation, delivery }, handler);
     } finally {
-      this.runningHandlers -= 1;
+      active.isInHandler = false;
     }
   }
 
@@ -290,5 +300,18 @@ function batchOf({ topic, partition, position, highWatermark, messages }: Fetche
     lastOffset: () => String(position - 1),
     offsetLag: () => String(highWatermark - position),
     offsetLagLow: () => String(highWatermark - 1 - Number(first)),
+  };
+}
+
+function summarizeBatch(batch: Batch) {
+  return {
+    topic: batch.topic,
+    partition: batch.partition,
+    highWatermark: batch.highWatermark,
+    batchSize: batch.messages.length,
+    firstOffset: batch.firstOffset()!,
+    lastOffset: batch.lastOffset(),
+    offsetLag: batch.offsetLag(),
+    offsetLagLow: batch.offsetLagLow(),
   };
 }

@@ -35,6 +35,7 @@ export interface ClusterSource {
   find(): Promise<ClusterHost>;
 }
 
+// biome-ignore lint/suspicious/noExplicitAny: the payload depends on the event, which `KafkaClient.on` checks.
 export type Listener = (event: InstrumentationEvent<any>) => unknown;
 
 /** These events need a report about each request, which the core makes only on demand. */
@@ -89,7 +90,8 @@ export class Session {
 
   /** The cluster, as soon as it runs. Rejects if it is closed. */
   async host(): Promise<ClusterHost> {
-    const host = (this.#host ??= await this.context.clusters.find());
+    this.#host ??= await this.context.clusters.find();
+    const host = this.#host;
     await host.whenRunning();
     return host;
   }
@@ -171,7 +173,8 @@ export class Session {
   async call<T>(call: core.AdminCall, timeout = 5_000): Promise<T> {
     const admin = this.#admin.current ?? (await this.#admin.get());
     const retryFor = Math.max(totalRetryTime(this.context.retry), MIN_RETRY_TIME);
-    return admin.expect(admin.use((cluster, id) => cluster.callAdmin(id, call, timeout, retryFor)));
+    const callId = admin.use((cluster, id) => cluster.callAdmin(id, call, timeout, retryFor));
+    return admin.expect(callId);
   }
 
   /** Describes these topics, or all of them. Creates missing ones if the client may. */
@@ -185,9 +188,8 @@ export class Session {
   async listOffsets(partitions: TopicPartition[], timestamp: number): Promise<core.ListedOffset[]> {
     const list = (partition: TopicPartition) =>
       this.call<core.ListedOffset[]>({ type: 'listOffsets', partition, timestamp });
-    const offsets = (await Promise.all(partitions.map(list)))
-      .flat()
-      .sort((one, other) => one.partition - other.partition);
+    const responses = await Promise.all(partitions.map(list));
+    const offsets = responses.flat().sort((one, other) => one.partition - other.partition);
     throwFirst(offsets);
     return offsets;
   }
@@ -221,7 +223,8 @@ export class Session {
     const { process } = this.context;
     const event = { id: String(this.#eventCount++), type, timestamp: this.now(), payload };
     for (const listener of listeners) {
-      void runAs(process ? { process } : TEST, async () => listener(event)).catch((error?: Error) => {
+      const called = runAs(process ? { process } : TEST, async () => listener(event));
+      called.catch((error?: Error) => {
         this.context.logger.error(`A listener has failed: ${error?.message}`, { eventName: type, stack: error?.stack });
       });
     }
@@ -251,26 +254,30 @@ export class Session {
   #updateReportLevel(): void {
     // A consumer learns from these reports that its heartbeat has a response.
     const isConsumer = 'HEARTBEAT' in this.#names;
-    const isEnabled = isConsumer || REQUEST_EVENTS.some((key) => this.#listeners.get(this.#names[key])?.length);
+    const hasListener = REQUEST_EVENTS.some((key) => this.#listeners.get(this.#names[key])?.length);
+    const isEnabled = isConsumer || hasListener;
     for (const client of this.#clients) client.useIfOpen((cluster, id) => cluster.reportRequests(id, isEnabled));
   }
 
   #emitNetworkEvent(event: core.ClientEvent): void {
     switch (event.type) {
       case 'requestCompleted':
-        return this.emit('REQUEST', {
+        this.emit('REQUEST', {
           ...this.describeRequest(event.request),
           size: event.size,
           duration: this.now() - event.request.sentAt,
         });
+        break;
       case 'requestTimedOut':
-        return this.emit('REQUEST_TIMEOUT', this.describeRequest(event.request));
+        this.emit('REQUEST_TIMEOUT', this.describeRequest(event.request));
+        break;
       case 'queueSize':
-        return this.emit('REQUEST_QUEUE_SIZE', {
+        this.emit('REQUEST_QUEUE_SIZE', {
           broker: event.broker,
           clientId: this.context.options.clientId,
           queueSize: event.size,
         });
+        break;
     }
   }
 }

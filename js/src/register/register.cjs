@@ -11,7 +11,8 @@ if (typeof jest === 'object') {
     jest.doMock(name, () => require('./node.cjs'), { virtual: !isInstalled(name) });
   }
 } else {
-  const [resolve, pattern] = [Module._resolveFilename, new RegExp(KAFKAJS)];
+  const resolve = Module._resolveFilename;
+  const pattern = new RegExp(KAFKAJS);
   Module._resolveFilename = function (request, ...rest) {
     return pattern.test(request) ? join(__dirname, 'node.cjs') : resolve.call(this, request, ...rest);
   };

@@ -2,7 +2,7 @@ import type { Stats } from 'node:fs';
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 
-import { StoreFailedError, messageOf } from '../errors.js';
+import { StoreFailedError, codeOf, messageOf } from '../errors.js';
 import type { Files } from '../imports.js';
 import { DirectoryLock } from './lock.js';
 
@@ -60,8 +60,9 @@ export class FileStore implements Files {
   }
 
   append(file: string, position: number, bytes: Uint8Array): void {
-    const last = this.#queue[this.#queue.length - 1];
-    if (typeof last === 'object' && last.file === file && last.end === position && last.buffers.length < MAX_BUFFERS) {
+    const last = this.#queue.at(-1);
+    const continuesLast = typeof last === 'object' && last.file === file && last.end === position;
+    if (continuesLast && last.buffers.length < MAX_BUFFERS) {
       last.buffers.push(bytes);
       last.end += bytes.length;
     } else {
@@ -97,7 +98,8 @@ export class FileStore implements Files {
     const queue = this.#queue;
     this.#queue = [];
     for (const operation of queue) {
-      await (typeof operation === 'function' ? operation() : this.#append(operation));
+      if (typeof operation === 'function') await operation();
+      else await this.#append(operation);
     }
   }
 
@@ -112,7 +114,7 @@ export class FileStore implements Files {
   }
 
   async read(file: string, position: number, length: number): Promise<Uint8Array> {
-    const open = await this.#open(file, false);
+    const open = await this.#open(file);
     // `length` may be far beyond the end of the file.
     const bytes = new Uint8Array(Math.max(0, Math.min(length, open.length - position)));
     let read = 0;
@@ -131,19 +133,20 @@ export class FileStore implements Files {
     const visit = async (name: string): Promise<void> => {
       const stats = await this.#statUnlessLink(name);
       if (stats?.isDirectory()) {
-        for (const child of await orIfMissing(fs.readdir(this.#path(name)), [])) await visit(`${name}/${child}`);
+        const children = await orIfMissing(fs.readdir(this.#path(name)), []);
+        for (const child of children) await visit(`${name}/${child}`);
       } else if (stats?.isFile() && name !== directory && !name.endsWith(TEMPORARY_SUFFIX)) {
         entries.push([name, stats.size]);
       }
     };
     if (directory.includes('/')) await this.#statUnlessLink(path.posix.dirname(directory));
     await visit(directory);
-    return entries.sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
+    return entries.sort(([a], [b]) => (a < b ? -1 : 1));
   }
 
   /** The lock of the store does not cover the target of a link, and a rename cannot cross file systems. */
   async #statUnlessLink(name: string): Promise<Stats | undefined> {
-    const stats = await orIfMissing<Stats | undefined>(fs.lstat(this.#path(name)), undefined);
+    const stats = await orIfMissing(fs.lstat(this.#path(name)), undefined);
     if (!stats?.isSymbolicLink()) return stats;
     const remedy = 'replace it by its target, because only the data directory itself can be a link';
     throw new Error(`${this.#path(name)} is a symbolic link; ${remedy}`);
@@ -155,7 +158,7 @@ export class FileStore implements Files {
   }
 
   async #append({ file, buffers, start, end }: Append): Promise<void> {
-    const open = await this.#open(file, true);
+    const open = await this.#open(file, { create: true });
     if (start !== open.length) throw new Error(`append at ${start} to ${file}, which ends at ${open.length}`);
     this.#dirtyFiles.add(file);
     let rest = buffers;
@@ -167,7 +170,7 @@ export class FileStore implements Files {
   }
 
   async #truncate(file: string, length: number): Promise<void> {
-    const open = await orIfMissing<OpenFile | undefined>(this.#open(file, false), undefined);
+    const open = await orIfMissing(this.#open(file), undefined);
     if (!open || open.length <= length) return;
     await open.handle.truncate(length);
     open.length = length;
@@ -203,7 +206,9 @@ export class FileStore implements Files {
 
   async #deleteDirectory(directory: string): Promise<void> {
     await this.#closeBelow(directory);
-    for (const file of this.#dirtyFiles) if (file.startsWith(`${directory}/`)) this.#dirtyFiles.delete(file);
+    for (const file of this.#dirtyFiles) {
+      if (file.startsWith(`${directory}/`)) this.#dirtyFiles.delete(file);
+    }
     // After the rename, a kill cannot leave a part of the files under their old names.
     const original = this.#path(directory);
     const deleted = path.join(path.dirname(original), DELETED_DIRECTORY);
@@ -218,22 +223,25 @@ export class FileStore implements Files {
   async #sync(directory: string): Promise<void> {
     for (const file of this.#dirtyFiles) {
       if (!file.startsWith(`${directory}/`)) continue;
-      const open = await orIfMissing<OpenFile | undefined>(this.#open(file, false), undefined);
+      const open = await orIfMissing(this.#open(file), undefined);
       await open?.handle.datasync();
       this.#dirtyFiles.delete(file);
     }
     // The directory is lost if its entry in a parent is.
     const target = this.#path(directory) + path.sep;
     for (const dirty of this.#dirtyDirectories) {
-      if (!target.startsWith(dirty + path.sep) && !dirty.startsWith(target)) continue;
+      const isTargetOrAbove = target.startsWith(dirty + path.sep);
+      const isBelow = dirty.startsWith(target);
+      if (!isTargetOrAbove && !isBelow) continue;
       if (process.platform !== 'win32') await syncDirectory(dirty);
       this.#dirtyDirectories.delete(dirty);
     }
   }
 
-  async #open(file: string, create: boolean): Promise<OpenFile> {
+  async #open(file: string, { create = false } = {}): Promise<OpenFile> {
     let open = this.#openFiles.get(file);
     if (open) {
+      // The map is ordered by last use.
       this.#openFiles.delete(file);
       this.#openFiles.set(file, open);
       return open;
@@ -317,7 +325,7 @@ async function writeAndSync(file: string, content: Uint8Array | string): Promise
 }
 
 async function syncDirectory(directory: string): Promise<void> {
-  const handle = await orIfMissing<fs.FileHandle | undefined>(fs.open(directory, 'r'), undefined);
+  const handle = await orIfMissing(fs.open(directory, 'r'), undefined);
   try {
     await handle?.sync();
   } finally {
@@ -325,17 +333,13 @@ async function syncDirectory(directory: string): Promise<void> {
   }
 }
 
-async function orIfMissing<T>(result: Promise<T>, fallback: T): Promise<T> {
+async function orIfMissing<T, Fallback>(result: Promise<T>, fallback: Fallback): Promise<T | Fallback> {
   try {
     return await result;
   } catch (error) {
     if (isMissing(error)) return fallback;
     throw error;
   }
-}
-
-function codeOf(error: unknown): unknown {
-  return (error as { code?: unknown } | undefined)?.code;
 }
 
 function isMissing(error: unknown): boolean {

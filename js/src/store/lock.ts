@@ -2,7 +2,7 @@ import * as fs from 'node:fs/promises';
 import * as os from 'node:os';
 import * as path from 'node:path';
 
-import { StoreFailedError, StoreLockedError, messageOf, type StoreHolder } from '../errors.js';
+import { StoreFailedError, StoreLockedError, codeOf, messageOf, type StoreHolder } from '../errors.js';
 
 /** The `shore` command uses the file `.lock` and locks it with the operating system. */
 const LOCK_FILE = '.lock.node';
@@ -14,9 +14,11 @@ interface LockOwner {
   readonly since: number;
 }
 
+const HELD_KEY = Symbol.for('kafka-shore.directories');
+const globals = globalThis as { [HELD_KEY]?: Set<string> };
+globals[HELD_KEY] ??= new Set();
 /** Directories that this process has locked. All copies of this module in the process share the set. */
-const HELD: Set<string> = ((globalThis as Record<symbol, unknown>)[Symbol.for('kafka-shore.directories')] ??=
-  new Set<string>()) as Set<string>;
+const HELD = globals[HELD_KEY];
 
 /**
  * Locks a directory with a file that names the holder. If the holder was a process of this machine and has ended,
@@ -39,15 +41,7 @@ export class DirectoryLock {
     HELD.add(root);
     try {
       await fs.writeFile(temporary, `${JSON.stringify(owner)}\n`);
-      for (;;) {
-        try {
-          await fs.link(temporary, file);
-          break;
-        } catch (error) {
-          if ((error as { code?: unknown }).code !== 'EEXIST') throw error;
-        }
-        await removeIfStale(uri, file, temporary);
-      }
+      while (!(await linkIfAbsent(temporary, file))) await removeIfStale(uri, file, temporary);
       // The native broker also publishes its lock before it looks for ours. So of two that start together, at least
       // one sees the other.
       const native = await nativeHolder(root);
@@ -62,9 +56,8 @@ export class DirectoryLock {
       return new DirectoryLock(root);
     } catch (error) {
       HELD.delete(root);
-      throw error instanceof StoreLockedError
-        ? error
-        : new StoreFailedError(`cannot lock the directory ${root}: ${messageOf(error)}`, error);
+      if (error instanceof StoreLockedError) throw error;
+      throw new StoreFailedError(`cannot lock the directory ${root}: ${messageOf(error)}`, error);
     } finally {
       await fs.rm(temporary, { force: true });
     }
@@ -84,7 +77,9 @@ async function nativeHolder(root: string): Promise<number | undefined> {
   try {
     const { dev, ino } = await fs.stat(path.join(root, '.lock'));
     const hex = (number: number): string => number.toString(16).padStart(2, '0');
-    const device = `${hex((dev >> 8) & 0xfff)}:${hex((dev & 0xff) | ((dev >> 12) & 0xfff00))}`;
+    const major = (dev >> 8) & 0xfff;
+    const minor = (dev & 0xff) | ((dev >> 12) & 0xfff00);
+    const device = `${hex(major)}:${hex(minor)}`;
     const locks = await fs.readFile('/proc/locks', 'utf8');
     const [, pid] = new RegExp(`FLOCK .* (\\d+) ${device}:${ino} `).exec(locks) ?? [];
     return pid === undefined ? undefined : Number(pid);
@@ -102,16 +97,23 @@ async function removeIfStale(uri: string, file: string, temporary: string): Prom
   if (owner && isAlive(owner)) throw new StoreLockedError(uri, holderOf(owner));
   // Only one process at a time may remove a stale lock file. A slower one would remove the faster one's new file.
   const guard = `${file}.takeover`;
-  try {
-    await fs.link(temporary, guard);
-  } catch (error) {
-    if ((error as { code?: unknown }).code !== 'EEXIST') throw error;
-    return removeIfStale(uri, guard, temporary);
-  }
+  const hasGuard = await linkIfAbsent(temporary, guard);
+  if (!hasGuard) return removeIfStale(uri, guard, temporary);
   try {
     if ((await read()) === text) await fs.rm(file, { force: true });
   } finally {
     await fs.rm(guard, { force: true });
+  }
+}
+
+/** Returns false if `link` exists already. */
+async function linkIfAbsent(target: string, link: string): Promise<boolean> {
+  try {
+    await fs.link(target, link);
+    return true;
+  } catch (error) {
+    if (codeOf(error) === 'EEXIST') return false;
+    throw error;
   }
 }
 
@@ -133,7 +135,7 @@ function isAlive({ pid, host }: LockOwner): boolean {
     process.kill(pid, 0);
     return true;
   } catch (error) {
-    return (error as { code?: unknown }).code === 'EPERM';
+    return codeOf(error) === 'EPERM';
   }
 }
 

@@ -32,8 +32,12 @@ export class KafkaClient extends EventEmitter {
     };
     this.connecting = connect();
     withCallback(this.connecting, (error) => {
-      if (error) this.emit('error', error);
-      else for (const event of ['connect', 'ready']) this.emit(event);
+      if (error) {
+        this.emit('error', error);
+      } else {
+        this.emit('connect');
+        this.emit('ready');
+      }
     });
   }
 
@@ -56,12 +60,9 @@ export class KafkaClient extends EventEmitter {
 
   close(callback?: Callback): void {
     this.ready = false;
-    withCallback(
-      Promise.all([...this.closers.splice(0).map((close) => close()), this.session?.disconnect()]).then(
-        () => undefined,
-      ),
-      callback,
-    );
+    const closing = this.closers.splice(0).map((close) => close());
+    const closed = Promise.all([...closing, this.session?.disconnect()]).then(() => undefined);
+    withCallback(closed, callback);
   }
 }
 

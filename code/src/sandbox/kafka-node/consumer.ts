@@ -38,12 +38,13 @@ export class Consumer extends EventEmitter {
     super();
     if (!Array.isArray(payloads)) throw new Error('Must have payloads');
     this.options = { ...DEFAULTS, ...options };
-    this.payloads = payloads.map((one) => ({
-      partition: 0,
-      offset: 0,
-      ...(typeof one === 'string' ? { topic: one } : one),
-    }));
-    client.attach(this, () => withCallback(this.#start(), (error) => error && this.emit('error', error)));
+    this.payloads = payloads.map((payload) => {
+      const given = typeof payload === 'string' ? { topic: payload } : payload;
+      return { partition: 0, offset: 0, ...given };
+    });
+    client.attach(this, () => {
+      this.#start().catch((error: Error) => this.emit('error', error));
+    });
   }
 
   commit(force?: boolean | Callback, callback?: Callback): void {
@@ -68,36 +69,19 @@ export class Consumer extends EventEmitter {
   close(commitFirst?: boolean | Callback, callback?: Callback): void {
     const done = typeof commitFirst === 'function' ? commitFirst : callback;
     this.pause();
-    if (commitFirst === true) this.commit((error) => (error ? done?.(error) : this.client.close(done)));
-    else this.client.close(done);
+    const closeClient: Callback = (error) => {
+      if (error) done?.(error);
+      else this.client.close(done);
+    };
+    if (commitFirst === true) this.commit(closeClient);
+    else closeClient(null);
   }
 
   async #start(): Promise<void> {
     const { client, options, payloads } = this;
     await client.loadMetadata();
-    const missing = [...new Set(payloads.map(({ topic }) => topic))].filter(
-      (topic) => !client.partitionCounts.has(topic),
-    );
-    if (missing.length > 0) throw namedError('TopicsNotExistError', `The topic(s) ${missing} do not exist`);
-    const unknown = payloads.find(({ topic, partition }) => partition >= client.partitionCounts.get(topic)!);
-    if (unknown) {
-      // The error of kafka-node names neither the partition nor the cause.
-      const { topic, partition } = unknown;
-      const last = client.partitionCounts.get(topic)! - 1;
-      printer('warn')(`Hint: The topic ${topic} has no partition ${partition}. Its last partition is ${last}.`);
-      throw namedError('BrokerNotAvailableError', 'Could not find the leader');
-    }
-    if (!options.fromOffset) {
-      const committed = await client.session.call<OffsetEntry[]>({
-        type: 'fetchGroupOffsets',
-        group: options.groupId,
-        partitions: payloads,
-      });
-      for (const payload of payloads) payload.offset = 0;
-      for (const { topic, partition, offset } of committed) {
-        this.setOffset(topic, partition, Math.max(Number(offset), 0));
-      }
-    }
+    this.#checkPartitionsExist();
+    if (!options.fromOffset) await this.#loadCommittedOffsets();
     let completedCommits = 0;
     const core = await client.session.open(
       (cluster) => cluster.openConsumer(this.#coreOptions()),
@@ -111,6 +95,34 @@ export class Consumer extends EventEmitter {
     client.closers.push(() => core.close());
     core.use((cluster, id) => cluster.assign(id, payloads));
     this.#poll();
+  }
+
+  #checkPartitionsExist(): void {
+    const { client, payloads } = this;
+    const topics = new Set(payloads.map(({ topic }) => topic));
+    const missing = [...topics].filter((topic) => !client.partitionCounts.has(topic));
+    if (missing.length > 0) throw namedError('TopicsNotExistError', `The topic(s) ${missing} do not exist`);
+    const unknown = payloads.find(({ topic, partition }) => partition >= client.partitionCounts.get(topic)!);
+    if (unknown) {
+      // The error of kafka-node names neither the partition nor the cause.
+      const { topic, partition } = unknown;
+      const last = client.partitionCounts.get(topic)! - 1;
+      printer('warn')(`Hint: The topic ${topic} has no partition ${partition}. Its last partition is ${last}.`);
+      throw namedError('BrokerNotAvailableError', 'Could not find the leader');
+    }
+  }
+
+  async #loadCommittedOffsets(): Promise<void> {
+    const { client, options, payloads } = this;
+    const committed = await client.session.call<OffsetEntry[]>({
+      type: 'fetchGroupOffsets',
+      group: options.groupId,
+      partitions: payloads,
+    });
+    for (const payload of payloads) payload.offset = 0;
+    for (const { topic, partition, offset } of committed) {
+      this.setOffset(topic, partition, Math.max(Number(offset), 0));
+    }
   }
 
   #coreOptions() {

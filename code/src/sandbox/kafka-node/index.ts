@@ -13,12 +13,13 @@ const MISSING = [
   'Client',
 ];
 
-const missing = (name: string) =>
-  function () {
-    throw new Error(
-      `kafka-node in the Code tab has no ${name}, only KafkaClient, Producer, HighLevelProducer and Consumer. Use kafkajs.`,
-    );
+function missing(name: string) {
+  const available = 'KafkaClient, Producer, HighLevelProducer and Consumer';
+  // Programs call it with `new`, so it cannot be an arrow function.
+  return function MissingClass() {
+    throw new Error(`kafka-node in the Code tab has no ${name}, only ${available}. Use kafkajs.`);
   };
+}
 
 export const kafkaNode = {
   KafkaClient,

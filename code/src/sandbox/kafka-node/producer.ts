@@ -43,17 +43,12 @@ export class Producer extends EventEmitter {
     custom?: Partitioner,
   ) {
     super();
-    if ((custom !== undefined) !== (partitionerType === 4)) {
+    const needsCustom = partitionerType === Producer.PARTITIONER_TYPES.custom;
+    const hasCustom = custom !== undefined;
+    if (needsCustom !== hasCustom) {
       throw new Error('A custom partitioner and partitionerType 4 need each other.');
     }
-    let count = 0;
-    const partitioners: Partitioner[] = [
-      (all) => all[0],
-      (all) => all[Math.floor(Math.random() * all.length)],
-      (all) => all[all.length && count++ % all.length],
-      (all, key) => all[hash(String(key ?? '')) % all.length],
-    ];
-    this.#partitioner = custom ?? partitioners[partitionerType] ?? partitioners[0]!;
+    this.#partitioner = custom ?? createPartitioner(partitionerType);
     this.#acks = requireAcks;
     client.attach(this, () => {
       this.ready = true;
@@ -71,40 +66,41 @@ export class Producer extends EventEmitter {
   }
 
   async #send(payloads: Payload[]): Promise<object> {
-    const topicMessages = payloads.map(({ topic, key, partition, timestamp, messages }) => {
-      partition ??= this.#partitioner([...Array(this.client.partitionCounts.get(topic) ?? 0).keys()], key) ?? 0;
-      const toMessage = (one: Bytes | KeyedMessage) => (one instanceof KeyedMessage ? one : { key, value: one });
-      const common = { partition, ...(timestamp && { timestamp: String(timestamp) }) };
-      return {
-        topic,
-        messages: [messages]
-          .flat()
-          .map(toMessage)
-          .map(({ key, value }) => ({ key: toBytes(key), value: toBytes(value), ...common })),
-      };
-    });
+    const topicMessages = payloads.map((payload) => ({ topic: payload.topic, messages: this.#messagesOf(payload) }));
     await this.client.connecting;
     if (!this.client.ready) throw namedError('BrokerNotAvailableError', 'Broker not available');
-    const producer = await (this.#producer ??= this.#open());
+    this.#producer ??= this.#open();
+    const producer = await this.#producer;
     const sent = await producer.sendBatch({
       topicMessages,
       acks: this.#acks,
       compression: payloads[0]?.attributes ?? 0,
     });
-    if (payloads.some(({ topic }) => !this.client.partitionCounts.has(topic))) await this.client.loadMetadata();
+    const hasNewTopic = payloads.some(({ topic }) => !this.client.partitionCounts.has(topic));
+    if (hasNewTopic) await this.client.loadMetadata();
     if (this.#acks === 0) return { result: 'no ack' };
     const offsets: Record<string, Record<number, number>> = {};
     for (const { topicName, partition, baseOffset } of sent) {
-      (offsets[topicName] ??= {})[partition] = Number(baseOffset);
+      offsets[topicName] ??= {};
+      offsets[topicName][partition] = Number(baseOffset);
     }
     return offsets;
   }
 
+  #messagesOf(payload: Payload) {
+    const partitionCount = this.client.partitionCounts.get(payload.topic) ?? 0;
+    const partitions = Array.from({ length: partitionCount }, (_, index) => index);
+    const partition = payload.partition ?? this.#partitioner(partitions, payload.key) ?? 0;
+    const timestamp = payload.timestamp ? String(payload.timestamp) : undefined;
+    return [payload.messages].flat().map((message) => {
+      const { key, value } = message instanceof KeyedMessage ? message : { key: payload.key, value: message };
+      return { key: toBytes(key), value: toBytes(value), partition, timestamp };
+    });
+  }
+
   async #open(): Promise<OurProducer> {
-    const producer = kafkaOf(
-      { clientId: this.client.clientId, logLevel: logLevel.NOTHING },
-      this.client.host,
-    ).producer();
+    const kafka = kafkaOf({ clientId: this.client.clientId, logLevel: logLevel.NOTHING }, this.client.host);
+    const producer = kafka.producer();
     this.client.closers.push(() => producer.disconnect());
     await producer.connect();
     return producer;
@@ -117,9 +113,32 @@ export class HighLevelProducer extends Producer {
   }
 }
 
-const toBytes = (value: unknown): Bytes => (value == null ? null : Buffer.isBuffer(value) ? value : String(value));
+function createPartitioner(type: number): Partitioner {
+  const { random, cyclic, keyed } = Producer.PARTITIONER_TYPES;
+  let count = 0;
+  return (partitions, key) => {
+    if (partitions.length === 0) return undefined;
+    switch (Number(type)) {
+      case random:
+        return partitions[Math.floor(Math.random() * partitions.length)];
+      case cyclic:
+        return partitions[count++ % partitions.length];
+      case keyed:
+        return partitions[hash(String(key ?? '')) % partitions.length];
+      default:
+        return partitions[0];
+    }
+  };
+}
 
-/** Java's hash of strings, in 31 bits and never 0. Other clients use murmur2 or CRC32, so they choose other partitions. */
+function toBytes(value: unknown): Bytes {
+  if (value == null) return null;
+  return Buffer.isBuffer(value) ? value : String(value);
+}
+
+/**
+ * Java's hash of strings, in 31 bits and never 0. Other clients use murmur2 or CRC32, so they choose other partitions.
+ */
 function hash(key: string): number {
   return key.split('').reduce((sum, character) => (sum * 31 + character.charCodeAt(0)) % 2 ** 31, 0) || 1;
 }

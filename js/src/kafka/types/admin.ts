@@ -110,8 +110,12 @@ export type ResourceConfigQuery = Resource & { configNames?: string[] };
 export type IResourceConfig = Resource & { configEntries: IResourceConfigEntry[] };
 export type IResourceConfigEntry = { name: string; value: string };
 export type ConfigSynonyms = { configName: string; configValue: string; configSource: ConfigSource };
-export type ConfigEntries = ConfigSynonyms &
-  Record<'isDefault' | 'isSensitive' | 'readOnly', boolean> & { configSynonyms: ConfigSynonyms[] };
+export type ConfigEntries = ConfigSynonyms & {
+  isDefault: boolean;
+  isSensitive: boolean;
+  readOnly: boolean;
+  configSynonyms: ConfigSynonyms[];
+};
 
 export interface DescribeConfigResponse {
   resources: (Required<Outcome> & {

@@ -33,5 +33,10 @@ export interface GroupDescription {
 }
 
 export type ConsumerGroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable' | 'Dead' | 'Unknown';
-export type MemberDescription = Record<'memberId' | 'clientId' | 'clientHost', string> &
-  Record<'memberMetadata' | 'memberAssignment', Buffer>;
+export type MemberDescription = {
+  memberId: string;
+  clientId: string;
+  clientHost: string;
+  memberMetadata: Buffer;
+  memberAssignment: Buffer;
+};

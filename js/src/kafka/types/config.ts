@@ -13,7 +13,7 @@ export interface KafkaConfig {
   retry?: RetryOptions;
   logLevel?: logLevel;
   logCreator?: logCreator;
-  /** Unsupported, like `sasl` and `socketFactory`: there is no network within a process. */
+  /** `ssl` and `sasl` have no effect, and `socketFactory` is refused: there is no network within a process. */
   ssl?: any;
   sasl?: SASLOptions | Mechanism;
   socketFactory?: ISocketFactory;

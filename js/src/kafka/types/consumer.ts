@@ -65,7 +65,7 @@ export type EachMessageHandler = (payload: EachMessagePayload) => Promise<void>;
 export type EachBatchHandler = (payload: EachBatchPayload) => Promise<void>;
 
 interface HandlerPayload {
-  /** Rejects if the group rebalances. Heartbeats are sent regardless, even while a handler is busy. */
+  /** Rejects if the group rebalances. As in kafkajs, nothing else sends heartbeats while a handler runs. */
   heartbeat(): Promise<void>;
   /** Pauses the partition, and returns a function that resumes it. */
   pause(): () => void;
