@@ -1,5 +1,5 @@
-//! `cargo xtask lint` checks formatting, clippy, and the licences, sources and versions of dependencies. If cargo-deny
-//! is installed, it checks security advisories too.
+//! `cargo xtask lint` checks formatting, the lints of clippy and Biome, and the licences, sources and versions of
+//! dependencies. If cargo-deny is installed, it checks security advisories too.
 
 use crate::crates::{Package, duplicates, packages};
 use crate::runner::{Outcome, Run, target_directory};
@@ -47,6 +47,7 @@ pub fn check_sources() -> Outcome {
     Run::line("cargo fmt --all --check").go().map_err(|why| format!("{why}; run `cargo fmt --all`"))?;
     let separate = Run::line("cargo fmt --check").within(crate::setup::SMALL_WASM_BINDGEN);
     separate.go().map_err(|why| format!("{why}; run `cargo fmt` there"))?;
+    check_web_sources()?;
     dependencies()?;
     page::check_single_compilation()?;
     style::check()?;
@@ -56,6 +57,17 @@ pub fn check_sources() -> Outcome {
     let packages = "-p kafka-shore -p shore-web -p shore-js -p bench-wasm";
     clippy(&format!("--target wasm32-unknown-unknown {packages} --lib --bin app --bin worker --test store")).go()?;
     lint_benchmarks()
+}
+
+/// Checks TypeScript, JavaScript and CSS with the settings of `biome.jsonc`.
+fn check_web_sources() -> Outcome {
+    const BIOME: &str = "node xtask/biome/node_modules/@biomejs/biome/bin/biome";
+    setup::npm_packages("xtask/biome")?;
+    Run::line(BIOME)
+        .args(["format"])
+        .go()
+        .map_err(|why| format!("{why}; run `npm run format --prefix xtask/biome`"))?;
+    Run::line(BIOME).args(["lint", "--error-on-warnings"]).go()
 }
 
 fn clippy(selection: &str) -> Run {

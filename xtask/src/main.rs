@@ -46,7 +46,7 @@ const COMMANDS: &[Command] = &[
         about: "Run the tests of CI, or with --long all others. --strict fails if a part cannot run",
         run: test::run,
     },
-    Command { name: "lint", arguments: "", about: "Check formatting, clippy and dependencies", run: lint::run },
+    Command { name: "lint", arguments: "", about: "Check formatting, lints and dependencies", run: lint::run },
     Command { name: "layers", arguments: "", about: "Check which crate uses which", run: layers::run },
     Command {
         name: "sim",
