@@ -20,7 +20,8 @@ const kafka = new Kafka({
   connectionTimeout: 30_000,
   retry,
 });
-const [admin, producer] = [kafka.admin(), kafka.producer({ allowAutoTopicCreation: false })];
+const admin = kafka.admin();
+const producer = kafka.producer({ allowAutoTopicCreation: false });
 await Promise.all([admin.connect(), producer.connect()]);
 const names = Array.from({ length: partitions / PARTITIONS_PER_TOPIC }, (_, index) => `${prefix}-${index}`);
 const messages = Array.from({ length: PARTITIONS_PER_TOPIC }, (_, partition) => ({

@@ -1,4 +1,5 @@
-// How long a command takes with our tools and with Kafka's, against the same Apache Kafka: node tools.mjs SHORE [ROUNDS]
+// How long a command takes with our tools and with Kafka's, against the same Apache Kafka: node tools.mjs SHORE
+// [ROUNDS]
 
 import { execFileSync } from 'node:child_process';
 import { kafkaJars, startKafka } from '../tests/oracle/brokers.mjs';

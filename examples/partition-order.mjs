@@ -4,7 +4,8 @@ import { ORDERS, kafkaOf, subscribe } from './shop.mjs';
 
 export default async function test(shore, { isFixed }) {
   await shore.createTopic('orders', { partitions: 3 });
-  const [created, paidTooEarly] = [new Set(), []];
+  const created = new Set();
+  const paidTooEarly = [];
   const consumer = await subscribe(kafkaOf(shore, 'shipping'), 'shipping');
   await consumer.run({
     async eachMessage({ message }) {

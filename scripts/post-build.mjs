@@ -32,7 +32,9 @@ function removeBuildInstructions(html) {
   return html.replace(/\s*(<!--.*?-->|<link data-trunk[^>]*>)/gs, '').replace(/\n\s*\n/g, '\n');
 }
 
-/** `trunk serve` reloads the page with an inline script, which the Content-Security-Policy forbids. Moves it to a file. */
+/**
+ * `trunk serve` reloads the page with an inline script, which the Content-Security-Policy forbids. Moves it to a file.
+ */
 function extractReloadScript(html) {
   return html.replace(/<script>(.*?)<\/script>/s, (_, script) => {
     // Trunk's server fills in these placeholders only in HTML.

@@ -2,8 +2,8 @@
 //
 //   node build.mjs [--dev]
 //
-// Needs `wasm-bindgen` on PATH; `cargo xtask package` installs it and runs this script. With --dev, a change to the core
-// is built within seconds, but the WebAssembly is larger and slower.
+// Needs `wasm-bindgen` on PATH; `cargo xtask package` installs it and runs this script. With --dev, a change to the
+// core is built within seconds, but the WebAssembly is larger and slower.
 
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -29,7 +29,9 @@ async function build({ isDev }) {
   cpSync(join(root, 'LICENSE'), join(js, 'LICENSE'));
 }
 
-/** Writes the WebAssembly, the JavaScript that loads it and its types into src/wasm, where the TypeScript imports them. */
+/**
+ * Writes the WebAssembly, the JavaScript that loads it and its types into src/wasm, where the TypeScript imports them.
+ */
 function buildCore(isDev) {
   const [profile, folder] = isDev ? ['dev', 'debug'] : ['wasm', 'wasm'];
   // A dev build shares its compiled crates with the page. A release does not wait for the page's libraries.
@@ -91,14 +93,16 @@ function writeNodeEntries(exports) {
   const names = exports.filter((name) => name !== 'provideWasmFile').join(', ');
   const { version } = JSON.parse(readFileSync(join(js, 'package.json'), 'utf8'));
   const shared = `const api = (globalThis[Symbol.for('kafka-shore ${version}')] ??= core);\n`;
+  // Bundlers recognize the first expression and include the file. Under jsdom, Vitest turns it into an HTTP address.
+  const bundledUrl = "new URL('./kafka-shore.wasm', import.meta.url)";
+  const siblingUrl = "new URL(import.meta.url.replace(/[^/]*$/, 'kafka-shore.wasm'))";
+  const esmUrl = `[${bundledUrl}, ${siblingUrl}].find((url, index) => url.protocol === 'file:' || index === 1)`;
+  const cjsUrl = "require('node:url').pathToFileURL(__dirname + '/kafka-shore.wasm')";
   for (const name of ['node', 'slim-node']) {
     const wasm = (url) => (name === 'node' ? `api.provideWasmFile(${url}.href);\n` : '');
-    // Bundlers recognize the first expression and include the file. Under jsdom, Vitest turns it into an HTTP address.
-    const urls =
-      "[new URL('./kafka-shore.wasm', import.meta.url), new URL(import.meta.url.replace(/[^/]*$/, 'kafka-shore.wasm'))]";
-    const esm = `import * as core from './core.js';\n${shared}${wasm(`${urls}.find((url, index) => url.protocol === 'file:' || index === 1)`)}`;
+    const esm = `import * as core from './core.js';\n${shared}${wasm(esmUrl)}`;
     writeFileSync(join(dist, `${name}.js`), `${esm}export const { ${names} } = api;\nexport default { ${names} };\n`);
-    const cjs = `const core = require('./core.cjs');\n${shared}${wasm("require('node:url').pathToFileURL(`${__dirname}/kafka-shore.wasm`)")}`;
+    const cjs = `const core = require('./core.cjs');\n${shared}${wasm(cjsUrl)}`;
     writeFileSync(join(dist, `${name}.cjs`), `${cjs}const { ${names} } = api;\nmodule.exports = { ${names} };\n`);
   }
 }

@@ -121,11 +121,9 @@ test('our own API', async (context) => {
 test('the API of kafkajs', async (context) => {
   const shore = await start(context);
   const kafka = new Kafka({ logLevel: 0, retry: { retries: 1 } });
-  const [producer, admin, consumer] = [
-    kafka.producer({ transactionalId: 'bank' }),
-    kafka.admin(),
-    kafka.consumer({ groupId: 'g' }),
-  ];
+  const producer = kafka.producer({ transactionalId: 'bank' });
+  const admin = kafka.admin();
+  const consumer = kafka.consumer({ groupId: 'g' });
   await producer.connect();
   await consumer.subscribe({ topic: 't' });
   await consumer.run({ eachMessage: async () => {} });
@@ -238,7 +236,10 @@ test('an error suggests the name that was meant', async (context) => {
   for (const [call, text] of cases) {
     await assert.rejects(
       async () => call(),
-      ({ code, message }) => (assert.ok(message.endsWith(text), message), code === 'INVALID_OPTION'),
+      ({ code, message }) => {
+        assert.ok(message.endsWith(text), message);
+        return code === 'INVALID_OPTION';
+      },
     );
   }
 });

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextIteration, setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
 import { Kafka, explore } from '../dist/node.js';
@@ -312,7 +312,8 @@ test('an unhandled error in the last task of a run does not end the process', as
       await refused.catch(() => undefined);
     });
   });
-  await sleep(50);
+  // Node reports unhandled rejections before the next iteration of its event loop.
+  await nextIteration();
   assert.deepEqual(escaped, []);
 });
 

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 
 import kafkajs from 'kafkajs';
 
@@ -21,7 +21,8 @@ async function start(context, options = { clock: 'auto' }, kafkaConfig = {}) {
   await producer.connect();
   const send = (value = 'a', partition = 0) => producer.send({ topic: 't', messages: [{ value, partition }] });
   async function consume(eachMessage = () => {}, { clientId = 'billing', fromBeginning = true } = {}) {
-    const [consumer, values] = [kafkaOf(clientId).consumer({ groupId: 'g' }), []];
+    const consumer = kafkaOf(clientId).consumer({ groupId: 'g' });
+    const values = [];
     await consumer.subscribe({ topic: 't', fromBeginning });
     await consumer.run({
       eachMessage: async (payload) => eachMessage(payload, values.push(String(payload.message.value))),
@@ -113,7 +114,8 @@ test('a consumer survives the temporary errors of each of its APIs', async (cont
 
 test('a commit or a transaction that always gets a temporary error fails in the end', async (context) => {
   const { shore, kafkaOf, consume } = await start(context);
-  const [{ consumer }, producer] = [await consume(), kafkaOf('bank').producer({ transactionalId: 'bank' })];
+  const { consumer } = await consume();
+  const producer = kafkaOf('bank').producer({ transactionalId: 'bank' });
   await producer.connect();
   for (const api of ['OffsetCommit', 'InitProducerId']) {
     shore.fail({ api, error: 'COORDINATOR_LOAD_IN_PROGRESS', times: Infinity });
@@ -148,7 +150,8 @@ test('a lazy connect() of a crashed handler serves the next handler', async (con
   await send();
   await consume(async (_, number) => {
     if (number === 1) shore.client('billing').crash();
-    await (connected ??= producer.connect());
+    connected ??= producer.connect();
+    await connected;
     await producer.send({ topic: 'invoices', messages: [{ value: `${number}` }] });
   });
   const invoices = await shore.waitForRecords('invoices', LONG_TIMEOUT);
@@ -270,23 +273,26 @@ test('the automatic clock skips a failover and a join', async (context) => {
 test('the automatic clock waits for idle consumers, other work of handlers, and outside clients', async (context) => {
   const { shore, send, consume } = await start(context, { clock: 'auto', seed: 1 });
   // A seeded clock never runs ahead of real time unless it skips.
-  const skipsDuring = async (work) => {
-    const [simulated, real] = [shore.now(), performance.now()];
-    await work();
+  const isSkipping = async () => {
+    const simulated = shore.now();
+    const real = performance.now();
+    // A clock that skips does so in each iteration of the event loop, however fast the machine is.
+    for (let count = 0; count < 5_000; count += 1) await nextIteration();
     return shore.now() - simulated > performance.now() - real + 10_000;
   };
   let release;
   await consume(() => new Promise((resolve) => (release = resolve)));
-  assert.equal(await skipsDuring(() => sleep(300)), false, 'an idle consumer');
+  assert.equal(await isSkipping(), false, 'an idle consumer');
   await send();
   await until(() => release);
   const minute = shore.sleep(60_000);
-  assert.equal(await skipsDuring(() => sleep(300)), false, 'a handler that awaits something else');
+  assert.equal(await isSkipping(), false, 'a handler that awaits something else');
   const socket = shore.socketFactory()({ host: 'any', port: 1, onConnect() {} });
   release();
-  assert.equal(await skipsDuring(() => sleep(300)), false, 'an outside client');
+  assert.equal(await isSkipping(), false, 'an outside client');
   socket.end();
-  assert.equal(await skipsDuring(() => minute), true);
+  assert.equal(await isSkipping(), true);
+  await minute;
 });
 
 test('typed actions wait until they are done', async (context) => {
@@ -350,7 +356,8 @@ test('close names the rules that have hit nothing', async (context) => {
 test('waitUntilConsumed waits for a handler that has committed before its work', async (context) => {
   const { shore, kafkaOf, send } = await start(context);
   await send();
-  const [consumer, done] = [kafkaOf('billing').consumer({ groupId: 'g' }), []];
+  const consumer = kafkaOf('billing').consumer({ groupId: 'g' });
+  const done = [];
   await consumer.subscribe({ topic: 't', fromBeginning: true });
   const eachMessage = ({ topic, partition }) =>
     consumer

@@ -210,7 +210,10 @@ test('clients survive the loss of any one broker', async (t) => {
 test('under random faults, each acknowledged record is stored once and handled', async (t) => {
   for (let seed = 1; seed <= 10; seed += 1) {
     let state = seed;
-    const randomBelow = (limit) => (state = (state * 48_271) % 2_147_483_647) % limit;
+    const randomBelow = (limit) => {
+      state = (state * 48_271) % 2_147_483_647;
+      return state % limit;
+    };
     const shore = await open(t, {
       seed,
       brokers: 3,

@@ -19,7 +19,9 @@ for (const [host, { program, serve }] of Object.entries(HOSTS)) {
   });
   clusters.push({ host, program, child, readyLine: String(await once(child.stdout, 'data')) });
 }
-after(() => clusters.forEach(({ child }) => child.kill('SIGKILL')));
+after(() => {
+  for (const { child } of clusters) child.kill('SIGKILL');
+});
 
 for (const { host, program, readyLine } of clusters) {
   const [, broker, url, username, password] = /ready: (\S+) .* http=(\S+) http-auth=(\w+):(\w+)/.exec(readyLine);
@@ -27,7 +29,9 @@ for (const { host, program, readyLine } of clusters) {
   const authorization = `Basic ${btoa(`${username}:${password}`)}`;
 
   test(`${host}: each function of @upstash/kafka works`, async () => {
-    const [producer, consumer, admin] = [kafka.producer(), kafka.consumer(), kafka.admin()];
+    const producer = kafka.producer();
+    const consumer = kafka.consumer();
+    const admin = kafka.admin();
     execFileSync(program[0], [
       ...program.slice(1),
       'topics',

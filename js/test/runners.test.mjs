@@ -15,7 +15,8 @@ const testsWith = (useFakeTimers, advance) => `
     ${useFakeTimers};
     const shore = await KafkaShore.create();
     const kafka = new Kafka({ brokers: ['kafka:9093'], ssl: true, sasl: { mechanism: 'plain', username: 'a', password: 'b' }, logLevel: 0 });
-    const [producer, consumer] = [kafka.producer(), kafka.consumer({ groupId: 'g' })];
+    const producer = kafka.producer();
+    const consumer = kafka.consumer({ groupId: 'g' });
     await producer.connect();
     await producer.send({ topic: 't', messages: [{ key: Buffer.from('k'), value: 'a' }] });
     await consumer.subscribe({ topic: 't', fromBeginning: true });

@@ -51,9 +51,13 @@ for (const [host, { program }] of Object.entries(HOSTS)) {
       '--group',
       host,
     ]);
-    let [stdout, stderr] = ['', ''];
+    let stdout = '';
+    let stderr = '';
     child.stderr.on('data', (text) => (stderr += text));
-    child.stdout.on('data', (text) => (stdout += text).endsWith('no line break\n') && child.kill('SIGINT'));
+    child.stdout.on('data', (text) => {
+      stdout += text;
+      if (stdout.endsWith('no line break\n')) child.kill('SIGINT');
+    });
     assert.deepEqual(await once(child, 'close'), [130, null]);
     assert.match(stderr, /Processed a total of 50001 messages/);
     const described = shell(

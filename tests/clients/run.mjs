@@ -22,7 +22,8 @@ const TIMEOUT_S = 180;
  * @property {string[]} needs  programs on the PATH
  * @property {string[]} files  copied to the client's installation directory; a change installs the client again
  * @property {(installDir: string) => void} install
- * @property {(installDir: string, program: string) => string[]} command  the command that runs a program of the client's folder
+ * @property {(installDir: string, program: string) => string[]} command  the command that runs a program of the
+ * client's folder
  */
 
 /** @type {Toolchain} */
@@ -30,7 +31,7 @@ const NODE = {
   needs: ['node', 'npm'],
   files: ['package.json', 'package-lock.json', '.npmrc'],
   install: (installDir) => run(installDir, 'npm', ['ci', '--no-audit', '--no-fund', '--silent']),
-  command: (installDir, program) => ['node', program],
+  command: (_installDir, program) => ['node', program],
 };
 
 /** @type {Toolchain} */
@@ -121,7 +122,8 @@ const installDirOf = (program) => join(TARGET, 'clients', program.split('/')[0])
 
 /** Installs what all clients in the folder of `program` need. */
 function install([toolchain, program]) {
-  const [installDir, folder] = [installDirOf(program), join(HERE, program.split('/')[0])];
+  const installDir = installDirOf(program);
+  const folder = join(HERE, program.split('/')[0]);
   installOnce(
     installDir,
     toolchain.files.map((file) => join(folder, file)),
@@ -135,9 +137,7 @@ function install([toolchain, program]) {
 /** Runs a client and returns the last line of its output. With `failover`, brokers die meanwhile. */
 async function runClient([toolchain, program, args = () => []], bootstrap, failover) {
   const installDir = installDirOf(program);
-  const broker = bootstrap
-    ? undefined
-    : await (failover ? startCluster() : program.includes('/faults') ? startWithFaults() : startShore({}));
+  const broker = bootstrap ? undefined : await startBrokerFor(program, failover);
   const env = {
     ...process.env,
     BOOTSTRAP: bootstrap ?? broker.address,
@@ -156,9 +156,19 @@ async function runClient([toolchain, program, args = () => []], bootstrap, failo
   } finally {
     isOver = true;
     await kills;
-    const code = await broker?.stop();
-    if (code) throw new Error(`shore exited with ${code}: ${broker.log()}`);
+    if (broker) await stopCleanly(broker);
   }
+}
+
+function startBrokerFor(program, failover) {
+  if (failover) return startCluster();
+  return program.includes('/faults') ? startWithFaults() : startShore({});
+}
+
+/** A crash of the broker replaces the program's error, because it is the likely cause. */
+async function stopCleanly(broker) {
+  const code = await broker.stop();
+  if (code) throw new Error(`shore exited with ${code}: ${broker.log()}`);
 }
 
 function outputOf(child) {

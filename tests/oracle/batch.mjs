@@ -23,7 +23,7 @@ export function batch(given) {
   const base = given.baseTimestamp ?? Number(records[0]?.timestamp ?? TIME);
   const times = records.map((record, index) => Number(record.timestamp ?? base + index));
   const body = new Writer();
-  records.forEach((record, index) => body.raw(recordBytes(record, index, times[index] - base)));
+  for (const [index, record] of records.entries()) body.raw(recordBytes(record, index, times[index] - base));
   const codec = CODECS.indexOf(given.codec ?? 'none');
   if (codec < 0) throw new Error(`there is no codec ${given.codec}`);
   const flags =

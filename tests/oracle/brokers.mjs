@@ -53,13 +53,17 @@ const CLUSTER_CONFIGS = {
 
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
 
-/** @typedef {{name: string, address: string, port: number, cluster?: string, controller?: number, data: string, logs: string, lag: number, stop: () => Promise<number | null>, log: () => string}} Broker */
+/**
+ * @typedef {{name: string, address: string, port: number, cluster?: string, controller?: number, data: string, logs:
+ * string, lag: number, stop: () => Promise<number | null>, log: () => string}} Broker
+ */
 
 /**
  * Three brokers and three controllers. `killNode` and `startNode` return when the other brokers know about it, `settle`
  * when all of them know what has changed.
  *
- * @typedef {Broker & {nodes: {id: number, address: string, isDown: boolean}[], killNode: (id: number) => Promise<void>, startNode: (id: number) => Promise<void>, settle: () => Promise<void>}} Cluster
+ * @typedef {Broker & {nodes: {id: number, address: string, isDown: boolean}[], killNode: (id: number) => Promise<void>,
+ * startNode: (id: number) => Promise<void>, settle: () => Promise<void>}} Cluster
  */
 
 /** @returns {Promise<Broker>} */

@@ -2,14 +2,17 @@
 
 import { line } from './notation.mjs';
 
-/** @type {{name: string, fidelity: string, request: RegExp, path: RegExp, when?: (kafka: unknown, ours: unknown) => boolean}[]} */
+/**
+ * @type {{name: string, fidelity: string, request: RegExp, path: RegExp, when?: (kafka: unknown, ours: unknown) =>
+ * boolean}[]}
+ */
 export const EXPLAINED = [
   {
     name: 'APIs of missing features are not advertised',
     fidelity: 'ApiVersions does not advertise the APIs of missing features',
     request: /^ApiVersions/,
     path: /^apiKeys\.\d+$/,
-    when: (kafka, ours) => ours === undefined,
+    when: (_kafka, ours) => ours === undefined,
   },
   {
     name: 'request versions that Apache Kafka 4 dropped are advertised',
@@ -59,7 +62,7 @@ export const EXPLAINED = [
     fidelity: 'Text that is not valid UTF-8 closes the connection',
     request: /^raw/,
     path: /^$/,
-    when: (kafka, ours) => ours === 'closed',
+    when: (_kafka, ours) => ours === 'closed',
   },
   {
     name: 'a repeated partition in a Fetch request',
@@ -94,7 +97,7 @@ export const EXPLAINED = [
     fidelity: 'DescribeConfigs lists no loggers',
     request: /^DescribeConfigs/,
     path: /\.configs\.(org|kafka|root|state)/,
-    when: (kafka, ours) => ours === undefined,
+    when: (_kafka, ours) => ours === undefined,
   },
   {
     name: 'configs that hosts set',

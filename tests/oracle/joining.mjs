@@ -23,7 +23,8 @@ wait 2500
 const missing = kafkaMissing();
 if (missing) throw new Error(missing);
 const recording = new Recording((client) => client === String(JOINED) && JOINED);
-const [port, controller] = [await freePort(), await freePort()];
+const port = await freePort();
+const controller = await freePort();
 const proxies = { broker: await recording.proxy(1, port), controller: await recording.proxy(1, controller) };
 const voters = `1@127.0.0.1:${proxies.controller}`;
 const kafka = await runKafka(

@@ -51,12 +51,17 @@ class Reader {
     const next = this.peek();
     if (next === '{') return this.braced('}', () => this.fields('}'));
     if (next === '[') return this.braced(']', () => this.values(']'));
-    let found;
-    if ((found = this.take(STRING))) return JSON.parse(found[0]);
-    if ((found = this.take(BYTES))) return Buffer.from(found[0].slice(2), 'hex');
-    if ((found = this.take(NUMBER))) return number(found[0]);
-    if ((found = this.take(REFERENCE))) return reference(found);
-    if ((found = this.take(WORD))) return this.word(found[0]);
+    const parsers = [
+      [STRING, ([text]) => JSON.parse(text)],
+      [BYTES, ([text]) => Buffer.from(text.slice(2), 'hex')],
+      [NUMBER, ([text]) => number(text)],
+      [REFERENCE, reference],
+      [WORD, ([text]) => this.word(text)],
+    ];
+    for (const [pattern, parse] of parsers) {
+      const found = this.take(pattern);
+      if (found) return parse(found);
+    }
     return this.fail('expected a value');
   }
 

@@ -49,17 +49,19 @@ class Player {
       node === 'controller'
         ? `127.0.0.1:${this.broker.controller}`
         : (this.broker.nodes?.[node - 1] ?? this.broker).address;
-    return (this.connections[name] = new Connection(address));
+    this.connections[name] = new Connection(address);
+    return this.connections[name];
   }
 
   async request(step) {
     const api = this.apis[step.api];
     if (!api) throw new Error(`unknown API ${step.api}`);
     const body = resolve(step.body, this.scope);
-    this.normalizer.noteRequest(api, body);
+    this.normalizer.noteRequest(body);
     const send = async () => {
       const connection = this.connection(step);
-      const correlation = (connection.correlation += 1);
+      connection.correlation += 1;
+      const { correlation } = connection;
       const client = step.client === undefined ? 'oracle' : step.client;
       const request = encodeRequest(api, step.version, correlation, client, body, step.skipsMissingFields);
       connection.send(step.isForwarded ? this.wrap(request, correlation) : request);
@@ -70,7 +72,10 @@ class Player {
       if (typeof frame === 'symbol') return frame;
       return decodeResponse(api, step.version, correlation, step.isForwarded ? this.unwrap(frame, correlation) : frame);
     };
-    if (step.later) return void (this.pending[step.as] = { step, body, response: send() });
+    if (step.later) {
+      this.pending[step.as] = { step, body, response: send() };
+      return;
+    }
     let response = await send();
     for (let tries = 0; tries < maxRetries(this.broker, step) && shouldRetry(step, response); tries += 1) {
       await new Promise((resolve) => setTimeout(resolve, 20));

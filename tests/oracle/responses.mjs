@@ -67,7 +67,8 @@ export function read(transcript) {
   const { name, text } = transcript;
   const solution = `run \`cargo xtask oracle --record ${name}\``;
   const file = fileOf(transcript);
-  const found = (files[file] ??= sections(file)).get(name);
+  files[file] ??= sections(file);
+  const found = files[file].get(name);
   if (!found) throw new Error(`there are no recorded responses for ${name}; ${solution}`);
   if (found.transcriptHash !== hash(text)) {
     throw new Error(`${name} has changed since its responses were recorded; ${solution}`);
@@ -76,7 +77,7 @@ export function read(transcript) {
     .split(/\n(?=\d+ )/)
     .filter((text) => text.trim())
     .map((stanza) => {
-      const [, header, fields] = stanza.match(/^\s*\d+ ([^\n]*)\n?([^]*)$/);
+      const [, header, fields] = stanza.match(/^\s*\d+ ([^\n]*)\n?([\s\S]*)$/);
       const noResponse = header.match(/^(.*): (closed|nothing)$/);
       return noResponse
         ? { label: noResponse[1], response: noResponse[2] }

@@ -79,7 +79,7 @@ async function withBroker(start, transcripts) {
   const broker = await start();
   try {
     const results = await playAll(transcripts, broker);
-    const panic = broker.log().match(/^.*panicked[^]{0,2000}/m);
+    const panic = broker.log().match(/^.*panicked[\s\S]{0,2000}/m);
     if (panic) results.set('the broker itself', new Error(`${broker.name} panicked: ${panic[0]}`));
     return { results, versions: broker.versions };
   } finally {
@@ -232,11 +232,11 @@ function show(results) {
     console.log(`# ${name}`);
     if (result instanceof Error) console.log(result.message);
     else {
-      result.forEach(({ label, response }, index) =>
+      for (const [index, { label, response }] of result.entries()) {
         console.log(
           `\n${index + 1} ${label}${typeof response === 'string' ? `: ${response}` : `\n${block(response)}`}`,
-        ),
-      );
+        );
+      }
     }
   }
   return true;

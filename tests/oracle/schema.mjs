@@ -17,7 +17,8 @@ export const ZERO_UUID = '0'.repeat(32);
  * out.
  */
 export function loadApis(version) {
-  return (loaded[version] ??= readApis(version));
+  loaded[version] ??= readApis(version);
+  return loaded[version];
 }
 
 const loaded = {};
@@ -66,7 +67,7 @@ function range(text) {
 
 const within = ([min, max], version) => version >= min && version <= max;
 
-export function defaultOf(field, version) {
+export function defaultOf(field) {
   if (field.default === 'null') return null;
   if (field.array) return [];
   if (field.fields) return undefined;
@@ -143,7 +144,7 @@ function writeStruct(out, fields, value, version, flexible, path, skipsMissingFi
   const tagged = [];
   for (const field of fields) {
     if (!within(field.versions, version)) continue;
-    const given = value[field.name] === undefined ? defaultOf(field, version) : value[field.name];
+    const given = value[field.name] === undefined ? defaultOf(field) : value[field.name];
     if (within(field.tagged, version)) {
       if (value[field.name] !== undefined) tagged.push([field, given]);
     } else writeField(out, field, given, version, flexible, `${path}.${field.name}`, skipsMissingFields);
@@ -192,18 +193,13 @@ function writeItem(out, field, value, version, flexible, path, skipsMissingField
     case 'uuid':
       return out.raw(Buffer.from(value, 'hex'));
     case 'string': {
-      const text = value === null ? undefined : Buffer.isBuffer(value) ? value : Buffer.from(String(value));
+      const text = value === null || Buffer.isBuffer(value) ? value : Buffer.from(String(value));
       out.length(text?.length ?? -1, flexible, 2);
       return text && out.raw(text);
     }
     case 'bytes':
     case 'records': {
-      const parts =
-        value === null || Buffer.isBuffer(value)
-          ? value
-          : Array.isArray(value)
-            ? Buffer.concat(value)
-            : Buffer.from(value);
+      const parts = toNullableBytes(value);
       out.length(parts?.length ?? -1, flexible, 4);
       return parts && out.raw(parts);
     }
@@ -244,7 +240,9 @@ export class Reader {
     if (length < 0 || this.at + length > this.bytes.length) {
       throw new Error(`the response ends within a field of ${length} bytes`);
     }
-    return this.bytes.subarray(this.at, (this.at += length));
+    const start = this.at;
+    this.at += length;
+    return this.bytes.subarray(start, this.at);
   }
 
   integer(bytes, unsigned = false) {
@@ -280,7 +278,7 @@ function readStruct(input, fields, version, flexible) {
   const value = {};
   for (const field of fields) {
     if (!within(field.versions, version)) continue;
-    if (within(field.tagged, version)) value[field.name] = defaultOf(field, version);
+    if (within(field.tagged, version)) value[field.name] = defaultOf(field);
     else value[field.name] = readField(input, field, version, flexible);
   }
   if (!flexible) return value;
@@ -403,4 +401,9 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const [jar, version] = process.argv.slice(2);
   if (!jar || !version || !existsSync(jar)) throw new Error('node schema.mjs KAFKA-CLIENTS-JAR VERSION');
   extract(jar, version);
+}
+
+function toNullableBytes(value) {
+  if (value === null || Buffer.isBuffer(value)) return value;
+  return Array.isArray(value) ? Buffer.concat(value) : Buffer.from(value);
 }

@@ -67,11 +67,11 @@ async function fill(node) {
 /** Lets a broker join, and start again from the snapshot that it has fetched. */
 async function checkJoin(controller, start) {
   const segments = () => metadataFiles(controller, '.log');
-  await until(`${controller.name} trims its log`, () => Number.parseInt(segments()[0]) > 0);
+  await until(`${controller.name} trims its log`, () => Number.parseInt(segments()[0], 10) > 0);
   let joined = await start();
   await until('the joined broker has the same metadata', () => isSame(joined, controller));
   const [fetched] = metadataFiles(joined, '.checkpoint');
-  assert.ok(Number.parseInt(fetched) > 0, 'the joined broker has a snapshot');
+  assert.ok(Number.parseInt(fetched, 10) > 0, 'the joined broker has a snapshot');
   await joined.end();
   joined = await start(joined);
   const assignments = [{ partitionIndex: 0, brokerIds: [JOINED, 1] }];

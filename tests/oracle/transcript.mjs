@@ -33,7 +33,7 @@ export function parseTranscript(name, text) {
 function repeat(text) {
   const out = [];
   let block;
-  text.split('\n').forEach((line, index) => {
+  for (const [index, line] of text.split('\n').entries()) {
     const each = line.match(/^each (\d+)-(\d+)\s*$/);
     if (each) block = { from: Number(each[1]), to: Number(each[2]), lines: [] };
     else if (line.trim() === 'end' && block) {
@@ -42,7 +42,7 @@ function repeat(text) {
       }
       block = undefined;
     } else (block?.lines ?? out).push([line, index + 1, false]);
-  });
+  }
   if (block) throw new Error('`each` without `end`');
   return out;
 }

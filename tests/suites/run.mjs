@@ -50,7 +50,9 @@ async function loadSuites() {
 
 /** The running tests. They end with this process. */
 const running = new Set();
-process.on('exit', () => running.forEach(killGroup));
+process.on('exit', () => {
+  for (const child of running) killGroup(child);
+});
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
 
 /** Runs one test in its own process group, and kills the group after the time limit. */
@@ -138,7 +140,7 @@ async function runTests(suite, tests, side, installDir) {
 }
 
 /** A test that also runs on one broker. */
-const onThree = (test, suite) => ({ ...test, name: `${test.name} on three brokers`, onThree: true });
+const onThree = (test) => ({ ...test, name: `${test.name} on three brokers`, onThree: true });
 
 /** Runs a suite and returns the unexplained differences. */
 async function runSuite(suite, wanted, { ours }) {
@@ -149,7 +151,7 @@ async function runSuite(suite, wanted, { ours }) {
     suite.install,
   );
   const all = (await suite.tests(installDir)).flatMap((test) =>
-    suite.three?.test(test.name) ? [test, onThree(test, suite)] : [test],
+    suite.three?.test(test.name) ? [test, onThree(test)] : [test],
   );
   const tests = all.filter((test) => wanted.length === 0 || wanted.some((part) => test.name.includes(part)));
   if (tests.length === 0) {
@@ -158,7 +160,8 @@ async function runSuite(suite, wanted, { ours }) {
   const kafkaResults = ours ? readTable(suite.name) : await runTests(suite, tests, KAFKA, installDir);
   const ourResults = await runTests(suite, tests, OURS, installDir);
   const rows = tests.map(({ name }) => {
-    const [kafka, ours] = [kafkaResults.get(name) ?? { verdict: 'unknown' }, ourResults.get(name)];
+    const kafka = kafkaResults.get(name) ?? { verdict: 'unknown' };
+    const ours = ourResults.get(name);
     const differs = kafka.verdict === 'passes' && ours.verdict !== 'passes';
     return { name, kafka, ours, differs, explained: suite.explained[name], note: suite.notes[name] };
   });

@@ -32,6 +32,7 @@ import {
   until,
   untilEqual,
   waitForClock,
+  waitForFrames,
   waitForNewRecords,
   waitUntilCaughtUp,
 } from './page.mjs';
@@ -190,7 +191,7 @@ export const basics = {
             .evaluateAll((cells) =>
               cells
                 .filter((cell) => cell.clientWidth > 0 && cell.scrollWidth > cell.clientWidth)
-                .map((cell) => cell.innerText),
+                .map((cell) => cell.textContent),
             );
         await untilEqual(truncated, [], `truncated cells in the list at ${width} px`);
         await page.screenshot({ path: join(shots, `${width}-${colorScheme}.png`), fullPage: width === 360 });
@@ -229,7 +230,7 @@ export const basics = {
       if (!picture) await resume(page);
       return picture;
     });
-    await page.waitForTimeout(600);
+    await waitForFrames(page, 30);
     assert.equal(await drawn(), frozen, 'nothing moves while the cluster is paused');
     await resume(page);
     await until(async () => (await drawn()) !== frozen);

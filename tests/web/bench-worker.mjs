@@ -1,7 +1,7 @@
 // The worker of bench.mjs. Measures both sides in alternating rounds, after a warm-up round.
 import init, { Tab, records, request } from './bench_wasm.js';
 
-onmessage = ({ data }) =>
+self.onmessage = ({ data }) =>
   measure(data).then(postMessage, (error) => postMessage({ error: String(error.stack ?? error) }));
 
 /** Returns the milliseconds of each round of both sides, and the size of a batch. */
@@ -33,7 +33,9 @@ async function measure({ size, count, rounds }) {
   return { bytes: batch.length, node, raw };
 }
 
-/** Opens a database. Returns a function that stores bytes at the next position, with the same keys as the node's store. */
+/**
+ * Opens a database. Returns a function that stores bytes at the next position, with the same keys as the node's store.
+ */
 async function openRaw(name) {
   const openRequest = indexedDB.open(name);
   const database = await new Promise((resolve, reject) => {

@@ -312,7 +312,9 @@ export const code = {
     // The program notices nothing: no record is lost or sent again.
     await resume(page);
     await waitForOutput(page, `sent ${count + 3} `);
-    (await entries(page)).forEach((entry, index) => assert.equal(entry, `sent ${index} to offset ${index}`));
+    for (const [index, entry] of (await entries(page)).entries()) {
+      assert.equal(entry, `sent ${index} to offset ${index}`);
+    }
 
     // A shared run has the records of the program.
     await pause(page);
@@ -424,8 +426,10 @@ export const code = {
     const direct = await open(browser, `${assets}code/sandbox.html`);
     const workers = await direct.evaluate(async () => {
       let workers = 0;
-      globalThis.Worker = function () {
-        workers += 1;
+      globalThis.Worker = class {
+        constructor() {
+          workers += 1;
+        }
       };
       const { port1, port2 } = new MessageChannel();
       postMessage({ runtime: new ArrayBuffer(0), wasm: new ArrayBuffer(0), source: '' }, '*', [port1, port2]);

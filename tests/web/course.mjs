@@ -27,7 +27,7 @@ export const course = {
   'terms in a lesson and on the stage open the glossary': async ({ browser, url, watch, shots }) => {
     const loaded = [];
     browser.on('request', (request) => request.url().endsWith('lessons.txt') && loaded.push(request.url()));
-    const page = watch(await open(browser, url + '#/'));
+    const page = watch(await open(browser, `${url}#/`));
     await waitForNewRecords(page);
     assert.deepEqual(loaded, [], 'the texts load when they are needed');
     await page
@@ -86,9 +86,9 @@ export const course = {
     const wasm = [];
     page.on('request', (request) => request.url().endsWith('.wasm') && wasm.push(request.url()));
     await page.reload();
-    await page
-      .locator('iframe')
-      .evaluateAll((all) => all.forEach((frame) => Object.assign(frame.style, { width: '720px', height: '480px' })));
+    await page.locator('iframe').evaluateAll((all) => {
+      for (const frame of all) Object.assign(frame.style, { width: '720px', height: '480px' });
+    });
     const [embeddedLesson, embeddedRun] = [0, 1].map((index) => page.frameLocator('iframe').nth(index));
     await embeddedRun.getByRole('button').waitFor();
     assert.deepEqual(wasm, []);

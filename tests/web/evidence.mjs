@@ -63,10 +63,8 @@ export const evidence = {
     await truncation.waitFor();
     await stopProducer(page, producer);
 
-    const [acknowledged, lost] = [
-      await figure(producer, 'acknowledged\n'),
-      await figure(producer, 'acknowledged, then lost'),
-    ];
+    const acknowledged = await figure(producer, 'acknowledged\n');
+    const lost = await figure(producer, 'acknowledged, then lost');
     assert.equal(acknowledged - lost, await highWatermark(page, 'risky'));
     assert.ok((await figure(truncation, 'records')) >= lost);
     const loss = rows(page).filter({ hasText: `${lost} acknowledged records of risky-producer-1 were lost` });
@@ -189,10 +187,8 @@ export const evidence = {
     assert.match(header, /^second,records_in_per_second,.*,lag_billing,under_replicated_partitions$/);
     assert.deepEqual([lines[1].at(-1), lines.at(-1).at(-1)], ['0', '3']);
 
-    const [scrubber, plot] = [
-      await page.locator('.scrubber').boundingBox(),
-      await page.locator('.plot').first().boundingBox(),
-    ];
+    const scrubber = await page.locator('.scrubber').boundingBox();
+    const plot = await page.locator('.plot').first().boundingBox();
     assert.ok(
       Math.abs(scrubber.x - plot.x) < 2 && Math.abs(scrubber.width - plot.width) < 2,
       'the charts have the axis of the time bar',
@@ -228,7 +224,8 @@ export const evidence = {
     const page = watch(await open(browser, url));
     await waitForNewRecords(page);
     const leader = await leaderOf(page, 'orders-0');
-    const [preferred, removed] = [(leader % 3) + 1, ((leader + 1) % 3) + 1];
+    const preferred = (leader % 3) + 1;
+    const removed = ((leader + 1) % 3) + 1;
     await showPartition(page, 'orders', 0);
     await tape(page, 'orders-0').waitFor();
     await panel(page).getByRole('button', { name: 'Reassign' }).click();

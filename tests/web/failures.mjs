@@ -173,9 +173,9 @@ export const browserFailures = {
       assert.ok(readFileSync(join(copy, 'n1/d0/orders-0', log)).includes('take me along'));
       const found = await serveExport(copy, 'orders', seen.length);
       assert.equal(found.clusterId, readFileSync(join(copy, 'cluster.id'), 'utf8').trim());
-      seen.forEach((end, index) =>
-        assert.ok(found.ends[index] >= end, `partition ${index} ends at ${found.ends[index]}, not at ${end}`),
-      );
+      for (const [index, end] of seen.entries()) {
+        assert.ok(found.ends[index] >= end, `partition ${index} ends at ${found.ends[index]}, not at ${end}`);
+      }
     } finally {
       rmSync(copy, { recursive: true });
     }

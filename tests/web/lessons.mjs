@@ -49,7 +49,9 @@ async function assertHighlightTakesFocus(page) {
   await highlight.and(page.locator(`${control}, :has(${control})`)).waitFor();
 }
 
-/** Plays a lesson with "Show me". Each number in its texts must point at something. `onPage` is called for each page. */
+/**
+ * Plays a lesson with "Show me". Each number in its texts must point at something. `onPage` is called for each page.
+ */
 async function play(page, url, name, onPage) {
   await page.goto(`${url}#/learn/${name}`);
   const file = readFileSync(new URL(`${name}.md`, DIRECTORY), 'utf8');

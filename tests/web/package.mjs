@@ -50,11 +50,11 @@ export const npmPackage = {
 
     await page.goto(new URL('npm/index.html', url).href);
     const records = await page.evaluate(() => globalThis.readTopic('orders'));
-    ends.forEach((end, index) => {
+    for (const [index, end] of ends.entries()) {
       const offsets = records.filter(({ partition }) => partition === index).map(({ offset }) => offset);
       assert.ok(offsets.length >= end, `${offsets.length} of ${end} records of orders-${index}`);
       assert.deepEqual(offsets, [...offsets.keys()]);
-    });
+    }
     assert.ok(records.some(({ value }) => value === 'from the page'));
     await page.evaluate(() => globalThis.writeTopic('parcels', 'from the package'));
 

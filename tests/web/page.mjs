@@ -31,7 +31,10 @@ export async function until(check, timeout = 60_000) {
 export async function untilEqual(read, expected, message) {
   let actual;
   try {
-    await until(async () => isDeepStrictEqual((actual = await read()), expected));
+    await until(async () => {
+      actual = await read();
+      return isDeepStrictEqual(actual, expected);
+    });
   } catch (error) {
     assert.deepEqual(actual, expected, message && `${message}: ${JSON.stringify(actual)}`);
     throw error;
@@ -76,6 +79,13 @@ export async function clockSeconds(page) {
 export async function waitForClock(page, seconds) {
   const start = await clockSeconds(page);
   await until(async () => (await clockSeconds(page)) > start + seconds);
+}
+
+/** Gives the page this many chances to render, however slow the machine is. */
+export async function waitForFrames(page, count) {
+  await page.evaluate(async (count) => {
+    for (let frame = 0; frame < count; frame += 1) await new Promise(requestAnimationFrame);
+  }, count);
 }
 
 /** Waits until the browser has released the store of a closed tab. */
@@ -281,7 +291,9 @@ export const focusedName = (page) =>
     return label.trim();
   });
 
-/** Waits until the control with this name, a string or a pattern, has the focus. The focus moves only after a render. */
+/**
+ * Waits until the control with this name, a string or a pattern, has the focus. The focus moves only after a render.
+ */
 export async function waitForFocus(page, name) {
   if (name instanceof RegExp) await until(async () => name.test(await focusedName(page)));
   else await untilEqual(() => focusedName(page), name);

@@ -22,6 +22,7 @@ import {
   showTopic,
   untilEqual,
   waitForDialogClose,
+  waitForFrames,
   waitForNewRecords,
   waitUntilCaughtUp,
 } from './page.mjs';
@@ -100,19 +101,16 @@ export const panels = {
       const y = box.y + 70;
       await page.mouse.move(x, y);
       // The page waits only for a short press, and a busy machine must not make this one long.
-      await page.evaluate(
-        () =>
-          (performance.now = (
-            (now) => () =>
-              now
-          )(performance.now())),
-      );
+      await page.evaluate(() => {
+        const frozen = performance.now();
+        performance.now = () => frozen;
+      });
       await page.mouse.down();
       const time = await page.evaluate(
         ([x, y]) => document.elementFromPoint(x, y).closest('tr').firstChild.textContent,
         [x, y],
       );
-      await page.waitForTimeout(90);
+      await waitForFrames(page, 6);
       await page.mouse.up();
       await page.evaluate(() => delete performance.now);
       await fact(page, 'Sent at').getByText(time).waitFor();

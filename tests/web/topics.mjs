@@ -15,6 +15,7 @@ import {
   until,
   waitForDialogClose,
   waitForFocus,
+  waitForFrames,
   waitForNewRecords,
 } from './page.mjs';
 
@@ -154,7 +155,7 @@ add-producer name=counter topic=numbers rate=100000 generator=numbered limit=100
     await record(page, '500,000').hover();
     for (let step = 0; step < 20; step += 1) {
       await page.mouse.wheel(0, 500);
-      await page.waitForTimeout(30);
+      await waitForFrames(page, 2);
     }
     await until(async () => Number(await position.inputValue()) > 500_200);
     await tabTo(page, /^Record/, records(page));

@@ -35,4 +35,4 @@ for (const line of readFileSync(file, 'utf8').trim().split('\n')) {
   const [name, key, version, body] = line.split(' ');
   lines.push([name, key, version, body, await ask(Number(key), Number(version), body)].join(' '));
 }
-writeFileSync(file, lines.join('\n') + '\n');
+writeFileSync(file, `${lines.join('\n')}\n`);

@@ -63,9 +63,18 @@ createServer((client) => {
     const [key, version] = pending.get(frame.readInt32BE(0)) ?? [];
     if (key !== undefined) keep(key, version, 'response', frame);
   });
-  client.on('data', (chunk) => (requests(chunk), broker.write(chunk)));
-  broker.on('data', (chunk) => (responses(chunk), client.write(chunk)));
-  const end = () => (client.destroy(), broker.destroy());
+  client.on('data', (chunk) => {
+    requests(chunk);
+    broker.write(chunk);
+  });
+  broker.on('data', (chunk) => {
+    responses(chunk);
+    client.write(chunk);
+  });
+  const end = () => {
+    client.destroy();
+    broker.destroy();
+  };
   for (const socket of [client, broker]) socket.on('close', end).on('error', end);
 }).listen(Number(listen), '127.0.0.1');
 
@@ -74,7 +83,7 @@ process.on('SIGINT', () => {
   for (const id of [...kept.keys()].sort()) {
     lines.push(`${id.split(' ').slice(0, 3).join(' ')} ${kept.get(id).toString('hex')}`);
   }
-  writeFileSync(new URL(`${name}.hex`, import.meta.url), lines.join('\n') + '\n');
+  writeFileSync(new URL(`${name}.hex`, import.meta.url), `${lines.join('\n')}\n`);
   console.log(`${kept.size} frames in tests/wire/${name}.hex`);
   process.exit(0);
 });

@@ -28,7 +28,11 @@ const crashOf = (error, retry) =>
         consumer.events.CRASH,
         ({ payload }) => (crash ??= { ...payload, error: describeError(payload.error), calls }),
       );
-      await consumer.run({ eachMessage: () => Promise.reject(error(api, (calls += 1))) });
+      const eachMessage = async () => {
+        calls += 1;
+        throw error(api, calls);
+      };
+      await consumer.run({ eachMessage });
       await until(() => crash);
       return crash;
     },
@@ -48,7 +52,11 @@ export const CASES = {
   },
   'eachMessage gets the same arguments': withConsumer(async ({ take }) => {
     let shape;
-    await take(5, { eachMessage: (payload) => void (shape = shapeOf(payload)) });
+    await take(5, {
+      eachMessage: (payload) => {
+        shape = shapeOf(payload);
+      },
+    });
     return shape;
   }),
   'eachBatch gets the same arguments': withConsumer(({ readBatches }) =>
@@ -242,7 +250,9 @@ export const CASES = {
   'a handler pauses its partition': withConsumer(async ({ consumer, start, committed }) => {
     let resume;
     const messages = await start(consumer, {
-      eachMessage: ({ pause }, number) => void (number === 2 && (resume = pause())),
+      eachMessage: ({ pause }, number) => {
+        if (number === 2) resume = pause();
+      },
     });
     await until(async () => (await committed())[0].offset !== '-1');
     const whilePaused = [offsetsOf(messages), consumer.paused()];
@@ -269,7 +279,8 @@ export const CASES = {
     let maxBusy = 0;
     let done = 0;
     const eachMessage = async () => {
-      maxBusy = Math.max(maxBusy, (busy += 1));
+      busy += 1;
+      maxBusy = Math.max(maxBusy, busy);
       await admin.listTopics();
       busy -= 1;
       done += 1;

@@ -42,7 +42,7 @@ async function produce(phase) {
         [topic]: { [partition]: offset },
       } = await sendAll([{ topic, partition, messages, attributes }]);
       assert.equal(offset, ends[partition]);
-      messages.forEach(({ key, value }, at) => acked.set(`${partition}@${offset + at}`, { key, value }));
+      for (const [at, { key, value }] of messages.entries()) acked.set(`${partition}@${offset + at}`, { key, value });
       ends[partition] += PER_CODEC;
     }
   }

@@ -1,5 +1,5 @@
-// Runs with the real kafka-node (program.mjs) and in the Code tab (tests/web/terminal.mjs). Both must print program.txt.
-// The topics `one` and `three` have that many partitions.
+// Runs with the real kafka-node (program.mjs) and in the Code tab (tests/web/terminal.mjs). Both must print
+// program.txt. The topics `one` and `three` have that many partitions.
 const { KafkaClient, Producer, HighLevelProducer, KeyedMessage, Consumer } = require('kafka-node');
 
 const connect = () => new KafkaClient({ kafkaHost: process.env.BOOTSTRAP });

@@ -42,7 +42,7 @@ async function produce(phase) {
       const inPartition = messages.filter((message) => partitionOf[message.key] === partition);
       assert.ok(inPartition.length > 0, `no record belongs to partition ${partition}`);
       assert.equal(Number(baseOffset), ends[partition]);
-      inPartition.forEach((message, at) => acked.set(`${partition}@${ends[partition] + at}`, message));
+      for (const [at, message] of inPartition.entries()) acked.set(`${partition}@${ends[partition] + at}`, message);
       ends[partition] += inPartition.length;
     }
   }
@@ -60,7 +60,7 @@ function checkRecord(member, partition, message) {
   const sent = acked.get(position) ?? assert.fail(`${position} was not acknowledged`);
   assert.ok(!seen.has(position), `${position} was read by ${seen.get(position)} and ${member}`);
   assert.equal(message.key.toString(), sent.key);
-  assert.equal(message.value && message.value.toString(), sent.value);
+  assert.equal(message.value?.toString() ?? null, sent.value);
   assert.equal(message.headers.id.toString(), sent.headers.id);
   assert.deepEqual(message.headers.bytes, sent.headers.bytes);
   assert.equal(message.headers.none.toString(), '');
@@ -107,7 +107,7 @@ await until('the first member reads everything', hasReadAll);
 await commitAll(first);
 
 // A second member joins. Each gets half of the partitions.
-let second = await join('second');
+const second = await join('second');
 const half = () => first.assigned.length === partitions / 2 && second.assigned.length === partitions / 2;
 await until('two members share the partitions', half);
 assert.deepEqual([...first.assigned, ...second.assigned].sort(), [...Array(partitions).keys()]);

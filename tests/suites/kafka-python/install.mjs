@@ -7,7 +7,8 @@ import { run } from '../../programs.mjs';
 const HERE = fileURLToPath(new URL('.', import.meta.url));
 
 export function install(dir) {
-  const [python, source] = [join(dir, 'venv/bin/python'), join(dir, 'source')];
+  const python = join(dir, 'venv/bin/python');
+  const source = join(dir, 'source');
   run(dir, 'python3', ['-m', 'venv', 'venv']);
   const pip = (...args) => run(dir, python, ['-m', 'pip', '--quiet', '--disable-pip-version-check', ...args]);
   pip('install', '-r', join(HERE, 'requirements.txt'));

@@ -1,6 +1,7 @@
 // The tests of librdkafka that need a broker.
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import { kafkaJars } from '../../oracle/brokers.mjs';
 
 export { install } from './install.mjs';
@@ -94,7 +95,7 @@ export function command(test, bootstrap, dir) {
 
 /** A skipped test exits with code 0 and prints the reason. */
 export function verdict(test, { code, signal, out }) {
-  const text = out.replace(/\x1b\[\d+m/g, '');
+  const text = stripVTControlCharacters(out);
   if (code === 0) {
     if (/Test \w+ PASSED/.test(text) && (!test.part || /\[ \w+:\d+.*\]/.test(text))) {
       const skipped = test.part && text.match(/: SKIP: (.*?)(?: \])?$/m);

@@ -32,7 +32,8 @@ for (const { command, input } of commands(readFileSync(session, 'utf8'))) {
 rmSync(dir, { recursive: true });
 
 function runOurs(command, input) {
-  const [inputFile, outputFile] = [join(dir, 'input-1.txt'), join(dir, 'output.txt')];
+  const inputFile = join(dir, 'input-1.txt');
+  const outputFile = join(dir, 'output.txt');
   writeFileSync(inputFile, input.map((line) => `${line}\n`).join(''));
   const expanded = command
     .replaceAll('@input', inputFile)
@@ -44,13 +45,15 @@ function runOurs(command, input) {
   const address = /@broker|@controller/.test(command) || tool === 'dump-log' ? [] : ['--bootstrap-server', broker];
   const args = ADDRESS_FIRST.includes(tool) ? [...address, ...words] : [...words, ...address];
   // One file for both streams keeps their order.
-  const [stdin, stdout] = [openSync(inputFile), openSync(outputFile, 'w')];
+  const stdin = openSync(inputFile);
+  const stdout = openSync(outputFile, 'w');
   const { status } = spawnSync(SHORE, [tool, ...args], {
     stdio: [stdin, stdout, stdout],
     timeout: LIMIT_MS,
     killSignal: 'SIGKILL',
   });
-  [stdin, stdout].forEach((fd) => closeSync(fd));
+  closeSync(stdin);
+  closeSync(stdout);
   const text = readFileSync(outputFile, 'utf8');
   const lines =
     text === ''
