@@ -13,7 +13,6 @@ let now = 0;
 
 export function replaceTimers(): void {
   const clear = (id: number) => void timers.delete(id);
-
   const setImmediate = (callback: () => void, ...values: unknown[]) => timerFactory(false)(callback, 0, ...values);
   Object.assign(globalThis, {
     setTimeout: timerFactory(false),
