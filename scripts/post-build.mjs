@@ -21,7 +21,9 @@ writeFileSync(index, html.replaceAll('"./assets/', `"./${folder}/`));
 
 /** Joins all lessons into one download. src/ui/learn/course.rs splits it again. */
 function bundleLessons(folder) {
-  const paths = readdirSync(folder, { recursive: true }).filter((path) => path.endsWith('.md')).sort();
+  const paths = readdirSync(folder, { recursive: true })
+    .filter((path) => path.endsWith('.md'))
+    .sort();
   return paths.map((path) => `\f${path.replaceAll('\\', '/')}\n${readFileSync(join(folder, path), 'utf8')}`).join('');
 }
 
@@ -30,7 +32,9 @@ function removeBuildInstructions(html) {
   return html.replace(/\s*(<!--.*?-->|<link data-trunk[^>]*>)/gs, '').replace(/\n\s*\n/g, '\n');
 }
 
-/** `trunk serve` reloads the page with an inline script, which the Content-Security-Policy forbids. Moves it to a file. */
+/**
+ * `trunk serve` reloads the page with an inline script, which the Content-Security-Policy forbids. Moves it to a file.
+ */
 function extractReloadScript(html) {
   return html.replace(/<script>(.*?)<\/script>/s, (_, script) => {
     // Trunk's server fills in these placeholders only in HTML.

@@ -33,7 +33,8 @@ export async function listenForHttp(port: number, credentials: Credentials): Pro
     response.writeHead(status, { 'Content-Type': 'application/json', ...challenge }).end(body);
   });
   limitConnections(server, anonymous);
-  await once(server.listen(port, '127.0.0.1'), 'listening').catch((error: unknown) => {
+  server.listen(port, '127.0.0.1');
+  await once(server, 'listening').catch((error: unknown) => {
     throw new ListenError(`cannot listen on port ${port} of --http: ${messageOf(error)}`, error);
   });
   return server;
@@ -63,9 +64,12 @@ function checkSender(request: IncomingMessage, { user, password }: Credentials):
 
 async function respond(request: IncomingMessage, closed: AbortSignal): Promise<HttpResponse> {
   if (request.headers['transfer-encoding']) return failure(411, 'Send the body with a Content-Length.');
-  if (Number(request.headers['content-length']) > MAX_BODY_BYTES) return failure(413, `The body has more than ${MAX_BODY_BYTES} bytes.`);
+  if (Number(request.headers['content-length']) > MAX_BODY_BYTES) {
+    return failure(413, `The body has more than ${MAX_BODY_BYTES} bytes.`);
+  }
   const body = Buffer.concat(await request.toArray());
-  return (await newestCluster()).requestHttp(request.method!, request.url!, request.rawHeaders, body, closed);
+  const host = await newestCluster();
+  return host.requestHttp(request.method!, request.url!, request.rawHeaders, body, closed);
 }
 
 function failure(status: number, error: string): HttpResponse {

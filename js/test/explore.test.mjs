@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextIteration, setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
 import { Kafka, explore } from '../dist/node.js';
@@ -18,7 +18,10 @@ async function send(count) {
 test('a failure without faults is reported at once, with its cause and its file', async () => {
   const cause = new Error('wrong');
   const error = await explore(() => send(1).then(() => Promise.reject(cause))).catch((error) => error);
-  assert.match(error.message, /^Run 1 of 100 has failed, without any fault:\nThen the test threw: wrong\n.*replay: 'seed=1'/);
+  assert.match(
+    error.message,
+    /^Run 1 of 100 has failed, without any fault:\nThen the test threw: wrong\n.*replay: 'seed=1'/,
+  );
   assert.match(error.message, /cargo xtask serve.*http:\/\/localhost:8080.*Share.*Open a run from a file/s);
   assert.ok(error.message.endsWith(error.file));
   assert.equal(error.cause, cause);
@@ -49,18 +52,29 @@ test('time passes for a test that awaits its own promise, and one that never end
     await send(3);
     const consumer = shore.kafka().consumer({ groupId: 'g' });
     await consumer.subscribe({ topic: 'orders', fromBeginning: true });
-    await new Promise((resolve) => consumer.run({ eachMessage: ({ message }) => shore.sleep(5).then(() => message.offset === '2' && resolve()) }));
+    await new Promise((resolve) =>
+      consumer.run({ eachMessage: ({ message }) => shore.sleep(5).then(() => message.offset === '2' && resolve()) }),
+    );
   };
   const result = await explore({ replay: 'seed=1 crash-after@handler:1' }, awaitsHandler);
   assert.deepEqual(result, { runs: 1, faults: 1, skipped: [] });
-  await assert.rejects(explore({ replay: 'seed=1', timeout: 50 }, () => new Promise(() => {})), /has not finished within 50 ms/);
+  await assert.rejects(
+    explore({ replay: 'seed=1', timeout: 50 }, () => new Promise(() => {})),
+    /has not finished within 50 ms/,
+  );
 });
 
 test('what cannot be recorded or explored is refused', async () => {
   for (const method of ['listen', 'socketFactory', 'reset', 'snapshot', 'pause']) {
-    await assert.rejects(explore((shore) => shore[method]()), { code: 'UNSUPPORTED', message: new RegExp(`uses ${method}`) });
+    await assert.rejects(
+      explore((shore) => shore[method]()),
+      { code: 'UNSUPPORTED', message: new RegExp(`uses ${method}`) },
+    );
   }
-  await assert.rejects(explore(async () => {}), /neither sent nor handled a record/);
+  await assert.rejects(
+    explore(async () => {}),
+    /neither sent nor handled a record/,
+  );
   await assert.rejects(explore({ faults: ['crash'] }, send), /Did you mean 'crashes'/);
   await assert.rejects(explore({ replay: 'seed=1 crash@send:1' }, send), /'crash@send:1' is no part of a run/);
 });
@@ -85,8 +99,11 @@ async function connect(producer) {
 }
 
 const invoiceFor = ({ value }) => ({ topic: 'invoices', messages: [{ value }] });
-const storyOf = (replay, test) =>
-  explore({ replay }, test).then(() => assert.fail('it has passed'), ({ message }) => message);
+const reportOf = (replay, test) =>
+  explore({ replay }, test).then(
+    () => assert.fail('it has passed'),
+    ({ message }) => message,
+  );
 
 test('a service that copies records in transactions copies each of them once', async () => {
   await explore({ runs: 8, faults: ['crashes', 'sendErrors', 'cutOffs'] }, async (shore) => {
@@ -109,7 +126,10 @@ test('a service that copies records in transactions copies each of them once', a
       await runConsumer(client, { eachMessage, autoCommit: false });
     });
     await shore.waitUntilConsumed('billing');
-    assert.deepEqual((await shore.records('invoices')).map(({ value }) => String(value)), ['0', '1', '2']);
+    assert.deepEqual(
+      (await shore.records('invoices')).map(({ value }) => String(value)),
+      ['0', '1', '2'],
+    );
   });
 });
 
@@ -156,11 +176,11 @@ test('a crash falls between two calls of a handler', async () => {
     await shore.waitUntilConsumed('billing');
     assert.equal((await shore.records('invoices')).length, 1);
   };
-  assert.match(await storyOf('seed=1 crash-before@service-step:8', commitsAfterItsTransaction), /2 !== 1/);
+  assert.match(await reportOf('seed=1 crash-before@service-step:8', commitsAfterItsTransaction), /2 !== 1/);
 });
 
-test('the story of a group that has skipped to the latest offset claims no commit', async () => {
-  const story = await storyOf('seed=1 crash@service-step:3+5ms', async (shore) => {
+test('the report of a group that has skipped to the latest offset claims no commit', async () => {
+  const report = await reportOf('seed=1 crash@service-step:3+5ms', async (shore) => {
     await shore.createTopic('orders', { partitions: 1 });
     let handled = 0;
     await shore.service('billing', ({ kafka, sleep }) => {
@@ -172,9 +192,9 @@ test('the story of a group that has skipped to the latest offset claims no commi
     await shore.waitUntilConsumed('billing');
     assert.equal(handled, 1);
   });
-  assert.match(story, /the handler of offset 0 of orders-0 had not finished/);
-  assert.match(story, /had no committed offset for orders-0, so it started at the latest offset, 1/);
-  assert.doesNotMatch(story, /was committed/);
+  assert.match(report, /the handler of offset 0 of orders-0 had not finished/);
+  assert.match(report, /had no committed offset for orders-0, so it started at the latest offset, 1/);
+  assert.doesNotMatch(report, /was committed/);
 });
 
 test('a fault that has hit nothing is neither told nor counted, and its replay fails', async () => {
@@ -185,8 +205,8 @@ test('a fault that has hit nothing is neither told nor counted, and its replay f
   const replay = 'seed=1 lose-commit-response@handler:1 time-out@send:9';
   const message = /never fired: lose-commit-response@handler:1, time-out@send:9\./;
   await assert.rejects(explore({ replay }, neverCommits), { code: 'INVALID_OPTION', message });
-  const story = await storyOf(replay, (shore) => neverCommits(shore).then(() => assert.fail('wrong')));
-  assert.match(story, /without any fault:\nThen the test threw: wrong/);
+  const report = await reportOf(replay, (shore) => neverCommits(shore).then(() => assert.fail('wrong')));
+  assert.match(report, /without any fault:\nThen the test threw: wrong/);
 });
 
 test('a send error that nothing handles crashes its service, or else fails the run', async () => {
@@ -202,28 +222,28 @@ test('a send error that nothing handles crashes its service, or else fails the r
   };
   const inService = testOf((shore) => shore.service('billing', ({ kafka }) => forgetsSend(kafka)));
   const crash = /the service billing crashed, because nothing handled the error of a call/;
-  assert.match(await storyOf('seed=1 refuse-sends@service-send:1', inService), crash);
+  assert.match(await reportOf('seed=1 refuse-sends@service-send:1', inService), crash);
   const sendsOnce = testOf((shore) =>
     shore.service('relay', async ({ kafka }) => {
       const producer = await connect(kafka({ logLevel: 0 }).producer());
       await producer.send(invoiceFor({ value: 'a' })).catch(() => undefined);
     }),
   );
-  assert.match(await storyOf('seed=1 refuse-sends@service-send:1', sendsOnce), / s {2}relay gave up/);
+  assert.match(await reportOf('seed=1 refuse-sends@service-send:1', sendsOnce), / s {2}relay gave up/);
   const inTest = testOf((shore) => forgetsSend((config) => shore.kafka(config)));
   const failure = /a call failed, and nothing handled its error/;
-  assert.match(await storyOf('seed=1 refuse-sends@handler-send:1', inTest), failure);
+  assert.match(await reportOf('seed=1 refuse-sends@handler-send:1', inTest), failure);
 });
 
 test('a fault hits and names one client, although others have its clientId', async () => {
-  const story = await storyOf('seed=1 lose-response@send:2', async (shore) => {
+  const report = await reportOf('seed=1 lose-response@send:2', async (shore) => {
     await shore.createTopic('orders', { partitions: 1 });
     const producers = [await connect(new Kafka({ clientId: 'shop', ...QUIET }).producer())];
     producers.push(await connect(new Kafka({ clientId: 'shop', ...QUIET }).producer()));
     await Promise.all(producers.map((producer) => producer.send({ topic: 'orders', messages: [{ value: 'a' }] })));
     assert.fail('the end');
   });
-  assert.match(story, /the connection of shop-2 broke.*\n.*the retry of shop-2 wrote/);
+  assert.match(report, /the connection of shop-2 broke.*\n.*the retry of shop-2 wrote/);
 });
 
 test('a service gets send errors although the test sends to its topic with the same clientId', async () => {
@@ -264,13 +284,19 @@ const transactionAround = (work) => async (shore) => {
 };
 
 test('skipped time does not end a transaction whose service waits for real I/O', async () => {
-  await explore({ replay: 'seed=1' }, transactionAround(() => sleep(1_000)));
+  await explore(
+    { replay: 'seed=1' },
+    transactionAround(() => sleep(1_000)),
+  );
 });
 
-test('a crash loop ends a wait, and the story tells of the transaction that causes it', async () => {
-  const story = await storyOf('seed=1', transactionAround((context) => context.sleep(25_000)));
-  assert.match(story, /Timed out waiting for 1 record/);
-  assert.match(story, /the transaction of relay had been open for 25\.\d s, longer than its transactionTimeout/);
+test('a crash loop ends a wait, and the report mentions the transaction that causes it', async () => {
+  const report = await reportOf(
+    'seed=1',
+    transactionAround((context) => context.sleep(25_000)),
+  );
+  assert.match(report, /Timed out waiting for 1 record/);
+  assert.match(report, /the transaction of relay had been open for 25\.\d s, longer than its transactionTimeout/);
 });
 
 test('an unhandled error in the last task of a run does not end the process', async (context) => {
@@ -286,7 +312,8 @@ test('an unhandled error in the last task of a run does not end the process', as
       await refused.catch(() => undefined);
     });
   });
-  await sleep(50);
+  // Node reports unhandled rejections before the next iteration of its event loop.
+  await nextIteration();
   assert.deepEqual(escaped, []);
 });
 
@@ -327,8 +354,8 @@ test('the signal aborts only after the crashed code has come to a halt', async (
   });
 });
 
-test('a crash loses a pending send, and the story says so', async () => {
-  const story = await storyOf('seed=1 crash-sending@service-send:1', async (shore) => {
+test('a crash loses a pending send, and the report says so', async () => {
+  const report = await reportOf('seed=1 crash-sending@service-send:1', async (shore) => {
     const outbox = ['a'];
     await shore.createTopic('invoices');
     await shore.service('relay', async ({ kafka }) => {
@@ -337,8 +364,8 @@ test('a crash loses a pending send, and the story says so', async () => {
     });
     assert.equal((await shore.records('invoices')).length, 1);
   });
-  assert.match(story, /the service relay crashed, with 1 send pending/);
-  assert.match(story, /relay was closed while it sent a record to invoices-0\n/);
+  assert.match(report, /the service relay crashed, with 1 send pending/);
+  assert.match(report, /relay was closed while it sent a record to invoices-0\n/);
 });
 
 const forwards = (retries, onError) => async (shore) => {
@@ -357,22 +384,34 @@ const REFUSED_SEND = 'seed=1 refuse-sends@service-send:1';
 
 test('a swallowed send error is found although the backoffs would outlast the session', async () => {
   for (const retries of [8, 20]) {
-    const story = await storyOf(REFUSED_SEND, forwards(retries, () => undefined));
-    assert.match(story, /billing\S* gave up on a record for invoices-0.*NOT_ENOUGH_REPLICAS/);
-    await explore({ replay: REFUSED_SEND }, forwards(retries, (error) => Promise.reject(error)));
+    const report = await reportOf(
+      REFUSED_SEND,
+      forwards(retries, () => undefined),
+    );
+    assert.match(report, /billing\S* gave up on a record for invoices-0.*NOT_ENOUGH_REPLICAS/);
+    await explore(
+      { replay: REFUSED_SEND },
+      forwards(retries, (error) => Promise.reject(error)),
+    );
   }
-  await explore({ replay: REFUSED_SEND }, forwards(Number.MAX_SAFE_INTEGER, () => undefined));
+  await explore(
+    { replay: REFUSED_SEND },
+    forwards(Number.MAX_SAFE_INTEGER, () => undefined),
+  );
 });
 
 test('a directory that cannot be written does not hide the failure', async () => {
   const directory = join(fileURLToPath(import.meta.url), 'runs');
   const message = /Then the test threw: wrong.*error\.recording\nThe file could not be written.*option directory/s;
   const expected = { code: 'RUN_FAILED', replay: 'seed=1', file: undefined, message };
-  await assert.rejects(explore({ directory }, () => assert.fail('wrong')), expected);
+  await assert.rejects(
+    explore({ directory }, () => assert.fail('wrong')),
+    expected,
+  );
 });
 
-test('the story has a failed send before the crash that it has caused, and no line twice', async () => {
-  const story = await storyOf(REFUSED_SEND, async (shore) => {
+test('the report has a failed send before the crash that it has caused, and no line twice', async () => {
+  const report = await reportOf(REFUSED_SEND, async (shore) => {
     await shore.createTopic('invoices', { partitions: 1 });
     await shore.service('billing', async ({ kafka, crash }) => {
       const producer = await connect(kafka(QUIET).producer());
@@ -380,10 +419,10 @@ test('the story has a failed send before the crash that it has caused, and no li
     });
     assert.fail('the end');
   });
-  assert.match(story, /began to fail.*\n.*gave up on a record.*\(and 2 more like this\)\n.*because it called crash/);
+  assert.match(report, /began to fail.*\n.*gave up on a record.*\(and 2 more like this\)\n.*because it called crash/);
 });
 
-test('the story tells of a handler that has outlived its session, and names who got its record again', async () => {
+test('the report mentions a handler that has outlived its session, and names who got its record again', async () => {
   const worksFor40Seconds = (commitsMeanwhile) => async (shore) => {
     await shore.createTopic('orders', { partitions: 1 });
     await send(1);
@@ -401,10 +440,13 @@ test('the story tells of a handler that has outlived its session, and names who 
     await shore.waitUntilConsumed('billing');
     assert.fail(`handled ${handled}`);
   };
-  const story = await storyOf('seed=1', worksFor40Seconds(false));
-  assert.match(story, /worker was still handling offset 0 of orders-0 after 40.\d s without a heartbeat, and lost its/);
-  assert.match(story, /the group billing got offset 0 of orders-0 again, in the service worker\n/);
-  assert.match(await storyOf('seed=1', worksFor40Seconds(true)), /any fault:\nThen the test threw: handled 1/);
+  const report = await reportOf('seed=1', worksFor40Seconds(false));
+  assert.match(
+    report,
+    /worker was still handling offset 0 of orders-0 after 40.\d s without a heartbeat, and lost its/,
+  );
+  assert.match(report, /the group billing got offset 0 of orders-0 again, in the service worker\n/);
+  assert.match(await reportOf('seed=1', worksFor40Seconds(true)), /any fault:\nThen the test threw: handled 1/);
 });
 
 test('a wait that times out mentions a handler that is stuck', async () => {
@@ -414,7 +456,7 @@ test('a wait that times out mentions a handler that is stuck', async () => {
     await new Promise((started) => runConsumer(kafka, { eachMessage: () => new Promise(() => started()) }));
     await shore.waitForRecords('orders', { count: 2, timeout: 50 });
   };
-  assert.match(await storyOf('seed=1', isStuck), /It has 1.*\nA handler of the group 'billing' is still running/);
+  assert.match(await reportOf('seed=1', isStuck), /It has 1.*\nA handler of the group 'billing' is still running/);
 });
 
 test('a fault that is enough by itself is found, although no pair with it fails', async () => {

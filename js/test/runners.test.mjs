@@ -15,7 +15,8 @@ const testsWith = (useFakeTimers, advance) => `
     ${useFakeTimers};
     const shore = await KafkaShore.create();
     const kafka = new Kafka({ brokers: ['kafka:9093'], ssl: true, sasl: { mechanism: 'plain', username: 'a', password: 'b' }, logLevel: 0 });
-    const [producer, consumer] = [kafka.producer(), kafka.consumer({ groupId: 'g' })];
+    const producer = kafka.producer();
+    const consumer = kafka.consumer({ groupId: 'g' });
     await producer.connect();
     await producer.send({ topic: 't', messages: [{ key: Buffer.from('k'), value: 'a' }] });
     await consumer.subscribe({ topic: 't', fromBeginning: true });
@@ -37,14 +38,25 @@ for (const environment of ['node', 'jsdom']) {
       const { Kafka } = require('kafkajs');
       const { KafkaShore } = require('kafka-shore');
       ${testsWith('jest.useFakeTimers()', 'jest.advanceTimersByTime').replace('(context)', '()')}`;
-    project.run('node_modules/jest/bin/jest.js', `--env=${environment}`, '--testTimeout=60000', project.write('jest.test.js', code));
+    project.run(
+      'node_modules/jest/bin/jest.js',
+      `--env=${environment}`,
+      '--testTimeout=60000',
+      project.write('jest.test.js', code),
+    );
   });
 
   test(`Vitest with fake timers, in ${environment}`, () => {
     const code = `import { test, vi } from 'vitest';
       import { Kafka, KafkaShore } from 'kafka-shore';
       ${testsWith("vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setImmediate', 'Date', 'performance', 'queueMicrotask'] })", 'vi.advanceTimersByTime')}`;
-    project.run('node_modules/vitest/vitest.mjs', 'run', `--environment=${environment}`, '--testTimeout=60000', project.write('vitest.test.mjs', code));
+    project.run(
+      'node_modules/vitest/vitest.mjs',
+      'run',
+      `--environment=${environment}`,
+      '--testTimeout=60000',
+      project.write('vitest.test.mjs', code),
+    );
   });
 }
 

@@ -18,15 +18,31 @@ export function replaceConsole(): void {
   const log = printer('info');
   const warn = printer('warn');
   const error = printer('error');
-  Object.assign(console, { log, info: log, debug: log, dir: (value: unknown) => log(value), table: log, trace: log, warn, error });
   const counts = new Map<string, number>();
   const starts = new Map<string, number>();
-  const logTime = (label = 'default') => log('%s: %dms', label, Math.round(clusterMillis() - (starts.get(label) ?? NaN)));
+  const logTime = (label = 'default') => {
+    const elapsed = clusterMillis() - (starts.get(label) ?? NaN);
+    log('%s: %dms', label, Math.round(elapsed));
+  };
   Object.assign(console, {
+    log,
+    info: log,
+    debug: log,
+    dir: (value: unknown) => log(value),
+    table: log,
+    trace: log,
+    warn,
+    error,
     group: log,
     groupCollapsed: log,
-    assert: (condition: unknown, ...values: unknown[]) => void (condition || error('Assertion failed:', ...values)),
-    count: (label = 'default') => log('%s: %d', label, counts.set(label, (counts.get(label) ?? 0) + 1).get(label)),
+    assert(condition: unknown, ...values: unknown[]) {
+      if (!condition) error('Assertion failed:', ...values);
+    },
+    count(label = 'default') {
+      const count = (counts.get(label) ?? 0) + 1;
+      counts.set(label, count);
+      log('%s: %d', label, count);
+    },
     countReset: (label = 'default') => void counts.delete(label),
     time: (label = 'default') => void starts.set(label, clusterMillis()),
     timeLog: logTime,
@@ -36,7 +52,8 @@ export function replaceConsole(): void {
 
 export function printer(kind: Entry['kind']): (...values: unknown[]) => void {
   return (...values) => {
-    if (entriesThisTick++ >= ENTRIES_PER_TICK || !rateLimiter.take()) droppedEntries += 1;
+    entriesThisTick += 1;
+    if (entriesThisTick > ENTRIES_PER_TICK || !rateLimiter.take()) droppedEntries += 1;
     else postMessage({ kind, text: textOf(values), line: values.map(lineOf).find(Boolean) } satisfies Entry);
   };
 }

@@ -11,14 +11,26 @@ const roundRobin: PartitionAssigner = ({ cluster }) => ({
   name: 'RoundRobinAssigner',
   version: 0,
   protocol({ topics }) {
-    return { name: this.name, metadata: AssignerProtocol.MemberMetadata.encode({ version: this.version, topics, userData: NO_DATA }) };
+    return {
+      name: this.name,
+      metadata: AssignerProtocol.MemberMetadata.encode({ version: this.version, topics, userData: NO_DATA }),
+    };
   },
   async assign({ members, topics }) {
-    const partitions = topics.flatMap((topic) => cluster.findTopicPartitionMetadata(topic).map(({ partitionId }) => ({ topic, partition: partitionId })));
+    const partitions = topics.flatMap((topic) =>
+      cluster.findTopicPartitionMetadata(topic).map(({ partitionId }) => ({ topic, partition: partitionId })),
+    );
     const ids = members.map(({ memberId }) => memberId).sort();
     return ids.slice(0, partitions.length).map((memberId, memberIndex) => {
       const assignment = toAssignment(partitions.filter((_, index) => index % ids.length === memberIndex));
-      return { memberId, memberAssignment: AssignerProtocol.MemberAssignment.encode({ version: this.version, assignment, userData: NO_DATA }) };
+      return {
+        memberId,
+        memberAssignment: AssignerProtocol.MemberAssignment.encode({
+          version: this.version,
+          assignment,
+          userData: NO_DATA,
+        }),
+      };
     });
   },
 });
@@ -26,7 +38,10 @@ const roundRobin: PartitionAssigner = ({ cluster }) => ({
 export const PartitionAssigners = { roundRobin };
 
 /** Version 0 of Kafka's consumer protocol: the data that members exchange through their coordinator. */
-export const AssignerProtocol: { MemberMetadata: ISerializer<MemberMetadata>; MemberAssignment: ISerializer<MemberAssignment> } = {
+export const AssignerProtocol: {
+  MemberMetadata: ISerializer<MemberMetadata>;
+  MemberAssignment: ISerializer<MemberAssignment>;
+} = {
   MemberMetadata: {
     encode: ({ version, topics, userData }) => encode(version, array(topics, string), userData),
     decode(bytes) {
@@ -36,7 +51,10 @@ export const AssignerProtocol: { MemberMetadata: ISerializer<MemberMetadata>; Me
   },
   MemberAssignment: {
     encode({ version, assignment, userData }) {
-      const topics = array(Object.entries(assignment), ([topic, partitions]) => [...string(topic), ...array(partitions, int)]);
+      const topics = array(Object.entries(assignment), ([topic, partitions]) => [
+        ...string(topic),
+        ...array(partitions, int),
+      ]);
       return encode(version, topics, userData);
     },
     decode(bytes) {
@@ -51,12 +69,17 @@ export const AssignerProtocol: { MemberMetadata: ISerializer<MemberMetadata>; Me
 
 function encode(version: number, body: number[], userData: Uint8Array | string | null = NO_DATA): Buffer {
   const data = typeof userData === 'string' ? encoder.encode(userData) : userData;
-  return toBuffer(Uint8Array.from([...short(version), ...body, ...int(data?.length ?? -1), ...(data ?? [])]));
+  const nullableBytes = data ? [...int(data.length), ...data] : int(-1);
+  return toBuffer(Uint8Array.from([...short(version), ...body, ...nullableBytes]));
 }
 
+// These return big-endian bytes. `Uint8Array.from` keeps the low 8 bits of each.
 const short = (value: number): number[] => [value >> 8, value];
 const int = (value: number): number[] => [...short(value >> 16), ...short(value)];
-const array = <T>(items: T[], write: (item: T) => number[]): number[] => [...int(items.length), ...items.flatMap(write)];
+const array = <T>(items: T[], write: (item: T) => number[]): number[] => [
+  ...int(items.length),
+  ...items.flatMap(write),
+];
 
 function string(text: string): number[] {
   const bytes = encoder.encode(text);
@@ -69,7 +92,9 @@ function readerOf(source: Uint8Array) {
   let cursor = 0;
   const skip = (length: number): number => {
     if (length < 0 || cursor + length > source.length) throw new RangeError("The assigner's data is truncated.");
-    return (cursor += length) - length;
+    const start = cursor;
+    cursor += length;
+    return start;
   };
   const take = (length: number) => (length === -1 ? null : slice(skip(length), length)) as Buffer;
   const read = {

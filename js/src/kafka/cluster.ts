@@ -1,3 +1,4 @@
+import { ErrorCode } from '../error-codes.js';
 import type { ClusterDescription, TopicDescription } from '../wasm/kafka_shore.js';
 import { notImplemented } from './failures.js';
 import { BEGINNING, END } from './offsets.js';
@@ -16,18 +17,30 @@ export function clusterOf(session: Session): Cluster {
     findLeaderForPartitions(topic, partitions) {
       const byLeader: Record<string, number[]> = {};
       for (const { partitionId, leader } of cluster.findTopicPartitionMetadata(topic)) {
-        if (partitions.includes(partitionId)) (byLeader[leader] ??= []).push(partitionId);
+        if (!partitions.includes(partitionId)) continue;
+        byLeader[leader] ??= [];
+        byLeader[leader].push(partitionId);
       }
       return byLeader;
     },
     getNodeIds: () => brokers.map(({ nodeId }) => nodeId),
     async metadata() {
       const all = await session.describeTopics(null);
-      return { brokers, topicMetadata: all.map(({ name, partitions }) => ({ topic: name, topicErrorCode: 0, partitionMetadata: partitions })) };
+      return {
+        brokers,
+        topicMetadata: all.map(({ name, partitions }) => ({
+          topic: name,
+          topicErrorCode: ErrorCode.NONE,
+          partitionMetadata: partitions,
+        })),
+      };
     },
     addTargetTopic: (topic) => cluster.addMultipleTargetTopics([topic]),
     async addMultipleTargetTopics(names) {
-      const [found, described] = await Promise.all([session.describeTopics(names), session.call<ClusterDescription>({ type: 'describeCluster' })]);
+      const [found, described] = await Promise.all([
+        session.describeTopics(names),
+        session.call<ClusterDescription>({ type: 'describeCluster' }),
+      ]);
       topics = [...topics.filter(({ name }) => !names.includes(name)), ...found];
       brokers = described.brokers;
     },

@@ -32,13 +32,19 @@ export class KafkaClient extends EventEmitter {
     };
     this.connecting = connect();
     withCallback(this.connecting, (error) => {
-      if (error) this.emit('error', error);
-      else for (const event of ['connect', 'ready']) this.emit(event);
+      if (error) {
+        this.emit('error', error);
+      } else {
+        this.emit('connect');
+        this.emit('ready');
+      }
     });
   }
 
   async loadMetadata(): Promise<void> {
-    for (const { name, partitions } of await this.session.describeTopics(null)) this.partitionCounts.set(name, partitions.length);
+    for (const { name, partitions } of await this.session.describeTopics(null)) {
+      this.partitionCounts.set(name, partitions.length);
+    }
   }
 
   refreshMetadata(_topics: string[], callback?: Callback): void {
@@ -54,13 +60,18 @@ export class KafkaClient extends EventEmitter {
 
   close(callback?: Callback): void {
     this.ready = false;
-    withCallback(Promise.all([...this.closers.splice(0).map((close) => close()), this.session?.disconnect()]).then(() => undefined), callback);
+    const closing = this.closers.splice(0).map((close) => close());
+    const closed = Promise.all([...closing, this.session?.disconnect()]).then(() => undefined);
+    withCallback(closed, callback);
   }
 }
 
 /** An exception in the callback ends the program, as it does in Node. */
 export function withCallback<T>(promise: Promise<T>, callback: Callback<T> | undefined): void {
-  void promise.then((result) => callback?.(null, result), (error: Error) => callback?.(error));
+  void promise.then(
+    (result) => callback?.(null, result),
+    (error: Error) => callback?.(error),
+  );
 }
 
 export const namedError = (name: string, message: string) => Object.assign(new Error(message), { name });

@@ -3,12 +3,23 @@ import { KafkaClient } from './client.js';
 import { Consumer } from './consumer.js';
 import { HighLevelProducer, KeyedMessage, Producer } from './producer.js';
 
-const MISSING = ['ConsumerGroup', 'ConsumerGroupStream', 'ConsumerStream', 'ProducerStream', 'Offset', 'Admin', 'Client'];
+const MISSING = [
+  'ConsumerGroup',
+  'ConsumerGroupStream',
+  'ConsumerStream',
+  'ProducerStream',
+  'Offset',
+  'Admin',
+  'Client',
+];
 
-const missing = (name: string) =>
-  function () {
-    throw new Error(`kafka-node in the Code tab has no ${name}, only KafkaClient, Producer, HighLevelProducer and Consumer. Use kafkajs.`);
+function missing(name: string) {
+  const available = 'KafkaClient, Producer, HighLevelProducer and Consumer';
+  // Programs call it with `new`, so it cannot be an arrow function.
+  return function MissingClass() {
+    throw new Error(`kafka-node in the Code tab has no ${name}, only ${available}. Use kafkajs.`);
   };
+}
 
 export const kafkaNode = {
   KafkaClient,

@@ -13,7 +13,7 @@ export interface KafkaConfig {
   retry?: RetryOptions;
   logLevel?: logLevel;
   logCreator?: logCreator;
-  /** Unsupported, like `sasl` and `socketFactory`: there is no network within a process. */
+  /** `ssl` and `sasl` have no effect, and `socketFactory` is refused: there is no network within a process. */
   ssl?: any;
   sasl?: SASLOptions | Mechanism;
   socketFactory?: ISocketFactory;
@@ -46,7 +46,13 @@ export type SASLOptions =
   | Login<'plain'>
   | Login<'scram-sha-256'>
   | Login<'scram-sha-512'>
-  | { mechanism: 'aws'; authorizationIdentity: string; accessKeyId: string; secretAccessKey: string; sessionToken?: string }
+  | {
+      mechanism: 'aws';
+      authorizationIdentity: string;
+      accessKeyId: string;
+      secretAccessKey: string;
+      sessionToken?: string;
+    }
   | { mechanism: 'oauthbearer'; oauthBearerProvider(): Promise<OauthbearerProviderResponse> };
 export type SASLMechanism = SASLOptions['mechanism'];
 export type OauthbearerProviderResponse = { value: string };

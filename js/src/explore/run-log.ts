@@ -3,7 +3,7 @@ import type { ClusterHost } from '../host.js';
 import type { TopicPartition } from '../kafka/types/common.js';
 import type { ServiceProcess } from '../service.js';
 import { SEEDED_START } from '../shore.js';
-import { plural } from '../waiting.js';
+import { formatSeconds, plural } from '../text.js';
 
 /** Of many lines that differ only in their numbers, this many are shown. */
 const MAX_SIMILAR_LINES = 2;
@@ -12,8 +12,8 @@ interface Line {
   /** The cluster's uptime in milliseconds. */
   readonly at: number;
   readonly text: string;
-  /** Asked at the end of the run. */
-  readonly isTrue?: () => boolean;
+  /** Called at the end of the run. If it returns false, the line is left out. */
+  readonly hasHappened?: () => boolean;
 }
 
 /** A handler that a crash has interrupted. */
@@ -27,7 +27,7 @@ interface Interruption {
 }
 
 /** What went wrong in a run: its faults, and what they did to records. Each line states something that was observed. */
-export class Story {
+export class RunLog {
   readonly #host: ClusterHost;
   readonly #lines: Line[] = [];
   readonly #delivered = new Set<string>();
@@ -44,15 +44,17 @@ export class Story {
     this.#host = host;
   }
 
-  add(text: string, isTrue?: () => boolean): void {
-    this.#lines.push({ at: this.#uptime(), text, isTrue });
+  add(text: string, hasHappened?: () => boolean): void {
+    this.#lines.push({ at: this.#uptime(), text, hasHappened });
   }
 
   /** Another client can get the name `alias` once this one has `closed`. */
   addAlias(alias: string, name: string, closed: Promise<unknown>): void {
     const entry = { alias, name, from: this.#uptime(), to: Infinity };
     this.#aliases.push(entry);
-    void closed.then(() => (entry.to = this.#uptime() + 1));
+    void closed.then(() => {
+      entry.to = this.#uptime() + 1;
+    });
   }
 
   addDelivery(consumer: RunningConsumer, delivery: Delivery): void {
@@ -72,7 +74,7 @@ export class Story {
     for (const partition of partitions) this.#owners.set(keyOf(consumer.groupId, partition), consumer);
   }
 
-  /** A handler shows that it is at work. Tells that if its consumer turns out to have lost its session. */
+  /** A handler shows that it is at work. Logs that if its consumer turns out to have lost its session. */
   addWork(handler: Handler): void {
     const { consumer, delivery } = handler;
     const member = consumer.member();
@@ -84,7 +86,7 @@ export class Story {
     const { id } = member;
     const isReplaced = this.#owners.get(keyOf(consumer.groupId, delivery)) !== consumer;
     const work = `${describeConsumer(consumer)} was still handling ${describeDelivery(delivery)}`;
-    const text = `${work} after ${(silence / 1_000).toFixed(1)} s without a heartbeat, and lost its session`;
+    const text = `${work} after ${formatSeconds(silence)} without a heartbeat, and lost its session`;
     this.add(text, () => isReplaced || member.id !== id);
   }
 
@@ -97,35 +99,37 @@ export class Story {
 
   addCrash({ name, pendingSends }: ServiceProcess, handlers: readonly Handler[], cause: string | undefined): void {
     const running = handlers.find(({ isRunning }) => isRunning);
-    const parts = [
-      `the service ${name} crashed`,
-      running && ` while it handled ${describeDelivery(running.delivery)}`,
-      pendingSends > 0 && `, with ${plural(pendingSends, 'send')} pending`,
-      cause && `, because ${cause}`,
-    ];
-    this.add(parts.filter(Boolean).join(''));
+    let text = `the service ${name} crashed`;
+    if (running) text += ` while it handled ${describeDelivery(running.delivery)}`;
+    if (pendingSends > 0) text += `, with ${plural(pendingSends, 'send')} pending`;
+    if (cause) text += `, because ${cause}`;
+    this.add(text);
     for (const { consumer, delivery, isRunning: wasRunning } of handlers) {
       const group = consumer.groupId;
-      const interruption = { at: this.#uptime(), group, delivery, wasRunning };
+      const key = keyOf(group, delivery, delivery.offsets.at(-1)!);
       const wasCommitted = this.#isCommitted(group, delivery);
-      this.#interruptions.set(keyOf(group, delivery, delivery.offsets.at(-1)!), { ...interruption, wasCommitted });
+      this.#interruptions.set(key, { at: this.#uptime(), group, delivery, wasRunning, wasCommitted });
     }
   }
 
-  tell(): string[] {
-    const observed = this.#lines.filter(({ isTrue }) => isTrue?.() ?? true);
+  format(): string[] {
+    const observed = this.#lines.filter(({ hasHappened }) => hasHappened?.() ?? true);
     const interruptions = [...this.#interruptions.values()].map((interruption) => this.#describe(interruption));
-    const incidents = this.#host.use((cluster) => cluster.incidents()).map(([at, text]) => this.#rename(at, text));
+    const incidents = this.#host
+      .use((cluster) => cluster.incidents())
+      .map(([at, text]) => this.#resolveAliases(at, text));
     // The program reacts to a failed send within the same millisecond. Other incidents follow from what was observed.
     const failedSends = incidents.filter(({ text }) => text.includes(' gave up on a record '));
     const others = incidents.filter((incident) => !failedSends.includes(incident));
     const lines = [...failedSends, ...observed, ...interruptions, ...others].sort((one, other) => one.at - other.at);
-    return summarize(lines.map(({ at, text }) => `${(at / 1_000).toFixed(3).padStart(8)} s  ${text}`));
+    return summarize(lines.map(formatLine));
   }
 
-  #rename(at: number, text: string): Line {
+  #resolveAliases(at: number, text: string): Line {
     for (const { alias, name, from, to } of this.#aliases) {
-      if (from <= at && at <= to) text = ` ${text}`.replace(` ${alias} `, () => ` ${name} `).slice(1);
+      if (at < from || at > to) continue;
+      // The spaces match whole words only. The function keeps a `$` in the name from being a pattern.
+      text = ` ${text}`.replace(` ${alias} `, () => ` ${name} `).slice(1);
     }
     return { at, text };
   }
@@ -153,6 +157,11 @@ export class Story {
   #uptime(): number {
     return this.#host.wall - SEEDED_START;
   }
+}
+
+function formatLine({ at, text }: Line): string {
+  const seconds = (at / 1_000).toFixed(3);
+  return `${seconds.padStart(8)} s  ${text}`;
 }
 
 /** Shows the first different lines of each kind. The last of them counts the rest. */
