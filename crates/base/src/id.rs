@@ -19,6 +19,7 @@ pub struct ConnId(pub u64);
 pub struct Uuid(pub [u8; 16]);
 
 impl Uuid {
+    /// Stands for "no id" in the protocol.
     pub const ZERO: Self = Self([0; 16]);
 
     /// Draws a random (version 4) id. Like Kafka, it skips ids whose text starts with a dash, because a shell would

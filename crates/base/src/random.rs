@@ -18,6 +18,7 @@ impl Random {
         Self { state: core::array::from_fn(|_| split_mix(&mut mix_state)) }
     }
 
+    /// Uniform over all values.
     pub fn next_u64(&mut self) -> u64 {
         let [a, b, c, d] = self.state;
         let result = a.wrapping_add(d).rotate_left(23).wrapping_add(a);
@@ -30,6 +31,7 @@ impl Random {
         result
     }
 
+    /// Advances the stream as far as [`Self::next_u64`] does.
     pub fn next_u32(&mut self) -> u32 {
         (self.next_u64() >> 32) as u32
     }
@@ -44,6 +46,7 @@ impl Random {
         self.below(100) < percent
     }
 
+    /// Uses one number of the stream for every eight bytes.
     pub fn fill(&mut self, bytes: &mut [u8]) {
         for chunk in bytes.chunks_mut(8) {
             let word = self.next_u64().to_le_bytes();

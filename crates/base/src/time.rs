@@ -10,21 +10,27 @@ use core::time::Duration;
 pub struct Instant(u64);
 
 impl Instant {
+    /// The start of the clock.
     pub const ZERO: Self = Self(0);
+    /// Later than every deadline, so it stands for "never".
     pub const MAX: Self = Self(u64::MAX);
 
+    /// Counts from [`Self::ZERO`].
     pub const fn from_micros(micros: u64) -> Self {
         Self(micros)
     }
 
+    /// Counts from [`Self::ZERO`].
     pub const fn from_millis(millis: u64) -> Self {
         Self(millis * 1_000)
     }
 
+    /// Counts from [`Self::ZERO`].
     pub const fn as_micros(self) -> u64 {
         self.0
     }
 
+    /// Counts from [`Self::ZERO`], and rounds down.
     pub const fn as_millis(self) -> u64 {
         self.0 / 1_000
     }
@@ -62,10 +68,12 @@ impl fmt::Display for Instant {
 pub struct WallTime(i64);
 
 impl WallTime {
+    /// Counts from the Unix epoch, like Kafka's timestamps.
     pub const fn from_millis(millis: i64) -> Self {
         Self(millis)
     }
 
+    /// Counts from the Unix epoch, like Kafka's timestamps.
     pub const fn as_millis(self) -> i64 {
         self.0
     }

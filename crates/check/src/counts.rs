@@ -5,12 +5,15 @@ use std::fmt;
 /// Declares each count with its label for reports.
 macro_rules! counts {
     ($($(#[$doc:meta])* $name:ident: $label:literal,)*) => {
+        /// How often each thing happened. It is displayed as a list of the counts above zero.
         #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+        #[expect(missing_docs, reason = "each count has a label below")]
         pub struct Counts {
             $($(#[$doc])* pub $name: u64,)*
         }
 
         impl Counts {
+            /// Sums up the counts of several runs.
             pub fn add(&mut self, other: &Self) {
                 $(self.$name += other.$name;)*
             }
@@ -66,6 +69,7 @@ counts! {
 }
 
 impl Counts {
+    /// The faults that make writes fail, so slow disks do not count.
     pub fn disk_faults(&self) -> u64 {
         self.full_disks + self.failing_disks
     }

@@ -4,14 +4,18 @@ use shore_base::Instant;
 
 use crate::{Admin, AdminEvent, Consumer, ConsumerEvent, Input, Output, Producer, ProducerEvent, Reports};
 
+/// Lets an owner drive all kinds of clients in the same way.
 #[derive(Clone)]
+#[expect(missing_docs, reason = "each variant is a kind of client")]
 pub enum AnyClient {
     Producer(Box<Producer>),
     Consumer(Box<Consumer>),
     Admin(Box<Admin>),
 }
 
+/// An event of an [`AnyClient`].
 #[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "each variant is a kind of client")]
 pub enum AnyEvent {
     Producer(ProducerEvent),
     Consumer(ConsumerEvent),
@@ -19,6 +23,7 @@ pub enum AnyEvent {
 }
 
 impl AnyClient {
+    /// Takes an input from the owner, who must then call [`Self::poll`].
     pub fn handle(&mut self, now: Instant, input: Input) {
         match self {
             Self::Producer(producer) => producer.handle(now, input),
@@ -27,6 +32,7 @@ impl AnyClient {
         }
     }
 
+    /// The next thing that the owner has to do. Call this until it returns `None`.
     pub fn poll(&mut self) -> Option<Output<AnyEvent>> {
         Some(match self {
             Self::Producer(producer) => producer.poll()?.map_event(AnyEvent::Producer),
@@ -35,6 +41,7 @@ impl AnyClient {
         })
     }
 
+    /// When the client needs [`Input::Wake`], and the name of that timer.
     pub fn next_wake(&self) -> Option<(Instant, &'static str)> {
         match self {
             Self::Producer(producer) => producer.next_wake(),
@@ -43,6 +50,7 @@ impl AnyClient {
         }
     }
 
+    /// The owner must continue to drive the client, because a consumer still has to leave its group.
     pub fn close(&mut self, now: Instant) {
         match self {
             Self::Producer(producer) => producer.close(now),
@@ -60,6 +68,7 @@ impl AnyClient {
         }
     }
 
+    /// Lets the owner turn on reports about requests and connections, and take them.
     pub fn reports(&mut self) -> &mut Reports {
         match self {
             Self::Producer(producer) => producer.reports(),

@@ -11,13 +11,16 @@ use crate::error::{ClientError, is_retriable};
 /// The `endpoint_type` with which DescribeCluster lists the controllers.
 pub const CONTROLLER_ENDPOINT: i8 = 2;
 
+/// Identifies a partition. Values are sorted by topic first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct TopicPartition {
     pub topic: String,
     pub partition: i32,
 }
 
 impl TopicPartition {
+    /// Does not check that the name is valid or that the partition exists.
     pub fn new(topic: impl Into<String>, partition: i32) -> Self {
         Self { topic: topic.into(), partition }
     }
@@ -32,17 +35,22 @@ impl core::fmt::Display for TopicPartition {
 /// The brokers, and the topics that the client uses.
 #[derive(Clone, Debug, Default)]
 pub struct Cluster {
+    /// `None` before the first metadata response.
     pub cluster_id: Option<String>,
+    /// The id of the node that the metadata names as the controller.
     pub controller: i32,
     /// The controllers instead, if the client connects to them.
     pub brokers: BTreeMap<i32, (String, u16)>,
     /// Why the controllers are unknown, such as an address that belongs to a broker.
     pub(crate) controllers_error: Option<ClientError>,
+    /// By name.
     pub topics: BTreeMap<String, Topic>,
 }
 
+/// A topic as the metadata describes it.
 #[derive(Clone, Debug, Default)]
 pub struct Topic {
+    /// Zero if the version of the response has no topic ids.
     pub id: Uuid,
     /// The error code of the last metadata response. Without an error it is 0.
     pub error: i16,
@@ -50,14 +58,17 @@ pub struct Topic {
     pub partitions: Vec<Partition>,
 }
 
+/// The leadership of a partition, as far as the client knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Partition {
     /// -1 if the partition has no leader.
     pub leader: i32,
+    /// Rises with each election, which reveals stale metadata.
     pub leader_epoch: i32,
 }
 
 impl Cluster {
+    /// `None` if the topic is unknown or its metadata has an error.
     pub fn partition_count(&self, topic: &str) -> Option<i32> {
         self.topics.get(topic).filter(|topic| topic.error == 0).map(|topic| topic.partitions.len() as i32)
     }
@@ -75,10 +86,12 @@ impl Cluster {
         topic.partitions.get(usize::try_from(partition).ok()?).copied().filter(|partition| partition.leader >= 0)
     }
 
+    /// Zero if the topic is unknown.
     pub fn topic_id(&self, topic: &str) -> Uuid {
         self.topics.get(topic).map_or(Uuid::ZERO, |topic| topic.id)
     }
 
+    /// Resolves the topic ids in newer responses. `None` if the id is unknown.
     pub fn topic_name(&self, id: Uuid) -> Option<&str> {
         self.topics.iter().find(|(_, topic)| topic.id == id).map(|(name, _)| name.as_str())
     }

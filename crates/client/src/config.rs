@@ -4,7 +4,9 @@ use core::time::Duration;
 use shore_base::Random;
 use shore_wire::api::ApiKey;
 
+/// The configs that producers, consumers and admin clients share.
 #[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "the fields are named after Kafka's configs")]
 pub struct ClientConfig {
     /// `bootstrap.servers`.
     pub bootstrap: Vec<(String, u16)>,
@@ -49,7 +51,9 @@ impl Default for ClientConfig {
 /// How long a client waits before it tries again.
 #[derive(Clone, Copy, Debug)]
 pub struct Backoff {
+    /// The delay before the first retry.
     pub initial: Duration,
+    /// The delay stops growing here.
     pub max: Duration,
     /// Each delay as a percentage of the previous one.
     pub growth_percent: u32,

@@ -29,6 +29,7 @@ impl ClientError {
         ErrorCode::from_code(code).map_or(Self::UnknownCode(code), Self::Broker)
     }
 
+    /// `None` unless a broker has responded with a known error code.
     pub fn code(&self) -> Option<ErrorCode> {
         match self {
             Self::Broker(code) => Some(*code),

@@ -6,6 +6,7 @@ use shore_wire::frame::Frame;
 
 /// An event that the owner passes to a client.
 #[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum Input {
     /// A connection that the client dialled is open.
     Connected { conn: ConnId },
@@ -19,20 +20,15 @@ pub enum Input {
 
 /// What the owner has to do for a client. The client numbers its connections, starting at 1, and never reuses a number.
 #[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum Output<E> {
-    Dial {
-        conn: ConnId,
-        host: String,
-        port: u16,
-    },
-    Send {
-        conn: ConnId,
-        frame: Frame,
-    },
+    /// Open a connection, and reply with [`Input::Connected`] or [`Input::Closed`].
+    Dial { conn: ConnId, host: String, port: u16 },
+    /// Write a request to an open connection.
+    Send { conn: ConnId, frame: Frame },
     /// Close the connection; no [`Input::Closed`] follows.
-    Disconnect {
-        conn: ConnId,
-    },
+    Disconnect { conn: ConnId },
+    /// Pass this event to the application.
     Event(E),
 }
 

@@ -4,6 +4,8 @@
 //! then call `poll` until it returns `None`, then wait until `next_wake` is due. Clients have no access to sockets or
 //! clocks, and do not use the broker's types.
 
+#![warn(missing_docs)]
+
 mod admin;
 mod any;
 mod cluster;
@@ -25,7 +27,7 @@ pub use consumer::{
 };
 pub use error::ClientError;
 pub use io::{Input, Output};
-pub use network::{Report, ReportKind, ReportLevel, Reports, RequestInfo};
+pub use network::{NetworkReport, ReportKind, ReportLevel, Reports, RequestInfo};
 pub use producer::{
     Acks, Producer, ProducerConfig, ProducerEvent, Record, SendError, SendId, SendOptions, SendProgress,
     TransactionCall, TransactionError, TransactionState, key_hash,

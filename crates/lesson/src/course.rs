@@ -3,8 +3,10 @@
 use crate::lesson::{ConfigNote, Header};
 use crate::syntax::{Choice, LessonError, Section, join, sections};
 
+/// The contents of `lessons/`.
 #[derive(Debug, Default, PartialEq)]
 pub struct Course {
+    /// In the order of `course/chapters.md`.
     pub chapters: Vec<Chapter>,
     /// In the order of the glossary's file.
     pub terms: Vec<Term>,
@@ -12,10 +14,14 @@ pub struct Course {
     pub example: String,
 }
 
+/// A group of lessons that ends with a review.
 #[derive(Debug, PartialEq)]
 pub struct Chapter {
+    /// Lessons refer to it with `chapter:`.
     pub title: String,
+    /// Sorted by their `order:`.
     pub lessons: Vec<Entry>,
+    /// The questions after the last lesson.
     pub review: Vec<Question>,
 }
 
@@ -24,23 +30,31 @@ pub struct Chapter {
 pub struct Entry {
     /// The name of its file, without `.md`.
     pub name: String,
+    /// What the index shows.
     pub header: Header,
+    /// The configs that the lesson explains.
     pub configs: Vec<ConfigNote>,
+    /// The whole text, for [`Lesson::parse`](crate::Lesson::parse).
     pub file: String,
 }
 
+/// A question in the review of a chapter.
 #[derive(Debug, PartialEq)]
 pub struct Question {
+    /// Its answers do not include the explanations.
     pub choice: Choice,
     /// One for each answer.
     pub explanations: Vec<String>,
 }
 
+/// An entry of the glossary.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Term {
+    /// The heading of the entry.
     pub name: String,
     /// Other words for it.
     pub aliases: Vec<String>,
+    /// Two or three sentences in CommonMark.
     pub definition: String,
     /// The name of the lesson that teaches it.
     pub lesson: String,
@@ -85,6 +99,7 @@ impl Course {
         self.chapters.iter().flat_map(|chapter| &chapter.lessons)
     }
 
+    /// Finds a lesson by its [`Entry::name`].
     pub fn lesson(&self, name: &str) -> Option<&Entry> {
         self.lessons().find(|entry| entry.name == name)
     }

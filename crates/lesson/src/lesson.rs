@@ -9,8 +9,10 @@ use crate::syntax::{Choice, Directive, LessonError, Line, Section, join, section
 use crate::target::{Control, Drawer, check_kind};
 use crate::template::Template;
 
+/// A parsed lesson file. [`Play`](crate::Play) runs it.
 #[derive(Clone, Debug)]
 pub struct Lesson {
+    /// What the worker sends to the page.
     pub text: LessonText,
     /// What has happened before the lesson begins.
     pub start: Vec<ScriptLine>,
@@ -25,10 +27,13 @@ pub struct Lesson {
 /// The parts of a lesson that do not depend on the run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LessonText {
+    /// The part before the first section.
     pub header: Header,
+    /// At least one.
     pub steps: Vec<StepText>,
     /// The drawer of each step, and then of "What happened".
     pub drawers: Vec<Drawer>,
+    /// The configs that "In production" lists.
     pub configs: Vec<ConfigNote>,
     /// The text of "In production".
     pub advice: String,
@@ -36,31 +41,42 @@ pub struct LessonText {
     pub programs: Vec<(String, String)>,
 }
 
+/// The title of a lesson and the directives below it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Header {
     /// The concept.
     pub title: String,
+    /// The subtitle, which the lesson answers.
     pub question: String,
     /// Empty for a lesson outside the course.
     pub chapter: String,
     /// The position within the chapter.
     pub order: u32,
+    /// How long a learner is expected to need.
     pub minutes: u32,
+    /// How many brokers the cluster has.
     pub brokers: u32,
+    /// What the stage shows until the learner asks for all controls.
     pub controls: Vec<Control>,
     /// The files of `code/samples` that the Code tab opens.
     pub samples: Vec<String>,
 }
 
+/// What a step asks of the learner.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StepText {
+    /// The learner must answer it before the tasks appear.
     pub prediction: Option<Choice>,
+    /// They are done in this order.
     pub tasks: Vec<TaskText>,
+    /// The learner reveals them one at a time.
     pub hints: Vec<String>,
 }
 
+/// A task without its conditions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TaskText {
+    /// The instruction for the learner.
     pub text: String,
     /// The actions of the solution. Dialogs open with their values. Empty if the task is to wait.
     pub solution: Vec<String>,
@@ -73,7 +89,9 @@ pub struct TaskText {
 pub struct ConfigNote {
     /// `producer`, `consumer`, `topic` or `broker`.
     pub owner: String,
+    /// Kafka's name, such as `linger.ms`.
     pub name: String,
+    /// The default in Apache Kafka or its Java client. A test compares it.
     pub default: String,
 }
 
@@ -107,6 +125,7 @@ const MAX_CALLOUTS: usize = 3;
 const MAX_START: Duration = Duration::from_secs(3_600);
 
 impl Lesson {
+    /// Reads the text of a lesson file, and stops at the first mistake.
     pub fn parse(file: &str) -> Result<Self, LessonError> {
         let sections = sections(file);
         let text = LessonText { header: Header::read(&sections[0])?, ..LessonText::default() };

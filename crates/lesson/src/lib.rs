@@ -4,6 +4,8 @@
 //! the state of the cluster ([`goal`]). [`Play`] runs a lesson, and a [`Course`] has all lessons, the chapter reviews
 //! and the glossary.
 
+#![warn(missing_docs)]
+
 mod course;
 pub mod goal;
 mod lesson;

@@ -16,7 +16,9 @@ use crate::target;
 
 /// A lesson after its start script.
 pub struct Play {
+    /// The cluster after the lesson's start script.
     pub world: World,
+    /// Watches the world, and rewinds with it.
     pub progress: Progress,
 }
 
@@ -47,6 +49,7 @@ pub struct Report {
     pub task: usize,
     /// The pages up to the current step. Each has the figures of the moment at which its step began.
     pub pages: Vec<Rc<Page>>,
+    /// The `status:` of the current task, with its figures filled in.
     pub status: String,
     /// The controls of the current task. The page highlights the last one that it shows.
     pub highlights: Vec<String>,
@@ -54,6 +57,7 @@ pub struct Report {
     pub failure: Option<String>,
 }
 
+/// The text of a step or of "What happened", with the figures of this run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Page {
     /// CommonMark.
@@ -147,10 +151,12 @@ fn find_failure(failures: &mut [Failure], cluster: &ClusterState) -> Option<Stri
 }
 
 impl Progress {
+    /// The result of the latest check.
     pub fn report(&self) -> &Report {
         &self.report
     }
 
+    /// Whether the learner has finished all steps.
     pub fn is_done(&self) -> bool {
         self.report.step == self.lesson.tasks.len()
     }
@@ -160,6 +166,7 @@ impl Progress {
         self.step_started_at
     }
 
+    /// The current task, or `None` at the end of the lesson.
     pub fn task_text(&self) -> Option<&TaskText> {
         self.lesson.text.steps.get(self.report.step)?.tasks.get(self.report.task)
     }

@@ -31,6 +31,7 @@ pub(crate) struct Directive<'a> {
 
 /// A multiple-choice question.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct Choice {
     pub question: String,
     pub answers: Vec<String>,
@@ -45,6 +46,7 @@ pub struct LessonError {
     pub line: usize,
     /// In characters. The first one is 1.
     pub column: usize,
+    /// What is wrong, without the position.
     pub message: String,
 }
 

@@ -19,6 +19,7 @@ use crate::verification::VerificationGuard;
 
 /// Who sent the records, which determines the checks that they must pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum Origin {
     /// A producer. All checks apply, and the log assigns the offsets. The first records of a transaction need the guard
     /// that [`Log::begin_verification`] returned.
@@ -33,8 +34,10 @@ pub enum Origin {
 
 /// The result of a successful append.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct Appended {
     pub base_offset: i64,
+    /// Inclusive.
     pub last_offset: i64,
     /// The timestamp that the broker gave to the records, or -1 if they keep their own.
     pub log_append_time: i64,
@@ -48,6 +51,7 @@ pub struct Appended {
 /// Why an append failed. Failed appends do not change the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AppendError {
+    /// The error for the Produce response.
     pub code: ErrorCode,
     /// Clients receive the message only if individual records were rejected.
     pub message: String,
@@ -60,6 +64,7 @@ pub struct AppendError {
 pub struct RecordError {
     /// The position of the record in its batch.
     pub index: i32,
+    /// The reason in words.
     pub message: String,
 }
 
@@ -70,6 +75,7 @@ impl fmt::Display for RecordError {
 }
 
 impl AppendError {
+    /// An error of the whole batch, which names no records.
     pub fn new(code: ErrorCode, message: impl Into<String>) -> Self {
         Self { code, message: message.into(), records: Vec::new() }
     }

@@ -6,8 +6,11 @@ use bytes::Bytes;
 
 use crate::segment::MAX_OFFSET;
 
+/// The file with the log start offsets of all partitions in a log directory.
 pub const START_OFFSET_CHECKPOINT: &str = "log-start-offset-checkpoint";
+/// The file with the high watermarks of all partitions in a log directory.
 pub const HIGH_WATERMARK_CHECKPOINT: &str = "replication-offset-checkpoint";
+/// The file with the offset up to which each log is compacted.
 pub const CLEANER_OFFSET_CHECKPOINT: &str = "cleaner-offset-checkpoint";
 
 const VERSION: &str = "0";
@@ -42,6 +45,7 @@ pub struct OffsetCheckpoint {
 }
 
 impl OffsetCheckpoint {
+    /// `partition` is the name of its directory, such as `orders-0`.
     pub fn get(&self, partition: &str) -> Option<i64> {
         self.offsets.get(partition).copied()
     }
@@ -56,6 +60,7 @@ impl OffsetCheckpoint {
         true
     }
 
+    /// The contents of the file, in Kafka's text format.
     pub fn encode(&self) -> Bytes {
         let entry = |(name, offset): (&String, &i64)| {
             let (topic, partition) = name.rsplit_once('-')?;

@@ -94,6 +94,7 @@ impl Log {
         segments.chain(self.kept_files()).cloned().collect()
     }
 
+    /// The known gap that contains this offset.
     pub fn gap_at(&self, offset: i64) -> Option<&Range<i64>> {
         self.damage.gaps.iter().find(|gap| gap.contains(&offset))
     }

@@ -4,6 +4,7 @@ use bytes::Bytes;
 
 use crate::checkpoint;
 
+/// The offset at which each leader epoch begins. Replicas use it to find where their logs diverge.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EpochCache {
     /// Pairs of epoch and start offset. Both increase strictly.
@@ -27,14 +28,17 @@ impl EpochCache {
         true
     }
 
+    /// Pairs of epoch and start offset, oldest first.
     pub fn entries(&self) -> &[(i32, i64)] {
         &self.entries
     }
 
+    /// The highest leader epoch, or `None` if no epoch has begun.
     pub fn latest(&self) -> Option<i32> {
         self.entries.last().map(|&(epoch, _)| epoch)
     }
 
+    /// The leader epoch in which this offset was written, if it is known.
     pub fn epoch_at(&self, offset: i64) -> Option<i32> {
         self.entry_at(offset).map(|(epoch, _)| epoch)
     }

@@ -4,12 +4,14 @@ use shore_wire::batch::{BATCH_HEADER as HEADER_LEN, LOG_OVERHEAD, increment_sequ
 
 /// The header fields of a record batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names are those of Kafka's record format")]
 pub struct BatchHeader {
     pub base_offset: i64,
     /// The size of the whole batch in bytes.
     pub size: u32,
     pub leader_epoch: i32,
     pub attributes: i16,
+    /// Inclusive.
     pub last_offset: i64,
     pub base_timestamp: i64,
     pub max_timestamp: i64,
@@ -50,10 +52,12 @@ impl BatchHeader {
         self.base_offset - segment_offset <= i32::MAX.into()
     }
 
+    /// Whether the batch belongs to a transaction. Transaction markers do too.
     pub fn is_transactional(&self) -> bool {
         self.attributes & TRANSACTIONAL != 0
     }
 
+    /// Whether the batch has control records, such as a transaction marker, which applications never see.
     pub fn is_control(&self) -> bool {
         self.attributes & CONTROL != 0
     }

@@ -93,10 +93,12 @@ impl Log {
         Some(SetAside { from, old_end: EpochEnd { offset, epoch } })
     }
 
+    /// The files that were set aside, from which batches can still be salvaged.
     pub fn kept_files(&self) -> impl Iterator<Item = &FileName> {
         self.kept.0.iter().map(|file| &file.entry.file)
     }
 
+    /// Whether [`Self::kept_files`] has any.
     pub fn has_kept_files(&self) -> bool {
         !self.kept.0.is_empty()
     }

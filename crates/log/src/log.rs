@@ -88,7 +88,9 @@ impl Undo {
     }
 }
 
+/// The file in a partition's directory with the start offset of each leader epoch.
 pub const EPOCHS_FILE: &str = "leader-epoch-checkpoint";
+/// The file in a partition's directory with its topic id.
 pub const METADATA_FILE: &str = "partition.metadata";
 pub(crate) const DELETED_SUFFIX: &str = ".deleted";
 
@@ -148,22 +150,27 @@ impl Log {
         self.ops.push(StoreOp::Replace { file: self.dir.join(METADATA_FILE), bytes: Bytes::from(text) });
     }
 
+    /// Distinguishes this log from that of a deleted topic with the same name.
     pub fn topic_id(&self) -> Option<Uuid> {
         self.topic_id
     }
 
+    /// The path of the partition's files in the store.
     pub fn directory(&self) -> &FileName {
         &self.dir
     }
 
+    /// The configs that are in effect.
     pub fn config(&self) -> &LogConfig {
         &self.config
     }
 
+    /// Applies to later operations. The call itself changes no segment.
     pub fn set_config(&mut self, config: LogConfig) {
         self.config = config;
     }
 
+    /// The first offset that can be read. It can be in the middle of a segment.
     pub fn start_offset(&self) -> i64 {
         self.start_offset
     }
@@ -178,6 +185,7 @@ impl Log {
         self.durable_end
     }
 
+    /// All in-sync replicas have the records below this offset, so consumers may read them.
     pub fn high_watermark(&self) -> i64 {
         self.high_watermark
     }
@@ -199,10 +207,12 @@ impl Log {
         self.snapshots.iter().copied()
     }
 
+    /// The state of idempotent and transactional producers at the log end.
     pub fn producers(&self) -> &ProducerStates {
         &self.producers
     }
 
+    /// The highest leader epoch, or `None` if no epoch has begun.
     pub fn latest_epoch(&self) -> Option<i32> {
         self.epochs.latest()
     }
@@ -212,6 +222,7 @@ impl Log {
         self.epochs.entries()
     }
 
+    /// The leader epoch in which this offset was written, if it is known.
     pub fn epoch_at(&self, offset: i64) -> Option<i32> {
         self.epochs.epoch_at(offset)
     }

@@ -15,10 +15,12 @@ pub struct MemoryStore {
 }
 
 impl MemoryStore {
+    /// A store without files.
     pub fn new() -> Self {
         Self::default()
     }
 
+    /// Replies at once. A call stops at its first failed op, and the earlier ops stay applied.
     pub fn execute(&mut self, call: StoreCall) -> StoreReply {
         match call {
             StoreCall::Store { token, ops } => {
@@ -31,6 +33,7 @@ impl MemoryStore {
         }
     }
 
+    /// Carries out one op, without a call and a reply.
     pub fn apply(&mut self, op: StoreOp) -> Result<(), StoreError> {
         let files = Arc::make_mut(&mut self.files);
         match op {
@@ -127,6 +130,7 @@ impl MemoryStore {
         renames.into_iter().chain(deletions).chain(writes).collect()
     }
 
+    /// Loads one range, without a call and a reply.
     pub fn read(&self, range: &ReadRange) -> Result<Bytes, StoreError> {
         let file = self.files.get(&range.file).ok_or_else(|| StoreError::NotFound(range.file.clone()))?;
         Ok(read(file, range.position, range.len))

@@ -12,24 +12,31 @@ use crate::storage::{FileName, ReadRange};
 /// passes them to [`Log::add_loaded`] and repeats the read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Read {
+    /// Everything that was needed is in memory.
     Ready {
         /// Consecutive complete batches. A batch may span several slices.
         slices: Vec<Bytes>,
+        /// The total length of the slices.
         bytes: usize,
         /// The offset of the next read.
         next_offset: i64,
     },
+    /// These ranges must be loaded from the store first.
     Load(Vec<ReadRange>),
 }
 
 /// Like [`Read`], for results other than records.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Lookup<T> {
+    /// Everything that was needed is in memory.
     Ready(T),
+    /// These ranges must be loaded from the store first.
     Load(Vec<ReadRange>),
 }
 
+/// Why a log cannot be read at an offset.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum ReadError {
     OutOfRange {
         start: i64,
@@ -43,6 +50,7 @@ pub enum ReadError {
 }
 
 impl ReadError {
+    /// The error for the Fetch response.
     pub fn code(&self) -> ErrorCode {
         match self {
             Self::OutOfRange { .. } => ErrorCode::OffsetOutOfRange,
@@ -53,7 +61,9 @@ impl ReadError {
 
 /// A record that was found by its timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct TimestampOffset {
+    /// The record's own timestamp, in Unix milliseconds.
     pub timestamp: i64,
     pub offset: i64,
     pub leader_epoch: i32,
@@ -61,9 +71,12 @@ pub struct TimestampOffset {
 
 /// Describes a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct SegmentInfo {
     pub base_offset: i64,
+    /// Exclusive.
     pub end_offset: i64,
+    /// In bytes.
     pub size: u64,
     pub max_timestamp: i64,
     pub cached_bytes: u64,
@@ -254,6 +267,7 @@ impl Log {
         self.segments.partition_point(|segment| segment.base_offset <= offset).saturating_sub(1)
     }
 
+    /// Oldest first, so the last one is the active segment.
     pub fn segments(&self) -> impl Iterator<Item = SegmentInfo> {
         self.segments.iter().map(|segment| SegmentInfo {
             base_offset: segment.base_offset,

@@ -21,10 +21,12 @@ use bytes::Bytes;
 pub struct FileName(Arc<str>);
 
 impl FileName {
+    /// Does not validate the path. Stores do that.
     pub fn new(name: impl Into<Arc<str>>) -> Self {
         Self(name.into())
     }
 
+    /// The whole path within the store, with `/` as the separator.
     pub fn as_str(&self) -> &str {
         &self.0
     }
@@ -80,6 +82,7 @@ pub struct Token(pub u64);
 
 /// A change to the files.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum StoreOp {
     /// Appends `bytes` to a file. `position` must be the end of the file. At position 0, creates the file if necessary.
     Append { file: FileName, position: u64, bytes: Bytes },
@@ -134,32 +137,30 @@ impl StoreOp {
 /// A range of a file to load. If the file ends within the range, the reply contains fewer bytes. If the file is
 /// missing, the load fails with [`StoreError::NotFound`].
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct ReadRange {
     pub file: FileName,
+    /// In bytes.
     pub position: u64,
+    /// In bytes.
     pub len: u64,
 }
 
 /// A request from a node to its store.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum StoreCall {
-    Store {
-        token: Token,
-        ops: Vec<StoreOp>,
-    },
-    Load {
-        token: Token,
-        reads: Vec<ReadRange>,
-    },
+    /// Applies the ops in their order.
+    Store { token: Token, ops: Vec<StoreOp> },
+    /// Reads ranges of files.
+    Load { token: Token, reads: Vec<ReadRange> },
     /// Lists the files in a directory and its subdirectories, sorted by name. A node lists files before it opens them,
     /// so the store must forget what it has cached about them: they may have been replaced while the node was down.
-    List {
-        token: Token,
-        directory: FileName,
-    },
+    List { token: Token, directory: FileName },
 }
 
 impl StoreCall {
+    /// The reply repeats this token.
     pub fn token(&self) -> Token {
         match self {
             Self::Store { token, .. } | Self::Load { token, .. } | Self::List { token, .. } => *token,
@@ -178,6 +179,7 @@ impl StoreCall {
 
 /// The reply to a [`StoreCall`]. Replies arrive in the order of the calls.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum StoreReply {
     Stored {
         token: Token,
@@ -195,6 +197,7 @@ pub enum StoreReply {
 }
 
 impl StoreReply {
+    /// The token of the call that this reply belongs to.
     pub fn token(&self) -> Token {
         match self {
             Self::Stored { token, .. } | Self::Loaded { token, .. } | Self::Listed { token, .. } => *token,
@@ -211,9 +214,12 @@ impl StoreReply {
     }
 }
 
+/// A file in the reply to [`StoreCall::List`].
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct FileEntry {
+    /// The whole path within the store.
     pub file: FileName,
+    /// In bytes.
     pub len: u64,
 }
 

@@ -9,7 +9,9 @@ use crate::log::Log;
 /// An aborted transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AbortedTransaction {
+    /// Consumers with `read_committed` skip this producer's batches between the two offsets.
     pub producer_id: i64,
+    /// The offset of the transaction's first record in this partition.
     pub first_offset: i64,
     /// The offset of the abort marker.
     pub last_offset: i64,

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use rexie::{Rexie, TransactionMode};
 use shore_base::Uuid;
 use shore_log::storage::{FileEntry, ReadRange, StoreCall, StoreError, StoreOp, StoreReply, Token};
-use shore_log::suite::{Step, cases, check};
+use shore_log::suite::{CaseStep, cases, check};
 use shore_web::store::{IndexedStore, OpenError};
 use wasm_bindgen_test::{wasm_bindgen_test, wasm_bindgen_test_configure};
 
@@ -21,11 +21,11 @@ async fn the_store_passes_the_suite() {
         let mut store = open(&name).await;
         for step in &case.steps {
             match step {
-                Step::Call { call, expected } => {
+                CaseStep::Call { call, expected } => {
                     let replies = store.execute(vec![call.clone()]).await;
                     assert_eq!(check(&case, call, expected, &replies[0]), Ok(()));
                 }
-                Step::Reopen => {
+                CaseStep::Reopen => {
                     store.close();
                     store = open(&name).await;
                 }

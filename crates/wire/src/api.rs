@@ -6,6 +6,7 @@ macro_rules! api_keys {
         /// All APIs of Kafka's protocol, including those that were removed.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         #[repr(i16)]
+        #[expect(missing_docs, reason = "the names are Kafka's")]
         pub enum ApiKey {
             $($variant = $key,)*
         }
@@ -14,6 +15,7 @@ macro_rules! api_keys {
             /// All keys in ascending order.
             pub const ALL: &'static [ApiKey] = &[$(ApiKey::$variant,)*];
 
+            /// Returns `None` if the key is unknown, for example because a newer Kafka added it.
             pub const fn from_key(key: i16) -> Option<Self> {
                 match key {
                     $($key => Some(ApiKey::$variant),)*
@@ -156,16 +158,19 @@ impl std::fmt::Display for ApiKey {
 
 /// A range of versions, including both ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct Versions {
     pub min: i16,
     pub max: i16,
 }
 
 impl Versions {
+    /// The range is empty if `min` is above `max`.
     pub const fn new(min: i16, max: i16) -> Self {
         Self { min, max }
     }
 
+    /// True for both ends too.
     pub const fn contains(self, version: i16) -> bool {
         self.min <= version && version <= self.max
     }

@@ -1,5 +1,8 @@
 //! Reads and writes the primitive types of Kafka's protocol. The code for message headers, record batches and internal
 //! records uses it; the bodies of requests and responses have generated code ([`crate::messages`]).
+//!
+//! Integers are big-endian. A string has an int16 length, bytes and arrays have an int32 length, and -1 means null. The
+//! *compact* types of flexible versions have the length plus one as an unsigned varint, and 0 means null.
 
 use std::fmt;
 
@@ -8,6 +11,7 @@ use shore_base::Uuid;
 
 /// Why bytes could not be decoded.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "`Display` describes each variant")]
 pub enum DecodeError {
     UnknownApiKey(i16),
     UnsupportedVersion {
@@ -67,7 +71,9 @@ pub struct Reader<'a> {
     rest: &'a [u8],
 }
 
+#[expect(missing_docs, reason = "the methods are named after the types of Kafka's protocol")]
 impl<'a> Reader<'a> {
+    /// Begins at the first byte.
     pub fn new(bytes: &'a [u8]) -> Self {
         Self { rest: bytes }
     }
@@ -77,10 +83,12 @@ impl<'a> Reader<'a> {
         self.rest
     }
 
+    /// The number of unread bytes.
     pub fn remaining(&self) -> usize {
         self.rest.len()
     }
 
+    /// Whether all bytes have been read.
     pub fn is_empty(&self) -> bool {
         self.rest.is_empty()
     }
@@ -90,6 +98,7 @@ impl<'a> Reader<'a> {
         if self.rest.is_empty() { Ok(()) } else { Err(DecodeError::TrailingBytes { remaining: self.rest.len() }) }
     }
 
+    /// Reads `count` bytes that have no length prefix.
     #[inline]
     pub fn take(&mut self, count: usize) -> Result<&'a [u8]> {
         self.take_named("a field", count)
@@ -333,6 +342,7 @@ pub struct Writer {
     buffer: Vec<u8>,
 }
 
+#[expect(missing_docs, reason = "the methods are named after the types of Kafka's protocol, or after those of `Vec`")]
 impl Writer {
     pub fn new() -> Self {
         Self::default()
@@ -530,6 +540,7 @@ impl Writer {
         }
     }
 
+    /// The fields must have been added in the order of their tags.
     pub fn tagged_fields(&mut self, TaggedFields(fields): TaggedFields) {
         debug_assert!(fields.is_sorted_by(|left, right| left.0 < right.0));
         self.unsigned_varint(u32::try_from(fields.len()).expect("there are fewer than 2^32 tagged fields"));
@@ -540,6 +551,7 @@ impl Writer {
         }
     }
 
+    /// Ends a structure of a flexible version with an empty list of tagged fields.
     pub fn no_tagged_fields(&mut self) {
         self.u8(0);
     }

@@ -7,6 +7,7 @@ macro_rules! error_codes {
         /// The error code in a response. [`ErrorCode::None`] means success.
         #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
         #[repr(i16)]
+        #[expect(missing_docs, reason = "the names are Kafka's")]
         pub enum ErrorCode {
             $($(#[$attribute])* $variant = $code,)*
         }
@@ -192,6 +193,7 @@ impl ErrorCode {
         self as i16
     }
 
+    /// False only for [`ErrorCode::None`].
     pub const fn is_error(self) -> bool {
         !matches!(self, ErrorCode::None)
     }

@@ -17,21 +17,26 @@ pub struct FetchResponseBuilder {
     pub error: ErrorCode,
     /// Since version 7.
     pub session_id: i32,
+    /// They are encoded in this order.
     pub topics: Vec<FetchedTopic>,
     /// The addresses of the nodes that `current_leader` refers to. Since version 16.
     pub node_endpoints: Vec<NodeEndpoint>,
 }
 
+/// One topic of a Fetch response.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct FetchedTopic {
     /// Until version 12.
     pub name: StrBytes,
     /// Since version 13.
     pub id: Uuid,
+    /// They are encoded in this order.
     pub partitions: Vec<FetchedPartition>,
 }
 
+/// The records and offsets of one partition in a Fetch response.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct FetchedPartition {
     pub partition: i32,
     pub error: ErrorCode,
@@ -74,25 +79,33 @@ impl Default for FetchedPartition {
     }
 }
 
+/// A leader epoch, and the offset after its last record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct EpochEnd {
     pub epoch: i32,
     pub end_offset: i64,
 }
 
+/// Tells a client where to fetch instead, which saves it a Metadata request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct CurrentLeader {
     pub leader_id: i32,
     pub leader_epoch: i32,
 }
 
+/// Tells a consumer with `read_committed` to skip a producer's batches from an offset up to the abort marker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct AbortedTransaction {
     pub producer_id: i64,
     pub first_offset: i64,
 }
 
+/// The address of a [`CurrentLeader`].
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct NodeEndpoint {
     pub node_id: i32,
     pub host: String,

@@ -11,7 +11,7 @@ use crate::api::ApiKey;
 use crate::codec::{DecodeError, Reader, Writer};
 
 /// One step of converting a body from one version to another. The steps of a body follow its fields.
-enum Step {
+enum ConversionStep {
     /// Copy this many bytes.
     Copy(usize),
     /// Copy a nullable string.
@@ -19,16 +19,16 @@ enum Step {
     /// Copy nullable bytes with an int32 length.
     CopyBytes,
     /// Copy a nullable array and apply these steps to each element.
-    Each(&'static [Step]),
+    Each(&'static [ConversionStep]),
     /// Leave out the fields that these steps would copy.
-    Remove(&'static [Step]),
+    Remove(&'static [ConversionStep]),
     /// Insert a field with this encoded value.
     Insert(&'static [u8]),
     /// Copy everything that is left.
     CopyRest,
 }
 
-use Step::{Copy, CopyBytes, CopyRest, CopyString, Each, Insert, Remove};
+use ConversionStep::{Copy, CopyBytes, CopyRest, CopyString, Each, Insert, Remove};
 
 /// How to convert a removed version to and from the oldest version that was kept.
 struct RemovedVersion {
@@ -37,26 +37,26 @@ struct RemovedVersion {
     /// The oldest version that Apache Kafka 4 kept.
     codec_version: i16,
     /// Converts requests from `version` to `codec_version`.
-    request: &'static [Step],
+    request: &'static [ConversionStep],
     /// Converts responses from `codec_version` to `version`.
-    response: &'static [Step],
+    response: &'static [ConversionStep],
 }
 
 const fn removed_version(
     api: ApiKey,
     version: i16,
     codec_version: i16,
-    request: &'static [Step],
-    response: &'static [Step],
+    request: &'static [ConversionStep],
+    response: &'static [ConversionStep],
 ) -> RemovedVersion {
     RemovedVersion { api, version, codec_version, request, response }
 }
 
-const UNCHANGED: &[Step] = &[CopyRest];
-const REMOVE_THROTTLE_TIME: Step = Remove(&[Copy(4)]);
+const UNCHANGED: &[ConversionStep] = &[CopyRest];
+const REMOVE_THROTTLE_TIME: ConversionStep = Remove(&[Copy(4)]);
 const MINUS_ONE: &[u8] = &[0xff; 4];
 /// The pattern type of the resource of an ACL. Before it existed, all patterns were LITERAL (3).
-const INSERT_PATTERN_TYPE: Step = Insert(&[3]);
+const INSERT_PATTERN_TYPE: ConversionStep = Insert(&[3]);
 
 const REMOVED_VERSIONS: &[RemovedVersion] = &[
     // Requests: version 3 added the transactional id at the start (null here). Responses: version 1 added the throttle
@@ -174,13 +174,14 @@ const REMOVED_VERSIONS: &[RemovedVersion] = &[
     removed_version(ApiKey::DescribeDelegationToken, 0, 1, UNCHANGED, UNCHANGED),
 ];
 
-const PRODUCE_REQUEST: &[Step] = &[Insert(&[0xff, 0xff]), CopyRest];
-const PRODUCE_RESPONSE_TOPICS: Step = Each(&[CopyString, Each(&[Copy(14), Remove(&[Copy(8)])])]);
-const FETCH_REQUEST: &[Step] = &[Copy(12), Insert(&[0x7f, 0xff, 0xff, 0xff, 0]), CopyRest];
-const FETCH_RESPONSE_TOPICS: Step =
+const PRODUCE_REQUEST: &[ConversionStep] = &[Insert(&[0xff, 0xff]), CopyRest];
+const PRODUCE_RESPONSE_TOPICS: ConversionStep = Each(&[CopyString, Each(&[Copy(14), Remove(&[Copy(8)])])]);
+const FETCH_REQUEST: &[ConversionStep] = &[Copy(12), Insert(&[0x7f, 0xff, 0xff, 0xff, 0]), CopyRest];
+const FETCH_RESPONSE_TOPICS: ConversionStep =
     Each(&[CopyString, Each(&[Copy(14), Remove(&[Copy(8), Each(&[Copy(16)])]), CopyBytes])]);
-const EPOCH_REQUEST: &[Step] = &[Each(&[CopyString, Each(&[Copy(4), Insert(MINUS_ONE), Copy(4)])])];
-const ACL_REQUEST: &[Step] = &[Each(&[Copy(1), CopyString, INSERT_PATTERN_TYPE, CopyString, CopyString, Copy(2)])];
+const EPOCH_REQUEST: &[ConversionStep] = &[Each(&[CopyString, Each(&[Copy(4), Insert(MINUS_ONE), Copy(4)])])];
+const ACL_REQUEST: &[ConversionStep] =
+    &[Each(&[Copy(1), CopyString, INSERT_PATTERN_TYPE, CopyString, CopyString, Copy(2)])];
 
 /// The highest version that any API removed.
 const MAX_REMOVED_VERSION: i16 = 3;
@@ -211,7 +212,7 @@ pub(crate) fn downgrade_response(api_key: i16, version: i16, body: &[u8]) -> Opt
     Some(convert(removed.response, body).expect("the response was encoded in the kept version"))
 }
 
-fn convert(steps: &[Step], body: &[u8]) -> Result<Bytes, DecodeError> {
+fn convert(steps: &[ConversionStep], body: &[u8]) -> Result<Bytes, DecodeError> {
     let mut reader = Reader::new(body);
     let mut writer = Writer::with_capacity(body.len() + 16);
     apply_steps(steps, &mut reader, &mut writer)?;
@@ -219,7 +220,7 @@ fn convert(steps: &[Step], body: &[u8]) -> Result<Bytes, DecodeError> {
     Ok(writer.into_bytes())
 }
 
-fn apply_steps(steps: &[Step], reader: &mut Reader<'_>, writer: &mut Writer) -> Result<(), DecodeError> {
+fn apply_steps(steps: &[ConversionStep], reader: &mut Reader<'_>, writer: &mut Writer) -> Result<(), DecodeError> {
     for step in steps {
         match step {
             Copy(count) => writer.raw(reader.take(*count)?),

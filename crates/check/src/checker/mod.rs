@@ -37,6 +37,8 @@ pub(crate) type BrokenRule = (&'static str, String);
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 
+/// The invariants that all runs share. Pass it every event, check the nodes periodically, and then call
+/// [`Self::finish`].
 #[derive(Default)]
 pub struct Checker {
     violations: Vec<Violation>,
@@ -51,6 +53,7 @@ pub struct Checker {
     has_memory_ceiling: bool,
     records: RecordChecker,
     transactions: TransactionChecker,
+    /// What the checker has seen so far.
     pub counts: Counts,
 }
 
@@ -72,6 +75,7 @@ impl Checker {
         std::mem::take(&mut self.wire.last_acknowledged)
     }
 
+    /// All violations so far, oldest first.
     pub fn violations(&self) -> &[Violation] {
         &self.violations
     }
@@ -90,6 +94,7 @@ impl Checker {
         self.violations.extend(broken.into_iter().map(|(rule, details)| Violation { at, rule, details }));
     }
 
+    /// The checker must see all events of the world, in their order.
     pub fn observe(&mut self, event: &Event) {
         let at = event.at;
         let broken = self.transactions.observe(event, &mut self.counts);
@@ -320,8 +325,10 @@ fn is_internal(topic: &str) -> bool {
     [OFFSETS_TOPIC, TRANSACTIONS_TOPIC].contains(&topic)
 }
 
+/// An invariant that did not hold.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
+    /// When the checker noticed it. The cause can be earlier.
     pub at: Instant,
     /// The rule's number, if it has one, and its text.
     pub rule: &'static str,

@@ -20,8 +20,9 @@ use super::{Call, Route};
 use crate::cluster::TopicPartition;
 use crate::consumer::Isolation;
 
-/// The timestamps with which ListOffsets finds the first offset and the end.
+/// The timestamp with which ListOffsets finds the log start offset.
 pub const EARLIEST: i64 = -2;
+/// The timestamp with which ListOffsets finds the end of a log.
 pub const LATEST: i64 = -1;
 
 /// How long the cluster may take for a change.
@@ -29,6 +30,7 @@ pub const TIMEOUT_MS: i32 = 30_000;
 
 /// A topic to create.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct NewTopic {
     pub name: String,
     /// -1 for the broker's default.
@@ -37,6 +39,7 @@ pub struct NewTopic {
     pub replication: i16,
     /// The brokers of each partition. If empty, the controller chooses them.
     pub replicas: Vec<(i32, Vec<i32>)>,
+    /// Overrides, as pairs of name and value.
     pub configs: Vec<(String, String)>,
 }
 
@@ -50,18 +53,25 @@ pub struct ConfigResource {
 }
 
 impl NewTopic {
+    /// Uses the broker's defaults for everything else.
     pub fn new(name: impl Into<String>, partitions: i32) -> Self {
         Self { name: name.into(), partitions, replication: -1, replicas: Vec::new(), configs: Vec::new() }
     }
 }
 
 impl ConfigResource {
+    /// The resource name is a topic.
     pub const TOPIC: i8 = 2;
+    /// The resource name is a broker id, or empty for the defaults of all brokers.
     pub const BROKER: i8 = 4;
+    /// The log levels of the broker whose id is the resource name.
     pub const BROKER_LOGGER: i8 = 8;
+    /// The resource name is a subscription to client metrics (KIP-714).
     pub const CLIENT_METRICS: i8 = 16;
+    /// The resource name is a group id.
     pub const GROUP: i8 = 32;
 
+    /// `kind` is one of the constants of this type.
     pub fn new(kind: i8, name: impl Into<String>) -> Self {
         Self { kind, name: name.into() }
     }
@@ -75,6 +85,7 @@ impl ConfigResource {
     }
 }
 
+/// Each topic succeeds or fails on its own.
 pub fn create_topics(topics: Vec<NewTopic>) -> Call<CreateTopicsRequest> {
     let assignment =
         |(partition_index, broker_ids)| message!(CreatableReplicaAssignment { partition_index, broker_ids });
@@ -94,6 +105,7 @@ pub fn create_topics(topics: Vec<NewTopic>) -> Call<CreateTopicsRequest> {
     Call::new(Route::Controller, message!(CreateTopicsRequest { topics, timeout_ms: TIMEOUT_MS }))
 }
 
+/// Each topic succeeds or fails on its own.
 pub fn delete_topics(names: &[String]) -> Call<DeleteTopicsRequest> {
     let topic_names = names.iter().map(|name| name.as_str().into()).collect();
     Call::new(Route::Controller, message!(DeleteTopicsRequest { topic_names, timeout_ms: TIMEOUT_MS }))
@@ -143,10 +155,12 @@ pub fn reassign(
     Call::new(Route::Controller, request)
 }
 
+/// Lists the reassignments in progress, of all topics.
 pub fn list_reassignments() -> Call<ListPartitionReassignmentsRequest> {
     Call::new(Route::Controller, message!(ListPartitionReassignmentsRequest { timeout_ms: TIMEOUT_MS }))
 }
 
+/// Asks for all configs of the resource, with their synonyms.
 pub fn describe_configs(resource: &ConfigResource) -> Call<DescribeConfigsRequest> {
     let resources = vec![message!(DescribeConfigsResource {
         resource_type: resource.kind,
@@ -175,10 +189,12 @@ pub fn alter_configs(
     Call::new(resource.route(), message!(IncrementalAlterConfigsRequest { resources }))
 }
 
+/// Asks the coordinator for the group's state, members and assignments.
 pub fn describe_group(group: &str) -> Call<DescribeGroupsRequest> {
     to_coordinator(group, message!(DescribeGroupsRequest { groups: vec![group.into()] }))
 }
 
+/// Also deletes the committed offsets. Fails while the group has members.
 pub fn delete_group(group: &str) -> Call<DeleteGroupsRequest> {
     to_coordinator(group, message!(DeleteGroupsRequest { groups_names: vec![group.into()] }))
 }
@@ -230,16 +246,19 @@ pub fn fetch(tp: TopicPartition, fetch_offset: i64, isolation: Isolation) -> Cal
     Call::new(Route::Leader(tp), message!(FetchRequest { isolation_level: isolation.code(), topics }))
 }
 
+/// Asks the leader for the state of the partition's idempotent and transactional producers.
 pub fn describe_producers(tp: TopicPartition) -> Call<DescribeProducersRequest> {
     let topics = vec![message!(TopicRequest { name: tp.topic.as_str().into(), partition_indexes: vec![tp.partition] })];
     Call::new(Route::Leader(tp), message!(DescribeProducersRequest { topics }))
 }
 
+/// `id` is a transactional id.
 pub fn describe_transaction(id: &str) -> Call<DescribeTransactionsRequest> {
     let request = message!(DescribeTransactionsRequest { transactional_ids: vec![id.into()] });
     Call::new(Route::TransactionCoordinator(id.to_owned()), request)
 }
 
+/// Routes any request to the coordinator of a group.
 pub fn to_coordinator<R>(group: &str, request: R) -> Call<R> {
     Call::new(Route::GroupCoordinator(group.to_owned()), request)
 }

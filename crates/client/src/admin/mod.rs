@@ -37,6 +37,7 @@ pub struct Admin {
 
 /// A request, and where to send it.
 #[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct Call<R> {
     pub route: Route,
     pub request: R,
@@ -46,13 +47,18 @@ pub struct Call<R> {
 /// [`Route::Broker`] has the id of another.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Route {
+    /// For requests that every broker can serve.
     AnyBroker,
     /// Any broker at first, because brokers forward such requests to a KRaft controller. If that broker refuses, the
     /// controller that the metadata names.
     Controller,
+    /// The node with this id.
     Broker(i32),
+    /// The coordinator of this group id.
     GroupCoordinator(String),
+    /// The coordinator of this transactional id.
     TransactionCoordinator(String),
+    /// The partition's leader, according to the client's metadata.
     Leader(TopicPartition),
 }
 
@@ -79,7 +85,9 @@ pub struct CallOptions {
 /// The result of a call. A response may contain errors for individual topics, partitions or groups.
 #[derive(Clone, Debug)]
 pub struct AdminEvent {
+    /// The id that [`Admin::call`] returned.
     pub call: CallId,
+    /// An error means that the call failed as a whole.
     pub result: Result<Response, ClientError>,
 }
 
@@ -104,6 +112,7 @@ enum Purpose {
 }
 
 impl<R> Call<R> {
+    /// For requests that have no function in [`calls`](crate::calls).
     pub fn new(route: Route, request: R) -> Self {
         Self { route, request }
     }
@@ -127,6 +136,7 @@ impl Default for CallOptions {
 }
 
 impl Admin {
+    /// The client does no I/O until its owner polls it.
     pub fn new(config: ClientConfig) -> Self {
         Self {
             network: Network::new(config, "admin network"),
@@ -161,10 +171,12 @@ impl Admin {
         id
     }
 
+    /// The client's cached metadata, which may be stale.
     pub fn cluster(&self) -> &Cluster {
         &self.network.cluster
     }
 
+    /// Lets the owner turn on reports about requests and connections, and take them.
     pub fn reports(&mut self) -> &mut Reports {
         &mut self.network.reports
     }
@@ -174,12 +186,14 @@ impl Admin {
         self.calls.len()
     }
 
+    /// Closes all connections. Pending calls get no result.
     pub fn close(&mut self, now: Instant) {
         self.now = now;
         self.calls.clear();
         self.network.close();
     }
 
+    /// Takes an input from the owner, who must then call [`Self::poll`].
     pub fn handle(&mut self, now: Instant, input: Input) {
         self.now = now;
         self.network.handle(now, input);
@@ -200,6 +214,7 @@ impl Admin {
         self.needs_pump = true;
     }
 
+    /// The next thing that the owner has to do. Call this until it returns `None`.
     pub fn poll(&mut self) -> Option<Output<AdminEvent>> {
         if core::mem::take(&mut self.needs_pump) {
             self.pump();
@@ -207,6 +222,7 @@ impl Admin {
         self.network.poll(&mut self.events)
     }
 
+    /// When the client needs [`Input::Wake`], and the name of that timer.
     pub fn next_wake(&self) -> Option<(Instant, &'static str)> {
         let deadlines = self.calls.values().map(|pending| (pending.deadline, "default.api.timeout.ms"));
         let retries = self.calls.values().filter(|pending| !pending.is_in_flight && pending.not_before > self.now);

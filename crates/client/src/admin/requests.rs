@@ -18,6 +18,7 @@ pub trait AdminRequest: RequestResponsePair<Response: Clone + Send + Sync + 'sta
     /// Newer versions identify topics or groups in another way.
     const MAX_VERSION: i16 = i16::MAX;
 
+    /// Collects all error codes of a response, including 0.
     fn outcomes(response: &Self::Response) -> Vec<Outcome>;
 
     /// Whether to send the request again after this error. A request for a leader retries all retriable errors.
@@ -37,6 +38,7 @@ pub trait AdminRequest: RequestResponsePair<Response: Clone + Send + Sync + 'sta
 /// The response to a call.
 #[derive(Clone, Debug)]
 pub struct Response {
+    /// Determines the type of the message.
     pub api: ApiKey,
     /// All error codes of the response, including 0, in their order.
     pub outcomes: Vec<Outcome>,
@@ -48,8 +50,11 @@ pub struct Response {
 pub struct Outcome {
     /// Empty for the whole request.
     pub name: String,
+    /// `None` unless the code is for one partition.
     pub partition: Option<i32>,
+    /// 0 means success.
     pub code: i16,
+    /// The broker's explanation, which only some APIs have.
     pub message: Option<String>,
 }
 
@@ -59,6 +64,7 @@ impl Response {
         Arc::unwrap_or_clone(self.message.downcast().expect("the response belongs to the request"))
     }
 
+    /// `None` if every part of the request succeeded.
     pub fn first_error(&self) -> Option<&Outcome> {
         self.outcomes.iter().find(|outcome| outcome.code != 0)
     }

@@ -10,6 +10,7 @@ use crate::config::ClientConfig;
 
 /// The consumer's configs. The defaults are those of Kafka's Java consumer.
 #[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "the fields are named after Kafka's configs")]
 pub struct ConsumerConfig {
     pub client: ClientConfig,
     pub group_id: Option<String>,
@@ -91,9 +92,11 @@ impl ConsumerConfig {
 /// `auto.offset.reset`: where to start without a committed offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum OffsetReset {
+    /// At the log start offset.
     Earliest,
+    /// At the end of the log, so the consumer reads only new records.
     Latest,
-    /// The owner gets [`ConsumerEvent::NoOffset`] and has to seek.
+    /// The owner gets [`super::ConsumerEvent::NoOffset`] and has to seek.
     None,
 }
 
@@ -118,6 +121,7 @@ pub enum Isolation {
 }
 
 impl Isolation {
+    /// The value of `isolation_level` in requests.
     pub const fn code(self) -> i8 {
         match self {
             Self::ReadUncommitted => 0,

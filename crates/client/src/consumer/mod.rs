@@ -49,10 +49,13 @@ use position::{PartitionState, Position};
 
 /// A record that the consumer read.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names are those of Kafka's record format")]
 pub struct ConsumedRecord {
     pub offset: i64,
+    /// In Unix milliseconds.
     pub timestamp: i64,
     pub key: Option<Bytes>,
+    /// `None` for a tombstone.
     pub value: Option<Bytes>,
     pub headers: Vec<(String, Option<Bytes>)>,
     /// The header of the record's batch, in Kafka's format.
@@ -61,6 +64,7 @@ pub struct ConsumedRecord {
 
 /// Records of one partition, in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct Records {
     pub tp: TopicPartition,
     pub records: Vec<ConsumedRecord>,
@@ -68,6 +72,7 @@ pub struct Records {
 
 /// Identifies a member of a group. A producer needs it to commit the member's offsets in a transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names are Kafka's")]
 pub struct GroupMetadata {
     pub group_id: String,
     pub generation: i32,
@@ -75,7 +80,9 @@ pub struct GroupMetadata {
     pub instance_id: Option<String>,
 }
 
+/// Reports changes of the membership and positions, and the results of commits.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum ConsumerEvent {
     /// The member now has exactly these partitions.
     Assigned {
@@ -184,6 +191,7 @@ enum Purpose {
 }
 
 impl Consumer {
+    /// The consumer reads nothing until it has a subscription or an assignment.
     pub fn new(config: ConsumerConfig) -> Self {
         Self {
             network: Network::new(config.client.clone(), "consumer network"),
@@ -267,6 +275,7 @@ impl Consumer {
         Some(taken)
     }
 
+    /// Whether fetched records are ready for the owner.
     pub fn has_records(&self) -> bool {
         !self.is_committing_to_join() && self.partitions.values().any(PartitionState::has_records)
     }
@@ -281,10 +290,12 @@ impl Consumer {
         !self.in_poll
     }
 
+    /// Stops returning records of these partitions. They stay assigned, so there is no rebalance.
     pub fn pause(&mut self, now: Instant, partitions: &[TopicPartition]) {
         self.set_paused(now, partitions, true);
     }
 
+    /// Undoes [`Self::pause`].
     pub fn resume(&mut self, now: Instant, partitions: &[TopicPartition]) {
         self.set_paused(now, partitions, false);
     }
@@ -351,10 +362,12 @@ impl Consumer {
         self.needs_pump = true;
     }
 
+    /// Whether closing has finished, so the owner can drop the consumer.
     pub fn is_closed(&self) -> bool {
         self.closed
     }
 
+    /// The consumer's partitions in sorted order, including paused ones.
     pub fn assignment(&self) -> impl Iterator<Item = &TopicPartition> {
         self.partitions.keys()
     }
@@ -375,10 +388,12 @@ impl Consumer {
         self.partitions.get(tp)?.high_watermark
     }
 
+    /// False for a partition that is not assigned.
     pub fn is_paused(&self, tp: &TopicPartition) -> bool {
         self.partitions.get(tp).is_some_and(|partition_state| partition_state.paused)
     }
 
+    /// Empty until the coordinator has assigned an id.
     pub fn member_id(&self) -> &str {
         &self.member_id
     }
@@ -398,14 +413,17 @@ impl Consumer {
         self.membership.name()
     }
 
+    /// The client's cached metadata, which may be stale.
     pub fn cluster(&self) -> &Cluster {
         &self.network.cluster
     }
 
+    /// Lets the owner turn on reports about requests and connections, and take them.
     pub fn reports(&mut self) -> &mut Reports {
         &mut self.network.reports
     }
 
+    /// Takes an input from the owner, who must then call [`Self::poll`].
     pub fn handle(&mut self, now: Instant, input: Input) {
         self.now = now;
         self.network.handle(now, input);
@@ -421,6 +439,7 @@ impl Consumer {
         self.needs_pump = true;
     }
 
+    /// The next thing that the owner has to do. Call this until it returns `None`.
     pub fn poll(&mut self) -> Option<Output<ConsumerEvent>> {
         if self.needs_pump {
             self.pump();
@@ -428,6 +447,7 @@ impl Consumer {
         self.network.poll(&mut self.events)
     }
 
+    /// When the client needs [`Input::Wake`], and the name of that timer.
     pub fn next_wake(&self) -> Option<(Instant, &'static str)> {
         if self.closed {
             return None;

@@ -10,6 +10,7 @@ const VERSION: i16 = 3;
 
 /// The topics that a member subscribes to, and the partitions that it has.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct Subscription {
     pub topics: Vec<String>,
     /// Data of the member's assignor.
@@ -27,6 +28,7 @@ impl Default for Subscription {
 }
 
 impl Subscription {
+    /// The result is the member's metadata in a JoinGroup request.
     pub fn encode(&self) -> Bytes {
         let mut w = Writer::new();
         w.i16(VERSION);
@@ -39,6 +41,7 @@ impl Subscription {
         w.into_bytes()
     }
 
+    /// Accepts every version, and ignores unknown fields at the end.
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let mut r = Reader::new(bytes);
         let version = r.i16()?;
@@ -50,6 +53,7 @@ impl Subscription {
     }
 }
 
+/// The result is one member's assignment in a SyncGroup request.
 pub fn encode_assignment(partitions: &[TopicPartition]) -> Bytes {
     let mut w = Writer::new();
     w.i16(VERSION);
@@ -76,6 +80,7 @@ pub fn encode_sticky(partitions: &[TopicPartition], generation: i32) -> Bytes {
     w.into_bytes()
 }
 
+/// Reads the user data of the sticky assignor: the member's previous partitions, and their generation or -1.
 pub fn decode_sticky(bytes: &[u8]) -> Result<(Vec<TopicPartition>, i32), DecodeError> {
     let mut r = Reader::new(bytes);
     let partitions = read_partitions(&mut r)?;
@@ -91,6 +96,7 @@ pub fn encode_generation(generation: i32) -> Bytes {
     w.into_bytes()
 }
 
+/// Reads the user data of the cooperative sticky assignor.
 pub fn decode_generation(bytes: &[u8]) -> Result<i32, DecodeError> {
     Reader::new(bytes).i32()
 }

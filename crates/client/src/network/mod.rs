@@ -20,7 +20,7 @@ use crate::config::{Backoff, ClientConfig};
 use crate::error::ClientError;
 use crate::io::{Input, Output};
 use metadata::Metadata;
-pub use reports::{Report, ReportKind, ReportLevel, Reports, RequestInfo};
+pub use reports::{NetworkReport, ReportKind, ReportLevel, Reports, RequestInfo};
 pub(crate) use versions::Features;
 
 /// The endpoint of a connection. The coordinator has its own connection, so that a long fetch does not delay

@@ -9,13 +9,16 @@ use super::{Network, Target};
 /// Collects the reports that the owner has asked for. By default there are none.
 #[derive(Clone, Debug, Default)]
 pub struct Reports {
+    /// The owner can change it at any time.
     pub level: ReportLevel,
-    collected: Vec<Report>,
+    collected: Vec<NetworkReport>,
     /// The last reported size of each queue.
     queue_sizes: BTreeMap<Target, u32>,
 }
 
+/// Which reports a client collects.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum ReportLevel {
     #[default]
     Nothing,
@@ -23,8 +26,10 @@ pub enum ReportLevel {
     Everything,
 }
 
+/// Something that happened on the connection to a node.
 #[derive(Clone, Debug)]
-pub struct Report {
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
+pub struct NetworkReport {
     /// `None` for a bootstrap address.
     pub node: Option<i32>,
     /// Host and port.
@@ -32,7 +37,9 @@ pub struct Report {
     pub kind: ReportKind,
 }
 
+/// What a [`NetworkReport`] is about.
 #[derive(Clone, Copy, Debug)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum ReportKind {
     Sent(RequestInfo),
     /// `size` is that of the response in bytes, or 0 for a request that gets none.
@@ -47,7 +54,9 @@ pub enum ReportKind {
     QueueSize(u32),
 }
 
+/// The header fields of a request, and when it was sent.
 #[derive(Clone, Copy, Debug)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct RequestInfo {
     pub api_key: i16,
     pub version: i16,
@@ -56,7 +65,8 @@ pub struct RequestInfo {
 }
 
 impl Reports {
-    pub fn take(&mut self) -> Vec<Report> {
+    /// Removes the collected reports, oldest first.
+    pub fn take(&mut self) -> Vec<NetworkReport> {
         core::mem::take(&mut self.collected)
     }
 }
@@ -75,7 +85,7 @@ impl<T> Network<T> {
             Target::Broker(id) | Target::Coordinator(id) => Some(id),
         };
         let address = self.address(target).map(|(host, port)| format!("{host}:{port}")).unwrap_or_default();
-        self.reports.collected.push(Report { node, address, kind });
+        self.reports.collected.push(NetworkReport { node, address, kind });
     }
 
     /// Reports the size of a queue if it has changed.

@@ -9,6 +9,7 @@ use crate::config::{Backoff, ClientConfig};
 
 /// The producer's configs. The defaults are those of Kafka's Java producer.
 #[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "the fields are named after Kafka's configs")]
 pub struct ProducerConfig {
     pub client: ClientConfig,
     pub acks: Acks,
@@ -71,6 +72,7 @@ impl ProducerConfig {
 
 /// The configs that [`Producer::send_batches`](super::Producer::send_batches) takes with each call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the fields are named after Kafka's configs")]
 pub struct SendOptions {
     pub acks: Acks,
     pub compression: Codec,
@@ -81,12 +83,16 @@ pub struct SendOptions {
 /// `acks`: how many replicas must have a record before the producer reports it as delivered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Acks {
+    /// All in-sync replicas (`acks=all`).
     All,
+    /// Only the leader (`acks=1`).
     Leader,
+    /// The broker sends no response (`acks=0`).
     None,
 }
 
 impl Acks {
+    /// The value of `acks` in a Produce request.
     pub const fn code(self) -> i16 {
         match self {
             Self::All => -1,

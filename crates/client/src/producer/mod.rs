@@ -37,15 +37,18 @@ use identity::ProducerIdentity;
 use partitioner::Sticky;
 use queue::PartitionQueue;
 use sender::InFlightBatch;
-use transactions::{Step, Transactions};
+use transactions::{CoordinatorStep, Transactions};
 
 /// A record to send.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names are those of Kafka's record format")]
 pub struct Record {
+    /// `None` lets the partitioner choose.
     pub partition: Option<i32>,
     /// In Unix milliseconds.
     pub timestamp: i64,
     pub key: Option<Bytes>,
+    /// `None` for a tombstone.
     pub value: Option<Bytes>,
     pub headers: Vec<(String, Option<Bytes>)>,
 }
@@ -56,6 +59,7 @@ pub struct SendId(pub u64);
 
 /// Reports the result of sent records and of transactions.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum ProducerEvent {
     /// The record `records[i]` has the offset `base_offset + i`. The offsets are -1 if the broker did not report them:
     /// with `acks=0`, and for a batch that the broker already had.
@@ -67,23 +71,17 @@ pub enum ProducerEvent {
         log_start_offset: i64,
         records: Vec<SendId>,
     },
-    Failed {
-        topic: String,
-        partition: i32,
-        error: ClientError,
-        records: Vec<SendId>,
-    },
+    /// The producer has given up on these records. After a timeout, they may still be in the log.
+    Failed { topic: String, partition: i32, error: ClientError, records: Vec<SendId> },
     /// A transaction call has finished. After an error, [`Producer::transaction_state`] shows how to continue.
-    Transaction {
-        call: TransactionCall,
-        result: Result<(), ClientError>,
-    },
+    Transaction { call: TransactionCall, result: Result<(), ClientError> },
     /// Only with [`ClientConfig::tracks_records`](crate::ClientConfig::tracks_records).
     Progress(SendProgress),
 }
 
 /// A step of some records before their result.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum SendProgress {
     /// The application has sent records. `contents` has their keys and values, or is empty if these are unknown.
     Queued { topic: String, records: Vec<SendId>, contents: Vec<(Option<Bytes>, Option<Bytes>)> },
@@ -93,6 +91,7 @@ pub enum SendProgress {
 
 /// Why the producer rejected a record.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum SendError {
     /// `buffer.memory` is full. Send again after some deliveries.
     BufferFull,
@@ -153,7 +152,7 @@ pub struct Producer {
 enum Purpose {
     InitProducerId,
     Produce(Vec<InFlightBatch>),
-    Transaction(Step),
+    Transaction(CoordinatorStep),
 }
 
 /// What a Produce response reports about an appended batch.
@@ -179,6 +178,7 @@ struct TopicQueue {
 }
 
 impl Producer {
+    /// Panics if the configs break the conditions of `idempotence` or `transactional_id`.
     pub fn new(config: ProducerConfig) -> Self {
         assert!(
             !config.idempotence || (config.acks == Acks::All && config.max_in_flight <= 5),
@@ -340,10 +340,12 @@ impl Producer {
         self.unfinished
     }
 
+    /// The client's cached metadata, which may be stale.
     pub fn cluster(&self) -> &Cluster {
         &self.network.cluster
     }
 
+    /// Lets the owner turn on reports about requests and connections, and take them.
     pub fn reports(&mut self) -> &mut Reports {
         &mut self.network.reports
     }
@@ -353,6 +355,7 @@ impl Producer {
         self.identity.known()
     }
 
+    /// Takes an input from the owner, who must then call [`Self::poll`].
     pub fn handle(&mut self, now: Instant, input: Input) {
         self.now = now;
         self.network.handle(now, input);
@@ -382,6 +385,7 @@ impl Producer {
         self.needs_pump = true;
     }
 
+    /// The next thing that the owner has to do. Call this until it returns `None`.
     pub fn poll(&mut self) -> Option<Output<ProducerEvent>> {
         if core::mem::take(&mut self.needs_pump) {
             self.pump();
@@ -389,6 +393,7 @@ impl Producer {
         self.network.poll(&mut self.events)
     }
 
+    /// When the client needs [`Input::Wake`], and the name of that timer.
     pub fn next_wake(&self) -> Option<(Instant, &'static str)> {
         self.wake.into_iter().chain(self.network.next_wake()).min_by_key(|(due, _)| *due)
     }

@@ -3,7 +3,7 @@
 use serde::Serialize;
 use serde_bytes::ByteBuf;
 use shore_base::WallTime;
-use shore_client::{ClientError, ConsumerEvent, ProducerEvent, Report, ReportKind, RequestInfo};
+use shore_client::{ClientError, ConsumerEvent, NetworkReport, ProducerEvent, ReportKind, RequestInfo};
 use shore_sim::ProgramEvent;
 use shore_wire::api::ApiKey;
 use shore_wire::error::ErrorCode;
@@ -166,7 +166,7 @@ impl Notification {
         })
     }
 
-    fn from_report(Report { node, address: broker, kind }: Report, start: WallTime) -> Self {
+    fn from_report(NetworkReport { node, address: broker, kind }: NetworkReport, start: WallTime) -> Self {
         let describe = |request: RequestInfo| SentRequest {
             node_id: node,
             broker: broker.clone(),

@@ -17,6 +17,7 @@ use super::{ClusterState, Query, Value};
 
 /// Something that can be measured, such as the number of records in a topic.
 pub struct Fact {
+    /// The function name in a condition, such as `lag`.
     pub name: &'static str,
     pub(super) argument: Argument,
     pub(super) options: &'static [&'static str],
@@ -36,6 +37,7 @@ pub(super) enum Argument {
     Other,
 }
 
+/// Everything that conditions and figures can ask about a cluster.
 pub const FACTS: &[Fact] = &[
     Fact {
         name: "partitions",

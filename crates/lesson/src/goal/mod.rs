@@ -58,6 +58,7 @@ pub(crate) enum Value {
 
 /// Waits for goals outside a lesson, as "Run until" does.
 pub struct Condition {
+    /// As it is written in the lesson.
     pub text: String,
     goals: Vec<Goal>,
     history: History,

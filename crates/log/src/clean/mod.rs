@@ -33,6 +33,7 @@ pub(crate) use swap::{CLEANED_SUFFIX, SWAP_SUFFIX};
 
 /// The result of a round of compaction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct Cleaned {
     /// The offset up to which the log is clean now.
     pub to: i64,
@@ -62,7 +63,9 @@ pub enum CleanStep {
 pub struct CleanError {
     /// The base offset of the segment.
     pub segment: i64,
+    /// In bytes from the start of the segment.
     pub position: u64,
+    /// What is wrong at that position.
     pub problem: String,
     /// Whether the file has changed since it was written. Otherwise all replicas have the same problem.
     pub is_file_damaged: bool,
@@ -183,6 +186,7 @@ impl Log {
 }
 
 impl Cleaning {
+    /// The part of the log that this round compacts.
     pub fn range(&self) -> &CleanableRange {
         &self.range
     }

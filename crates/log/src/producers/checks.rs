@@ -9,7 +9,9 @@ use crate::header::BatchHeader;
 /// Why a batch of a producer was rejected.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProducerError {
+    /// The error for the Produce response.
     pub code: ErrorCode,
+    /// The reason in words.
     pub message: String,
 }
 

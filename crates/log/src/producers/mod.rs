@@ -20,6 +20,7 @@ const RETAINED_BATCHES: usize = 5;
 
 /// An appended batch of a producer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct BatchMetadata {
     pub last_sequence: i32,
     pub last_offset: i64,
@@ -29,6 +30,7 @@ pub struct BatchMetadata {
 }
 
 impl BatchMetadata {
+    /// The base offset with which a retry of this batch is acknowledged.
     pub fn first_offset(&self) -> i64 {
         self.last_offset - i64::from(self.offset_delta)
     }
@@ -45,9 +47,11 @@ impl BatchMetadata {
 /// The state of a producer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProducerEntry {
+    /// Batches with an older producer epoch are rejected.
     pub epoch: i16,
     /// The epoch of the coordinator that wrote the last marker, or -1 if there was none.
     pub coordinator_epoch: i32,
+    /// In Unix milliseconds. The entry's expiration counts from here.
     pub last_timestamp: i64,
     /// The first offset of the open transaction.
     pub transaction_start: Option<i64>,
@@ -66,10 +70,12 @@ impl ProducerEntry {
         }
     }
 
+    /// The latest batches of the current epoch, oldest first. Only their retries are recognized.
     pub fn batches(&self) -> impl Iterator<Item = &BatchMetadata> {
         self.batches.iter().flatten()
     }
 
+    /// The batch whose sequence numbers the next one must continue.
     pub fn last_batch(&self) -> Option<&BatchMetadata> {
         self.batches().last()
     }
@@ -99,7 +105,9 @@ impl ProducerEntry {
 /// The marker that ends a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EndMarker {
+    /// False for an abort.
     pub commit: bool,
+    /// Fences the markers of earlier coordinators.
     pub coordinator_epoch: i32,
 }
 
@@ -138,10 +146,12 @@ pub(crate) struct ProducerUndo {
 }
 
 impl ProducerStates {
+    /// `None` if the producer has not written to this log, or has expired.
     pub fn get(&self, producer_id: i64) -> Option<&ProducerEntry> {
         self.entries.get(&producer_id)
     }
 
+    /// All entries, sorted by producer id.
     pub fn iter(&self) -> impl Iterator<Item = (i64, &ProducerEntry)> {
         self.entries.iter().map(|(&id, entry)| (id, entry))
     }

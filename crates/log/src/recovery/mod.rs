@@ -97,9 +97,11 @@ pub struct Recovery {
 /// Statistics about a recovery.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RecoveryReport {
+    /// How much of the segments the recovery had to check.
     pub scanned_bytes: u64,
     /// The number of bytes that were removed because they were incomplete or damaged.
     pub truncated_bytes: u64,
+    /// The number of segments that lost bytes.
     pub truncated_segments: usize,
     /// The offset of the first batch that has a wrong checksum or header, and was kept.
     pub damaged_batch: Option<i64>,

@@ -12,14 +12,18 @@ use crate::storage::{FileName, ReadRange, StoreCall, StoreError, StoreOp, StoreR
 /// A test case. It begins with an empty store.
 #[derive(Clone, Debug)]
 pub struct Case {
+    /// Identifies the case in a failure message.
     pub name: &'static str,
-    pub steps: Vec<Step>,
+    /// They run in this order, on the same files.
+    pub steps: Vec<CaseStep>,
 }
 
+/// What a [`Case`] does with its store.
 #[derive(Clone, Debug)]
-pub enum Step {
+pub enum CaseStep {
     /// Execute the call and compare the reply.
     Call {
+        /// What to pass to the store.
         call: StoreCall,
         /// The reply as formatted by [`reply_text`].
         expected: &'static str,
@@ -40,11 +44,11 @@ pub fn cases() -> Vec<Case> {
         }
         let steps = &mut cases.last_mut().expect("a case begins with its name").steps;
         if line == "reopen" {
-            steps.push(Step::Reopen);
+            steps.push(CaseStep::Reopen);
         } else {
             token += 1;
             let expected = lines.next().expect("every call has a reply");
-            steps.push(Step::Call { call: parse_call(line, Token(token)), expected });
+            steps.push(CaseStep::Call { call: parse_call(line, Token(token)), expected });
         }
     }
     cases
@@ -74,11 +78,11 @@ pub fn run<S>(
         let mut store = create();
         for step in &case.steps {
             match step {
-                Step::Call { call, expected } => {
+                CaseStep::Call { call, expected } => {
                     let reply = execute(&mut store, call.clone());
                     check(case, call, expected, &reply)?;
                 }
-                Step::Reopen => store = reopen(store),
+                CaseStep::Reopen => store = reopen(store),
             }
         }
     }

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use shore_client::{AdminEvent, AnyClient, AnyEvent, ConsumerEvent, Output, ProducerEvent, Report};
+use shore_client::{AdminEvent, AnyClient, AnyEvent, ConsumerEvent, NetworkReport, Output, ProducerEvent};
 
 use crate::event::ActorEvent;
 
@@ -14,7 +14,7 @@ pub enum ProgramEvent {
     /// Records are available after a poll that returned none.
     HasRecords,
     Admin(AdminEvent),
-    Network(Report),
+    Network(NetworkReport),
     /// The client is closed.
     Closed,
 }

@@ -12,6 +12,7 @@ use crate::compress::Codec;
 
 /// The header fields that a caller chooses.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names are those of Kafka's record format")]
 pub struct BatchOptions {
     pub base_offset: i64,
     pub leader_epoch: i32,
@@ -59,16 +60,19 @@ pub struct BatchBuilder {
 }
 
 impl BatchBuilder {
+    /// Begins a batch without records.
     pub fn new(options: BatchOptions) -> Self {
         let mut buffer = Writer::with_capacity(1024);
         buffer.raw(&[0; BATCH_HEADER]);
         Self { options, buffer, count: 0, last_offset_delta: -1, base_timestamp: -1, max_timestamp: -1 }
     }
 
+    /// The number of records so far.
     pub fn count(&self) -> i32 {
         self.count
     }
 
+    /// Whether no record has been appended.
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }

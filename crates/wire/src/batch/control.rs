@@ -7,6 +7,7 @@ use crate::codec::{Reader, Writer};
 
 /// The type of a control record, which its key holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names are those of Kafka's record format")]
 pub enum ControlKind {
     Abort,
     Commit,
@@ -28,6 +29,7 @@ impl ControlKind {
         (version >= 0).then(|| Self::from_id(id))
     }
 
+    /// The inverse of [`Self::id`].
     pub const fn from_id(id: i16) -> Self {
         match id {
             0 => Self::Abort,
@@ -41,6 +43,7 @@ impl ControlKind {
         }
     }
 
+    /// The number in the key of a control record.
     pub const fn id(self) -> i16 {
         match self {
             Self::Abort => 0,

@@ -38,6 +38,7 @@ use crate::compress::{Codec, CompressError};
 pub const LOG_OVERHEAD: usize = 12;
 /// The size of the header, which ends where the records begin.
 pub const BATCH_HEADER: usize = 61;
+/// The version of the record batch format. Versions 0 and 1 are message sets.
 pub const MAGIC: i8 = 2;
 
 const LEADER_EPOCH_AT: usize = 12;
@@ -63,6 +64,7 @@ const MIN_LENGTH: i32 = 14;
 
 /// The reason why bytes are not a valid batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "`Display` describes each variant")]
 pub enum BatchError {
     /// The batch is truncated.
     Torn {
@@ -163,10 +165,12 @@ impl<'a> BatchView<'a> {
         &self.bytes[BATCH_HEADER..]
     }
 
+    /// The offsets of the records are relative to this one. The checksum does not cover it.
     pub fn base_offset(&self) -> i64 {
         self.i64_at(0)
     }
 
+    /// Inclusive. It stays the same if compaction removes the last record.
     pub fn last_offset(&self) -> i64 {
         self.base_offset().wrapping_add(i64::from(self.last_offset_delta()))
     }
@@ -176,22 +180,27 @@ impl<'a> BatchView<'a> {
         self.last_offset().wrapping_add(1)
     }
 
+    /// The last offset minus the base offset.
     pub fn last_offset_delta(&self) -> i32 {
         self.i32_at(LAST_OFFSET_DELTA_AT)
     }
 
+    /// The epoch of the leader that appended the batch. The checksum does not cover it.
     pub fn leader_epoch(&self) -> i32 {
         self.i32_at(LEADER_EPOCH_AT)
     }
 
+    /// The format version, see [`MAGIC`].
     pub fn magic(&self) -> i8 {
         self.bytes[MAGIC_AT] as i8
     }
 
+    /// The checksum as it is stored in the header.
     pub fn crc(&self) -> u32 {
         self.i32_at(CRC_AT) as u32
     }
 
+    /// The raw bits for the codec, the timestamp type and the flags.
     pub fn attributes(&self) -> i16 {
         self.i16_at(ATTRIBUTES_AT)
     }
@@ -201,14 +210,17 @@ impl<'a> BatchView<'a> {
         Codec::from_attributes(self.attributes())
     }
 
+    /// Whether the producer or the broker has set the timestamps.
     pub fn timestamp_type(&self) -> TimestampType {
         if self.attributes() & LOG_APPEND_TIME != 0 { TimestampType::LogAppendTime } else { TimestampType::CreateTime }
     }
 
+    /// Whether the batch belongs to a transaction. Transaction markers do too.
     pub fn is_transactional(&self) -> bool {
         self.attributes() & TRANSACTIONAL != 0
     }
 
+    /// Whether the batch has control records, such as a transaction marker, which applications never see.
     pub fn is_control(&self) -> bool {
         self.attributes() & CONTROL != 0
     }
@@ -218,10 +230,12 @@ impl<'a> BatchView<'a> {
         (self.attributes() & DELETE_HORIZON != 0).then(|| self.i64_at(BASE_TIMESTAMP_AT))
     }
 
+    /// In Unix milliseconds. The timestamps of the records are relative to this one.
     pub fn base_timestamp(&self) -> i64 {
         self.i64_at(BASE_TIMESTAMP_AT)
     }
 
+    /// In Unix milliseconds. With `LogAppendTime`, it is the timestamp of all records.
     pub fn max_timestamp(&self) -> i64 {
         self.i64_at(MAX_TIMESTAMP_AT)
     }
@@ -231,10 +245,12 @@ impl<'a> BatchView<'a> {
         self.i64_at(PRODUCER_ID_AT)
     }
 
+    /// Whether the producer is idempotent or transactional.
     pub fn has_producer_id(&self) -> bool {
         self.producer_id() >= 0
     }
 
+    /// -1 without a producer id.
     pub fn producer_epoch(&self) -> i16 {
         self.i16_at(PRODUCER_EPOCH_AT)
     }
@@ -257,10 +273,12 @@ impl<'a> BatchView<'a> {
         self.i32_at(COUNT_AT)
     }
 
+    /// The CRC-32C from the attributes to the end of the batch.
     pub fn computed_crc(&self) -> u32 {
         crc32c(&self.bytes[ATTRIBUTES_AT..])
     }
 
+    /// Reads the whole batch to verify its checksum.
     pub fn crc_matches(&self) -> bool {
         self.crc() == self.computed_crc()
     }
@@ -327,6 +345,7 @@ pub fn batches(bytes: &[u8]) -> Batches<'_> {
     Batches { rest: bytes, position: 0 }
 }
 
+/// The iterator that [`batches`] returns.
 #[derive(Clone, Debug)]
 pub struct Batches<'a> {
     rest: &'a [u8],

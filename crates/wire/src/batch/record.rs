@@ -52,6 +52,7 @@ impl<'a> RawRecord<'a> {
 pub struct Header<'a> {
     /// UTF-8 by convention. Brokers do not check it.
     pub key: &'a [u8],
+    /// Unlike the key, it can be null.
     pub value: Option<&'a [u8]>,
 }
 

@@ -55,6 +55,7 @@ impl<'a> Records<'a> {
         RecordSummary::of(&self.payload, self.count, self.base_timestamp)
     }
 
+    /// Decodes the records one at a time, without copying them.
     pub fn iter(&self) -> RecordIter<'_> {
         RecordIter { rest: &self.payload, records: self, index: 0 }
     }
@@ -77,6 +78,7 @@ pub struct RecordSummary {
     pub min_timestamp: i64,
     /// The highest timestamp, at least -1.
     pub max_timestamp: i64,
+    /// Compacted topics require this.
     pub all_have_keys: bool,
     /// Whether the offset deltas are 0, 1, 2 and so on.
     pub has_consecutive_offsets: bool,
@@ -103,12 +105,14 @@ impl RecordSummary {
 
 /// A record with its absolute offset and timestamp. Key, value and headers borrow from the batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names are those of Kafka's record format")]
 pub struct Record<'a> {
     pub offset: i64,
     pub timestamp: i64,
     pub offset_delta: i32,
     pub attributes: i8,
     pub key: Option<&'a [u8]>,
+    /// `None` for a tombstone.
     pub value: Option<&'a [u8]>,
     pub headers: Headers<'a>,
 }

@@ -21,6 +21,7 @@ pub fn max_decompressed_size(compressed_size: usize) -> usize {
 
 /// A compression codec. The lowest three bits of a batch's attributes hold it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[expect(missing_docs, reason = "the names are Kafka's")]
 pub enum Codec {
     #[default]
     None,
@@ -32,6 +33,7 @@ pub enum Codec {
 
 /// Why bytes could not be compressed or decompressed.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "`Display` describes each variant")]
 pub enum CompressError {
     Corrupt {
         codec: Codec,
@@ -64,6 +66,7 @@ impl fmt::Display for CompressError {
 impl std::error::Error for CompressError {}
 
 impl Codec {
+    /// In the order of their ids.
     pub const ALL: [Codec; 5] = [Codec::None, Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd];
 
     /// Reads the codec from the attributes of a batch. Returns `None` if it is unknown.

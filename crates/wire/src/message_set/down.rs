@@ -10,6 +10,7 @@ use crate::compress::{Codec, MAX_DECOMPRESSED};
 pub enum DownConvertError {
     /// The first batch is compressed with zstd, which message sets do not support.
     Zstd,
+    /// A batch is invalid.
     Batch(BatchError),
 }
 

@@ -45,6 +45,7 @@ pub fn is_torn(bytes: &[u8]) -> bool {
 
 /// A message that borrows key and value from the message set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names are those of Kafka's record format")]
 pub struct Message<'a> {
     pub offset: i64,
     pub magic: i8,
@@ -52,6 +53,7 @@ pub struct Message<'a> {
     /// -1 in format 0.
     pub timestamp: i64,
     pub key: Option<&'a [u8]>,
+    /// `None` for a tombstone.
     pub value: Option<&'a [u8]>,
 }
 
@@ -68,6 +70,7 @@ impl Message<'_> {
         Codec::from_attributes(self.attributes.into())
     }
 
+    /// Always `CreateTime` in format 0.
     pub fn timestamp_type(&self) -> TimestampType {
         match self.attributes & LOG_APPEND_TIME {
             0 => TimestampType::CreateTime,
@@ -84,6 +87,7 @@ pub fn messages(bytes: &[u8]) -> Messages<'_> {
     Messages { rest: Reader::new(bytes), index: 0 }
 }
 
+/// Iterates over consecutive messages, without copying them.
 #[derive(Clone, Debug)]
 pub struct Messages<'a> {
     rest: Reader<'a>,
@@ -150,8 +154,11 @@ fn write_message(out: &mut Writer, message: &Message<'_>) {
 pub struct MessageSet<'a> {
     /// The consecutive messages, without a wrapper.
     payload: Cow<'a, [u8]>,
+    /// The format version: 0 or 1.
     pub magic: i8,
+    /// The codec of the wrapper, if there was one.
     pub codec: Codec,
+    /// Whether the producer or the broker has set the timestamps.
     pub timestamp_type: TimestampType,
     /// The timestamp of all messages if the broker set it on their wrapper, otherwise `None`.
     log_append_time: Option<i64>,
@@ -203,6 +210,7 @@ impl<'a> MessageSet<'a> {
         Ok(set)
     }
 
+    /// Whether the messages came in a compressed wrapper.
     pub fn is_compressed(&self) -> bool {
         self.codec != Codec::None
     }

@@ -20,7 +20,9 @@ const GROUP_METADATA_VALUE: i16 = 3;
 const FIRST_FLEXIBLE_VERSION: i16 = 4;
 const TOPIC_ID_TAG: u32 = 0;
 
+/// The key and value of a record in `__consumer_offsets`. Without a value, it is a tombstone.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub enum GroupRecord {
     OffsetCommit {
         group: StrBytes,
@@ -40,6 +42,7 @@ pub enum GroupRecord {
 
 /// The value of a committed offset.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct OffsetCommitValue {
     pub offset: i64,
     /// -1 if the client sent none.
@@ -54,6 +57,7 @@ pub struct OffsetCommitValue {
 
 /// The state of a classic group in its latest generation.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct GroupMetadataValue {
     pub protocol_type: StrBytes,
     pub generation: i32,
@@ -64,7 +68,9 @@ pub struct GroupMetadataValue {
     pub members: Vec<MemberMetadata>,
 }
 
+/// A member of a classic group, as the coordinator stores it.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct MemberMetadata {
     pub member_id: StrBytes,
     pub group_instance_id: Option<StrBytes>,
@@ -82,6 +88,7 @@ pub struct MemberMetadata {
 /// such strings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TooLong {
+    /// The name of the string that does not fit.
     pub field: &'static str,
 }
 

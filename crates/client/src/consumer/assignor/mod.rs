@@ -12,8 +12,11 @@ use crate::cluster::TopicPartition;
 /// The strategy with which a group's leader assigns partitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Assignor {
+    /// Divides each topic into consecutive ranges of partitions.
     Range,
+    /// Deals out the partitions of all topics one by one.
     RoundRobin,
+    /// Balances the members, and moves as few partitions as possible.
     Sticky,
     /// Like `Sticky`, for members that keep their partitions during a rebalance. A partition that moves stays
     /// unassigned until its old member has revoked it.
@@ -21,6 +24,7 @@ pub enum Assignor {
 }
 
 impl Assignor {
+    /// The assignors that Kafka's Java consumer includes.
     pub const ALL: [Self; 4] = [Self::Range, Self::RoundRobin, Self::Sticky, Self::CooperativeSticky];
 
     /// The name in JoinGroup.
@@ -33,6 +37,7 @@ impl Assignor {
         }
     }
 
+    /// The inverse of [`Self::name`].
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|assignor| assignor.name() == name)
     }

@@ -3,7 +3,7 @@
 use shore_base::Instant;
 
 use super::super::Producer;
-use super::{Step, TransactionCall, TransactionError, TransactionState, Transactions};
+use super::{CoordinatorStep, TransactionCall, TransactionError, TransactionState, Transactions};
 use crate::cluster::TopicPartition;
 use crate::consumer::GroupMetadata;
 
@@ -14,11 +14,12 @@ impl Producer {
         self.call(now, TransactionCall::Init, |transactions| {
             transactions.check_state(&TransactionState::Uninitialized)?;
             transactions.transition_to(TransactionState::Initializing);
-            transactions.enqueue(Step::InitProducerId, Instant::ZERO);
+            transactions.enqueue(CoordinatorStep::InitProducerId, Instant::ZERO);
             Ok(())
         })
     }
 
+    /// Needs the state [`TransactionState::Ready`]. It sends no request, so no event follows.
     pub fn begin_transaction(&mut self, now: Instant) -> Result<(), TransactionError> {
         self.check_call(now)?;
         let transactions = self.transactions.as_mut().ok_or(TransactionError::NotTransactional)?;
@@ -39,9 +40,9 @@ impl Producer {
             transactions.offsets.extend(offsets);
             if transactions.version_2 {
                 transactions.started = true;
-                transactions.enqueue(Step::CommitOffsets(group), Instant::ZERO);
+                transactions.enqueue(CoordinatorStep::CommitOffsets(group), Instant::ZERO);
             } else {
-                transactions.enqueue(Step::AddOffsets(group), Instant::ZERO);
+                transactions.enqueue(CoordinatorStep::AddOffsets(group), Instant::ZERO);
             }
             Ok(())
         })

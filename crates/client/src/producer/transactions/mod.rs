@@ -23,8 +23,8 @@ use crate::cluster::TopicPartition;
 use crate::error::ClientError;
 use crate::network::Features;
 pub use state::{TransactionCall, TransactionError, TransactionState};
+pub(super) use steps::CoordinatorStep;
 use steps::PendingStep;
-pub(super) use steps::Step;
 
 #[derive(Clone, Debug)]
 pub(super) struct Transactions {
@@ -177,12 +177,12 @@ impl Producer {
             let unfinished = self.unfinished > 0;
             let transactions = self.transactions.as_mut()?;
             let has_new = transactions.partitions.values().any(|status| *status == PartitionStatus::Pending);
-            let is_add_partitions = |pending: &PendingStep| pending.step == Step::AddPartitions;
+            let is_add_partitions = |pending: &PendingStep| pending.step == CoordinatorStep::AddPartitions;
             if has_new && transactions.state.error().is_none() && !transactions.steps.iter().any(is_add_partitions) {
-                transactions.enqueue(Step::AddPartitions, Instant::ZERO);
+                transactions.enqueue(CoordinatorStep::AddPartitions, Instant::ZERO);
             }
             let pending = transactions.steps.first()?.clone();
-            let is_end = matches!(pending.step, Step::End { .. });
+            let is_end = matches!(pending.step, CoordinatorStep::End { .. });
             if is_end && unfinished {
                 return None;
             }
@@ -272,7 +272,7 @@ impl Producer {
         transactions.partitions.clear();
         if let (true, Some((producer_id, epoch))) = (bump, identity) {
             transactions.transition_to(TransactionState::Initializing);
-            transactions.enqueue(Step::BumpEpoch(producer_id, epoch), Instant::ZERO);
+            transactions.enqueue(CoordinatorStep::BumpEpoch(producer_id, epoch), Instant::ZERO);
         } else {
             transactions.transition_to(TransactionState::Ready);
             self.end_call(Ok(()));
@@ -291,7 +291,7 @@ impl Transactions {
         // The transaction ends with the protocol version that it began with.
         let version_2 = self.version_2;
         self.update_version(features, false);
-        self.enqueue(Step::End { commit, version_2 }, Instant::ZERO);
+        self.enqueue(CoordinatorStep::End { commit, version_2 }, Instant::ZERO);
     }
 
     /// Updates `transaction.version` if these features are newer.

@@ -11,7 +11,7 @@ use shore_wire::messages::{
 
 use super::super::Producer;
 use super::super::identity::ProducerIdentity;
-use super::{PartitionStatus, Step, TransactionState, Transactions};
+use super::{CoordinatorStep, PartitionStatus, TransactionState, Transactions};
 use crate::cluster::TopicPartition;
 use crate::coordinator::decode_coordinator;
 use crate::error::ClientError;
@@ -36,9 +36,9 @@ enum ErrorAction {
     Fatal,
 }
 
-fn error_action(step: &Step, code: ErrorCode) -> ErrorAction {
+fn error_action(step: &CoordinatorStep, code: ErrorCode) -> ErrorAction {
+    use CoordinatorStep::*;
     use ErrorCode::*;
-    use Step::*;
     let is_init = matches!(step, InitProducerId | BumpEpoch(..));
     match (code, step) {
         (CoordinatorNotAvailable | NotCoordinator, step) if !step.finds_coordinator() => ErrorAction::FindCoordinator,
@@ -69,7 +69,7 @@ fn error_action(step: &Step, code: ErrorCode) -> ErrorAction {
 
 impl Producer {
     /// Repeats a step whose connection closed before the response.
-    pub(in crate::producer) fn handle_lost_step(&mut self, step: Step) {
+    pub(in crate::producer) fn handle_lost_step(&mut self, step: CoordinatorStep) {
         let not_before = self.now + self.config.client.retry_backoff.initial;
         let Some(transactions) = self.finish_step() else { return };
         if !step.finds_coordinator() {
@@ -78,17 +78,21 @@ impl Producer {
         transactions.enqueue(step, not_before);
     }
 
-    pub(in crate::producer) fn handle_step_response(&mut self, step: Step, version: i16, frame: Bytes) {
+    pub(in crate::producer) fn handle_step_response(&mut self, step: CoordinatorStep, version: i16, frame: Bytes) {
         if self.finish_step().is_none() {
             return;
         }
         let result = match &step {
-            Step::FindCoordinator | Step::FindGroupCoordinator(_) => self.handle_coordinator(&step, version, frame),
-            Step::InitProducerId | Step::BumpEpoch(..) => self.handle_init_producer_id(&step, version, frame),
-            Step::AddPartitions => self.handle_add_partitions(version, frame),
-            Step::AddOffsets(_) => self.handle_add_offsets(&step, version, frame),
-            Step::CommitOffsets(_) => self.handle_commit_offsets(&step, version, frame),
-            Step::End { .. } => self.handle_end(&step, version, frame),
+            CoordinatorStep::FindCoordinator | CoordinatorStep::FindGroupCoordinator(_) => {
+                self.handle_coordinator(&step, version, frame)
+            }
+            CoordinatorStep::InitProducerId | CoordinatorStep::BumpEpoch(..) => {
+                self.handle_init_producer_id(&step, version, frame)
+            }
+            CoordinatorStep::AddPartitions => self.handle_add_partitions(version, frame),
+            CoordinatorStep::AddOffsets(_) => self.handle_add_offsets(&step, version, frame),
+            CoordinatorStep::CommitOffsets(_) => self.handle_commit_offsets(&step, version, frame),
+            CoordinatorStep::End { .. } => self.handle_end(&step, version, frame),
         };
         if let Err(error) = result {
             self.fail_fatally(error);
@@ -103,7 +107,7 @@ impl Producer {
         (!matches!(transactions.state, TransactionState::FatalError(_))).then_some(transactions)
     }
 
-    fn handle_coordinator(&mut self, step: &Step, version: i16, frame: Bytes) -> Result<(), ClientError> {
+    fn handle_coordinator(&mut self, step: &CoordinatorStep, version: i16, frame: Bytes) -> Result<(), ClientError> {
         let (code, node) = decode_coordinator(version, frame)?;
         if code != 0 {
             self.handle_error(step, code);
@@ -111,7 +115,7 @@ impl Producer {
         }
         if let Some(transactions) = &mut self.transactions {
             match step {
-                Step::FindGroupCoordinator(_) => transactions.group_coordinator = Some(node),
+                CoordinatorStep::FindGroupCoordinator(_) => transactions.group_coordinator = Some(node),
                 _ => transactions.coordinator = Some(node),
             }
         }
@@ -121,7 +125,12 @@ impl Producer {
         Ok(())
     }
 
-    fn handle_init_producer_id(&mut self, step: &Step, version: i16, frame: Bytes) -> Result<(), ClientError> {
+    fn handle_init_producer_id(
+        &mut self,
+        step: &CoordinatorStep,
+        version: i16,
+        frame: Bytes,
+    ) -> Result<(), ClientError> {
         let response = decode::<InitProducerIdResponse>(version, frame)?;
         if response.error_code != 0 {
             self.handle_error(step, response.error_code);
@@ -131,7 +140,7 @@ impl Producer {
         let features = self.network.features;
         if let Some(transactions) = &mut self.transactions {
             transactions.transition_to(TransactionState::Ready);
-            if *step == Step::InitProducerId {
+            if *step == CoordinatorStep::InitProducerId {
                 transactions.update_version(features, true);
             }
         }
@@ -146,11 +155,11 @@ impl Producer {
         let mut failed = None;
         for code in codes.filter(|code| *code != 0) {
             let is_decisive = ErrorCode::from_code(code).is_none_or(|code| {
-                !matches!(error_action(&Step::AddPartitions, code), ErrorAction::Abortable)
+                !matches!(error_action(&CoordinatorStep::AddPartitions, code), ErrorAction::Abortable)
                     || code == ErrorCode::TransactionAbortable
             });
             if is_decisive {
-                self.handle_error(&Step::AddPartitions, code);
+                self.handle_error(&CoordinatorStep::AddPartitions, code);
                 return Ok(());
             }
             // OPERATION_NOT_ATTEMPTED only means that another partition failed. Report that one's error.
@@ -173,18 +182,18 @@ impl Producer {
         Ok(())
     }
 
-    fn handle_add_offsets(&mut self, step: &Step, version: i16, frame: Bytes) -> Result<(), ClientError> {
+    fn handle_add_offsets(&mut self, step: &CoordinatorStep, version: i16, frame: Bytes) -> Result<(), ClientError> {
         let response = decode::<AddOffsetsToTxnResponse>(version, frame)?;
         if response.error_code != 0 {
             self.handle_error(step, response.error_code);
-        } else if let (Some(transactions), Step::AddOffsets(group)) = (&mut self.transactions, step) {
+        } else if let (Some(transactions), CoordinatorStep::AddOffsets(group)) = (&mut self.transactions, step) {
             transactions.started = true;
-            transactions.enqueue(Step::CommitOffsets(group.clone()), Instant::ZERO);
+            transactions.enqueue(CoordinatorStep::CommitOffsets(group.clone()), Instant::ZERO);
         }
         Ok(())
     }
 
-    fn handle_commit_offsets(&mut self, step: &Step, version: i16, frame: Bytes) -> Result<(), ClientError> {
+    fn handle_commit_offsets(&mut self, step: &CoordinatorStep, version: i16, frame: Bytes) -> Result<(), ClientError> {
         let response = decode::<TxnOffsetCommitResponse>(version, frame)?;
         let Some(transactions) = &mut self.transactions else { return Ok(()) };
         let mut retry_code = None;
@@ -215,7 +224,7 @@ impl Producer {
         Ok(())
     }
 
-    fn handle_end(&mut self, step: &Step, version: i16, frame: Bytes) -> Result<(), ClientError> {
+    fn handle_end(&mut self, step: &CoordinatorStep, version: i16, frame: Bytes) -> Result<(), ClientError> {
         let response = decode::<EndTxnResponse>(version, frame)?;
         if response.error_code != 0 {
             self.handle_error(step, response.error_code);
@@ -230,7 +239,7 @@ impl Producer {
     }
 
     /// Handles an error code in a coordinator's response.
-    fn handle_error(&mut self, step: &Step, code: i16) {
+    fn handle_error(&mut self, step: &CoordinatorStep, code: i16) {
         let error = ClientError::from_code(code);
         let Some(code) = ErrorCode::from_code(code) else { return self.fail_fatally(error) };
         let mut backoff = self.config.client.retry_backoff.initial;
@@ -239,7 +248,7 @@ impl Producer {
         match action {
             ErrorAction::Retry | ErrorAction::FindCoordinator => {
                 let is_first = transactions.partitions.values().all(|status| *status != PartitionStatus::Added);
-                if code == ErrorCode::ConcurrentTransactions && *step == Step::AddPartitions && is_first {
+                if code == ErrorCode::ConcurrentTransactions && *step == CoordinatorStep::AddPartitions && is_first {
                     backoff = backoff.min(ADD_PARTITIONS_BACKOFF);
                 }
                 if action == ErrorAction::FindCoordinator {
@@ -266,12 +275,12 @@ impl Producer {
         }
     }
 
-    fn fail_step(&mut self, step: &Step, error: ClientError) {
+    fn fail_step(&mut self, step: &CoordinatorStep, error: ClientError) {
         self.require_abort(error.clone());
         self.end_failed_call(step, error);
     }
 
-    fn end_failed_call(&mut self, step: &Step, error: ClientError) {
+    fn end_failed_call(&mut self, step: &CoordinatorStep, error: ClientError) {
         if step.ends_call() {
             self.end_call(Err(error));
         }

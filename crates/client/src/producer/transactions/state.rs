@@ -10,6 +10,7 @@ use crate::error::ClientError;
 /// - AbortableError becomes Uninitialized if the producer is not authorized to use the id.
 /// - All states may become FatalError.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names are Kafka's")]
 pub enum TransactionState {
     Uninitialized,
     Initializing,
@@ -24,6 +25,7 @@ pub enum TransactionState {
 }
 
 impl TransactionState {
+    /// The state in words, for error messages.
     pub fn name(&self) -> &'static str {
         match self {
             Self::Uninitialized => "uninitialized",
@@ -37,6 +39,7 @@ impl TransactionState {
         }
     }
 
+    /// The cause of one of the two error states.
     pub fn error(&self) -> Option<&ClientError> {
         match self {
             Self::AbortableError(error) | Self::FatalError(error) => Some(error),
@@ -61,6 +64,7 @@ impl TransactionState {
 
 /// A call whose result the owner gets as an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum TransactionCall {
     Init,
     SendOffsets,
@@ -90,7 +94,9 @@ pub enum TransactionError {
     State(&'static str),
     /// The transaction has to be aborted because of this error.
     Abortable(ClientError),
+    /// The producer cannot be used any more because of this error.
     Fatal(ClientError),
+    /// The owner has closed the producer.
     Closed,
 }
 

@@ -21,13 +21,13 @@ use crate::network::Target;
 /// A step that was not sent yet.
 #[derive(Clone, Debug)]
 pub(super) struct PendingStep {
-    pub step: Step,
+    pub step: CoordinatorStep,
     pub not_before: Instant,
 }
 
 /// A request to a coordinator.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(in crate::producer) enum Step {
+pub(in crate::producer) enum CoordinatorStep {
     FindCoordinator,
     FindGroupCoordinator(StrBytes),
     InitProducerId,
@@ -43,7 +43,7 @@ pub(in crate::producer) enum Step {
     BumpEpoch(i64, i16),
 }
 
-impl Step {
+impl CoordinatorStep {
     /// Kafka's priorities. Lower values come first.
     pub(super) fn priority(&self) -> u8 {
         match self {
@@ -66,7 +66,7 @@ impl Step {
 }
 
 impl Transactions {
-    pub(super) fn enqueue(&mut self, step: Step, not_before: Instant) {
+    pub(super) fn enqueue(&mut self, step: CoordinatorStep, not_before: Instant) {
         let priority = step.priority();
         let index = self.steps.iter().position(|pending| pending.step.priority() > priority);
         self.steps.insert(index.unwrap_or(self.steps.len()), PendingStep { step, not_before });
@@ -90,9 +90,9 @@ impl Transactions {
         topics
     }
 
-    pub(super) fn coordinator_of(&mut self, step: &Step) -> &mut Option<i32> {
+    pub(super) fn coordinator_of(&mut self, step: &CoordinatorStep) -> &mut Option<i32> {
         match step {
-            Step::CommitOffsets(_) => &mut self.group_coordinator,
+            CoordinatorStep::CommitOffsets(_) => &mut self.group_coordinator,
             _ => &mut self.coordinator,
         }
     }
@@ -104,11 +104,13 @@ impl Transactions {
     }
 
     /// Adds a step that finds the coordinator for another step.
-    pub(super) fn rediscover_coordinator(&mut self, step: &Step, not_before: Instant) {
+    pub(super) fn rediscover_coordinator(&mut self, step: &CoordinatorStep, not_before: Instant) {
         *self.coordinator_of(step) = None;
         let find = match step {
-            Step::CommitOffsets(group) => Step::FindGroupCoordinator(StrBytes::from(group.group_id.as_str())),
-            _ => Step::FindCoordinator,
+            CoordinatorStep::CommitOffsets(group) => {
+                CoordinatorStep::FindGroupCoordinator(StrBytes::from(group.group_id.as_str()))
+            }
+            _ => CoordinatorStep::FindCoordinator,
         };
         if !self.steps.iter().any(|pending| pending.step == find) {
             self.enqueue(find, not_before);
@@ -118,7 +120,7 @@ impl Transactions {
 
 impl Producer {
     /// Sends a step to its coordinator. Returns false if the step has to wait.
-    pub(super) fn send_step(&mut self, step: &Step) -> bool {
+    pub(super) fn send_step(&mut self, step: &CoordinatorStep) -> bool {
         let Some(transactions) = &mut self.transactions else { return false };
         let target = if step.finds_coordinator() {
             self.network.any_ready_target(self.now)
@@ -153,27 +155,29 @@ impl Producer {
         true
     }
 
-    fn send_step_request(&mut self, target: Target, step: &Step) -> Result<(), ClientError> {
+    fn send_step_request(&mut self, target: Target, step: &CoordinatorStep) -> Result<(), ClientError> {
         let Some(transactions) = &mut self.transactions else { return Ok(()) };
         let id = transactions.id();
         let (producer_id, producer_epoch) = self.identity.known().unwrap_or((-1, -1));
         match step {
-            Step::FindCoordinator => self.send_find_coordinator(target, step, CoordinatorType::Transaction, id),
-            Step::FindGroupCoordinator(group) => {
+            CoordinatorStep::FindCoordinator => {
+                self.send_find_coordinator(target, step, CoordinatorType::Transaction, id)
+            }
+            CoordinatorStep::FindGroupCoordinator(group) => {
                 let group = group.clone();
                 self.send_find_coordinator(target, step, CoordinatorType::Group, group)
             }
-            Step::InitProducerId | Step::BumpEpoch(..) => {
+            CoordinatorStep::InitProducerId | CoordinatorStep::BumpEpoch(..) => {
                 let mut request = InitProducerIdRequest::default();
                 request.transactional_id = Some(id);
                 request.transaction_timeout_ms = transactions.timeout.as_millis() as i32;
-                if let Step::BumpEpoch(producer_id, epoch) = *step {
+                if let CoordinatorStep::BumpEpoch(producer_id, epoch) = *step {
                     request.producer_id = producer_id;
                     request.producer_epoch = epoch;
                 }
                 self.send_request(target, step, &request, 5)
             }
-            Step::AddPartitions => {
+            CoordinatorStep::AddPartitions => {
                 let mut request = AddPartitionsToTxnRequest::default();
                 request.v3_and_below_transactional_id = id;
                 request.v3_and_below_producer_id = producer_id;
@@ -182,7 +186,7 @@ impl Producer {
                 // Later versions are for brokers only.
                 self.send_request(target, step, &request, 3)
             }
-            Step::AddOffsets(group) => {
+            CoordinatorStep::AddOffsets(group) => {
                 let mut request = AddOffsetsToTxnRequest::default();
                 request.transactional_id = id;
                 request.producer_id = producer_id;
@@ -190,7 +194,7 @@ impl Producer {
                 request.group_id = StrBytes::from(group.group_id.as_str());
                 self.send_request(target, step, &request, 4)
             }
-            Step::CommitOffsets(group) => {
+            CoordinatorStep::CommitOffsets(group) => {
                 let mut request = TxnOffsetCommitRequest::default();
                 request.transactional_id = id;
                 request.producer_id = producer_id;
@@ -203,7 +207,7 @@ impl Producer {
                 let max_version = if transactions.version_2 { 5 } else { 4 };
                 self.send_request(target, step, &request, max_version)
             }
-            Step::End { commit, version_2 } => {
+            CoordinatorStep::End { commit, version_2 } => {
                 let mut request = EndTxnRequest::default();
                 request.transactional_id = id;
                 request.producer_id = producer_id;
@@ -217,7 +221,7 @@ impl Producer {
     fn send_find_coordinator(
         &mut self,
         target: Target,
-        step: &Step,
+        step: &CoordinatorStep,
         kind: CoordinatorType,
         id: StrBytes,
     ) -> Result<(), ClientError> {
@@ -228,7 +232,7 @@ impl Producer {
     fn send_request<M: KafkaRequest>(
         &mut self,
         target: Target,
-        step: &Step,
+        step: &CoordinatorStep,
         request: &M,
         max_version: i16,
     ) -> Result<(), ClientError> {
@@ -238,8 +242,8 @@ impl Producer {
 }
 
 /// Whether the step goes to the transaction coordinator.
-fn goes_to_transaction_coordinator(step: &Step) -> bool {
-    !step.finds_coordinator() && !matches!(step, Step::CommitOffsets(_))
+fn goes_to_transaction_coordinator(step: &CoordinatorStep) -> bool {
+    !step.finds_coordinator() && !matches!(step, CoordinatorStep::CommitOffsets(_))
 }
 
 fn offsets_by_topic(offsets: &BTreeMap<TopicPartition, i64>) -> Vec<TxnOffsetCommitRequestTopic> {
