@@ -27,7 +27,7 @@ pub fn simulator() -> Run {
     Run::line("cargo run --locked --quiet --profile sim -p shore-check --")
 }
 
-/// `cargo xtask sim seed N | seeds COUNT [FROM] | cluster N | clusters COUNT [FROM] | cluster-events N`
+/// `cargo xtask sim`. Without arguments, it lists its commands.
 pub fn sim(arguments: &[String]) -> Outcome {
     simulator().args(arguments).go()
 }

@@ -150,7 +150,7 @@ pub fn run(arguments: &[String]) -> Outcome {
     // In a terminal, programs show their progress and use colours.
     runner::KEEP_OUTPUT_TAILS.store(!io::stdout().is_terminal(), Ordering::Relaxed);
     let start = Instant::now();
-    let reports: Vec<Report> = parts.into_iter().map(run_part).collect();
+    let reports: Vec<PartReport> = parts.into_iter().map(run_part).collect();
     println!();
     for report in &reports {
         report.print_failure_output();
@@ -177,7 +177,7 @@ fn choose_parts(parts: &'static [Part], arguments: &[String]) -> Outcome<Vec<&'s
     Ok(parts.iter().filter(|part| names.is_empty() || names.contains(&part.name)).collect())
 }
 
-struct Report {
+struct PartReport {
     name: &'static str,
     seconds: u64,
     verdict: Verdict,
@@ -200,17 +200,17 @@ impl Verdict {
     }
 }
 
-fn run_part(part: &Part) -> Report {
+fn run_part(part: &Part) -> PartReport {
     println!("\n=== {}: {}", part.name, part.about);
     let start = Instant::now();
     let verdict = match part.needs.iter().try_for_each(|prepare| prepare()) {
         Err(reason) => Verdict::Skipped(reason),
         Ok(()) => (part.run)().map_or_else(Verdict::Failed, |()| Verdict::Passed),
     };
-    Report { name: part.name, seconds: start.elapsed().as_secs(), verdict }
+    PartReport { name: part.name, seconds: start.elapsed().as_secs(), verdict }
 }
 
-impl Report {
+impl PartReport {
     /// Repeats the end of a failed part's output, because the later parts have pushed it off the screen.
     fn print_failure_output(&self) {
         const LINES: usize = 30;

@@ -1,20 +1,22 @@
 //! Simulated runs that find bugs in the broker and the clients. For development only.
 //!
-//! A seed determines each run: its clients and topics (`workloads`) and its faults (`faults`). Nodes crash at any disk
-//! call or lose their power, disks are slow, full or failing, and links and connections break while responses are in
-//! flight. Some clients speak old versions of the protocol. After 20 seconds all faults are repaired. Then the cluster
-//! must become idle, and everything in its logs is read and compared with what the clients saw.
+//! A scenario and a seed determine a run ([`RunSpec`]): its nodes, clients, topics and faults. After a while all faults
+//! are repaired. Then the cluster must become idle, and everything in its logs is read and compared with what the
+//! clients saw. There is one run loop (`run`), and two scenarios:
 //!
-//! Runs with several brokers (`cluster`) draw their faults as a swarm. They have the same rules, and also compare the
-//! nodes with each other all the time. At the end, all replicas are in sync and equal.
+//! - In `single_node`, the node crashes at any disk call or loses its power, its disk is slow, full or failing, and
+//!   links and connections break while responses are in flight. Some clients speak old versions of the protocol.
+//! - `cluster` has several brokers, and draws its faults as a swarm. It also compares the nodes with each other all the
+//!   time. At the end, all replicas are in sync and equal.
 //!
-//! `cargo xtask bugs` tests the rules: it injects the bugs of `bugs.txt` one at a time, and expects each to be caught.
+//! `cargo xtask bugs` tests the invariants: it injects the bugs of `bugs.txt` one at a time, and expects each to be
+//! caught.
 //!
-//! # Rules
+//! # Invariants
 //!
 //! The checker watches the whole run. The numbers are those that its messages contain.
 //!
-//! | rule | |
+//! | invariant | |
 //! |---|---|
 //! | 1 | Log start <= last stable offset <= high watermark <= log end |
 //! | 2 | Offsets have no gaps, and each is used once |
@@ -59,12 +61,12 @@
 //! | 55 | The cluster becomes idle after all faults are repaired |
 //! | 56 | A repair never removes the last intact copy of a batch |
 //!
-//! Other rules have no number: producers give up only if they must, and ListOffsets returns the ends of the log.
+//! Other invariants have no number: producers give up only if they must, and ListOffsets returns the ends of the log.
 //! Missing numbers are reserved, for example 50 to 53 for quotas, ACLs, share groups and streams.
 //!
-//! # What the rules do not cover
+//! # What the invariants do not cover
 //!
-//! - All rules end with a loss that Apache Kafka's design allows in these runs: an unclean election after the last
+//! - All invariants end with a loss that Apache Kafka's design allows in these runs: an unclean election after the last
 //!   leader has lost its files, or the loss of the disk with the last intact copy of a flipped batch. The run counts
 //!   it, and then only requires that the replicas become equal.
 //! - Bits flip only in batches, and not in their leader epochs. `crates/sim/tests/it/damage.rs` has the rest.
@@ -86,16 +88,18 @@
 
 mod auditor;
 pub mod checker;
-pub mod cluster;
+mod cluster;
 mod counts;
-mod faults;
 mod idle;
-pub mod run;
+mod report;
+mod run;
+mod single_node;
+mod spec;
 mod supervisor;
-mod workloads;
 
 pub use checker::{Checker, ReadRecords, Violation};
-pub use cluster::{ClusterReport, run_cluster};
 pub use counts::Counts;
 pub use idle::GroupTopics;
-pub use run::{Crash, Report, Settings, run};
+pub use report::RunReport;
+pub use single_node::{Crash, Settings};
+pub use spec::RunSpec;

@@ -1,22 +1,28 @@
 //! `cargo xtask sim`: runs seeds from the command line.
-//!
-//! `seed N` runs one seed and `seeds COUNT [FROM]` many, `cluster` and `clusters` do so with several brokers.
-//! `trace N`, `events N` and `cluster-events N` print one run line by line. `hunt COUNT` runs seeds of both kinds until
-//! one fails. `hashes` prints the table that the replay tests compare with.
 
 #![expect(clippy::disallowed_macros, reason = "a command prints")]
 
+use std::collections::BTreeMap;
+use std::ops::Range;
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc;
-use std::{panic, thread};
+use std::thread;
 
-use shore_check::{Counts, Report, Settings, cluster, run, run_cluster};
+use shore_check::{Counts, RunReport, RunSpec};
 use shore_sim::Event;
-use std::collections::BTreeMap;
 
-const USAGE: &str = "usage: cargo xtask sim seed N | seeds COUNT [FROM] | cluster N | clusters COUNT [FROM] | hunt COUNT | \
-                     trace N | events N | cluster-events N | hashes";
+const USAGE: &str = "\
+usage: cargo xtask sim COMMAND
+
+  with one node       with several brokers
+  seed N              cluster N              replays a run, and shrinks its faults if it fails
+  seeds COUNT [FROM]  clusters COUNT [FROM]  runs many seeds, and prints those that fail
+  trace N             cluster-trace N        prints the trace of a run
+  events N            cluster-events N       prints the events of a run
+
+  hunt COUNT  runs seeds of both scenarios until one fails
+  hashes      prints the table that the replay tests compare with";
 
 /// The longest line that `events` prints, in characters.
 const MAX_LINE: usize = 400;
@@ -36,45 +42,33 @@ fn main() -> ExitCode {
 
 /// Returns whether all runs passed.
 fn run_command(arguments: &[&str]) -> Result<bool, String> {
-    let number = |text: &str| text.parse::<u64>().map_err(|_| format!("\"{text}\" is not a whole number\n{USAGE}"));
-    match *arguments {
-        ["seed", seed] => {
-            let seed = number(seed)?;
-            Ok(run_seeds(seed, seed + 1, true))
+    let (command, numbers) = arguments.split_first().ok_or(USAGE)?;
+    let parse = |text: &&str| text.parse().map_err(|_| format!("\"{text}\" is not a whole number\n{USAGE}"));
+    let numbers: Vec<u64> = numbers.iter().map(parse).collect::<Result<_, _>>()?;
+    let scenario = if command.starts_with("cluster") { RunSpec::cluster } else { RunSpec::single_node };
+    match (*command, numbers.as_slice()) {
+        ("seed" | "cluster", &[seed]) => Ok(replay(scenario(seed))),
+        ("seeds" | "clusters", &[count]) => Ok(run_seeds(scenario, 0..count)),
+        ("seeds" | "clusters", &[count, from]) => Ok(run_seeds(scenario, from..from + count)),
+        ("trace" | "cluster-trace", &[seed]) => {
+            let report = scenario(seed).with_trace().run();
+            print_report(&report.trace, &report);
+            Ok(report.has_passed())
         }
-        ["seeds", count] => Ok(run_seeds(0, number(count)?, false)),
-        ["seeds", count, from] => {
-            let from = number(from)?;
-            Ok(run_seeds(from, from + number(count)?, false))
+        ("events" | "cluster-events", &[seed]) => {
+            let report = scenario(seed).with_trace().run();
+            let lines: Vec<String> = report.events.iter().map(event_line).collect();
+            print_report(&lines, &report);
+            Ok(report.has_passed())
         }
-        ["cluster", seed] => {
-            let report = run_cluster(number(seed)?);
-            for line in &report.log {
-                println!("{line}");
+        ("hunt", &[count]) => {
+            match find_first_failure(count) {
+                Some(report) => println!("{}: {}", report.spec, report.violations[0]),
+                None => println!("nothing found"),
             }
-            println!("{report}");
-            if report.problem.is_some() {
-                print_script(&cluster::shortest_script(report.seed));
-            }
-            Ok(report.problem.is_none())
-        }
-        ["cluster-events", seed] => {
-            let report = cluster::watch_cluster(number(seed)?, |event| println!("{}", event_line(event)));
-            println!("{report}");
-            Ok(report.problem.is_none())
-        }
-        ["clusters", count] => Ok(run_clusters(0, number(count)?)),
-        ["clusters", count, from] => {
-            let from = number(from)?;
-            Ok(run_clusters(from, from + number(count)?))
-        }
-        ["hunt", count] => {
-            println!("{}", find_first_failure(number(count)?).unwrap_or_else(|| "nothing found".to_owned()));
             Ok(true)
         }
-        ["trace", seed] => Ok(print_run(number(seed)?, |report| report.trace.clone())),
-        ["events", seed] => Ok(print_run(number(seed)?, |report| report.events.iter().map(event_line).collect())),
-        ["hashes"] => {
+        ("hashes", []) => {
             print_hashes();
             Ok(true)
         }
@@ -82,103 +76,65 @@ fn run_command(arguments: &[&str]) -> Result<bool, String> {
     }
 }
 
-/// Runs the seeds from `from` to `to` and prints the failed runs, or every run. Returns whether all passed.
-fn run_seeds(from: u64, to: u64, prints_all: bool) -> bool {
-    let mut failed = 0;
-    let mut counts = Counts::default();
-    let run_one = |seed| run(seed, Settings::of_seed(seed));
-    run_in_parallel(from, to, run_one, |seed, report| {
-        let Some(report) = report else {
-            failed += 1;
-            return println!("seed {seed} panicked, see above; replay it with: cargo xtask sim seed {seed}");
-        };
-        counts.add(&report.counts);
-        if prints_all || !report.violations.is_empty() {
-            println!("{report}");
+/// Returns whether the run passed.
+fn replay(spec: RunSpec) -> bool {
+    let report = spec.run();
+    print_report(&report.log, &report);
+    if !report.has_passed() {
+        let script = spec.shortest_script();
+        println!("  The failure needs {} of the planned actions:", script.len());
+        for line in script {
+            println!("    {line}");
         }
-        if failed == 0 && !report.violations.is_empty() {
-            print_script(&run::shortest_script(seed));
-        }
-        failed += u64::from(!report.violations.is_empty());
-    });
-    println!("{} runs: {counts}\n{failed} runs failed", to - from);
-    failed == 0
-}
-
-/// Runs seeds with several brokers, and prints the failed runs. Returns whether all passed. `cluster N` shrinks one of
-/// them, which takes dozens of runs.
-fn run_clusters(from: u64, to: u64) -> bool {
-    let mut failed = 0;
-    let mut counts = Counts::default();
-    run_in_parallel(from, to, run_cluster, |_, report| {
-        let report = report.expect("a cluster run reports its panics");
-        if report.problem.is_some() {
-            failed += 1;
-            println!("{report}");
-        }
-        counts.add(&report.counts);
-    });
-    println!("{} cluster runs: {counts}\n{failed} cluster runs failed", to - from);
-    failed == 0
-}
-
-fn print_script(script: &[String]) {
-    println!("  The failure needs {} of the planned actions:", script.len());
-    for line in script {
-        println!("    {line}");
     }
+    report.has_passed()
 }
 
-/// Runs seeds with one broker and with several until one fails. Returns the problem.
-fn find_first_failure(count: u64) -> Option<String> {
+/// Returns whether all runs passed.
+fn run_seeds(scenario: fn(u64) -> RunSpec, seeds: Range<u64>) -> bool {
+    let mut failed = 0;
+    let mut counts = Counts::default();
+    run_in_parallel(scenario, seeds.clone(), |report| {
+        counts.add(&report.counts);
+        if !report.has_passed() {
+            failed += 1;
+            println!("{report}");
+        }
+    });
+    println!("{} runs: {counts}\n{failed} runs failed", seeds.count());
+    failed == 0
+}
+
+/// Alternates between the scenarios, because many bugs show in only one of them.
+fn find_first_failure(count: u64) -> Option<RunReport> {
     const BATCH_SIZE: u64 = 10;
     for from in (0..count).step_by(BATCH_SIZE as usize) {
-        let mut found = None;
-        let mut record_problem = |name: &str, seed, problem: Option<Option<String>>| {
-            let problem = problem.unwrap_or_else(|| Some("panicked".to_owned()));
-            if let Some(problem) = problem.filter(|_| found.is_none()) {
-                found = Some(format!("{name} {seed}: {problem}"));
+        for scenario in [RunSpec::single_node, RunSpec::cluster] {
+            let mut reports = Vec::new();
+            run_in_parallel(scenario, from..from + BATCH_SIZE, |report| reports.push(report));
+            if let Some(failure) = reports.into_iter().find(|report| !report.has_passed()) {
+                return Some(failure);
             }
-        };
-        let run_one = |seed| run(seed, Settings::of_seed(seed)).violations.first().map(ToString::to_string);
-        run_in_parallel(from, from + BATCH_SIZE, run_one, |seed, problem| record_problem("seed", seed, problem));
-        run_in_parallel(
-            from,
-            from + BATCH_SIZE,
-            |seed| run_cluster(seed).problem,
-            |seed, problem| {
-                record_problem("cluster", seed, problem);
-            },
-        );
-        if found.is_some() {
-            return found;
         }
     }
     None
 }
 
 /// Runs one seed on each core at a time. Reports are delivered in the order of their seeds, so that the output does not
-/// depend on the number of cores. There is no report if the run panicked.
-fn run_in_parallel<T: Send>(
-    from: u64,
-    to: u64,
-    run: impl Fn(u64) -> T + Sync + panic::RefUnwindSafe,
-    mut handle_report: impl FnMut(u64, Option<T>),
-) {
-    let next_seed = AtomicU64::new(from);
+/// depend on the number of cores.
+fn run_in_parallel(scenario: fn(u64) -> RunSpec, seeds: Range<u64>, mut handle_report: impl FnMut(RunReport)) {
+    let next_seed = &AtomicU64::new(seeds.start);
     let (sender, reports) = mpsc::channel();
     thread::scope(|scope| {
         for _ in 0..thread::available_parallelism().map_or(1, usize::from) {
-            let next_seed = &next_seed;
-            let run = &run;
             let sender = sender.clone();
             scope.spawn(move || {
                 loop {
                     let seed = next_seed.fetch_add(1, Ordering::Relaxed);
-                    if seed >= to {
+                    if seed >= seeds.end {
                         return;
                     }
-                    let report = panic::catch_unwind(|| run(seed)).ok();
+                    let report = scenario(seed).run();
                     if sender.send((seed, report)).is_err() {
                         return;
                     }
@@ -187,11 +143,11 @@ fn run_in_parallel<T: Send>(
         }
         drop(sender);
         let mut out_of_order = BTreeMap::new();
-        let mut next = from;
+        let mut next = seeds.start;
         for (seed, report) in reports {
             out_of_order.insert(seed, report);
             while let Some(report) = out_of_order.remove(&next) {
-                handle_report(next, report);
+                handle_report(report);
                 next += 1;
             }
         }
@@ -201,18 +157,16 @@ fn run_in_parallel<T: Send>(
 /// Prints the contents of `tests/hashes/table.txt`. The seeds have early and late crashes of both kinds.
 fn print_hashes() {
     for seed in [3, 40, 151, 160] {
-        println!("{seed} {:016x}", run(seed, Settings::of_seed(seed)).hash);
+        let hash = RunSpec::single_node(seed).run().trace_hash.expect("runs with one node have a hash");
+        println!("{seed} {hash:016x}");
     }
 }
 
-/// Runs a seed and prints these lines of its report. Returns whether it passed.
-fn print_run(seed: u64, lines: fn(&Report) -> Vec<String>) -> bool {
-    let report = run(seed, Settings { keeps_trace: true, ..Settings::of_seed(seed) });
-    for line in lines(&report) {
+fn print_report(lines: &[String], report: &RunReport) {
+    for line in lines {
         println!("{line}");
     }
     println!("{report}");
-    report.violations.is_empty()
 }
 
 fn event_line(event: &Event) -> String {

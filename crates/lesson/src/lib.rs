@@ -17,6 +17,6 @@ mod template;
 
 pub use course::{Chapter, Course, Entry, Question, Term};
 pub use lesson::{ConfigNote, Header, Lesson, LessonText, StepText, TaskText};
-pub use play::{Page, Play, Progress, Report, Solver};
+pub use play::{Page, Play, Progress, ProgressReport, Solver};
 pub use syntax::{Choice, LessonError};
 pub use target::{Control, Drawer};

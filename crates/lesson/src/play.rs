@@ -35,14 +35,14 @@ pub struct Progress {
     acted_at: Option<Instant>,
     /// The feedback on that action, if it had a typing error.
     near_miss: Option<String>,
-    report: Report,
+    report: ProgressReport,
     step_started_at: Instant,
     task_started_at: Instant,
 }
 
 /// The progress as the page shows it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Report {
+pub struct ProgressReport {
     /// The index of the current step, or the number of steps at the end.
     pub step: usize,
     /// The index of the current task.
@@ -109,7 +109,7 @@ impl Play {
             task_failures: Vec::new(),
             acted_at: None,
             near_miss: None,
-            report: Report::default(),
+            report: ProgressReport::default(),
             step_started_at: now,
             task_started_at: now,
         };
@@ -152,7 +152,7 @@ fn find_failure(failures: &mut [Failure], cluster: &ClusterState) -> Option<Stri
 
 impl Progress {
     /// The result of the latest check.
-    pub fn report(&self) -> &Report {
+    pub fn report(&self) -> &ProgressReport {
         &self.report
     }
 

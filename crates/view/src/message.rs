@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
-use shore_lesson::{LessonText, Report};
+use shore_lesson::{LessonText, ProgressReport};
 use shore_sim::Action;
 use shore_sim::shell::Completion;
 
@@ -108,7 +108,7 @@ pub enum FromWorker {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LessonProgress {
-    pub report: Report,
+    pub report: ProgressReport,
     /// The lesson has paused the clock. The learner's next action resumes it.
     pub is_pausing: bool,
     /// "Show me" is taking the actions of the solution.

@@ -1,4 +1,4 @@
-//! Rules about consumer groups: when members are removed, who owns which partition, and how long offsets are kept.
+//! Invariants about consumer groups: when members are removed, who owns which partition, and how long offsets are kept.
 
 use core::time::Duration;
 use shore_base::{Instant, WallTime};
@@ -7,7 +7,7 @@ use shore_broker::group::{GroupEvent, GroupView, MemberView, RemovalReason, Stat
 use shore_client::TopicPartition;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::BrokenRule;
+use super::BrokenInvariant;
 use super::topics::{OffsetKey, Topics};
 
 /// A group and a member id.
@@ -121,14 +121,14 @@ impl GroupChecker {
         self.leaving.insert((group.to_owned(), member.to_owned()));
     }
 
-    /// Rule 33: a cooperative member gives up a partition in one generation, and another member gets it in a later one.
-    /// Claims from an older generation than the newest claim do not count: their members missed a rebalance.
+    /// Invariant 33: a cooperative member gives up a partition in one generation, and another member gets it in a later
+    /// one. Claims from an older generation than the newest claim do not count: their members missed a rebalance.
     pub fn check_new_owners(
         &self,
         group: &str,
         generation: i32,
         assignments: &[(String, Vec<TopicPartition>)],
-    ) -> Option<BrokenRule> {
+    ) -> Option<BrokenInvariant> {
         let (_, claims) = self.claims.get(group).filter(|(claimed_in, _)| *claimed_in == generation)?;
         let newest = claims.values().map(|claim| claim.generation).max()?;
         let assigned =
@@ -176,7 +176,7 @@ impl GroupChecker {
         &self.stuck
     }
 
-    pub fn observe(&mut self, at: Instant, event: &GroupEvent) -> Option<BrokenRule> {
+    pub fn observe(&mut self, at: Instant, event: &GroupEvent) -> Option<BrokenInvariant> {
         match event {
             GroupEvent::StateChanged { group, .. } => {
                 self.state_since.insert(group.to_string(), at);
@@ -199,9 +199,15 @@ impl GroupChecker {
         None
     }
 
-    /// Rule 34: the coordinator removes a member only after its timeout, or if it asked to leave.
-    fn check_removal(&mut self, at: Instant, group: &str, member: &str, reason: RemovalReason) -> Option<BrokenRule> {
-        const RULE: &str = "34: members are not removed before their timeout";
+    /// Invariant 34: the coordinator removes a member only after its timeout, or if it asked to leave.
+    fn check_removal(
+        &mut self,
+        at: Instant,
+        group: &str,
+        member: &str,
+        reason: RemovalReason,
+    ) -> Option<BrokenInvariant> {
+        const INVARIANT: &str = "34: members are not removed before their timeout";
         let key = (group.to_owned(), member.to_owned());
         let session = self.members.remove(&key);
         let (elapsed, timeout) = match reason {
@@ -214,18 +220,24 @@ impl GroupChecker {
             }
             RemovalReason::Left => {
                 let has_requested = self.leaving.contains(&key) || self.leaving.contains(&(key.0, String::new()));
-                return (!has_requested).then(|| (RULE, format!("{member} of {group} left without a request")));
+                return (!has_requested).then(|| (INVARIANT, format!("{member} of {group} left without a request")));
             }
             RemovalReason::GroupTooLarge => return None,
         };
         (elapsed < timeout).then(|| {
             let details =
                 format!("{member} of {group} was removed ({reason:?}) after {elapsed:?} instead of {timeout:?}");
-            (RULE, details)
+            (INVARIANT, details)
         })
     }
 
-    pub fn check_groups(&mut self, now: Instant, wall: WallTime, node: &NodeView, topics: &Topics) -> Vec<BrokenRule> {
+    pub fn check_groups(
+        &mut self,
+        now: Instant,
+        wall: WallTime,
+        node: &NodeView,
+        topics: &Topics,
+    ) -> Vec<BrokenInvariant> {
         let mut broken = Vec::new();
         // A node that starts or stops does not have its groups in memory.
         if !node.is_ready {
@@ -245,8 +257,8 @@ impl GroupChecker {
         broken
     }
 
-    /// Rule 34: the coordinator removes a member that was silent for its session timeout.
-    fn check_session(&mut self, now: Instant, group: &str, member: &MemberView) -> Option<BrokenRule> {
+    /// Invariant 34: the coordinator removes a member that was silent for its session timeout.
+    fn check_session(&mut self, now: Instant, group: &str, member: &MemberView) -> Option<BrokenInvariant> {
         let millis = |millis: i32| Duration::from_millis(millis.max(0) as u64);
         let session_timeout = millis(member.session_timeout_ms);
         let rebalance_timeout = millis(member.rebalance_timeout_ms);
@@ -267,8 +279,8 @@ impl GroupChecker {
         })
     }
 
-    /// Rule 32: each partition has one owner, and the round-robin and sticky assignors spread partitions evenly.
-    fn check_assignment(&mut self, now: Instant, group: &GroupView, topics: &Topics) -> Vec<BrokenRule> {
+    /// Invariant 32: each partition has one owner, and the round-robin and sticky assignors spread partitions evenly.
+    fn check_assignment(&mut self, now: Instant, group: &GroupView, topics: &Topics) -> Vec<BrokenInvariant> {
         let mut broken = Vec::new();
         let name = &*group.group;
         let generation = group.generation;
@@ -338,14 +350,14 @@ impl GroupChecker {
         is_stuck
     }
 
-    /// Rule 37: the offsets of a stable group stay. Those of an empty group expire after their retention.
+    /// Invariant 37: the offsets of a stable group stay. Those of an empty group expire after their retention.
     fn check_retention(
         &mut self,
         wall: WallTime,
         groups: &[GroupView],
         is_deleted: impl Fn(&str) -> bool,
         is_store_healthy: bool,
-    ) -> Vec<BrokenRule> {
+    ) -> Vec<BrokenInvariant> {
         let mut broken = Vec::new();
         let mut offsets = BTreeMap::new();
         let age = |from: WallTime| Duration::from_millis((wall.as_millis() - from.as_millis()).max(0) as u64);

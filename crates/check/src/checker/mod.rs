@@ -1,4 +1,4 @@
-//! Watches all events of a world, and the state of its nodes, and reports every broken rule.
+//! Watches all events of a world, and the state of its nodes, and reports every broken invariant.
 
 mod groups;
 mod node;
@@ -31,8 +31,8 @@ use wire::WireChecker;
 
 pub use records::ReadRecords;
 
-/// The number and the text of a rule, and what broke it.
-pub(crate) type BrokenRule = (&'static str, String);
+/// The number and the text of an invariant, and what broke it.
+pub(crate) type BrokenInvariant = (&'static str, String);
 
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 const TRANSACTIONS_TOPIC: &str = "__transaction_state";
@@ -90,8 +90,8 @@ impl Checker {
         self.wire.stuck_groups()
     }
 
-    pub(crate) fn report(&mut self, at: Instant, broken: impl IntoIterator<Item = BrokenRule>) {
-        self.violations.extend(broken.into_iter().map(|(rule, details)| Violation { at, rule, details }));
+    pub(crate) fn report(&mut self, at: Instant, broken: impl IntoIterator<Item = BrokenInvariant>) {
+        self.violations.extend(broken.into_iter().map(|(invariant, details)| Violation { at, invariant, details }));
     }
 
     /// The checker must see all events of the world, in their order.
@@ -267,9 +267,9 @@ impl Checker {
         }
     }
 
-    /// Rule 48: a compacted topic keeps its oldest records, unless retention or a request deletes them. Other topics
-    /// also lose them to the memory ceiling.
-    fn check_trimmed_topic(&mut self, topic: &str, partition: i32, start: i64) -> Option<BrokenRule> {
+    /// Invariant 48: a compacted topic keeps its oldest records, unless retention or a request deletes them. Other
+    /// topics also lose them to the memory ceiling.
+    fn check_trimmed_topic(&mut self, topic: &str, partition: i32, start: i64) -> Option<BrokenInvariant> {
         let changes = self.wire.topics.changes(topic);
         if (changes.compacted || is_internal(topic)) && !changes.trimmed {
             let details = format!("{topic}-{partition} is compacted, and has lost all records before {start}");
@@ -281,7 +281,7 @@ impl Checker {
         None
     }
 
-    fn observe_group(&mut self, node: NodeId, event: &GroupEvent) -> Option<BrokenRule> {
+    fn observe_group(&mut self, node: NodeId, event: &GroupEvent) -> Option<BrokenInvariant> {
         match event {
             GroupEvent::StateChanged { group, to: StateName::Dead, .. } | GroupEvent::GroupDeleted { group } => {
                 self.wire.broker(node).remove_group(group);
@@ -330,14 +330,14 @@ fn is_internal(topic: &str) -> bool {
 pub struct Violation {
     /// When the checker noticed it. The cause can be earlier.
     pub at: Instant,
-    /// The rule's number, if it has one, and its text.
-    pub rule: &'static str,
-    /// What broke the rule.
+    /// The invariant's number, if it has one, and its text.
+    pub invariant: &'static str,
+    /// What broke the invariant.
     pub details: String,
 }
 
 impl fmt::Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "at {}: {} (rule \"{}\")", self.at, self.details, self.rule)
+        write!(f, "at {}: {} (invariant \"{}\")", self.at, self.details, self.invariant)
     }
 }

@@ -1,11 +1,11 @@
-//! Rules about a node's own state, from its events and its view: log offsets, leader epochs and registrations.
+//! Invariants about a node's own state, from its events and its view: log offsets, leader epochs and registrations.
 
 use shore_base::NodeId;
 use shore_broker::NodeView;
 use shore_broker::view::{LogView, PartitionView};
 use std::collections::BTreeMap;
 
-use super::BrokenRule;
+use super::BrokenInvariant;
 use super::topics::TopicAndPartition;
 
 #[derive(Default)]
@@ -37,7 +37,7 @@ impl NodeChecker {
         self.high_watermarks.retain(|(name, _), _| name != topic);
     }
 
-    pub fn check_high_watermark(&mut self, topic: &str, partition: i32, from: i64, to: i64) -> Option<BrokenRule> {
+    pub fn check_high_watermark(&mut self, topic: &str, partition: i32, from: i64, to: i64) -> Option<BrokenInvariant> {
         let previous = self.high_watermarks.insert((topic.to_owned(), partition), to).unwrap_or(0);
         (to < from || to < previous).then(|| {
             let details = format!("the high watermark of {topic}-{partition} fell from {previous} to {to}");
@@ -45,7 +45,7 @@ impl NodeChecker {
         })
     }
 
-    pub fn check_log_start(&self, topic: &str, partition: i32, from: i64, to: i64) -> Option<BrokenRule> {
+    pub fn check_log_start(&self, topic: &str, partition: i32, from: i64, to: i64) -> Option<BrokenInvariant> {
         let high_watermark = self.high_watermarks.get(&(topic.to_owned(), partition)).copied().unwrap_or(0);
         (to < from || (high_watermark > 0 && to > high_watermark)).then(|| {
             let details = format!(
@@ -55,8 +55,8 @@ impl NodeChecker {
         })
     }
 
-    pub fn check_view(&mut self, node: &NodeView) -> Vec<BrokenRule> {
-        let mut broken: Vec<BrokenRule> = self.check_registration(node).into_iter().collect();
+    pub fn check_view(&mut self, node: &NodeView) -> Vec<BrokenInvariant> {
+        let mut broken: Vec<BrokenInvariant> = self.check_registration(node).into_iter().collect();
         for topic in &node.topics {
             for (partition, log) in topic.partitions.iter().filter_map(|p| Some((p, p.log.as_ref()?))) {
                 let is_leader = partition.leader == node.node_id.0;
@@ -68,8 +68,8 @@ impl NodeChecker {
         broken
     }
 
-    /// Rule 24: a broker gets a higher epoch each time it starts.
-    fn check_registration(&mut self, node: &NodeView) -> Option<BrokenRule> {
+    /// Invariant 24: a broker gets a higher epoch each time it starts.
+    fn check_registration(&mut self, node: &NodeView) -> Option<BrokenInvariant> {
         let broker = node.brokers.iter().find(|broker| node.is_ready && broker.id == node.node_id.0)?;
         let (start, epoch) = self.registrations.insert(node.node_id, (self.starts, broker.epoch))?;
         let is_increasing = if start == self.starts { broker.epoch >= epoch } else { broker.epoch > epoch };
@@ -80,7 +80,7 @@ impl NodeChecker {
     }
 }
 
-fn check_offsets(topic: &str, partition: i32, log: &LogView, is_leader: bool) -> Option<BrokenRule> {
+fn check_offsets(topic: &str, partition: i32, log: &LogView, is_leader: bool) -> Option<BrokenInvariant> {
     // A follower learns the high watermark of its leader before it has stored the records.
     let durable_end = if is_leader { log.durable_end } else { log.end_offset };
     let offsets = [log.start_offset, log.last_stable_offset, log.high_watermark, durable_end, log.end_offset];
@@ -92,9 +92,9 @@ fn check_offsets(topic: &str, partition: i32, log: &LogView, is_leader: bool) ->
     })
 }
 
-/// Rule 43: the last stable offset is where the first transaction starts that has no committed marker. Without one it
-/// is the high watermark.
-fn check_last_stable_offset(topic: &str, partition: i32, log: &LogView) -> Option<BrokenRule> {
+/// Invariant 43: the last stable offset is where the first transaction starts that has no committed marker. Without one
+/// it is the high watermark.
+fn check_last_stable_offset(topic: &str, partition: i32, log: &LogView) -> Option<BrokenInvariant> {
     let (expected, is_exact) = match stable_offset_of_batches(log, log.high_watermark) {
         Some(expected) => (expected, true),
         // Without all batches, the check relies on the log's producer state. A transaction whose marker is not
@@ -141,10 +141,10 @@ fn stable_offset_of_batches(log: &LogView, markers_end: i64) -> Option<i64> {
     open.into_values().chain([log.high_watermark]).min()
 }
 
-/// Rule 17: leader epochs and their start offsets rise, none is newer than the leader's, and each batch has the epoch
-/// that covers its offset.
-fn check_leader_epochs(topic: &str, partition: &PartitionView, log: &LogView) -> Option<BrokenRule> {
-    const RULE: &str = "17: each batch has the leader epoch of its offset";
+/// Invariant 17: leader epochs and their start offsets rise, none is newer than the leader's, and each batch has the
+/// epoch that covers its offset.
+fn check_leader_epochs(topic: &str, partition: &PartitionView, log: &LogView) -> Option<BrokenInvariant> {
+    const INVARIANT: &str = "17: each batch has the leader epoch of its offset";
     let epochs = &log.epochs;
     let partition_name = format!("{topic}-{}", partition.partition);
     let are_increasing = epochs.windows(2).all(|pair| pair[0].0 < pair[1].0 && pair[0].1 < pair[1].1);
@@ -154,7 +154,7 @@ fn check_leader_epochs(topic: &str, partition: &PartitionView, log: &LogView) ->
     if !are_increasing || has_future_epoch {
         let details =
             format!("{partition_name} is in leader epoch {}, and its log has {epochs:?}", partition.leader_epoch);
-        return Some((RULE, details));
+        return Some((INVARIANT, details));
     }
     // DeleteRecords removes the epochs before the new log start. A crash may move the log start back, but not the
     // epochs.
@@ -166,7 +166,7 @@ fn check_leader_epochs(topic: &str, partition: &PartitionView, log: &LogView) ->
     let offset = mismatch.last_offset;
     let epoch = mismatch.leader_epoch;
     Some((
-        RULE,
+        INVARIANT,
         format!("{partition_name} has a batch of leader epoch {epoch} at {offset}, and its log has {epochs:?}"),
     ))
 }

@@ -1,11 +1,11 @@
-//! Rules about records, from what producers and consumers observe.
+//! Invariants about records, from what producers and consumers observe.
 
 use bytes::Bytes;
 use shore_client::{Isolation, OffsetReset};
 use shore_sim::{ActorEvent, ActorId, ClientSpec};
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::BrokenRule;
+use super::BrokenInvariant;
 use super::topics::{TopicAndPartition, Topics};
 use super::transactions::TransactionChecker;
 use super::wire::WireChecker;
@@ -77,7 +77,7 @@ impl RecordChecker {
         }
     }
 
-    pub fn observe(&mut self, topics: &Topics, actor: ActorId, event: &ActorEvent) -> Vec<BrokenRule> {
+    pub fn observe(&mut self, topics: &Topics, actor: ActorId, event: &ActorEvent) -> Vec<BrokenInvariant> {
         match event {
             ActorEvent::Produced { first, values, keys, .. } => self.on_produced(actor, *first, keys, values),
             ActorEvent::Acknowledged { topic, partition, base_offset, numbers } => {
@@ -148,7 +148,7 @@ impl RecordChecker {
     }
 
     /// Producers retry their requests until they succeed, unless that is impossible.
-    fn check_failure(&self, topics: &Topics, actor: ActorId, topic: &str, error: &str) -> Option<BrokenRule> {
+    fn check_failure(&self, topics: &Topics, actor: ActorId, topic: &str, error: &str) -> Option<BrokenInvariant> {
         const NON_RETRIABLE: [&str; 9] = [
             "UNSUPPORTED_COMPRESSION_TYPE",
             "MESSAGE_TOO_LARGE",
@@ -199,7 +199,7 @@ impl RecordChecker {
         topic_partition: &TopicAndPartition,
         base_offset: i64,
         numbers: &[u64],
-    ) -> Vec<BrokenRule> {
+    ) -> Vec<BrokenInvariant> {
         let mut broken = Vec::new();
         for (index, number) in numbers.iter().enumerate() {
             let Some(value) = self.unfinished.remove(&(actor, *number)) else {
@@ -218,8 +218,13 @@ impl RecordChecker {
         broken
     }
 
-    /// Rule 26 holds while the topic's number of partitions stays the same.
-    fn check_key(&mut self, topics: &Topics, topic_partition: &TopicAndPartition, value: &Bytes) -> Option<BrokenRule> {
+    /// Invariant 26 holds while the topic's number of partitions stays the same.
+    fn check_key(
+        &mut self,
+        topics: &Topics,
+        topic_partition: &TopicAndPartition,
+        value: &Bytes,
+    ) -> Option<BrokenInvariant> {
         let changes = topics.changes(&topic_partition.0);
         let key = self.keys.get(value).filter(|_| !changes.grown && !changes.deleted)?;
         let previous = self.partition_of_key.insert((topic_partition.0.clone(), key.clone()), topic_partition.1);
@@ -235,9 +240,9 @@ impl RecordChecker {
         topic_partition: &TopicAndPartition,
         offset: i64,
         value: &Bytes,
-    ) -> Option<BrokenRule> {
+    ) -> Option<BrokenInvariant> {
         // Clients do not report topic ids, so records of a deleted topic and its successor cannot be told apart here.
-        // The rules about responses compare them.
+        // The invariants about responses compare them.
         if topics.changes(&topic_partition.0).deleted {
             return None;
         }
@@ -258,7 +263,7 @@ impl RecordChecker {
         actor: ActorId,
         topic_partition: &TopicAndPartition,
         records: &[(i64, Option<Bytes>)],
-    ) -> Vec<BrokenRule> {
+    ) -> Vec<BrokenInvariant> {
         let mut broken = Vec::new();
         let name = self.name(actor).to_owned();
         let member = self.members.entry(actor).or_default();
@@ -293,7 +298,12 @@ impl RecordChecker {
         self.members.entry(actor).or_default().next_offsets.insert(topic_partition, offset);
     }
 
-    fn check_assigned(&mut self, actor: ActorId, generation: i32, partitions: &[TopicAndPartition]) -> Vec<BrokenRule> {
+    fn check_assigned(
+        &mut self,
+        actor: ActorId,
+        generation: i32,
+        partitions: &[TopicAndPartition],
+    ) -> Vec<BrokenInvariant> {
         let mut broken = Vec::new();
         let group = self.group(actor).to_owned();
         let member = self.members.entry(actor).or_default();
@@ -340,14 +350,14 @@ impl RecordChecker {
         committed: &ReadRecords,
         finished: &[GroupTopics],
         transactions: &TransactionChecker,
-    ) -> Vec<BrokenRule> {
+    ) -> Vec<BrokenInvariant> {
         let mut broken = self.find_lost_records(wire, all, committed, transactions);
         broken.extend(self.find_order_violations(wire, all));
         broken.extend(self.find_unconsumed_records(wire, committed, finished));
         broken
     }
 
-    /// Rules 6 and 48: all acknowledged records are in the logs, except those that the topic's settings delete.
+    /// Invariants 6 and 48: all acknowledged records are in the logs, except those that the topic's settings delete.
     /// Compaction also removes the records of aborted transactions.
     fn find_lost_records(
         &self,
@@ -355,7 +365,7 @@ impl RecordChecker {
         all: &ReadRecords,
         committed: &ReadRecords,
         transactions: &TransactionChecker,
-    ) -> Vec<BrokenRule> {
+    ) -> Vec<BrokenInvariant> {
         const RECORDS_KEPT: &str = "6: acknowledged records are kept";
         let mut broken = Vec::new();
         let empty = BTreeMap::new();
@@ -375,13 +385,13 @@ impl RecordChecker {
                     None => self.keys.get(value).and_then(|key| last.get(key)).is_some_and(|last| last > offset),
                 };
                 if !is_kept {
-                    let rule =
+                    let invariant =
                         if is_compacted { "48: compaction keeps the last record of each key" } else { RECORDS_KEPT };
                     let details = format!(
                         "{value:?} was acknowledged at {offset} of {}-{}, but is missing",
                         topic_partition.0, topic_partition.1
                     );
-                    broken.push((rule, details));
+                    broken.push((invariant, details));
                 }
             }
         }
@@ -395,8 +405,8 @@ impl RecordChecker {
         broken
     }
 
-    /// Rules 2, 27 and 28: logs have no gaps, no record twice, and each producer's records in order.
-    fn find_order_violations(&self, wire: &WireChecker, all: &ReadRecords) -> Vec<BrokenRule> {
+    /// Invariants 2, 27 and 28: logs have no gaps, no record twice, and each producer's records in order.
+    fn find_order_violations(&self, wire: &WireChecker, all: &ReadRecords) -> Vec<BrokenInvariant> {
         let mut broken = Vec::new();
         let mut seen: BTreeMap<&Bytes, (&TopicAndPartition, i64)> = BTreeMap::new();
         for (topic_partition, log) in all {
@@ -441,13 +451,13 @@ impl RecordChecker {
         broken
     }
 
-    /// Rule 39: a group without lag has consumed all records that it may read.
+    /// Invariant 39: a group without lag has consumed all records that it may read.
     fn find_unconsumed_records(
         &self,
         wire: &WireChecker,
         committed: &ReadRecords,
         finished: &[GroupTopics],
-    ) -> Vec<BrokenRule> {
+    ) -> Vec<BrokenInvariant> {
         let mut broken = Vec::new();
         for (group, topics) in finished.iter().filter(|(group, _)| !self.reading_from_latest.contains(group)) {
             let logs: Vec<(TopicAndPartition, &BTreeMap<i64, Bytes>)> = match self.committed_only.contains(group) {

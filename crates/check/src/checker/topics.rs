@@ -10,7 +10,7 @@ pub(crate) type TopicAndPartition = (String, i32);
 /// A group, a topic's name and a partition: what a committed offset belongs to.
 pub(crate) type OffsetKey = (String, String, i32);
 
-/// A deleted topic's name can be used again. Its id cannot, so the rules compare records by topic id.
+/// A deleted topic's name can be used again. Its id cannot, so the invariants compare records by topic id.
 #[derive(Default)]
 pub(crate) struct Topics {
     /// The ids of all existing topics.

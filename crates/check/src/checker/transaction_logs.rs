@@ -1,5 +1,5 @@
-//! Rules about transactions, from the events of coordinators and the batches in the logs: allowed state changes, fenced
-//! producers, and the aborted transactions that fetch responses list.
+//! Invariants about transactions, from the events of coordinators and the batches in the logs: allowed state changes,
+//! fenced producers, and the aborted transactions that fetch responses list.
 
 use shore_base::Uuid;
 use shore_broker::txn::{TransactionState, TxnEvent};
@@ -8,7 +8,7 @@ use shore_wire::messages::fetch_response::PartitionData;
 use shore_wire::messages::{EndTxnRequest, InitProducerIdResponse};
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::BrokenRule;
+use super::BrokenInvariant;
 
 const STATE_CHANGES: &str = "40: a transaction changes its state only as Apache Kafka allows";
 const ABORTED_LIST: &str = "44: fetch responses list the aborted transactions";
@@ -65,7 +65,7 @@ pub(crate) struct TransactionStates {
 }
 
 impl TransactionStates {
-    pub fn observe(&mut self, event: &TxnEvent) -> Option<BrokenRule> {
+    pub fn observe(&mut self, event: &TxnEvent) -> Option<BrokenInvariant> {
         match event {
             TxnEvent::StateChanged { transactional_id, from, to, .. } => {
                 let previous = self.states.insert(transactional_id.to_string(), *to);
@@ -110,8 +110,8 @@ impl TransactionLogChecker {
         (request.producer_epoch < newest && !looks_like_retry).then_some((request.producer_epoch, newest))
     }
 
-    /// Rule 45: a fenced producer cannot end a transaction.
-    pub fn check_transaction_end(&self, fenced: Option<(i16, i16)>, error_code: i16) -> Option<BrokenRule> {
+    /// Invariant 45: a fenced producer cannot end a transaction.
+    pub fn check_transaction_end(&self, fenced: Option<(i16, i16)>, error_code: i16) -> Option<BrokenInvariant> {
         let (epoch, newest) = fenced.filter(|_| error_code == 0)?;
         Some((FENCED, format!("a producer with epoch {epoch} ended a transaction, while {newest} is the newest")))
     }
@@ -146,7 +146,7 @@ impl TransactionLogChecker {
     }
 
     /// Called at the end of a run, when all logs have been read.
-    pub fn finish(&self) -> Vec<BrokenRule> {
+    pub fn finish(&self) -> Vec<BrokenInvariant> {
         let mut broken = Vec::new();
         for (log, batches) in &self.logs {
             broken.extend(check_producer_epochs(log, batches));
@@ -163,10 +163,10 @@ impl TransactionLogChecker {
 }
 
 impl CommittedFetch {
-    /// Rule 44. The response may list later transactions too: the broker chooses the list before it truncates the
+    /// Invariant 44. The response may list later transactions too: the broker chooses the list before it truncates the
     /// records to the size limit. It may lack one without records in the response: a replica that began at the leader's
     /// log start offset has never seen the records before it. For the same reason, it may list a later first offset.
-    fn check(&self, aborted: &[AbortedTransaction], batches: &BTreeMap<i64, Batch>) -> Option<BrokenRule> {
+    fn check(&self, aborted: &[AbortedTransaction], batches: &BTreeMap<i64, Batch>) -> Option<BrokenInvariant> {
         let relevant = aborted.iter().filter(|aborted| aborted.marker_offset >= self.first_offset);
         let has_records = |aborted: &&AbortedTransaction| {
             let mut fetched = batches.range(aborted.first_offset..aborted.marker_offset);
@@ -231,8 +231,8 @@ fn aborted_transactions(batches: &BTreeMap<i64, Batch>) -> Option<Vec<AbortedTra
     Some(aborted)
 }
 
-/// Rule 45: once a log has a batch or a marker with a producer's new epoch, it takes none with an older epoch.
-fn check_producer_epochs(log: &PartitionKey, batches: &BTreeMap<i64, Batch>) -> Option<BrokenRule> {
+/// Invariant 45: once a log has a batch or a marker with a producer's new epoch, it takes none with an older epoch.
+fn check_producer_epochs(log: &PartitionKey, batches: &BTreeMap<i64, Batch>) -> Option<BrokenInvariant> {
     let mut epochs: BTreeMap<i64, i16> = BTreeMap::new();
     for (offset, batch) in batches.iter().filter(|(_, batch)| batch.is_transactional) {
         let before = epochs.insert(batch.producer_id, batch.epoch).filter(|before| *before > batch.epoch);

@@ -1,11 +1,11 @@
-//! Rules about transactions, from what producers did and consumers read.
+//! Invariants about transactions, from what producers did and consumers read.
 
 use bytes::Bytes;
 use shore_client::Isolation;
 use shore_sim::{Action, ActorEvent, ActorId, ClientSpec, Event, EventKind, TransactionStep};
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::BrokenRule;
+use super::BrokenInvariant;
 use super::records::ReadRecords;
 use super::topics::Topics;
 use crate::counts::Counts;
@@ -50,7 +50,7 @@ enum Outcome {
 }
 
 impl TransactionChecker {
-    pub fn observe(&mut self, event: &Event, counts: &mut Counts) -> Vec<BrokenRule> {
+    pub fn observe(&mut self, event: &Event, counts: &mut Counts) -> Vec<BrokenInvariant> {
         let mut broken = Vec::new();
         match &event.kind {
             EventKind::Acted(Action::Add(ClientSpec::Consumer(spec))) if spec.isolation == Isolation::ReadCommitted => {
@@ -127,8 +127,8 @@ impl TransactionChecker {
         }
     }
 
-    /// Rule 42 for one record that a consumer with `read_committed` got.
-    fn check_is_committed(&self, topic: &str, partition: i32, offset: i64, value: &Bytes) -> Option<BrokenRule> {
+    /// Invariant 42 for one record that a consumer with `read_committed` got.
+    fn check_is_committed(&self, topic: &str, partition: i32, offset: i64, value: &Bytes) -> Option<BrokenInvariant> {
         let transactions = self.transactions_of.get(&(topic.to_owned(), value.clone()))?;
         let transactions: Vec<&Transaction> = transactions.iter().map(|index| &self.transactions[*index]).collect();
         let may_be_committed =
@@ -156,8 +156,8 @@ impl TransactionChecker {
 
     /// Called at the end of a run, when all processors have read their topics to the end. `committed` has all records
     /// that a consumer with `read_committed` gets.
-    pub fn finish(&self, committed: &ReadRecords, topics: &Topics) -> Vec<BrokenRule> {
-        let mut broken: Vec<BrokenRule> = Vec::new();
+    pub fn finish(&self, committed: &ReadRecords, topics: &Topics) -> Vec<BrokenInvariant> {
+        let mut broken: Vec<BrokenInvariant> = Vec::new();
         // How often each record was read, by topic and value.
         let mut counts: BTreeMap<(&str, &Bytes), u64> = BTreeMap::new();
         for ((topic, partition), log) in committed {
@@ -172,7 +172,11 @@ impl TransactionChecker {
         broken
     }
 
-    fn find_partial_transactions(&self, counts: &BTreeMap<(&str, &Bytes), u64>, topics: &Topics) -> Vec<BrokenRule> {
+    fn find_partial_transactions(
+        &self,
+        counts: &BTreeMap<(&str, &Bytes), u64>,
+        topics: &Topics,
+    ) -> Vec<BrokenInvariant> {
         let mut broken = Vec::new();
         let keeps_all_records = |transaction: &&Transaction| {
             let mut changes = transaction.records.iter().map(|(topic, _)| topics.changes(topic));
@@ -204,8 +208,12 @@ impl TransactionChecker {
         transaction.records.iter().any(|record| self.transactions_of[record].len() > 1)
     }
 
-    /// Rule 39: the topic that a processor writes has the same records as the topic that it reads.
-    fn compare_processed_topics(&self, counts: &BTreeMap<(&str, &Bytes), u64>, topics: &Topics) -> Vec<BrokenRule> {
+    /// Invariant 39: the topic that a processor writes has the same records as the topic that it reads.
+    fn compare_processed_topics(
+        &self,
+        counts: &BTreeMap<(&str, &Bytes), u64>,
+        topics: &Topics,
+    ) -> Vec<BrokenInvariant> {
         let mut broken = Vec::new();
         for (from, to) in &self.processed {
             if topics.changes(from).trimmed || topics.changes(to).trimmed {
@@ -225,11 +233,11 @@ impl TransactionChecker {
         broken
     }
 
-    /// Rule 28: records with the same key keep the order that they have in the processor's source.
-    fn find_order_violations(&self, committed: &ReadRecords, topics: &Topics) -> Vec<BrokenRule> {
+    /// Invariant 28: records with the same key keep the order that they have in the processor's source.
+    fn find_order_violations(&self, committed: &ReadRecords, topics: &Topics) -> Vec<BrokenInvariant> {
         let mut broken = Vec::new();
         for (from, to) in self.processed.iter().filter(|(from, _)| !topics.changes(from).trimmed) {
-            // `None` for a record that the source has twice, which rule 27 checks.
+            // `None` for a record that the source has twice, which invariant 27 checks.
             let mut source_offsets: BTreeMap<&Bytes, Option<i64>> = BTreeMap::new();
             for (offset, value) in committed.iter().filter(|((topic, _), _)| topic == from).flat_map(|(_, log)| log) {
                 source_offsets.entry(value).and_modify(|known| *known = None).or_insert(Some(*offset));

@@ -1,8 +1,8 @@
-//! Flips bits in the segments of brokers that are down, and checks rule 56: a repair never removes the last intact copy
-//! of a batch.
+//! Flips bits in the segments of brokers that are down, and checks invariant 56: a repair never removes the last intact
+//! copy of a batch.
 //!
 //! A batch is flipped only while another broker has an intact copy. So a correct cluster loses no record by that, and
-//! the other rules expect all of them.
+//! the other invariants expect all of them.
 
 use std::ops::Range;
 
@@ -15,7 +15,7 @@ use shore_sim::World;
 use shore_wire::batch::{BATCH_HEADER, BatchView, batches};
 
 use super::in_sync::{Committed, InSyncChecker};
-use crate::checker::BrokenRule;
+use crate::checker::BrokenInvariant;
 
 /// The positions in a batch at which bits flip. Each range is equally likely.
 const FIELDS: [Range<usize>; 7] = [
@@ -141,7 +141,7 @@ impl BitFlips {
         in_sync: &InSyncChecker,
         brokers: &[NodeId],
         lost_files: Option<NodeId>,
-    ) -> Option<BrokenRule> {
+    ) -> Option<BrokenInvariant> {
         for batch in &mut self.flipped {
             let holders = batch.find_holders(world, brokers);
             let before = std::mem::replace(&mut batch.holders, holders);

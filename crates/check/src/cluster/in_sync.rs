@@ -1,7 +1,8 @@
-//! Rule 7: each in-sync replica really holds the committed records, and so does each eligible leader replica.
+//! Invariant 7: each in-sync replica really holds the committed records, and so does each eligible leader replica.
 //!
-//! The rule looks into the replicas' logs at every acknowledgement, every rise of a high watermark and every change of
-//! a partition. The controller says which replicas count, because it is the one that elects a leader from them.
+//! The invariant looks into the replicas' logs at every acknowledgement, every rise of a high watermark and every
+//! change of a partition. The controller says which replicas count, because it is the one that elects a leader from
+//! them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,9 +17,9 @@ use shore_wire::batch::batches;
 use shore_wire::records::metadata::{MetadataRecord, PartitionRecord};
 
 use super::Partition;
-use crate::checker::BrokenRule;
+use crate::checker::BrokenInvariant;
 
-const RULE: &str = "7: each in-sync replica holds the committed records";
+const INVARIANT: &str = "7: each in-sync replica holds the committed records";
 /// The value of `leader_recovery_state` after an unclean election.
 const RECOVERING: i8 = 1;
 
@@ -86,7 +87,7 @@ impl InSyncChecker {
     }
 
     /// `world` is the state after the simulation step that had this event.
-    pub fn observe(&mut self, world: &World, event: &Event) -> Option<BrokenRule> {
+    pub fn observe(&mut self, world: &World, event: &Event) -> Option<BrokenInvariant> {
         if let Some(node) = self.node_that_loses_files(event) {
             self.on_files_lost(node);
         }
@@ -123,7 +124,7 @@ impl InSyncChecker {
         self.partitions.values().any(|state| state.name == partition && state.removed.contains(&node.0))
     }
 
-    fn observe_node(&mut self, world: &World, node: NodeId, event: &NodeEvent) -> Option<BrokenRule> {
+    fn observe_node(&mut self, world: &World, node: NodeId, event: &NodeEvent) -> Option<BrokenInvariant> {
         match event {
             NodeEvent::ControllerElected { epoch } => {
                 self.controller = self.controller.max((*epoch, node));
@@ -194,7 +195,7 @@ impl InSyncChecker {
     }
 
     /// Checks a partition whose `leader` has committed or acknowledged the records before `end`.
-    pub fn check_commit(&mut self, world: &World, leader: NodeId, key: Partition, end: i64) -> Option<BrokenRule> {
+    pub fn check_commit(&mut self, world: &World, leader: NodeId, key: Partition, end: i64) -> Option<BrokenInvariant> {
         let state = self.partitions.get_mut(&key)?;
         if state.committed.is_none_or(|committed| committed.end < end) {
             let log = world.node(leader).and_then(|node| node.log(key.0, key.1));
@@ -204,26 +205,26 @@ impl InSyncChecker {
     }
 
     /// Finds replicas that have lost records since they were committed. Call this periodically during a run.
-    pub fn check_all(&mut self, world: &World) -> Option<BrokenRule> {
+    pub fn check_all(&mut self, world: &World) -> Option<BrokenInvariant> {
         let keys: Vec<Partition> = self.partitions.keys().copied().collect();
         keys.into_iter().find_map(|key| self.check(world, key))
     }
 
     /// Finds in-sync replicas that lack the oldest records. Call this between two steps, when all deletions are known.
-    pub fn check_starts(&self, world: &World) -> Option<BrokenRule> {
+    pub fn check_starts(&self, world: &World) -> Option<BrokenInvariant> {
         for (key, State { name, record, deleted_before, .. }) in &self.partitions {
             for node in record.isr.iter().map(|id| NodeId(*id)).filter(|node| !self.unreported_losses.contains(node)) {
                 let log = world.node(node).and_then(|running| running.log(key.0, key.1));
                 if let Some(start) = log.map(Log::start_offset).filter(|start| start > deleted_before) {
                     let details = format!("{name} is deleted before {deleted_before}, but starts at {start} on {node}");
-                    return Some((RULE, details));
+                    return Some((INVARIANT, details));
                 }
             }
         }
         None
     }
 
-    fn check(&mut self, world: &World, key: Partition) -> Option<BrokenRule> {
+    fn check(&mut self, world: &World, key: Partition) -> Option<BrokenInvariant> {
         let state = self.partitions.get_mut(&key)?;
         if let Some(record) = world.node(self.controller.1).and_then(|node| node.controller_partition(key.0, key.1)) {
             if state.record.leader >= 0 && state.record.leader != record.leader {
@@ -239,7 +240,10 @@ impl InSyncChecker {
         }
         let PartitionRecord { leader, isr, eligible_leader_replicas: eligible, .. } = &state.record;
         if let Some(removed) = eligible.iter().flatten().find(|id| !state.record.replicas.contains(id)) {
-            return Some((RULE, format!("broker {removed} is eligible to lead {}, but has no replica", state.name)));
+            return Some((
+                INVARIANT,
+                format!("broker {removed} is eligible to lead {}, but has no replica", state.name),
+            ));
         }
         for node in isr.iter().chain(eligible.iter().flatten()).map(|id| NodeId(*id)) {
             let is_flipped = state.flipped.contains(&node);
@@ -264,7 +268,7 @@ impl InSyncChecker {
                     "{name} has committed {committed:?} with leader {leader}, ISR {isr:?} and ELR {eligible:?}, but \
                      broker {node} has {found:?}"
                 );
-                return Some((RULE, details));
+                return Some((INVARIANT, details));
             }
         }
         None

@@ -18,7 +18,7 @@ use shore_wire::messages::{
 use super::setup::shuffle;
 
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Request {
+pub(crate) enum Request {
     /// Gives the replicas of each partition an order that depends on `seed`, and elects the preferred leaders.
     MoveLeaders {
         seed: u64,

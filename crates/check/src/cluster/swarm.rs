@@ -54,7 +54,7 @@ const KINDS: [Kind; 29] = [
 ];
 
 #[derive(Clone, Debug)]
-pub(super) enum Step {
+pub(crate) enum FaultStep {
     Act(Action),
     Send(NodeId, Request),
     /// Flips a bit in a segment of a partition, such as `source-0`, if the broker is down. Flips with the same seed
@@ -66,7 +66,7 @@ pub(super) enum Step {
     },
 }
 
-impl fmt::Display for Step {
+impl fmt::Display for FaultStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Act(action) => action.fmt(f),
@@ -77,7 +77,7 @@ impl fmt::Display for Step {
 }
 
 /// The steps of a run in order, each with its time since the clients started.
-pub(super) type Plan = Vec<(Duration, Step)>;
+pub(super) type Plan = Vec<(Duration, FaultStep)>;
 
 pub(super) fn plan(seed: u64, setup: &Setup) -> Plan {
     let mut swarm = Swarm { setup, random: Random::stream(seed, "swarm"), plan: Vec::new(), faults: Vec::new() };
@@ -253,7 +253,7 @@ impl Swarm<'_> {
         for _ in 0..2 + self.random.below(3) {
             let at = self.within(time.clone());
             let broker = self.pick(&others);
-            self.plan.push((at, Step::Send(broker, Request::MoveLeaders { seed: self.random.below(1_000) })));
+            self.plan.push((at, FaultStep::Send(broker, Request::MoveLeaders { seed: self.random.below(1_000) })));
         }
     }
 
@@ -301,7 +301,7 @@ impl Swarm<'_> {
         for node in brokers.into_iter().map(NodeId) {
             let time = start..start + self.millis(1_000..2_000);
             let end = self.pick(&[NodeAction::Stop, NodeAction::Stop, NodeAction::Kill]);
-            let flip = Step::FlipBit { node, partition: partition.clone(), seed: self.random.below(1_000) };
+            let flip = FaultStep::FlipBit { node, partition: partition.clone(), seed: self.random.below(1_000) };
             self.plan.push((time.end, flip));
             self.faults.push((node, time.clone()));
             self.act_on_node(node, time, end, NodeAction::Start);
@@ -320,7 +320,7 @@ impl Swarm<'_> {
         for (node, seeds) in [(first, &seeds[..1]), (second, &seeds[1..]), (last, &seeds[..])] {
             let node = NodeId(node);
             for &seed in seeds {
-                self.plan.push((start, Step::FlipBit { node, partition: partition.clone(), seed }));
+                self.plan.push((start, FaultStep::FlipBit { node, partition: partition.clone(), seed }));
             }
             // After a crash, recovery scans the batches and so notices the damage.
             self.act_on_node(node, stop..start, NodeAction::Kill, NodeAction::Start);
@@ -349,7 +349,7 @@ impl Swarm<'_> {
             // So much metadata that a snapshot replaces the deletion.
             let others: Vec<NodeId> = self.setup.brokers.iter().copied().filter(|broker| *broker != node).collect();
             let broker = self.pick(&others);
-            self.plan.push((created, Step::Send(broker, Request::AlterClientQuotas { entries: 2 })));
+            self.plan.push((created, FaultStep::Send(broker, Request::AlterClientQuotas { entries: 2 })));
         }
         if self.random.percent(80) {
             let time = start..created + self.millis(0..10_000);
@@ -433,7 +433,7 @@ impl Swarm<'_> {
             Request::IncrementalAlterConfigs { entries },
             Request::CreateTopics { entries },
         ]);
-        self.plan.push((at, Step::Send(broker, request)));
+        self.plan.push((at, FaultStep::Send(broker, request)));
     }
 
     /// Chooses one of these nodes, and the time of a short or a long fault.
@@ -475,7 +475,7 @@ impl Swarm<'_> {
     }
 
     fn act(&mut self, at: Duration, action: Action) {
-        self.plan.push((at, Step::Act(action)));
+        self.plan.push((at, FaultStep::Act(action)));
     }
 
     fn act_line(&mut self, at: Duration, line: &str) {
@@ -537,9 +537,9 @@ mod tests {
         for seed in 0..300 {
             let setup = Setup::of_seed(seed);
             let steps = plan(seed, &setup).into_iter().map(|(_, step)| step);
-            for step in steps.chain(setup.clients().into_iter().map(Step::Act)) {
+            for step in steps.chain(setup.clients().into_iter().map(FaultStep::Act)) {
                 used.extend(
-                    step.to_string().split(' ').next().filter(|_| matches!(step, Step::Act(_))).map(String::from),
+                    step.to_string().split(' ').next().filter(|_| matches!(step, FaultStep::Act(_))).map(String::from),
                 );
             }
         }

@@ -1,4 +1,4 @@
-//! A simulated cluster with one node that a test acts on. It records all events and checks the rules.
+//! A simulated cluster with one node that a test acts on. It records all events and checks the invariants.
 
 use std::time::Duration;
 
@@ -27,7 +27,7 @@ impl Cluster {
         self.world.act(parsed).unwrap_or_else(|error| panic!("{action}: {error}"));
     }
 
-    /// Runs the cluster for this much virtual time. No rule may be broken.
+    /// Runs the cluster for this much virtual time. No invariant may be broken.
     pub fn advance(&mut self, seconds: u64) {
         let end = self.world.now() + Duration::from_secs(seconds);
         while self.world.next_due().is_some_and(|(due, _)| due <= end) {

@@ -1,4 +1,5 @@
-//! Tests of the checker, and scenarios that run under its rules. They share one binary, because each costs link time.
+//! Tests of the checker, and test cases that run under its invariants. They share one binary, because each costs link
+//! time.
 
 #![cfg(not(target_arch = "wasm32"))]
 
@@ -9,8 +10,8 @@ mod cooperative;
 mod expiry;
 #[path = "../hashes/mod.rs"]
 mod hashes;
+mod invariants;
 mod replay;
-mod rules;
 mod seeds;
 mod transaction_seeds;
 mod transactions;

@@ -1,7 +1,7 @@
 //! A few simulated runs with crashes and disk faults. `cargo xtask test --long seeds` runs 2,000 seeds.
 
 use shore_broker::Durability;
-use shore_check::{Crash, Settings, run};
+use shore_check::{Crash, RunSpec, Settings};
 
 fn run_seeds(seeds: std::ops::Range<u64>) {
     let count = seeds.end - seeds.start;
@@ -12,8 +12,8 @@ fn run_seeds(seeds: std::ops::Range<u64>) {
     let mut with_disk_faults = 0;
     let mut with_storage_errors = 0;
     for seed in seeds {
-        let report = run(seed, Settings::of_seed(seed));
-        assert!(report.violations.is_empty(), "{report}");
+        let report = RunSpec::single_node(seed).run();
+        assert!(report.has_passed(), "{report}");
         crashes += report.counts.crashes;
         acknowledged += report.counts.acknowledged;
         consumed += report.counts.consumed;
@@ -62,8 +62,8 @@ fn memory_durability_keeps_records_when_the_disk_fails() {
     let mut with_disk_faults = 0;
     for seed in 0..16 {
         let settings = Settings { durability: Durability::Memory, crash: Crash::Never, ..Settings::of_seed(seed) };
-        let report = run(seed, settings);
-        assert!(report.violations.is_empty(), "{report}");
+        let report = RunSpec::with_settings(seed, settings).run();
+        assert!(report.has_passed(), "{report}");
         assert_eq!((report.counts.crashes, report.counts.storage_errors), (0, 0), "{report}");
         with_disk_faults += u32::from(report.counts.disk_faults() > 0);
     }
@@ -75,14 +75,27 @@ fn memory_durability_keeps_records_when_the_disk_fails() {
 fn the_checker_notices_records_that_are_acknowledged_too_early() {
     let settings = |seed| Settings { durability: Durability::Memory, crash: Crash::Power, ..Settings::of_seed(seed) };
     let caught = (0..20).filter(|seed| {
-        let report = run(*seed, settings(*seed));
-        report.violations.iter().any(|violation| violation.rule.starts_with("6:") || violation.rule.starts_with("8:"))
+        let report = RunSpec::with_settings(*seed, settings(*seed)).run();
+        report
+            .violations
+            .iter()
+            .any(|violation| violation.invariant.starts_with("6:") || violation.invariant.starts_with("8:"))
     });
     assert!(caught.count() > 0, "no run reported the lost records");
 }
 
 #[test]
 fn a_fenced_abort_may_pass_for_a_retry_if_the_successor_uses_an_old_version() {
-    let report = run(692, Settings::of_seed(692));
-    assert!(report.violations.is_empty(), "{report}");
+    let report = RunSpec::single_node(692).run();
+    assert!(report.has_passed(), "{report}");
+}
+
+/// The power loss alone loses the records. Only the repairs of links stay, as they always do.
+#[test]
+fn shrinking_removes_the_faults_that_a_failure_does_not_need() {
+    let settings = Settings { crash_at_call: Some(200), durability: Durability::Memory, crash: Crash::Power };
+    let mut specs = (0..20).map(|seed| RunSpec::with_settings(seed, settings));
+    let failing = specs.find(|spec| !spec.run().has_passed()).expect("a run loses records");
+    let script = failing.shortest_script();
+    assert!(script.iter().all(|line| line.contains(" heal-link ")), "{script:?}");
 }

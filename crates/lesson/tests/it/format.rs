@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_base::Duration;
-use shore_lesson::{Lesson, Report};
+use shore_lesson::{Lesson, ProgressReport};
 use shore_sim::timeline::Input;
 
 use crate::player::{solve, start};
@@ -105,7 +105,7 @@ fn no_truncated_or_shortened_file_panics() {
 }
 
 /// Takes an action, if there is one, and then waits.
-fn report_after(file: &str, action: &str, seconds: u64) -> Report {
+fn report_after(file: &str, action: &str, seconds: u64) -> ProgressReport {
     let mut timeline = start(&Rc::new(Lesson::parse(file).unwrap()), 1).unwrap();
     if !action.is_empty() {
         timeline.input(Input::Act(action.parse().unwrap())).unwrap();

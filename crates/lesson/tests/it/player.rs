@@ -6,7 +6,7 @@ use std::path::Path;
 use std::rc::Rc;
 
 use shore_base::{Duration, WallTime};
-use shore_lesson::{Course, Lesson, Play, Progress, Report, Solver};
+use shore_lesson::{Course, Lesson, Play, Progress, ProgressReport, Solver};
 use shore_sim::timeline::{CHECK_INTERVAL, Input, Timeline};
 use shore_sim::{Action, ClockAction};
 
@@ -33,7 +33,11 @@ pub fn start(lesson: &Rc<Lesson>, seed: u64) -> Result<Timeline<Progress>, Strin
 }
 
 /// Plays a lesson until it ends or fails. The learner needs `delay` before each task. `log` gets what happens.
-pub fn solve(mut timeline: Timeline<Progress>, delay: Duration, mut log: impl FnMut(String)) -> Result<Report, String> {
+pub fn solve(
+    mut timeline: Timeline<Progress>,
+    delay: Duration,
+    mut log: impl FnMut(String),
+) -> Result<ProgressReport, String> {
     let mut solver = Solver::default();
     let mut task = None;
     let mut waiting_since = timeline.world().now();

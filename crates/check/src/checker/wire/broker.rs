@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::checker::groups::{GroupChecker, OffsetsRetention};
 use crate::checker::topics::TopicAndPartition;
 use crate::checker::transaction_logs::TransactionStates;
-use crate::checker::{BrokenRule, OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use crate::checker::{BrokenInvariant, OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
 #[derive(Default)]
 pub(crate) struct BrokerState {
@@ -96,7 +96,7 @@ impl BrokerState {
         self.high_watermarks.get(topic_partition).copied().unwrap_or(0)
     }
 
-    pub fn check_leader_epoch(&mut self, topic: &str, at: (Uuid, i32), epoch: i32) -> Option<BrokenRule> {
+    pub fn check_leader_epoch(&mut self, topic: &str, at: (Uuid, i32), epoch: i32) -> Option<BrokenInvariant> {
         let before = self.leader_epochs.insert(at, epoch).filter(|before| *before > epoch)?;
         let details = format!("the leader epoch of {topic}-{} fell from {before} to {epoch}", at.1);
         Some(("4: leader epochs never fall", details))
@@ -108,13 +108,13 @@ impl BrokerState {
         self.started_generations.remove(group);
     }
 
-    pub fn check_new_generation(&mut self, group: &str, generation: i32) -> Option<BrokenRule> {
+    pub fn check_new_generation(&mut self, group: &str, generation: i32) -> Option<BrokenInvariant> {
         let before = self.started_generations.insert(group.to_owned(), generation)?;
         (generation != before + 1)
             .then(|| ("31: generations rise by one", format!("{group} went from {before} to {generation}")))
     }
 
-    pub fn check_metadata(&mut self, response: MetadataResponse) -> Vec<BrokenRule> {
+    pub fn check_metadata(&mut self, response: MetadataResponse) -> Vec<BrokenInvariant> {
         let mut broken = Vec::new();
         for topic in response.topics {
             let name = topic.name.as_ref().map_or("", |name| name.as_str());
@@ -139,7 +139,7 @@ impl BrokerState {
         broken
     }
 
-    pub fn check_join(&mut self, group: String, response: &JoinGroupResponse) -> Vec<BrokenRule> {
+    pub fn check_join(&mut self, group: String, response: &JoinGroupResponse) -> Vec<BrokenInvariant> {
         let mut broken = Vec::new();
         if response.leader != response.member_id && !response.members.is_empty() {
             let details = format!("{} of {group} got the list, but does not lead", response.member_id);

@@ -1,4 +1,5 @@
-//! Committed offsets: only current members may commit (rule 35), and each group gets back what it committed (rule 36).
+//! Committed offsets: only current members may commit (invariant 35), and each group gets back what it committed
+//! (invariant 36).
 
 use bytes::Bytes;
 use shore_base::{Instant, NodeId};
@@ -8,7 +9,7 @@ use shore_wire::messages::{
     OffsetCommitRequest, OffsetCommitResponse, OffsetFetchRequest, OffsetFetchResponse, TxnOffsetCommitRequest,
 };
 
-use super::{BrokenRule, OffsetKey, WireChecker};
+use super::{BrokenInvariant, OffsetKey, WireChecker};
 
 /// What a group committed for one partition.
 #[derive(Clone, Debug, Default)]
@@ -82,7 +83,11 @@ impl WireChecker {
         }
     }
 
-    pub(super) fn check_commit(&mut self, request: &CommitRequest, response: &OffsetCommitResponse) -> Vec<BrokenRule> {
+    pub(super) fn check_commit(
+        &mut self,
+        request: &CommitRequest,
+        response: &OffsetCommitResponse,
+    ) -> Vec<BrokenInvariant> {
         let mut broken = Vec::new();
         let group = &request.group;
         for topic in &response.topics {
@@ -112,7 +117,11 @@ impl WireChecker {
         broken
     }
 
-    pub(super) fn check_committed_offsets(&mut self, group: &str, response: &OffsetFetchResponse) -> Vec<BrokenRule> {
+    pub(super) fn check_committed_offsets(
+        &mut self,
+        group: &str,
+        response: &OffsetFetchResponse,
+    ) -> Vec<BrokenInvariant> {
         let mut found = Vec::new();
         // Since version 8 the response is grouped by group.
         for group in response.groups.iter().filter(|group| group.error_code == 0) {

@@ -1,5 +1,5 @@
-//! Fetched records: they never change (rule 8), a client with a stale leader epoch gets none (rule 18), and none are
-//! older than the log's start (rule 49).
+//! Fetched records: they never change (invariant 8), a client with a stale leader epoch gets none (invariant 18), and
+//! none are older than the log's start (invariant 49).
 
 use shore_base::{NodeId, Uuid};
 use shore_wire::batch::{BatchView, batches};
@@ -9,7 +9,7 @@ use shore_wire::messages::{FetchRequest, FetchResponse};
 use std::collections::BTreeMap;
 
 use super::produce::records;
-use super::{BrokenRule, WireChecker};
+use super::{BrokenInvariant, WireChecker};
 
 const STALE_EPOCH: &str = "18: clients with a stale leader epoch get no records";
 const LOG_START: &str = "49: no fetch returns records from before the log's start";
@@ -62,7 +62,7 @@ impl WireChecker {
         node: NodeId,
         request: &FetchRequestState,
         response: FetchResponse,
-    ) -> Vec<BrokenRule> {
+    ) -> Vec<BrokenInvariant> {
         let mut broken = Vec::new();
         for topic in response.responses {
             let name = topic.topic.as_str();
@@ -94,7 +94,7 @@ impl WireChecker {
         request: &FetchRequestState,
         key: (Uuid, i32),
         response: &PartitionData,
-    ) -> Vec<BrokenRule> {
+    ) -> Vec<BrokenInvariant> {
         let records = response.records.as_deref().unwrap_or_default();
         let mut broken = Vec::new();
         let name = self.topics.name(key.0).unwrap_or_default();

@@ -3,7 +3,7 @@
 use shore_base::NodeId;
 use shore_wire::messages::{ListOffsetsRequest, ListOffsetsResponse};
 
-use super::{BrokenRule, TopicAndPartition, WireChecker};
+use super::{BrokenInvariant, TopicAndPartition, WireChecker};
 
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
@@ -41,7 +41,7 @@ impl WireChecker {
         node: NodeId,
         requested: &[RequestedOffset],
         response: &ListOffsetsResponse,
-    ) -> Vec<BrokenRule> {
+    ) -> Vec<BrokenInvariant> {
         let mut broken = Vec::new();
         for topic in response.topics.iter().filter(|topic| !self.topics.changes(topic.name.as_str()).deleted) {
             for result in topic.partitions.iter().filter(|result| result.error_code == 0) {

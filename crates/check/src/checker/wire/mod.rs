@@ -1,4 +1,4 @@
-//! Rules about requests and responses: every response must agree with the earlier ones.
+//! Invariants about requests and responses: every response must agree with the earlier ones.
 
 mod broker;
 mod commits;
@@ -27,7 +27,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::groups::{Claim, OffsetsRetention};
 use super::topics::{OffsetKey, TopicAndPartition, Topics};
 use super::transaction_logs::TransactionLogChecker;
-use super::{BrokenRule, OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use super::{BrokenInvariant, OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use broker::BrokerState;
 use commits::{CommitRequest, Commits};
 use fetch::FetchRequestState;
@@ -78,7 +78,7 @@ struct PendingRequest {
     details: RequestDetails,
 }
 
-/// What the rules need to know about a request when its response arrives.
+/// What the invariants need to know about a request when its response arrives.
 enum RequestDetails {
     DeleteRecords,
     EndTxn {
@@ -106,8 +106,8 @@ enum RequestDetails {
     },
     Produce(ProducedBatches),
     SyncGroup {
-        /// The rule that the leader's assignment breaks if the coordinator accepts it.
-        broken: Option<BrokenRule>,
+        /// The invariant that the leader's assignment breaks if the coordinator accepts it.
+        broken: Option<BrokenInvariant>,
     },
 }
 
@@ -121,7 +121,7 @@ impl WireChecker {
         }
     }
 
-    /// Returns `None` if no rule checks the response.
+    /// Returns `None` if no invariant checks the response.
     fn read_request(
         &mut self,
         node: NodeId,
@@ -198,7 +198,7 @@ impl WireChecker {
         })
     }
 
-    pub fn check_response(&mut self, node: NodeId, at: Instant, conn: ConnId, frame: &Bytes) -> Vec<BrokenRule> {
+    pub fn check_response(&mut self, node: NodeId, at: Instant, conn: ConnId, frame: &Bytes) -> Vec<BrokenInvariant> {
         self.last_acknowledged.clear();
         let Some(id) = response_correlation_id(frame) else { return Vec::new() };
         let appended = self.appended.remove(&(conn, id)).unwrap_or_default();
@@ -214,7 +214,7 @@ impl WireChecker {
         request: PendingRequest,
         frame: &Bytes,
         appended: &BTreeMap<TopicAndPartition, i64>,
-    ) -> Result<Vec<BrokenRule>, BrokenRule> {
+    ) -> Result<Vec<BrokenInvariant>, BrokenInvariant> {
         let PendingRequest { api, version, details } = request;
         let encoded = EncodedResponse { api, version, frame };
         Ok(match details {
@@ -317,7 +317,7 @@ impl WireChecker {
     }
 
     /// Checks the topics of a running node.
-    pub fn check_topics(&mut self, node: NodeId, topics: &[TopicView]) -> Vec<BrokenRule> {
+    pub fn check_topics(&mut self, node: NodeId, topics: &[TopicView]) -> Vec<BrokenInvariant> {
         let mut broken = Vec::new();
         let current: BTreeSet<Uuid> = topics.iter().map(|topic| topic.id).collect();
         let missing: Vec<Uuid> = self.broker(node).topics.difference(&current).copied().collect();
@@ -373,7 +373,7 @@ impl WireChecker {
     }
 
     /// Checks the groups of a running node. `now` and `wall` are readings of the node's clock.
-    pub fn check_groups(&mut self, now: Instant, wall: WallTime, view: &NodeView) -> Vec<BrokenRule> {
+    pub fn check_groups(&mut self, now: Instant, wall: WallTime, view: &NodeView) -> Vec<BrokenInvariant> {
         let broker = self.brokers.entry(view.node_id).or_insert_with(|| BrokerState::new(self.offsets_retention));
         broker.groups.check_groups(now, wall, view, &self.topics)
     }
@@ -439,7 +439,7 @@ impl WireChecker {
         }
     }
 
-    fn check_producer_id(&mut self, response: &InitProducerIdResponse) -> Option<BrokenRule> {
+    fn check_producer_id(&mut self, response: &InitProducerIdResponse) -> Option<BrokenInvariant> {
         let is_new = response.error_code == 0 && response.producer_epoch == 0;
         (is_new && !self.producer_ids.insert(response.producer_id))
             .then(|| ("29: producer ids are unique", format!("{} was returned twice", response.producer_id)))
@@ -476,7 +476,7 @@ struct EncodedResponse<'a> {
 }
 
 impl EncodedResponse<'_> {
-    fn decode<S: KafkaResponse>(&self) -> Result<S, BrokenRule> {
+    fn decode<S: KafkaResponse>(&self) -> Result<S, BrokenInvariant> {
         match decode_response(self.frame.clone(), self.version) {
             Ok((_, response)) => Ok(response),
             Err(_) => {

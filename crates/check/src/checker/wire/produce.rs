@@ -1,5 +1,5 @@
-//! Produced records: each offset is used once (rule 2), acks=all waits until the records are committed (rule 10), and
-//! an error tells whether the records are in the log (rule 11).
+//! Produced records: each offset is used once (invariant 2), acks=all waits until the records are committed (invariant
+//! 10), and an error tells whether the records are in the log (invariant 11).
 
 use bytes::Bytes;
 use shore_base::{NodeId, Uuid};
@@ -10,9 +10,9 @@ use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use super::broker::BrokerState;
-use super::{BrokenRule, TopicAndPartition, WireChecker};
+use super::{BrokenInvariant, TopicAndPartition, WireChecker};
 
-/// The largest decompressed batch that the rules inspect.
+/// The largest decompressed batch that the invariants inspect.
 const MAX_BATCH_BYTES: usize = 64 << 20;
 
 pub(super) struct ProducedBatches {
@@ -45,7 +45,7 @@ impl WireChecker {
         request: &ProducedBatches,
         appended: &BTreeMap<TopicAndPartition, i64>,
         response: &ProduceResponse,
-    ) -> Vec<BrokenRule> {
+    ) -> Vec<BrokenInvariant> {
         let mut broken = Vec::new();
         for topic in &response.responses {
             let name = self.topic_name(topic.name.as_str(), topic.topic_id.to_bytes());
@@ -97,7 +97,7 @@ impl WireChecker {
         topic_partition: &TopicAndPartition,
         base_offset: i64,
         records: &[RecordContent],
-    ) -> Option<BrokenRule> {
+    ) -> Option<BrokenInvariant> {
         for (offset, RecordContent { value, hash, .. }) in (base_offset..).zip(records) {
             let acknowledged = self.acknowledged.entry((id, topic_partition.1)).or_default();
             let before = acknowledged.entry(offset).or_insert_with(|| value.clone());
@@ -116,7 +116,7 @@ impl WireChecker {
     }
 
     /// Compares a record with its earlier hash: its key, value and headers never change.
-    pub(super) fn check_content(&mut self, at: (Uuid, i32), offset: i64, hash: u64) -> Option<BrokenRule> {
+    pub(super) fn check_content(&mut self, at: (Uuid, i32), offset: i64, hash: u64) -> Option<BrokenInvariant> {
         let before = *self.contents.entry(at).or_default().entry(offset).or_insert(hash);
         (before != hash).then(|| {
             let topic = self.topics.name(at.0).unwrap_or_default();
@@ -133,7 +133,7 @@ impl BrokerState {
         topic_partition: &TopicAndPartition,
         code: i16,
         appended: Option<i64>,
-    ) -> Option<BrokenRule> {
+    ) -> Option<BrokenInvariant> {
         let (name, partition) = topic_partition;
         let error = ErrorCode::from_code(code)?;
         match (error, appended) {

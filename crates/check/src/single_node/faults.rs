@@ -4,7 +4,7 @@ use core::time::Duration;
 use shore_base::NodeId;
 use shore_sim::{Action, LinkAction, LinkEnd, NodeAction};
 
-use crate::workloads::Plan;
+use super::workloads::Plan;
 
 /// The name of the cluster's admin client, which sends the requests of [`Action::Admin`].
 pub(crate) const ADMIN: &str = "admin";

@@ -1,7 +1,7 @@
 //! What the clients of a run do. A seed selects some of these workloads, and they share one node.
 //!
-//! A workload plans its topics, its clients and their actions for the first 20 seconds. `run` does the rest: it waits
-//! until all producers have finished and all groups have no lag, and checks the logs.
+//! A workload plans its topics, its clients and their actions for the first 20 seconds. The scenario does the rest: it
+//! waits until all producers have finished and all groups have no lag, and checks the logs.
 
 mod groups;
 mod orders;

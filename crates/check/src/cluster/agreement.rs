@@ -1,4 +1,4 @@
-//! Rules that compare the nodes with each other, from the views of all running nodes.
+//! Invariants that compare the nodes with each other, from the views of all running nodes.
 
 use std::collections::BTreeMap;
 
@@ -9,10 +9,10 @@ use shore_log::BatchHeader;
 use shore_sim::{Action, Event, EventKind, NodeAction};
 
 use super::{Partition, partitions_of};
-use crate::checker::BrokenRule;
+use crate::checker::BrokenInvariant;
 
 #[derive(Default)]
-pub(super) struct Rules {
+pub(super) struct AgreementChecker {
     /// The leader of each leader epoch.
     leaders: BTreeMap<(Partition, i32), i32>,
     /// The controller of each epoch.
@@ -25,8 +25,8 @@ pub(super) struct Rules {
     committed: BTreeMap<Partition, BTreeMap<i64, BatchHeader>>,
 }
 
-impl Rules {
-    pub fn observe(&mut self, event: &Event) -> Option<BrokenRule> {
+impl AgreementChecker {
+    pub fn observe(&mut self, event: &Event) -> Option<BrokenInvariant> {
         if let EventKind::NodeStarted { node } = &event.kind {
             self.epochs.insert(*node, self.stored_epochs.get(node).copied().unwrap_or(0));
         }
@@ -39,7 +39,7 @@ impl Rules {
     }
 
     /// Checks the state of all running nodes. Call this periodically during a run.
-    pub fn check(&mut self, views: &[NodeView]) -> Vec<BrokenRule> {
+    pub fn check(&mut self, views: &[NodeView]) -> Vec<BrokenInvariant> {
         let mut broken = Vec::new();
         for view in views {
             let epoch = self.epochs.entry(view.node_id).or_default();
@@ -67,8 +67,13 @@ impl Rules {
         broken
     }
 
-    /// Rules 3 and 12.
-    fn check_leader(&mut self, partition_name: &str, key: Partition, partition: &PartitionView) -> Option<BrokenRule> {
+    /// Invariants 3 and 12.
+    fn check_leader(
+        &mut self,
+        partition_name: &str,
+        key: Partition,
+        partition: &PartitionView,
+    ) -> Option<BrokenInvariant> {
         let PartitionView { leader, leader_epoch: epoch, isr, replicas, .. } = partition;
         if *leader < 0 {
             return None;
@@ -84,14 +89,14 @@ impl Rules {
         })
     }
 
-    /// Rule 6: all replicas have the same committed records, and they never change.
+    /// Invariant 6: all replicas have the same committed records, and they never change.
     fn check_committed(
         &mut self,
         node: NodeId,
         partition_name: &str,
         key: Partition,
         log: &LogView,
-    ) -> Option<BrokenRule> {
+    ) -> Option<BrokenInvariant> {
         let committed = self.committed.entry(key).or_default();
         for batch in log.batches.iter().filter(|batch| batch.last_offset < log.high_watermark) {
             let recorded = committed.entry(batch.base_offset).or_insert(*batch);
@@ -104,8 +109,8 @@ impl Rules {
     }
 }
 
-/// Rule 23: brokers that have read the metadata log up to the same offset have the same metadata.
-fn compare_metadata(views: &[NodeView]) -> Option<BrokenRule> {
+/// Invariant 23: brokers that have read the metadata log up to the same offset have the same metadata.
+fn compare_metadata(views: &[NodeView]) -> Option<BrokenInvariant> {
     let mut first_at: BTreeMap<i64, &NodeView> = BTreeMap::new();
     for view in views.iter().filter(|view| !view.topics.is_empty()) {
         let other = *first_at.entry(view.metadata_end).or_insert(view);

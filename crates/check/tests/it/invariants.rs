@@ -1,4 +1,4 @@
-//! Tests of the checker: every rule must report violations, and accept valid behaviour.
+//! Tests of the checker: every invariant must report violations, and accept valid behaviour.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -43,13 +43,13 @@ const NODE: NodeId = NodeId(1);
 
 /// Sends synthetic events to a checker, as if a cluster had the topic `t` with one partition and the group `g`.
 #[derive(Default)]
-struct Scenario {
+struct Fixture {
     checker: Checker,
     now: Instant,
     correlation_id: i32,
 }
 
-impl Scenario {
+impl Fixture {
     fn advance(&mut self, seconds: u64) {
         self.now = self.now + Duration::from_secs(seconds);
     }
@@ -97,9 +97,9 @@ impl Scenario {
         self.checker.check_node(self.now, wall, view);
     }
 
-    /// The numbers of the rules that were broken.
-    fn broken_rules(&self) -> Vec<&str> {
-        self.checker.violations().iter().filter_map(|violation| violation.rule.split(':').next()).collect()
+    /// The numbers of the invariants that were broken.
+    fn broken_invariants(&self) -> Vec<&str> {
+        self.checker.violations().iter().filter_map(|violation| violation.invariant.split(':').next()).collect()
     }
 }
 
@@ -128,12 +128,12 @@ fn appended(last_offset: i64) -> NodeEvent {
 }
 
 /// A client sends a batch to `t-0`. The node appends it or not, and responds without an offset.
-fn produce(scenario: &mut Scenario, appends: bool, error: ErrorCode) {
-    produce_at(scenario, &["value"], appends.then_some(0), -1, error);
+fn produce(fixture: &mut Fixture, appends: bool, error: ErrorCode) {
+    produce_at(fixture, &["value"], appends.then_some(0), -1, error);
 }
 
 /// A client sends records to `t-0`. The node appends them at `appended_at` and responds with the offset `base_offset`.
-fn produce_at(scenario: &mut Scenario, values: &[&str], appended_at: Option<i64>, base_offset: i64, error: ErrorCode) {
+fn produce_at(fixture: &mut Fixture, values: &[&str], appended_at: Option<i64>, base_offset: i64, error: ErrorCode) {
     let mut batch = BatchBuilder::new(BatchOptions::default());
     for value in values {
         batch.append(1, None, Some(value.as_bytes()), []);
@@ -143,17 +143,17 @@ fn produce_at(scenario: &mut Scenario, values: &[&str], appended_at: Option<i64>
         topic.name = "t".into();
         topic.partition_data = vec![data];
     });
-    scenario.send_request(
+    fixture.send_request(
         9,
         &with(|request: &mut ProduceRequest| {
             request.acks = -1;
             request.topic_data = vec![topic];
         }),
     );
-    let correlation_id = scenario.correlation_id;
+    let correlation_id = fixture.correlation_id;
     let api = ApiKey::Produce;
     let client_id = String::new();
-    scenario.observe_node(NodeEvent::RequestReceived {
+    fixture.observe_node(NodeEvent::RequestReceived {
         conn: CONN,
         api,
         version: 9,
@@ -162,11 +162,11 @@ fn produce_at(scenario: &mut Scenario, values: &[&str], appended_at: Option<i64>
         bytes: 1,
     });
     if let Some(offset) = appended_at {
-        scenario.observe_node(appended(offset + values.len() as i64 - 1));
+        fixture.observe_node(appended(offset + values.len() as i64 - 1));
     }
     if error == ErrorCode::None {
         let to = base_offset + values.len() as i64;
-        scenario.observe_node(NodeEvent::HighWatermarkMoved { topic: "t".into(), partition: 0, from: 0, to });
+        fixture.observe_node(NodeEvent::HighWatermarkMoved { topic: "t".into(), partition: 0, from: 0, to });
     }
     let partition_response = with(|partition: &mut PartitionProduceResponse| {
         partition.error_code = error.code();
@@ -176,79 +176,79 @@ fn produce_at(scenario: &mut Scenario, values: &[&str], appended_at: Option<i64>
         topic.name = "t".into();
         topic.partition_responses = vec![partition_response];
     });
-    scenario.send_response(9, &with(|response: &mut ProduceResponse| response.responses = vec![topic]));
+    fixture.send_response(9, &with(|response: &mut ProduceResponse| response.responses = vec![topic]));
 }
 
 #[test]
-fn rule_2_each_offset_is_used_once() {
+fn invariant_2_each_offset_is_used_once() {
     for (second, expected) in [(1, &[][..]), (0, &["2"])] {
-        let mut scenario = Scenario::default();
-        scenario.create_topic(1);
-        produce_at(&mut scenario, &["a"], Some(0), 0, ErrorCode::None);
+        let mut fixture = Fixture::default();
+        fixture.create_topic(1);
+        produce_at(&mut fixture, &["a"], Some(0), 0, ErrorCode::None);
         // A retry of the same record gets the same offset.
-        produce_at(&mut scenario, &["a"], None, 0, ErrorCode::None);
-        produce_at(&mut scenario, &["b"], Some(second), second, ErrorCode::None);
-        assert_eq!(scenario.broken_rules(), expected);
+        produce_at(&mut fixture, &["a"], None, 0, ErrorCode::None);
+        produce_at(&mut fixture, &["b"], Some(second), second, ErrorCode::None);
+        assert_eq!(fixture.broken_invariants(), expected);
     }
 }
 
 #[test]
-fn rule_2_a_recreated_topic_uses_its_offsets_again() {
-    let mut scenario = Scenario::default();
-    scenario.create_topic(1);
-    produce_at(&mut scenario, &["a"], Some(0), 0, ErrorCode::None);
-    scenario.act("delete-topic name=t");
-    scenario.observe_node(NodeEvent::TopicDeleted { topic: "t".into(), id: Uuid([1; 16]) });
-    scenario.create_topic(2);
-    produce_at(&mut scenario, &["b"], Some(0), 0, ErrorCode::None);
-    scenario.finish(&[(0, "b")]);
-    assert_eq!(scenario.broken_rules(), [""; 0]);
+fn invariant_2_a_recreated_topic_uses_its_offsets_again() {
+    let mut fixture = Fixture::default();
+    fixture.create_topic(1);
+    produce_at(&mut fixture, &["a"], Some(0), 0, ErrorCode::None);
+    fixture.act("delete-topic name=t");
+    fixture.observe_node(NodeEvent::TopicDeleted { topic: "t".into(), id: Uuid([1; 16]) });
+    fixture.create_topic(2);
+    produce_at(&mut fixture, &["b"], Some(0), 0, ErrorCode::None);
+    fixture.finish(&[(0, "b")]);
+    assert_eq!(fixture.broken_invariants(), [""; 0]);
 }
 
 #[test]
-fn rule_6_acknowledged_records_are_kept() {
+fn invariant_6_acknowledged_records_are_kept() {
     for (read, expected) in
         [(&[(0, "a"), (1, "b")][..], &[][..]), (&[(0, "a")], &["6", "39"]), (&[(0, "a"), (1, "c")], &["6"])]
     {
-        let mut scenario = Scenario::default();
-        scenario.create_topic(1);
-        produce_at(&mut scenario, &["a", "b"], Some(0), 0, ErrorCode::None);
-        consume(&mut scenario, read);
-        scenario.finish(read);
-        assert_eq!(scenario.broken_rules(), expected, "{read:?}");
+        let mut fixture = Fixture::default();
+        fixture.create_topic(1);
+        produce_at(&mut fixture, &["a", "b"], Some(0), 0, ErrorCode::None);
+        consume(&mut fixture, read);
+        fixture.finish(read);
+        assert_eq!(fixture.broken_invariants(), expected, "{read:?}");
     }
 }
 
 #[test]
-fn rule_6_topics_exist_until_they_are_deleted() {
+fn invariant_6_topics_exist_until_they_are_deleted() {
     for (deletes, expected) in [(true, &[][..]), (false, &["6"])] {
-        let mut scenario = Scenario::default();
-        scenario.create_topic(1);
+        let mut fixture = Fixture::default();
+        fixture.create_topic(1);
         if deletes {
-            scenario.act("delete-topic name=t");
+            fixture.act("delete-topic name=t");
         }
-        scenario.check_node(&empty_node());
-        assert_eq!(scenario.broken_rules(), expected);
+        fixture.check_node(&empty_node());
+        assert_eq!(fixture.broken_invariants(), expected);
     }
 }
 
 #[test]
-fn rule_48_the_memory_ceiling_deletes_no_records_of_internal_and_compacted_topics() {
+fn invariant_48_the_memory_ceiling_deletes_no_records_of_internal_and_compacted_topics() {
     for (topic, expected) in [("t", &[][..]), ("compacted", &["48"]), ("__consumer_offsets", &["48"])] {
-        let mut scenario = Scenario::default();
-        scenario.checker.allow_memory_ceiling();
-        scenario.act("create-topic name=compacted config.cleanup.policy=compact");
-        scenario.observe_node(NodeEvent::LogStartMoved { topic: topic.into(), partition: 0, from: 0, to: 5 });
-        assert_eq!(scenario.broken_rules(), expected, "{topic}");
+        let mut fixture = Fixture::default();
+        fixture.checker.allow_memory_ceiling();
+        fixture.act("create-topic name=compacted config.cleanup.policy=compact");
+        fixture.observe_node(NodeEvent::LogStartMoved { topic: topic.into(), partition: 0, from: 0, to: 5 });
+        assert_eq!(fixture.broken_invariants(), expected, "{topic}");
     }
 }
 
 /// A member of `g` gets these records of `t-0`.
-fn consume(scenario: &mut Scenario, records: &[(i64, &'static str)]) {
+fn consume(fixture: &mut Fixture, records: &[(i64, &'static str)]) {
     let actor = ActorId(1);
     let t0 = ("t".to_owned(), 0);
-    scenario.act("add-consumer name=m group=g topics=t");
-    scenario.observe(EventKind::ActorAdded { actor, name: "m".into() });
+    fixture.act("add-consumer name=m group=g topics=t");
+    fixture.observe(EventKind::ActorAdded { actor, name: "m".into() });
     let records: Vec<(i64, Option<Bytes>)> =
         records.iter().map(|(at, value)| (*at, Some(Bytes::from(*value)))).collect();
     for event in [
@@ -256,30 +256,30 @@ fn consume(scenario: &mut Scenario, records: &[(i64, &'static str)]) {
         ActorEvent::Positioned { topic: "t".into(), partition: 0, offset: 0, committed: false },
         ActorEvent::Consumed { topic: "t".into(), partition: 0, records },
     ] {
-        scenario.observe(EventKind::Actor { actor, event });
+        fixture.observe(EventKind::Actor { actor, event });
     }
 }
 
 #[test]
-fn rule_39_consumers_get_every_acknowledged_record() {
+fn invariant_39_consumers_get_every_acknowledged_record() {
     for (consumed, expected) in [(&[(0, "a"), (1, "b")][..], &[][..]), (&[(0, "a")], &["39"]), (&[], &["39", "39"])] {
-        let mut scenario = Scenario::default();
-        scenario.create_topic(1);
-        produce_at(&mut scenario, &["a", "b"], Some(0), 0, ErrorCode::None);
-        consume(&mut scenario, consumed);
-        scenario.finish(&[(0, "a"), (1, "b")]);
-        assert_eq!(scenario.broken_rules(), expected, "{consumed:?}");
+        let mut fixture = Fixture::default();
+        fixture.create_topic(1);
+        produce_at(&mut fixture, &["a", "b"], Some(0), 0, ErrorCode::None);
+        consume(&mut fixture, consumed);
+        fixture.finish(&[(0, "a"), (1, "b")]);
+        assert_eq!(fixture.broken_invariants(), expected, "{consumed:?}");
     }
 }
 
 #[test]
-fn rule_48_compaction_keeps_the_last_record_of_each_key() {
+fn invariant_48_compaction_keeps_the_last_record_of_each_key() {
     for (remaining, expected) in
         [(&[(2, "n-2")][..], &[][..]), (&[(1, "n-1"), (2, "n-2")], &[]), (&[(1, "n-1")], &["48"])]
     {
-        let mut scenario = Scenario::default();
-        scenario.act("create-topic name=t partitions=1 config.cleanup.policy=compact");
-        scenario.create_topic(1);
+        let mut fixture = Fixture::default();
+        fixture.act("create-topic name=t partitions=1 config.cleanup.policy=compact");
+        fixture.create_topic(1);
         let values = ["n-0", "n-1", "n-2"];
         let event = ActorEvent::Produced {
             topic: "t".into(),
@@ -287,10 +287,10 @@ fn rule_48_compaction_keeps_the_last_record_of_each_key() {
             values: values.map(Bytes::from).to_vec(),
             keys: vec![Some(Bytes::from("key")); 3],
         };
-        scenario.observe(EventKind::Actor { actor: ActorId(9), event });
-        produce_at(&mut scenario, &values, Some(0), 0, ErrorCode::None);
-        scenario.finish(remaining);
-        assert_eq!(scenario.broken_rules(), expected, "{remaining:?}");
+        fixture.observe(EventKind::Actor { actor: ActorId(9), event });
+        produce_at(&mut fixture, &values, Some(0), 0, ErrorCode::None);
+        fixture.finish(remaining);
+        assert_eq!(fixture.broken_invariants(), expected, "{remaining:?}");
     }
 }
 
@@ -341,17 +341,17 @@ fn leader(leader_epoch: i32, epochs: &[(i32, i64)], batch: (i64, i32)) -> NodeVi
 }
 
 #[test]
-fn rule_4_leader_epochs_never_fall() {
+fn invariant_4_leader_epochs_never_fall() {
     for (next_epoch, expected) in [(3, &[][..]), (2, &["4"])] {
-        let mut scenario = Scenario::default();
-        scenario.check_node(&leader(3, &[(2, 0)], (5, 2)));
-        scenario.check_node(&leader(next_epoch, &[(2, 0)], (5, 2)));
-        assert_eq!(scenario.broken_rules(), expected);
+        let mut fixture = Fixture::default();
+        fixture.check_node(&leader(3, &[(2, 0)], (5, 2)));
+        fixture.check_node(&leader(next_epoch, &[(2, 0)], (5, 2)));
+        assert_eq!(fixture.broken_invariants(), expected);
     }
 }
 
 #[test]
-fn rule_17_each_batch_has_the_leader_epoch_of_its_offset() {
+fn invariant_17_each_batch_has_the_leader_epoch_of_its_offset() {
     type Case<'a> = (i32, &'a [(i32, i64)], (i64, i32), &'a [&'a str]);
     let cases: [Case<'_>; 8] = [
         (3, &[(1, 0), (3, 10)], (9, 1), &[]),
@@ -364,14 +364,14 @@ fn rule_17_each_batch_has_the_leader_epoch_of_its_offset() {
         (3, &[(1, 10), (3, 10)], (9, 1), &["17"]),
     ];
     for (leader_epoch, epochs, batch, expected) in cases {
-        let mut scenario = Scenario::default();
-        scenario.check_node(&leader(leader_epoch, epochs, batch));
-        assert_eq!(scenario.broken_rules(), expected, "{epochs:?} with {batch:?}");
+        let mut fixture = Fixture::default();
+        fixture.check_node(&leader(leader_epoch, epochs, batch));
+        assert_eq!(fixture.broken_invariants(), expected, "{epochs:?} with {batch:?}");
     }
 }
 
 #[test]
-fn rule_18_clients_with_a_stale_leader_epoch_get_no_records() {
+fn invariant_18_clients_with_a_stale_leader_epoch_get_no_records() {
     for (request_epoch, has_records, diverging_epoch, expected) in [
         (3, true, -1, &[][..]),
         (-1, true, -1, &[]),
@@ -380,14 +380,14 @@ fn rule_18_clients_with_a_stale_leader_epoch_get_no_records() {
         (3, false, 2, &[]),
         (3, true, 2, &["18"]),
     ] {
-        let mut scenario = Scenario::default();
-        scenario.check_node(&leader(3, &[(1, 0)], (5, 1)));
+        let mut fixture = Fixture::default();
+        fixture.check_node(&leader(3, &[(1, 0)], (5, 1)));
         let topic = with(|topic: &mut FetchTopic| {
             topic.topic = "t".into();
             topic.partitions =
                 vec![with(|partition: &mut FetchPartition| partition.current_leader_epoch = request_epoch)];
         });
-        scenario.send_request(12, &with(|request: &mut FetchRequest| request.topics = vec![topic]));
+        fixture.send_request(12, &with(|request: &mut FetchRequest| request.topics = vec![topic]));
         let partition_response = with(|partition_response: &mut PartitionData| {
             partition_response.records = Some(if has_records { batch() } else { Bytes::new() });
             partition_response.diverging_epoch.epoch = diverging_epoch;
@@ -396,9 +396,9 @@ fn rule_18_clients_with_a_stale_leader_epoch_get_no_records() {
             topic.topic = "t".into();
             topic.partitions = vec![partition_response];
         });
-        scenario.send_response(12, &with(|response: &mut FetchResponse| response.responses = vec![topic]));
+        fixture.send_response(12, &with(|response: &mut FetchResponse| response.responses = vec![topic]));
         assert_eq!(
-            scenario.broken_rules(),
+            fixture.broken_invariants(),
             expected,
             "a request with epoch {request_epoch}, diverging epoch {diverging_epoch}"
         );
@@ -406,7 +406,7 @@ fn rule_18_clients_with_a_stale_leader_epoch_get_no_records() {
 }
 
 #[test]
-fn rule_24_broker_epochs_rise_with_each_start() {
+fn invariant_24_broker_epochs_rise_with_each_start() {
     let registered = |epoch| {
         let broker = BrokerView { id: 1, epoch, host: "n1".into(), port: 9092, is_fenced: false };
         NodeView { brokers: vec![broker], ..empty_node() }
@@ -414,23 +414,23 @@ fn rule_24_broker_epochs_rise_with_each_start() {
     for (restarts, epoch, expected) in
         [(false, 4, &[][..]), (false, 3, &["24"]), (true, 5, &[]), (true, 4, &["24"]), (true, 3, &["24"])]
     {
-        let mut scenario = Scenario::default();
-        scenario.observe(EventKind::NodeStarted { node: NODE });
-        scenario.check_node(&registered(4));
+        let mut fixture = Fixture::default();
+        fixture.observe(EventKind::NodeStarted { node: NODE });
+        fixture.check_node(&registered(4));
         if restarts {
-            scenario.observe(EventKind::NodeStarted { node: NODE });
+            fixture.observe(EventKind::NodeStarted { node: NODE });
         }
-        scenario.check_node(&registered(epoch));
-        assert_eq!(scenario.broken_rules(), expected, "epoch {epoch} after 4, restarted: {restarts}");
+        fixture.check_node(&registered(epoch));
+        assert_eq!(fixture.broken_invariants(), expected, "epoch {epoch} after 4, restarted: {restarts}");
     }
 }
 
 #[test]
-fn rule_49_deleted_records_stay_deleted() {
+fn invariant_49_deleted_records_stay_deleted() {
     for (error, expected) in [(ErrorCode::None, &["49"][..]), (ErrorCode::OffsetOutOfRange, &[])] {
-        let mut scenario = Scenario::default();
-        scenario.check_node(&leader(1, &[(1, 0)], (5, 1)));
-        scenario.send_request(2, &DeleteRecordsRequest::default());
+        let mut fixture = Fixture::default();
+        fixture.check_node(&leader(1, &[(1, 0)], (5, 1)));
+        fixture.send_request(2, &DeleteRecordsRequest::default());
         let partition = with(|partition: &mut DeleteRecordsPartitionResult| {
             partition.low_watermark = 7;
             partition.error_code = error.code();
@@ -439,36 +439,36 @@ fn rule_49_deleted_records_stay_deleted() {
             topic.name = "t".into();
             topic.partitions = vec![partition];
         });
-        scenario.send_response(2, &with(|response: &mut DeleteRecordsResponse| response.topics = vec![topic]));
+        fixture.send_response(2, &with(|response: &mut DeleteRecordsResponse| response.topics = vec![topic]));
         // The log still starts at 0.
-        scenario.check_node(&leader(1, &[(1, 0)], (5, 1)));
-        assert_eq!(scenario.broken_rules(), expected);
+        fixture.check_node(&leader(1, &[(1, 0)], (5, 1)));
+        assert_eq!(fixture.broken_invariants(), expected);
     }
 }
 
 #[test]
-fn rule_49_only_a_crash_may_bring_deleted_records_back() {
+fn invariant_49_only_a_crash_may_bring_deleted_records_back() {
     for (crashes, expected) in [(true, &[][..]), (false, &["49"])] {
-        let mut scenario = Scenario::default();
-        scenario.check_node(&leader(1, &[(1, 0)], (5, 1)));
-        scenario.send_request(2, &DeleteRecordsRequest::default());
+        let mut fixture = Fixture::default();
+        fixture.check_node(&leader(1, &[(1, 0)], (5, 1)));
+        fixture.send_request(2, &DeleteRecordsRequest::default());
         let partition = with(|partition: &mut DeleteRecordsPartitionResult| partition.low_watermark = 7);
         let topic = with(|topic: &mut DeleteRecordsTopicResult| {
             topic.name = "t".into();
             topic.partitions = vec![partition];
         });
-        scenario.send_response(2, &with(|response: &mut DeleteRecordsResponse| response.topics = vec![topic]));
-        scenario.observe(match crashes {
+        fixture.send_response(2, &with(|response: &mut DeleteRecordsResponse| response.topics = vec![topic]));
+        fixture.observe(match crashes {
             true => EventKind::NodeKilled { node: NODE, reason: "killed" },
             false => EventKind::NodeStopped { node: NODE },
         });
-        scenario.check_node(&leader(1, &[(1, 0)], (5, 1)));
-        assert_eq!(scenario.broken_rules(), expected);
+        fixture.check_node(&leader(1, &[(1, 0)], (5, 1)));
+        assert_eq!(fixture.broken_invariants(), expected);
     }
 }
 
 #[test]
-fn rule_11_an_error_tells_whether_the_records_are_in_the_log() {
+fn invariant_11_an_error_tells_whether_the_records_are_in_the_log() {
     let cases: [(bool, ErrorCode, &[&str]); 6] = [
         (true, ErrorCode::RequestTimedOut, &[]),
         (false, ErrorCode::RequestTimedOut, &["11"]),
@@ -478,19 +478,19 @@ fn rule_11_an_error_tells_whether_the_records_are_in_the_log() {
         (true, ErrorCode::KafkaStorageError, &[]),
     ];
     for (appends, error, expected) in cases {
-        let mut scenario = Scenario::default();
-        produce(&mut scenario, appends, error);
-        assert_eq!(scenario.broken_rules(), expected, "{}, appended: {appends}", error.name());
+        let mut fixture = Fixture::default();
+        produce(&mut fixture, appends, error);
+        assert_eq!(fixture.broken_invariants(), expected, "{}, appended: {appends}", error.name());
     }
 }
 
 #[test]
-fn rule_12_the_leader_is_in_the_isr_and_the_isr_consists_of_replicas() {
+fn invariant_12_the_leader_is_in_the_isr_and_the_isr_consists_of_replicas() {
     for (leader, isr, broken) in
         [(1, vec![1], 0), (1, vec![], 1), (2, vec![1], 1), (1, vec![1, 3], 1), (-1, vec![1], 0)]
     {
-        let mut scenario = Scenario::default();
-        scenario.send_request(9, &MetadataRequest::default());
+        let mut fixture = Fixture::default();
+        fixture.send_request(9, &MetadataRequest::default());
         let partition = with(|partition: &mut MetadataResponsePartition| {
             partition.leader_id = leader;
             partition.isr_nodes = isr;
@@ -500,13 +500,13 @@ fn rule_12_the_leader_is_in_the_isr_and_the_isr_consists_of_replicas() {
             topic.name = Some("t".into());
             topic.partitions = vec![partition];
         });
-        scenario.send_response(9, &with(|response: &mut MetadataResponse| response.topics = vec![topic]));
-        assert_eq!(scenario.broken_rules(), vec!["12"; broken]);
+        fixture.send_response(9, &with(|response: &mut MetadataResponse| response.topics = vec![topic]));
+        assert_eq!(fixture.broken_invariants(), vec!["12"; broken]);
     }
 }
 
 #[test]
-fn rule_49_no_fetch_returns_records_from_before_the_logs_start() {
+fn invariant_49_no_fetch_returns_records_from_before_the_logs_start() {
     let cases: [(i64, ErrorCode, bool, &[&str]); 5] = [
         (5, ErrorCode::None, false, &[]),
         (4, ErrorCode::OffsetOutOfRange, false, &[]),
@@ -516,15 +516,15 @@ fn rule_49_no_fetch_returns_records_from_before_the_logs_start() {
         (4, ErrorCode::None, true, &["49", "49"]),
     ];
     for (offset, error, has_records, expected) in cases {
-        let mut scenario = Scenario::default();
-        scenario.create_topic(1);
-        scenario.observe_node(NodeEvent::HighWatermarkMoved { topic: "t".into(), partition: 0, from: 0, to: 9 });
-        scenario.observe_node(NodeEvent::LogStartMoved { topic: "t".into(), partition: 0, from: 0, to: 5 });
+        let mut fixture = Fixture::default();
+        fixture.create_topic(1);
+        fixture.observe_node(NodeEvent::HighWatermarkMoved { topic: "t".into(), partition: 0, from: 0, to: 9 });
+        fixture.observe_node(NodeEvent::LogStartMoved { topic: "t".into(), partition: 0, from: 0, to: 5 });
         let topic = with(|topic: &mut FetchTopic| {
             topic.topic = "t".into();
             topic.partitions = vec![with(|partition: &mut FetchPartition| partition.fetch_offset = offset)];
         });
-        scenario.send_request(11, &with(|request: &mut FetchRequest| request.topics = vec![topic]));
+        fixture.send_request(11, &with(|request: &mut FetchRequest| request.topics = vec![topic]));
         let partition_response = with(|partition_response: &mut PartitionData| {
             partition_response.error_code = error.code();
             partition_response.records = Some(if has_records { batch() } else { Bytes::new() });
@@ -533,8 +533,8 @@ fn rule_49_no_fetch_returns_records_from_before_the_logs_start() {
             topic.topic = "t".into();
             topic.partitions = vec![partition_response];
         });
-        scenario.send_response(11, &with(|response: &mut FetchResponse| response.responses = vec![topic]));
-        assert_eq!(scenario.broken_rules(), expected, "a fetch from {offset}, {}", error.name());
+        fixture.send_response(11, &with(|response: &mut FetchResponse| response.responses = vec![topic]));
+        assert_eq!(fixture.broken_invariants(), expected, "a fetch from {offset}, {}", error.name());
     }
 }
 
@@ -587,7 +587,7 @@ fn topic() -> TopicView {
 }
 
 #[test]
-fn rule_32_assignments_are_complete_and_even() {
+fn invariant_32_assignments_are_complete_and_even() {
     type Members<'a> = &'a [(&'a str, &'a [i32])];
     let cases: [(&str, Members<'_>, &[&str]); 6] = [
         ("range", &[("a", &[0, 1, 2, 3]), ("b", &[])], &[]),
@@ -598,17 +598,17 @@ fn rule_32_assignments_are_complete_and_even() {
         ("sticky", &[("a", &[0, 1, 2, 3]), ("b", &[])], &["32"]),
     ];
     for (protocol, members, expected) in cases {
-        let mut scenario = Scenario::default();
-        scenario.check_node(&group(StateName::Stable, "range", &[("a", &[0, 1, 2, 3])]));
-        scenario.check_node(&group(StateName::CompletingRebalance, protocol, &[("a", &[]), ("b", &[])]));
-        assert_eq!(scenario.broken_rules(), [""; 0], "during a rebalance, members may have no partitions");
-        scenario.check_node(&group(StateName::Stable, protocol, members));
-        assert_eq!(scenario.broken_rules(), expected, "{protocol} {members:?}");
+        let mut fixture = Fixture::default();
+        fixture.check_node(&group(StateName::Stable, "range", &[("a", &[0, 1, 2, 3])]));
+        fixture.check_node(&group(StateName::CompletingRebalance, protocol, &[("a", &[]), ("b", &[])]));
+        assert_eq!(fixture.broken_invariants(), [""; 0], "during a rebalance, members may have no partitions");
+        fixture.check_node(&group(StateName::Stable, protocol, members));
+        assert_eq!(fixture.broken_invariants(), expected, "{protocol} {members:?}");
     }
 }
 
 #[test]
-fn rule_32_partitions_that_move_in_a_cooperative_group_have_no_owner_for_a_while() {
+fn invariant_32_partitions_that_move_in_a_cooperative_group_have_no_owner_for_a_while() {
     let replaced =
         || GroupEvent::MemberReplaced { group: "g".into(), instance: "i".into(), old: "a".into(), new: "b".into() };
     let started =
@@ -622,26 +622,26 @@ fn rule_32_partitions_that_move_in_a_cooperative_group_have_no_owner_for_a_while
         (61, &[replaced(), started()], &["32"], false),
     ];
     for (seconds, events, expected, is_stuck) in cases {
-        let mut scenario = Scenario::default();
-        scenario.check_node(&group(StateName::Stable, "range", &[("a", &[0, 1, 2, 3])]));
+        let mut fixture = Fixture::default();
+        fixture.check_node(&group(StateName::Stable, "range", &[("a", &[0, 1, 2, 3])]));
         for event in events {
-            scenario.observe_node(NodeEvent::Group(event.clone()));
+            fixture.observe_node(NodeEvent::Group(event.clone()));
         }
         for _ in 0..2 {
             let mut node = group(StateName::Stable, "cooperative-sticky", &[("b", &[0, 1, 2])]);
             // A member with a pending request does not time out.
             node.groups[0].members[0].awaits_sync = true;
-            scenario.check_node(&node);
-            scenario.advance(seconds);
+            fixture.check_node(&node);
+            fixture.advance(seconds);
         }
-        assert_eq!(scenario.broken_rules(), expected, "after {seconds} s, {events:?}");
-        assert_eq!(!scenario.checker.stuck_groups().is_empty(), is_stuck);
+        assert_eq!(fixture.broken_invariants(), expected, "after {seconds} s, {events:?}");
+        assert_eq!(!fixture.checker.stuck_groups().is_empty(), is_stuck);
     }
 }
 
 /// The member `m` joins generation 3 of `g`. Its session timeout is 10 s, its rebalance timeout 30 s.
-fn join(scenario: &mut Scenario) {
-    scenario.send_request(
+fn join(fixture: &mut Fixture) {
+    fixture.send_request(
         5,
         &with(|request: &mut JoinGroupRequest| {
             request.group_id = "g".into();
@@ -650,7 +650,7 @@ fn join(scenario: &mut Scenario) {
             request.rebalance_timeout_ms = 30_000;
         }),
     );
-    scenario.send_response(
+    fixture.send_response(
         5,
         &with(|response: &mut JoinGroupResponse| {
             response.generation_id = 3;
@@ -659,56 +659,52 @@ fn join(scenario: &mut Scenario) {
     );
 }
 
-fn send_heartbeat(scenario: &mut Scenario) {
-    scenario.send_request(
+fn send_heartbeat(fixture: &mut Fixture) {
+    fixture.send_request(
         3,
         &with(|request: &mut HeartbeatRequest| {
             request.group_id = "g".into();
             request.member_id = "m".into();
         }),
     );
-    scenario.send_response(3, &HeartbeatResponse::default());
+    fixture.send_response(3, &HeartbeatResponse::default());
 }
 
-fn remove_member(scenario: &mut Scenario, reason: RemovalReason) {
-    scenario.observe_node(NodeEvent::Group(GroupEvent::MemberRemoved {
-        group: "g".into(),
-        member: "m".into(),
-        reason,
-    }));
+fn remove_member(fixture: &mut Fixture, reason: RemovalReason) {
+    fixture.observe_node(NodeEvent::Group(GroupEvent::MemberRemoved { group: "g".into(), member: "m".into(), reason }));
 }
 
 #[test]
-fn rule_34_members_are_not_removed_before_their_timeout() {
+fn invariant_34_members_are_not_removed_before_their_timeout() {
     for (seconds, expected) in [(10, &[][..]), (9, &["34"])] {
-        let mut scenario = Scenario::default();
-        join(&mut scenario);
-        scenario.advance(5);
-        send_heartbeat(&mut scenario);
-        scenario.advance(seconds);
-        remove_member(&mut scenario, RemovalReason::SessionTimeout);
-        assert_eq!(scenario.broken_rules(), expected, "{seconds} s after a heartbeat");
+        let mut fixture = Fixture::default();
+        join(&mut fixture);
+        fixture.advance(5);
+        send_heartbeat(&mut fixture);
+        fixture.advance(seconds);
+        remove_member(&mut fixture, RemovalReason::SessionTimeout);
+        assert_eq!(fixture.broken_invariants(), expected, "{seconds} s after a heartbeat");
     }
     for (seconds, removal_reason, expected) in [
         (30, RemovalReason::RebalanceTimeout, &[][..]),
         (29, RemovalReason::RebalanceTimeout, &["34"]),
         (29, RemovalReason::SyncTimeout, &["34"]),
     ] {
-        let mut scenario = Scenario::default();
-        join(&mut scenario);
+        let mut fixture = Fixture::default();
+        join(&mut fixture);
         let from = StateName::Stable;
         let to = StateName::PreparingRebalance;
         let reason = String::new();
-        scenario.observe_node(NodeEvent::Group(GroupEvent::StateChanged { group: "g".into(), from, to, reason }));
-        scenario.advance(seconds);
-        remove_member(&mut scenario, removal_reason);
-        assert_eq!(scenario.broken_rules(), expected, "{removal_reason:?} after {seconds} s");
+        fixture.observe_node(NodeEvent::Group(GroupEvent::StateChanged { group: "g".into(), from, to, reason }));
+        fixture.advance(seconds);
+        remove_member(&mut fixture, removal_reason);
+        assert_eq!(fixture.broken_invariants(), expected, "{removal_reason:?} after {seconds} s");
     }
     for (asks_to_leave, expected) in [(true, &[][..]), (false, &["34"])] {
-        let mut scenario = Scenario::default();
-        join(&mut scenario);
+        let mut fixture = Fixture::default();
+        join(&mut fixture);
         if asks_to_leave {
-            scenario.send_request(
+            fixture.send_request(
                 2,
                 &with(|request: &mut LeaveGroupRequest| {
                     request.group_id = "g".into();
@@ -716,43 +712,43 @@ fn rule_34_members_are_not_removed_before_their_timeout() {
                 }),
             );
         }
-        remove_member(&mut scenario, RemovalReason::Left);
-        assert_eq!(scenario.broken_rules(), expected);
+        remove_member(&mut fixture, RemovalReason::Left);
+        assert_eq!(fixture.broken_invariants(), expected);
     }
 }
 
 #[test]
-fn rule_34_silent_members_are_removed() {
+fn invariant_34_silent_members_are_removed() {
     let stable = group(StateName::Stable, "range", &[("m", &[0])]);
-    let mut scenario = Scenario::default();
-    join(&mut scenario);
-    scenario.check_node(&stable);
-    scenario.advance(9);
-    send_heartbeat(&mut scenario);
-    scenario.advance(9);
-    scenario.check_node(&stable);
-    assert_eq!(scenario.broken_rules(), [""; 0]);
-    scenario.advance(4);
-    scenario.check_node(&stable);
-    assert_eq!(scenario.broken_rules(), ["34"]);
+    let mut fixture = Fixture::default();
+    join(&mut fixture);
+    fixture.check_node(&stable);
+    fixture.advance(9);
+    send_heartbeat(&mut fixture);
+    fixture.advance(9);
+    fixture.check_node(&stable);
+    assert_eq!(fixture.broken_invariants(), [""; 0]);
+    fixture.advance(4);
+    fixture.check_node(&stable);
+    assert_eq!(fixture.broken_invariants(), ["34"]);
 }
 
 #[test]
-fn rule_35_only_current_members_commit_offsets() {
+fn invariant_35_only_current_members_commit_offsets() {
     for (generation, error, expected) in [
         (3, ErrorCode::None, &[][..]),
         (2, ErrorCode::IllegalGeneration, &[]),
         (2, ErrorCode::None, &["35"]),
         (-1, ErrorCode::None, &[]),
     ] {
-        let mut scenario = Scenario::default();
-        join(&mut scenario);
+        let mut fixture = Fixture::default();
+        join(&mut fixture);
         let topic = with(|topic: &mut OffsetCommitRequestTopic| {
             topic.name = "t".into();
             topic.partitions =
                 vec![with(|partition: &mut OffsetCommitRequestPartition| partition.committed_offset = 4)];
         });
-        scenario.send_request(
+        fixture.send_request(
             6,
             &with(|request: &mut OffsetCommitRequest| {
                 request.group_id = "g".into();
@@ -766,8 +762,8 @@ fn rule_35_only_current_members_commit_offsets() {
             let partition = with(|partition: &mut OffsetCommitResponsePartition| partition.error_code = error.code());
             topic.partitions = vec![partition];
         });
-        scenario.send_response(6, &with(|response: &mut OffsetCommitResponse| response.topics = vec![topic]));
-        assert_eq!(scenario.broken_rules(), expected, "generation {generation}, {}", error.name());
+        fixture.send_response(6, &with(|response: &mut OffsetCommitResponse| response.topics = vec![topic]));
+        assert_eq!(fixture.broken_invariants(), expected, "generation {generation}, {}", error.name());
     }
 }
 
@@ -785,40 +781,40 @@ fn with_offset(mut view: NodeView) -> NodeView {
 }
 
 #[test]
-fn rule_37_offsets_are_kept_for_their_retention_and_then_expire() {
+fn invariant_37_offsets_are_kept_for_their_retention_and_then_expire() {
     /// In seconds.
     const RETENTION: u64 = 60;
     const CHECK_INTERVAL: u64 = 10;
-    let new_scenario = || {
-        let mut scenario = Scenario::default();
-        scenario.checker.set_offsets_retention(Duration::from_secs(RETENTION), Duration::from_secs(CHECK_INTERVAL));
-        scenario
+    let new_fixture = || {
+        let mut fixture = Fixture::default();
+        fixture.checker.set_offsets_retention(Duration::from_secs(RETENTION), Duration::from_secs(CHECK_INTERVAL));
+        fixture
     };
     let empty = group(StateName::Empty, "range", &[]);
     for (after, expected) in [(RETENTION - 1, &["37"][..]), (RETENTION, &[])] {
-        let mut scenario = new_scenario();
-        scenario.check_node(&with_offset(empty.clone()));
-        scenario.advance(after);
-        scenario.check_node(&empty);
-        assert_eq!(scenario.broken_rules(), expected, "an empty group's offset is missing after {after} s");
+        let mut fixture = new_fixture();
+        fixture.check_node(&with_offset(empty.clone()));
+        fixture.advance(after);
+        fixture.check_node(&empty);
+        assert_eq!(fixture.broken_invariants(), expected, "an empty group's offset is missing after {after} s");
     }
     for (after, expected) in [(RETENTION + CHECK_INTERVAL, &[][..]), (RETENTION + CHECK_INTERVAL + 3, &["37"])] {
-        let mut scenario = new_scenario();
-        scenario.advance(after);
-        scenario.check_node(&with_offset(empty.clone()));
-        assert_eq!(scenario.broken_rules(), expected, "an empty group still has its offset after {after} s");
+        let mut fixture = new_fixture();
+        fixture.advance(after);
+        fixture.check_node(&with_offset(empty.clone()));
+        assert_eq!(fixture.broken_invariants(), expected, "an empty group still has its offset after {after} s");
     }
     // The offsets of a stable group never expire.
     let stable = group(StateName::Stable, "range", &[("m", &[0])]);
-    let mut scenario = new_scenario();
-    scenario.advance(2 * RETENTION);
-    scenario.check_node(&with_offset(stable.clone()));
-    scenario.check_node(&stable);
-    assert_eq!(scenario.broken_rules(), ["37"]);
+    let mut fixture = new_fixture();
+    fixture.advance(2 * RETENTION);
+    fixture.check_node(&with_offset(stable.clone()));
+    fixture.check_node(&stable);
+    assert_eq!(fixture.broken_invariants(), ["37"]);
 }
 
 #[test]
-fn rule_31_generations_rise_by_one_and_members_join_the_newest() {
+fn invariant_31_generations_rise_by_one_and_members_join_the_newest() {
     let started = |generation| {
         let protocol = None;
         let leader = None;
@@ -826,31 +822,31 @@ fn rule_31_generations_rise_by_one_and_members_join_the_newest() {
     };
     // `join` joins generation 3.
     for (generations, expected) in [(&[2, 3][..], &[][..]), (&[1, 3], &["31"]), (&[3, 4], &["31"]), (&[], &[])] {
-        let mut scenario = Scenario::default();
+        let mut fixture = Fixture::default();
         for generation in generations {
-            scenario.observe_node(started(*generation));
+            fixture.observe_node(started(*generation));
         }
-        join(&mut scenario);
-        assert_eq!(scenario.broken_rules(), expected, "{generations:?}");
+        join(&mut fixture);
+        assert_eq!(fixture.broken_invariants(), expected, "{generations:?}");
     }
 }
 
 /// A cooperative member joins generation 3 of `g` and says that it owns these partitions since an earlier generation.
-fn join_with(scenario: &mut Scenario, member: &'static str, generation: i32, owned: &[i32]) {
+fn join_with(fixture: &mut Fixture, member: &'static str, generation: i32, owned: &[i32]) {
     let owned = owned.iter().map(|index| TopicPartition::new("t", *index)).collect();
     let subscription = Subscription { topics: vec!["t".into()], owned, generation, ..Subscription::default() };
     let protocol = with(|protocol: &mut JoinGroupRequestProtocol| {
         protocol.name = "cooperative-sticky".into();
         protocol.metadata = subscription.encode();
     });
-    scenario.send_request(
+    fixture.send_request(
         9,
         &with(|request: &mut JoinGroupRequest| {
             request.group_id = "g".into();
             request.protocols = vec![protocol];
         }),
     );
-    scenario.send_response(
+    fixture.send_response(
         9,
         &with(|response: &mut JoinGroupResponse| {
             response.generation_id = 3;
@@ -860,7 +856,7 @@ fn join_with(scenario: &mut Scenario, member: &'static str, generation: i32, own
 }
 
 #[test]
-fn rule_33_a_partition_is_given_up_before_another_member_gets_it() {
+fn invariant_33_a_partition_is_given_up_before_another_member_gets_it() {
     // What `a` owns and since which generation, what `b` owns since generation 2, and what the leader assigns to `b`.
     type Case<'a> = (&'a [i32], i32, &'a [i32], &'a [i32], ErrorCode, &'a [&'a str]);
     let cases: [Case<'_>; 6] = [
@@ -874,16 +870,16 @@ fn rule_33_a_partition_is_given_up_before_another_member_gets_it() {
         (&[0, 1], 2, &[], &[1], ErrorCode::RebalanceInProgress, &[]),
     ];
     for (owned_by_a, since, owned_by_b, assigned_to_b, error, expected) in cases {
-        let mut scenario = Scenario::default();
-        join_with(&mut scenario, "a", since, owned_by_a);
-        join_with(&mut scenario, "b", 2, owned_by_b);
+        let mut fixture = Fixture::default();
+        join_with(&mut fixture, "a", since, owned_by_a);
+        join_with(&mut fixture, "b", 2, owned_by_b);
         let partitions: Vec<TopicPartition> =
             assigned_to_b.iter().map(|index| TopicPartition::new("t", *index)).collect();
         let assignment = with(|assignment: &mut SyncGroupRequestAssignment| {
             assignment.member_id = "b".into();
             assignment.assignment = encode_assignment(&partitions);
         });
-        scenario.send_request(
+        fixture.send_request(
             5,
             &with(|request: &mut SyncGroupRequest| {
                 request.group_id = "g".into();
@@ -891,13 +887,17 @@ fn rule_33_a_partition_is_given_up_before_another_member_gets_it() {
                 request.assignments = vec![assignment];
             }),
         );
-        scenario.send_response(5, &with(|response: &mut SyncGroupResponse| response.error_code = error.code()));
-        assert_eq!(scenario.broken_rules(), expected, "a owns {owned_by_a:?} since {since}, b gets {assigned_to_b:?}");
+        fixture.send_response(5, &with(|response: &mut SyncGroupResponse| response.error_code = error.code()));
+        assert_eq!(
+            fixture.broken_invariants(),
+            expected,
+            "a owns {owned_by_a:?} since {since}, b gets {assigned_to_b:?}"
+        );
     }
 }
 
 #[test]
-fn rule_40_a_transaction_changes_its_state_only_as_apache_kafka_allows() {
+fn invariant_40_a_transaction_changes_its_state_only_as_apache_kafka_allows() {
     use TransactionState::{CompleteCommit, Empty, Ongoing, PrepareAbort, PrepareCommit};
     let cases: [(&[TransactionState], &[&str]); 5] = [
         (&[Empty, Ongoing, PrepareCommit, CompleteCommit, Ongoing, PrepareAbort], &[]),
@@ -917,23 +917,23 @@ fn rule_40_a_transaction_changes_its_state_only_as_apache_kafka_allows() {
         })
     };
     for (states, expected) in cases {
-        let mut scenario = Scenario::default();
+        let mut fixture = Fixture::default();
         let mut from = None;
         for state in states {
-            scenario.observe_node(changed(from, *state));
+            fixture.observe_node(changed(from, *state));
             from = Some(*state);
         }
-        assert_eq!(scenario.broken_rules(), expected, "{states:?}");
+        assert_eq!(fixture.broken_invariants(), expected, "{states:?}");
     }
     // The event's previous state differs from the last known one.
-    let mut scenario = Scenario::default();
-    scenario.observe_node(changed(None, Ongoing));
-    scenario.observe_node(changed(Some(Empty), Ongoing));
-    assert_eq!(scenario.broken_rules(), ["40"]);
+    let mut fixture = Fixture::default();
+    fixture.observe_node(changed(None, Ongoing));
+    fixture.observe_node(changed(Some(Empty), Ongoing));
+    assert_eq!(fixture.broken_invariants(), ["40"]);
 }
 
 #[test]
-fn rule_43_the_last_stable_offset_is_the_start_of_the_first_open_transaction() {
+fn invariant_43_the_last_stable_offset_is_the_start_of_the_first_open_transaction() {
     let producer = |transaction_start| ProducerView {
         producer_id: 7,
         epoch: 0,
@@ -954,19 +954,19 @@ fn rule_43_the_last_stable_offset_is_the_start_of_the_first_open_transaction() {
         (&[Some(40)], 50, 95, &["43"]),
     ];
     for (open, stable, end, expected) in cases {
-        let mut scenario = Scenario::default();
+        let mut fixture = Fixture::default();
         let mut node = leader(1, &[(1, 0)], (5, 1));
         let log = node.topics[0].partitions[0].log.as_mut().expect("the node leads");
         log.producers = open.iter().map(|start| producer(*start)).collect();
         log.last_stable_offset = stable;
         log.end_offset = end;
-        scenario.check_node(&node);
-        assert_eq!(scenario.broken_rules(), expected, "{open:?}, {stable}");
+        fixture.check_node(&node);
+        assert_eq!(fixture.broken_invariants(), expected, "{open:?}, {stable}");
     }
 }
 
 #[test]
-fn rule_43_the_batches_tell_which_transactions_are_open() {
+fn invariant_43_the_batches_tell_which_transactions_are_open() {
     const TRANSACTIONAL: i16 = 0x10;
     const CONTROL: i16 = 0x20;
     let data = |base_offset, producer_id| BatchHeader {
@@ -987,7 +987,7 @@ fn rule_43_the_batches_tell_which_transactions_are_open() {
         (vec![marker(2, 7)], 2, 0, &[]),
         (vec![marker(2, 7), marker(3, 8)], 4, 4, &[]),
     ] {
-        let mut scenario = Scenario::default();
+        let mut fixture = Fixture::default();
         let mut node = leader(1, &[(1, 0)], (0, 1));
         let log = node.topics[0].partitions[0].log.as_mut().expect("the node leads");
         log.batches = [vec![data(0, 7), data(1, 8)], rest].concat();
@@ -995,8 +995,8 @@ fn rule_43_the_batches_tell_which_transactions_are_open() {
         log.durable_end = log.end_offset;
         log.high_watermark = high_watermark;
         log.last_stable_offset = stable;
-        scenario.check_node(&node);
-        assert_eq!(scenario.broken_rules(), expected, "{:?}, {high_watermark}, {stable}", batch_offsets(&node));
+        fixture.check_node(&node);
+        assert_eq!(fixture.broken_invariants(), expected, "{:?}, {high_watermark}, {stable}", batch_offsets(&node));
     }
 }
 
@@ -1029,12 +1029,12 @@ fn marker(base_offset: i64, producer_epoch: i16, kind: ControlKind) -> Bytes {
 }
 
 /// A client fetches these batches of `t-0`. The response lists the first offsets of the aborted transactions.
-fn fetch(scenario: &mut Scenario, batches: &[Bytes], aborted: Option<&[i64]>) {
+fn fetch(fixture: &mut Fixture, batches: &[Bytes], aborted: Option<&[i64]>) {
     let topic = with(|topic: &mut FetchTopic| {
         topic.topic = "t".into();
         topic.partitions = vec![FetchPartition::default()];
     });
-    scenario.send_request(11, &with(|request: &mut FetchRequest| request.topics = vec![topic]));
+    fixture.send_request(11, &with(|request: &mut FetchRequest| request.topics = vec![topic]));
     let transaction = |first: &i64| {
         with(|aborted: &mut AbortedTransaction| {
             aborted.producer_id = 7;
@@ -1049,11 +1049,11 @@ fn fetch(scenario: &mut Scenario, batches: &[Bytes], aborted: Option<&[i64]>) {
         topic.topic = "t".into();
         topic.partitions = vec![partition_response];
     });
-    scenario.send_response(11, &with(|response: &mut FetchResponse| response.responses = vec![topic]));
+    fixture.send_response(11, &with(|response: &mut FetchResponse| response.responses = vec![topic]));
 }
 
 #[test]
-fn rule_44_fetch_responses_list_the_aborted_transactions() {
+fn invariant_44_fetch_responses_list_the_aborted_transactions() {
     let log = [
         transactional(0, 0),
         marker(1, 0, ControlKind::Abort),
@@ -1077,52 +1077,52 @@ fn rule_44_fetch_responses_list_the_aborted_transactions() {
         (0..6, None, &[]),
     ];
     for (range, aborted, expected) in cases {
-        let mut scenario = Scenario::default();
-        scenario.create_topic(1);
-        fetch(&mut scenario, &log, None);
-        fetch(&mut scenario, &log[range.clone()], aborted);
-        scenario.finish(&[]);
-        assert_eq!(scenario.broken_rules(), expected, "{range:?}, {aborted:?}");
+        let mut fixture = Fixture::default();
+        fixture.create_topic(1);
+        fetch(&mut fixture, &log, None);
+        fetch(&mut fixture, &log[range.clone()], aborted);
+        fixture.finish(&[]);
+        assert_eq!(fixture.broken_invariants(), expected, "{range:?}, {aborted:?}");
     }
 }
 
 #[test]
-fn rule_45_fenced_producers_write_no_records() {
+fn invariant_45_fenced_producers_write_no_records() {
     for (last, expected) in [(2, &[][..]), (1, &[]), (0, &["45"])] {
-        let mut scenario = Scenario::default();
-        scenario.create_topic(1);
+        let mut fixture = Fixture::default();
+        fixture.create_topic(1);
         let log = [transactional(0, 0), marker(1, 1, ControlKind::Abort), transactional(2, last)];
-        fetch(&mut scenario, &log, None);
-        scenario.finish(&[]);
-        assert_eq!(scenario.broken_rules(), expected, "epoch {last} after 1");
+        fetch(&mut fixture, &log, None);
+        fixture.finish(&[]);
+        assert_eq!(fixture.broken_invariants(), expected, "epoch {last} after 1");
     }
 }
 
 #[test]
-fn rule_45_fenced_producers_end_no_transaction() {
+fn invariant_45_fenced_producers_end_no_transaction() {
     for (epoch, error, expected) in [
         (4, ErrorCode::None, &[][..]),
         (3, ErrorCode::None, &["45"]),
         (3, ErrorCode::ProducerFenced, &[]),
         (5, ErrorCode::None, &[]),
     ] {
-        let mut scenario = Scenario::default();
-        scenario.send_request(5, &InitProducerIdRequest::default());
-        scenario.send_response(
+        let mut fixture = Fixture::default();
+        fixture.send_request(5, &InitProducerIdRequest::default());
+        fixture.send_response(
             5,
             &with(|response: &mut InitProducerIdResponse| {
                 response.producer_id = 7;
                 response.producer_epoch = 4;
             }),
         );
-        scenario.send_request(
+        fixture.send_request(
             5,
             &with(|request: &mut EndTxnRequest| {
                 request.producer_id = 7;
                 request.producer_epoch = epoch;
             }),
         );
-        scenario.send_response(5, &with(|response: &mut EndTxnResponse| response.error_code = error.code()));
-        assert_eq!(scenario.broken_rules(), expected, "epoch {epoch}, {}", error.name());
+        fixture.send_response(5, &with(|response: &mut EndTxnResponse| response.error_code = error.code()));
+        assert_eq!(fixture.broken_invariants(), expected, "epoch {epoch}, {}", error.name());
     }
 }

@@ -8,7 +8,7 @@ use shore_sim::{
 };
 
 use super::Plan;
-use crate::run::NODE;
+use crate::single_node::NODE;
 use crate::supervisor::TransactionalClient;
 
 const SOURCE: &str = "source";
