@@ -66,7 +66,24 @@ test('the broker serves clients over TCP, stores a directory and stops cleanly o
   assert.deepEqual(await second.stop(), [0, '']);
 });
 
-test('each failure prints one line and has its own exit code', async (context) => {
+// crates/cli has the tests of the parser itself.
+test('an invalid command line has the exit code 2, and its error points to the help', () => {
+  const cases = [
+    [['--prot', '1'], /a similar argument exists: '--port'/],
+    [['--port', 'http'], /expected a port from 0 to 65535/],
+    [['--durability', 'synced'], /need --data/],
+    [['--controller-port', '0'], /does not support --controller-port; use `shore serve`/],
+  ];
+  for (const [args, message] of cases) {
+    const { status, stdout, stderr } = run(...args);
+    assert.equal(status, 2, `${args}: ${stderr}`);
+    assert.match(stderr, message);
+    assert.match(stderr, /try '--help'/);
+    assert.equal(stdout, '');
+  }
+});
+
+test('each failure to start prints one line and has its own exit code', async (context) => {
   const busy = net.createServer();
   context.after(() => busy.close());
   await new Promise((resolve) => busy.listen(0, '127.0.0.1', resolve));
@@ -74,15 +91,7 @@ test('each failure prints one line and has its own exit code', async (context) =
   writeFileSync(file, '');
   const port = String(busy.address().port);
   const cases = [
-    [['--prot', '1'], 2, /no option `--prot`/],
-    [['serve'], 2, /no option `serve`; `kafka-shore --help` lists/],
-    [['--memory-ceiling=1T'], 2, /a size is a number/],
-    [['--port', 'http'], 2, /a port is a number/],
-    [['--port'], 2, /--port needs a value/],
-    [['--topic', 'orders:many'], 2, /partitions/],
-    [['--memory-ceiling', '1T'], 2, /a size is a number/],
-    [['--config', 'num.partitions'], 2, /key=value/],
-    [['--durability', 'synced'], 2, /need --data/],
+    [['--config', 'num.partitions=many'], 2, /num.partitions/],
     [['--port', port], 3, new RegExp(`port ${port} on 127.0.0.1 is in use`)],
     [['--port', '0', '--listen', '203.0.113.1'], 3, /not an address of this machine/],
     [['--port', '0', '--data', file], 4, /cannot write to the directory/],
@@ -106,6 +115,6 @@ test('a directory in use is refused, and the error names its holder', async () =
 });
 
 test('help and version go to standard output', () => {
-  assert.match(run('--help').stdout, /--topic NAME:PARTITIONS/);
+  assert.match(run('--help').stdout, /--topic <NAME:PARTITIONS>/);
   assert.match(run('--version').stdout, /^\d+\.\d+\.\d+\n$/);
 });

@@ -9,7 +9,7 @@ import kafkajs from 'kafkajs';
 
 import { HOSTS } from './serve.mjs';
 
-test('both programs have the same options, except those for clusters of several processes', () => {
+test('both programs have the same options', () => {
   const [native, npx] = Object.values(HOSTS).map(({ program: [program, ...first], serve }) => {
     const help = execFileSync(program, [...first, ...serve, '--help'], { encoding: 'utf8' });
     return [...help.matchAll(/^ {2,6}(?:-\w, )?(--[\w-]+)/gm)]
@@ -18,10 +18,7 @@ test('both programs have the same options, except those for clusters of several 
       .sort();
   });
   assert.ok(npx.length > 10);
-  assert.deepEqual(
-    native.filter((option) => !['--join', '--broker', '--controller-port'].includes(option)),
-    npx,
-  );
+  assert.deepEqual(native, npx);
 });
 
 for (const [

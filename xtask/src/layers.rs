@@ -17,14 +17,15 @@ const MAY_USE: &[(&str, &[&[&str]])] = &[
     ("shore-tools", &[&["shore-base", "shore-wire", "shore-client"]]),
     ("shore-sim", &[&["shore-base", "shore-wire", "shore-log", "shore-broker", "shore-client", "shore-tools"]]),
     ("shore-check", &[CORE]),
+    ("shore-cli", &[CORE]),
     ("shore-lesson", &[CORE]),
     ("shore-view", &[CORE, &["shore-lesson"]]),
     ("shore-web", &[CORE]),
-    ("shore", &[CORE]),
+    ("shore", &[CORE, &["shore-cli"]]),
     ("shore-fuzz", &[CORE]),
     ("bench-wasm", &[CORE, &["shore-web"]]),
     ("xtask", &[]),
-    ("shore-js", &[CORE, &["shore-web"]]),
+    ("shore-js", &[CORE, &["shore-cli", "shore-web"]]),
     ("kafka-shore", &[CORE, &["shore-lesson", "shore-view", "shore-web"]]),
 ];
 
@@ -38,6 +39,7 @@ const SANS_IO: &[&str] = &[
     "shore-tools",
     "shore-sim",
     "shore-check",
+    "shore-cli",
     "shore-lesson",
     "shore-view",
 ];

@@ -4,6 +4,7 @@
 
 mod clients;
 mod cluster;
+mod command_line;
 mod connection;
 mod explore;
 mod options;

@@ -10,7 +10,7 @@ use shore_base::{ConnId, Instant, WallTime};
 use shore_client::{ClientConfig, Input, Output};
 use shore_tools::rest::http::check_sender;
 use shore_tools::rest::{Credentials, HttpRequest};
-use shore_tools::{ClientId, ClientOutput, Environment, Files, Process, ProcessOutput, TOOLS, find_tool};
+use shore_tools::{ClientId, ClientOutput, Environment, Files, Process, ProcessOutput, find_tool};
 use shore_web::browser::{entropy, now_micros};
 use shore_wire::frame::FrameSplitter;
 use tsify::{Ts, Tsify};
@@ -39,12 +39,6 @@ pub enum ToolOutput {
 }
 
 const MAX_RESPONSE_BYTES: usize = 1 << 30;
-
-/// A line for each tool, for `--help`.
-#[wasm_bindgen(js_name = toolList)]
-pub fn tool_list() -> String {
-    TOOLS.iter().map(|tool| format!("  {:24}{}\n", tool.name, tool.about)).collect()
-}
 
 /// Returns the JSON of the refusal if a request comes from a web site or lacks these credentials. `headers` has the
 /// name and the value of each header.

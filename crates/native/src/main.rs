@@ -4,12 +4,11 @@ use std::fmt;
 use std::io::Write;
 use std::process::ExitCode;
 
-use clap::CommandFactory;
-
-use crate::args::{Cli, Command};
+use clap::{CommandFactory, Parser, Subcommand};
+use clap_complete::Shell;
+use shore_cli::{Host, ServeArgs};
 
 mod actions;
-mod args;
 mod buffers;
 mod clock;
 mod connection;
@@ -30,6 +29,25 @@ mod tool;
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
+/// Serves a Kafka cluster over TCP
+#[derive(Parser)]
+#[command(name = "shore", version, flatten_help = true, after_help = Host::Native.after_help())]
+struct Cli {
+    #[command(subcommand)]
+    command: Option<Command>,
+}
+
+#[derive(Subcommand)]
+enum Command {
+    Serve(Box<ServeArgs>),
+    /// Print a completion script for a shell
+    #[command(after_help = "Example for bash: source <(shore completions bash)")]
+    Completions {
+        /// The shell that will load the script
+        shell: Shell,
+    },
+}
+
 fn main() -> ExitCode {
     // The tools have the option syntax of their originals, which clap does not.
     let words: Vec<String> = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into()).collect();
@@ -42,21 +60,24 @@ fn main() -> ExitCode {
             ExitCode::from,
         );
     }
-    match args::parse(std::env::args_os()).unwrap_or_else(|error| error.exit()) {
-        Command::Help => print(Cli::command().render_help().to_string().as_bytes()),
-        Command::Completions(shell) => {
+    match Cli::parse().command {
+        None => print(Cli::command().render_help().to_string().as_bytes()),
+        Some(Command::Completions { shell }) => {
             // `generate` panics if it cannot write, as in `shore completions bash | head`.
             let mut script = Vec::new();
             clap_complete::generate(shell, &mut Cli::command(), "shore", &mut script);
             print(&script)
         }
-        Command::Serve(serve) => match serve::run(serve) {
-            Ok(()) => ExitCode::SUCCESS,
-            Err(failure) => {
-                log_line(format_args!("{failure}"));
-                ExitCode::from(failure.exit_code())
+        Some(Command::Serve(args)) => {
+            let options = Host::Native.validate(*args).unwrap_or_else(|error| error.exit());
+            match serve::run(&options) {
+                Ok(()) => ExitCode::SUCCESS,
+                Err(failure) => {
+                    log_line(format_args!("{failure}"));
+                    ExitCode::from(failure.exit_code())
+                }
             }
-        },
+        }
     }
 }
 

@@ -13,13 +13,13 @@ use shore_base::{Instant, NodeId, Random, Uuid};
 use shore_broker::{
     CONTROLLERS, Node, NodeAddress, NodeConfig, Role, check_static_configs, default_configs, node_directory,
 };
+use shore_cli::ServeOptions;
 use shore_client::calls::NewTopic;
 use shore_sim::layout::{FIRST_BROKER, choose_controllers, fixed_node_configs};
 use shore_sim::rest::Credentials;
 use shore_sim::{Disk, World};
 
 use crate::actions::Actions;
-use crate::args::Serve;
 use crate::buffers::Buffers;
 use crate::directory::Directory;
 use crate::host::{Host, Limits, Listeners, Resources};
@@ -76,19 +76,19 @@ impl fmt::Display for Failure {
     }
 }
 
-pub fn run(serve: Serve) -> Result<(), Failure> {
-    let directory = serve.data.as_deref().map(Directory::open).transpose()?;
-    let brokers = brokers(&serve, directory.as_ref())?;
+pub fn run(options: &ServeOptions) -> Result<(), Failure> {
+    let directory = options.data.as_deref().map(Directory::open).transpose()?;
+    let brokers = brokers(options, directory.as_ref())?;
     let mut configs = default_configs(brokers.len());
     configs.extend(DEFAULT_LIMITS.map(|(name, value)| (name.to_owned(), value.to_owned())));
     if let Some(largest) =
-        serve.configs.get("socket.request.max.bytes").and_then(|text| text.trim().parse::<i64>().ok())
+        options.configs.get("socket.request.max.bytes").and_then(|text| text.trim().parse::<i64>().ok())
     {
         // As in Kafka, the request queue must be able to hold the largest request.
         let queued = configs.entry("queued.max.request.bytes".to_owned()).or_default();
         *queued = queued.parse().unwrap_or(0).max(largest).to_string();
     }
-    configs.extend(serve.configs.clone());
+    configs.extend(options.configs.clone());
     if let Some(name) = UNSUPPORTED_CONFIGS.iter().find(|(config, _)| configs.contains_key(*config)) {
         return Err(Failure::Usage(format!("--config {} is not supported; use {}", name.0, name.1)));
     }
@@ -98,7 +98,7 @@ pub fn run(serve: Serve) -> Result<(), Failure> {
     let _ = rlimit::increase_nofile_limit(limits.max_connections as u64 + 1_000);
 
     let seed = random_seed();
-    let external_cluster = serve
+    let external_cluster = options
         .join
         .as_ref()
         .map(|(host, port)| join::discover_cluster(host, *port))
@@ -112,25 +112,25 @@ pub fn run(serve: Serve) -> Result<(), Failure> {
     if let (Some(directory), Some(owner), Some(cluster)) = (&directory, &owner, &external_cluster) {
         check_joining_directory(directory, owner.cluster_id, cluster.cluster_id)?;
     }
-    let (mut listeners, addresses) = listen(&serve, Role::Broker, &brokers)?;
+    let (mut listeners, addresses) = listen(options, Role::Broker, &brokers)?;
     let controller_ids =
         if external_cluster.is_some() { Vec::new() } else { controllers(directory.as_ref(), &brokers)? };
-    let controller_ports: Vec<_> = match serve.controller_port {
+    let controller_ports: Vec<_> = match options.controller_port {
         Some(port) => controller_ids.iter().enumerate().map(|(index, id)| (*id, nth_port(port, index))).collect(),
         None => Vec::new(),
     };
-    let (controller_listeners, controllers) = listen(&serve, Role::Controller, &controller_ports)?;
+    let (controller_listeners, controllers) = listen(options, Role::Controller, &controller_ports)?;
     listeners.extend(controller_listeners);
     let crash = |error: std::io::Error| Failure::Crash(error.to_string());
     let poll = Poll::new().map_err(crash)?;
     let waker = Resources::waker(&poll).map_err(crash)?;
     let stop = stop_on_signal(waker.clone()).map_err(Failure::Crash)?;
-    let actions = serve.reads_actions.then(|| Actions::from_stdin(waker.clone())).transpose().map_err(crash)?;
-    let credentials = serve.http_credentials.clone().unwrap_or_else(|| Credentials {
+    let actions = options.reads_actions.then(|| Actions::from_stdin(waker.clone())).transpose().map_err(crash)?;
+    let credentials = options.http_credentials.clone().unwrap_or_else(|| Credentials {
         user: "shore".to_owned(),
         password: format!("{:016x}{:016x}", random_seed(), random_seed()),
     });
-    let http = serve
+    let http = options
         .http_port
         .map(|port| Http::listen(port, credentials.clone(), waker.clone()))
         .transpose()
@@ -147,7 +147,7 @@ pub fn run(serve: Serve) -> Result<(), Failure> {
     resources.actions = actions;
     resources.http = http;
 
-    if let Some(public_address) = serve.listen.iter().find(|address| !address.is_loopback()) {
+    if let Some(public_address) = options.listen.iter().find(|address| !address.is_loopback()) {
         log_line(format_args!(
             "listening on {public_address} without authentication or encryption: \
              everybody who can connect can read and write"
@@ -161,15 +161,15 @@ pub fn run(serve: Serve) -> Result<(), Failure> {
         advertised_host: addresses[0].host.clone(),
         advertised_port: addresses[0].port,
         static_configs: configs,
-        durability: serve.durability,
+        durability: options.durability,
         // With an in-memory store the cache needs no limit, because it shares its bytes with the store.
-        cache_bytes: if directory.is_some() { serve.memory_ceiling } else { u64::MAX },
-        memory_ceiling_bytes: directory.is_none().then_some(serve.memory_ceiling),
+        cache_bytes: if directory.is_some() { options.memory_ceiling } else { u64::MAX },
+        memory_ceiling_bytes: directory.is_none().then_some(options.memory_ceiling),
         seed,
     };
     let nodes = match &external_cluster {
         Some(cluster) => {
-            if let Some(conflicting) = cluster.controllers.iter().find(|controller| serve.has_broker(controller.id)) {
+            if let Some(conflicting) = cluster.controllers.iter().find(|controller| options.has_broker(controller.id)) {
                 return Err(Failure::Usage(format!(
                     "--broker {}: a controller of the cluster has this id",
                     conflicting.id
@@ -178,7 +178,7 @@ pub fn run(serve: Serve) -> Result<(), Failure> {
             node.join(&addresses, &cluster.controllers)
         }
         // Other processes can join through these listeners, so the cluster may grow.
-        None if serve.controller_port.is_some() => node.cluster(&addresses, &controllers),
+        None if options.controller_port.is_some() => node.cluster(&addresses, &controllers),
         None => fixed_node_configs(node, &addresses, &controller_ids),
     };
     for node in &nodes {
@@ -189,12 +189,12 @@ pub fn run(serve: Serve) -> Result<(), Failure> {
     }
     let data = directory.as_ref().map_or("memory".to_owned(), |directory| directory.path().display().to_string());
     let mut ready_line = format!("shore ready: {} cluster={cluster_id} data={data}", join_addresses(&addresses));
-    if serve.controller_port.is_some() {
+    if options.controller_port.is_some() {
         ready_line += &format!(" controllers={}", join_addresses(&controllers));
     }
     if let Some(http) = &resources.http {
         ready_line += &format!(" http=http://127.0.0.1:{}", http.port);
-        if serve.http_credentials.is_none() {
+        if options.http_credentials.is_none() {
             ready_line += &format!(" http-auth={}:{}", credentials.user, credentials.password);
         }
     }
@@ -203,13 +203,13 @@ pub fn run(serve: Serve) -> Result<(), Failure> {
     let ready = move || {
         let _ = std::io::stdout().write_all(ready_line.as_bytes());
     };
-    run_nodes(&mut resources, &nodes, &serve.topics, &trace_directory, ready).map_err(Failure::Crash)
+    run_nodes(&mut resources, &nodes, &options.topics, &trace_directory, ready).map_err(Failure::Crash)
 }
 
 /// Returns the ids and ports of the brokers: from the command line, or else from the data directory.
-fn brokers(serve: &Serve, directory: Option<&Directory>) -> Result<Vec<(NodeId, u16)>, Failure> {
-    let configured = node_id(&serve.configs);
-    if configured.is_some() && serve.brokers.len() > 1 {
+fn brokers(options: &ServeOptions, directory: Option<&Directory>) -> Result<Vec<(NodeId, u16)>, Failure> {
+    let configured = node_id(&options.configs);
+    if configured.is_some() && options.brokers.len() > 1 {
         return Err(Failure::Usage("--config node.id needs a single broker; use --broker ID:PORT".to_owned()));
     }
     if let Some(id) = configured.filter(|id| CONTROLLERS.contains(id)) {
@@ -228,14 +228,14 @@ fn brokers(serve: &Serve, directory: Option<&Directory>) -> Result<Vec<(NodeId, 
             path()
         )));
     }
-    if let Some(missing) = stored.iter().find(|&id| !serve.brokers.is_empty() && !serve.has_broker(*id)) {
+    if let Some(missing) = stored.iter().find(|&id| !options.brokers.is_empty() && !options.has_broker(*id)) {
         return Err(Failure::Directory(format!(
             "{} has the files of broker {missing}, which is not started: leave out --broker and --brokers",
             path()
         )));
     }
-    if !serve.brokers.is_empty() {
-        return Ok(serve.brokers.clone());
+    if !options.brokers.is_empty() {
+        return Ok(options.brokers.clone());
     }
     for id in directory.filter(|_| configured.is_none()).map(Directory::last_brokers).unwrap_or_default() {
         if let Err(index) = stored.binary_search(&id) {
@@ -250,7 +250,7 @@ fn brokers(serve: &Serve, directory: Option<&Directory>) -> Result<Vec<(NodeId, 
     if stored.is_empty() {
         stored.push(configured.unwrap_or(NODE));
     }
-    Ok(stored.into_iter().enumerate().map(|(index, id)| (id, nth_port(serve.port, index))).collect())
+    Ok(stored.into_iter().enumerate().map(|(index, id)| (id, nth_port(options.port, index))).collect())
 }
 
 /// Returns the port of the node at `index`, counting up from `first`. Port 0 stays 0, which means any free port.
@@ -300,16 +300,20 @@ fn check_joining_directory(directory: &Directory, stored_id: Uuid, joined_id: Uu
 }
 
 /// Opens the ports of nodes. Also returns their advertised addresses.
-fn listen(serve: &Serve, role: Role, nodes: &[(NodeId, u16)]) -> Result<(Listeners, Vec<NodeAddress>), Failure> {
+fn listen(
+    options: &ServeOptions,
+    role: Role,
+    nodes: &[(NodeId, u16)],
+) -> Result<(Listeners, Vec<NodeAddress>), Failure> {
     let mut listeners = Vec::new();
     let mut addresses = Vec::new();
     for (index, &(id, port)) in nodes.iter().enumerate() {
-        let opened = listener::listen(&serve.listen, port).map_err(Failure::Listen)?;
+        let opened = listener::listen(&options.listen, port).map_err(Failure::Listen)?;
         let port = opened[0].local_addr().map_err(|error| Failure::Listen(error.to_string()))?.port();
-        let (host, port) = match &serve.advertise {
+        let (host, port) = match &options.advertise {
             Some((host, first)) if role == Role::Broker => (host.clone(), first.saturating_add(index as u16)),
             Some((host, _)) => (host.clone(), port),
-            None => (listener::advertised_host(&serve.listen), port),
+            None => (listener::advertised_host(&options.listen), port),
         };
         listeners.extend(opened.into_iter().map(|listener| ((id, role), listener)));
         addresses.push(NodeAddress { id, host, port });

@@ -1,0 +1,69 @@
+//! The command line of `shore serve` and `npx kafka-shore`: its options, help and errors. The hosts do the printing.
+
+#![warn(missing_docs)]
+
+mod options;
+#[cfg(test)]
+mod tests;
+mod values;
+
+use clap::{CommandFactory, FromArgMatches};
+use shore_tools::TOOLS;
+
+pub use clap::error::{Error, ErrorKind};
+pub use options::{ServeArgs, ServeOptions};
+
+/// The program that serves the cluster. Each rejects the few options that it cannot support.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Host {
+    /// `shore serve`
+    Native,
+    /// `npx kafka-shore`
+    Npm,
+}
+
+const AFTER_HELP: &str = "\
+Once clients can connect, the program prints `shore ready: HOST:PORT cluster=ID data=memory` (or the
+directory). With several brokers, the line has their addresses, separated by commas.
+Ctrl-C and SIGTERM stop the cluster cleanly; a second signal ends the process at once.
+
+Exit codes:
+  0    stopped cleanly
+  1    a node cannot start, has crashed or has not stopped cleanly
+  2    invalid command line
+  3    cannot listen
+  4    cannot use the directory
+  5    another process uses the directory
+  130  ended by a second signal";
+
+impl Host {
+    /// Parses the arguments after the command's name. clap also returns `--help` and `--version` as errors.
+    pub fn parse(self, args: &[String]) -> Result<ServeOptions, Error> {
+        let matches = self.command().no_binary_name(true).try_get_matches_from(args)?;
+        self.validate(ServeArgs::from_arg_matches(&matches)?)
+    }
+
+    /// The second half of [`Self::parse`], for a program that has [`ServeArgs`] as a subcommand.
+    pub fn validate(self, args: ServeArgs) -> Result<ServeOptions, Error> {
+        args.into_options(self).map_err(|message| self.command().error(ErrorKind::ArgumentConflict, message))
+    }
+
+    /// The end of the program's help: Kafka's tools, the ready line and the exit codes.
+    pub fn after_help(self) -> String {
+        let program = match self {
+            Self::Native => "shore",
+            Self::Npm => "kafka-shore",
+        };
+        let example = format!("{program} topics --bootstrap-server localhost:9092 --list");
+        let tools: String = TOOLS.iter().map(|tool| format!("  {:21}{}\n", tool.name, tool.about)).collect();
+        format!("Kafka's tools, for any cluster, as in `{example}`:\n{tools}\n{AFTER_HELP}")
+    }
+
+    fn command(self) -> clap::Command {
+        let command = ServeArgs::command();
+        match self {
+            Self::Native => command.name("shore serve"),
+            Self::Npm => command.name("kafka-shore").version(env!("CARGO_PKG_VERSION")).after_help(self.after_help()),
+        }
+    }
+}

@@ -1,0 +1,225 @@
+//! The options, and the checks and defaults that depend on several of them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::path::PathBuf;
+
+use clap::Parser;
+use shore_base::NodeId;
+use shore_broker::Durability;
+use shore_tools::rest::Credentials;
+
+use crate::values::{
+    ListenAddress, durability_parser, parse_address, parse_broker, parse_bytes, parse_config, parse_count,
+    parse_credentials, parse_host_port, parse_port, parse_topic,
+};
+use crate::{AFTER_HELP, Host};
+
+// The doc comments are the help text. They keep their line breaks, because clap needs another dependency to wrap lines.
+/// Start a cluster and serve it until Ctrl-C
+#[derive(Parser)]
+#[command(args_override_self = true, after_help = AFTER_HELP)]
+pub struct ServeArgs {
+    /// The port to listen on; 0 picks a free one
+    #[arg(long, default_value_t = 9092, value_parser = parse_port)]
+    port: u16,
+
+    /// The IP address to listen on; `shore serve` accepts several
+    /// [default: 127.0.0.1, and in `shore serve` also ::1]
+    #[arg(long, value_name = "ADDRESS", value_parser = parse_address, verbatim_doc_comment)]
+    listen: Vec<ListenAddress>,
+
+    /// The address that clients are told to connect to
+    /// [default: the address of --listen or the local host, and the port]
+    #[arg(long, value_name = "HOST:PORT", value_parser = parse_host_port, verbatim_doc_comment)]
+    advertise: Option<(String, u16)>,
+
+    /// Store the cluster in this directory instead of in memory. In `shore serve`,
+    /// it can be the log directory of a single-node Apache Kafka cluster
+    #[arg(long, value_name = "DIR", value_hint = clap::ValueHint::DirPath, verbatim_doc_comment)]
+    #[arg(allow_hyphen_values = true)]
+    data: Option<PathBuf>,
+
+    /// What acknowledged records survive: nothing (memory), a killed process
+    /// (written) or a power loss (synced) [default: written with --data,
+    /// otherwise memory]
+    #[arg(long, value_name = "LEVEL", value_parser = durability_parser(), hide_possible_values = true)]
+    #[arg(verbatim_doc_comment)]
+    durability: Option<Durability>,
+
+    /// Without --data, the maximum size of all logs; above it, the oldest
+    /// segments are deleted, except those of internal and compacted topics.
+    /// With --data, the size of the cache. Accepts the suffixes K, M and G
+    /// [default: 256M with --data, otherwise 1G]
+    #[arg(long, value_name = "BYTES", value_parser = parse_bytes, verbatim_doc_comment)]
+    memory_ceiling: Option<u64>,
+
+    /// Start this many brokers, with the ids 1 to COUNT, on consecutive ports
+    /// [default: 1, or as many as --data has]
+    #[arg(long = "brokers", value_name = "COUNT", value_parser = parse_count, conflicts_with = "brokers")]
+    #[arg(verbatim_doc_comment)]
+    broker_count: Option<u16>,
+
+    /// Start this broker; can be repeated (only in `shore serve`)
+    #[arg(long = "broker", value_name = "ID:PORT", value_parser = parse_broker)]
+    brokers: Vec<(NodeId, u16)>,
+
+    /// Let the brokers of --broker join the cluster of this controller, which
+    /// can be an Apache Kafka controller (only in `shore serve`)
+    #[arg(long, value_name = "HOST:PORT", value_parser = parse_host_port, conflicts_with = "controller_port")]
+    #[arg(verbatim_doc_comment)]
+    join: Option<(String, u16)>,
+
+    /// Let brokers of other processes, including Apache Kafka's, join this
+    /// cluster. The controllers listen on this port and the following ones
+    /// (only in `shore serve`)
+    #[arg(long, value_name = "PORT", value_parser = parse_port, verbatim_doc_comment)]
+    controller_port: Option<u16>,
+
+    /// Create this topic if it does not exist; can be repeated
+    #[arg(long = "topic", value_name = "NAME:PARTITIONS", value_parser = parse_topic, allow_hyphen_values = true)]
+    topics: Vec<(String, u32)>,
+
+    /// Read actions from standard input, one per line, such as `kill-node node=2`
+    /// or `cut-link from=outside to=2`, and print `ok` or `error: REASON` for each
+    /// when it is done, or after 60 s. Then the next action begins
+    #[arg(long, value_name = "-", value_parser = ["-"], hide_possible_values = true, verbatim_doc_comment)]
+    actions: Option<String>,
+
+    /// Serve a REST proxy with the API of @upstash/kafka on this port of
+    /// 127.0.0.1, and POST /actions and GET /rules for faults; 0 picks a free one
+    #[arg(long, value_name = "PORT", value_parser = parse_port, verbatim_doc_comment)]
+    http: Option<u16>,
+
+    /// The credentials for --http [default: random ones, which the ready line shows]
+    #[arg(long, value_name = "USER:PASSWORD", value_parser = parse_credentials, requires = "http")]
+    #[arg(allow_hyphen_values = true)]
+    http_auth: Option<Credentials>,
+
+    /// Set a broker config, as in server.properties; can be repeated
+    #[arg(long = "config", value_name = "KEY=VALUE", value_parser = parse_config)]
+    configs: Vec<(String, String)>,
+}
+
+/// The validated options, with their defaults filled in.
+#[derive(Clone, Debug, PartialEq)]
+pub struct ServeOptions {
+    /// The port of the first broker. 0 picks a free one.
+    pub port: u16,
+    /// Empty for localhost. [`Host::Npm`] gets at most one.
+    pub listen: Vec<IpAddr>,
+    /// A host name to listen on instead. Only [`Host::Npm`] gets one.
+    pub listen_name: Option<String>,
+    /// The host and port that clients are told for the first broker.
+    pub advertise: Option<(String, u16)>,
+    /// Ids and ports. If this is empty, the brokers stored in the directory start, or else a single broker.
+    pub brokers: Vec<(NodeId, u16)>,
+    /// A controller of the external cluster that the brokers join.
+    pub join: Option<(String, u16)>,
+    /// The port of the first controller, if other processes may connect to the controllers.
+    pub controller_port: Option<u16>,
+    /// `None` keeps the cluster in memory.
+    pub data: Option<PathBuf>,
+    /// Always `Memory` without `data`.
+    pub durability: Durability,
+    /// In bytes: the size of the cache with `data`, and otherwise that of all logs.
+    pub memory_ceiling: u64,
+    /// Unique names, each with its number of partitions.
+    pub topics: Vec<(String, u32)>,
+    /// Broker configs, which the host still has to check.
+    pub configs: BTreeMap<String, String>,
+    /// Whether to read actions from standard input.
+    pub reads_actions: bool,
+    /// `None` for no REST proxy.
+    pub http_port: Option<u16>,
+    /// `None` lets the host choose random ones.
+    pub http_credentials: Option<Credentials>,
+}
+
+impl ServeOptions {
+    /// Whether `--broker` or `--brokers` starts this broker.
+    pub fn has_broker(&self, id: NodeId) -> bool {
+        self.brokers.iter().any(|(broker, _)| *broker == id)
+    }
+}
+
+impl ServeArgs {
+    pub(crate) fn into_options(self, host: Host) -> Result<ServeOptions, String> {
+        match host {
+            Host::Native => self.check_native_support()?,
+            Host::Npm => self.check_npm_support()?,
+        }
+        let brokers = match self.broker_count {
+            Some(count) => consecutive_brokers(count, self.port)?,
+            None => self.brokers,
+        };
+        let mut ids = BTreeSet::new();
+        if let Some((id, _)) = brokers.iter().find(|(id, _)| !ids.insert(*id)) {
+            return Err(format!("--broker {id} is given twice; give each broker its own id"));
+        }
+        // The first --topic with a name creates the topic, so it exists for the later ones.
+        let mut names = BTreeSet::new();
+        let topics = self.topics.into_iter().filter(|(name, _)| names.insert(name.clone())).collect();
+        if self.join.is_some() && brokers.is_empty() {
+            return Err("--join needs --broker ID:PORT with an id that the cluster does not have".to_owned());
+        }
+        let has_data = self.data.is_some();
+        let durability = self.durability.unwrap_or(if has_data { Durability::Written } else { Durability::Memory });
+        if !has_data && durability != Durability::Memory {
+            return Err("--durability written and synced need --data".to_owned());
+        }
+        Ok(ServeOptions {
+            port: self.port,
+            listen: self.listen.iter().filter_map(ListenAddress::ip).collect(),
+            listen_name: self.listen.iter().find_map(ListenAddress::name).map(str::to_owned),
+            advertise: self.advertise,
+            brokers,
+            join: self.join,
+            controller_port: self.controller_port,
+            data: self.data,
+            durability,
+            memory_ceiling: self.memory_ceiling.unwrap_or(if has_data { 256 << 20 } else { 1 << 30 }),
+            topics,
+            configs: self.configs.into_iter().collect(),
+            reads_actions: self.actions.is_some(),
+            http_port: self.http,
+            http_credentials: self.http_auth,
+        })
+    }
+
+    fn check_native_support(&self) -> Result<(), String> {
+        match self.listen.iter().find_map(ListenAddress::name) {
+            Some(name) => Err(format!("--listen {name}: `shore serve` does not resolve names; use an IP address")),
+            None => Ok(()),
+        }
+    }
+
+    fn check_npm_support(&self) -> Result<(), String> {
+        let reject = |what: &str, way_out: &str| Err(format!("the npm package does not support {what}; use {way_out}"));
+        if self.join.is_some() {
+            return reject("--join", "`shore serve`");
+        }
+        if self.controller_port.is_some() {
+            return reject("--controller-port", "`shore serve`");
+        }
+        if !self.brokers.is_empty() {
+            return reject("--broker", "--brokers COUNT with --port, or `shore serve`");
+        }
+        if self.listen.len() > 1 {
+            return reject("more than one --listen", "0.0.0.0 or :: for all addresses");
+        }
+        if self.memory_ceiling == Some(0) {
+            return reject("--memory-ceiling 0", "a larger size");
+        }
+        Ok(())
+    }
+}
+
+/// Returns the ids and ports for `--brokers`. With port 0, each broker picks a free port.
+fn consecutive_brokers(count: u16, first_port: u16) -> Result<Vec<(NodeId, u16)>, String> {
+    if first_port.checked_add(count - 1).is_none() {
+        return Err(format!("--port {first_port} is too large for {count} brokers; choose a lower one"));
+    }
+    let port = |index| if first_port == 0 { 0 } else { first_port + index };
+    Ok((0..count).map(|index| (NodeId(i32::from(index) + 1), port(index))).collect())
+}

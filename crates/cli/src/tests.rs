@@ -1,0 +1,123 @@
+use std::net::IpAddr;
+use std::path::PathBuf;
+
+use shore_broker::Durability;
+
+use crate::{Host, ServeOptions};
+
+fn parse(host: Host, line: &str) -> Result<ServeOptions, String> {
+    let args: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
+    host.parse(&args).map_err(|error| error.to_string())
+}
+
+fn serve(line: &str) -> Result<ServeOptions, String> {
+    parse(Host::Native, line)
+}
+
+#[test]
+fn every_option_is_parsed() {
+    let serve = serve(
+        "--port 0 --listen ::1 --listen=[::] --advertise [::1]:29092 --data /d --durability synced \
+         --memory-ceiling 64M --topic orders:3 --topic clicks --config a.b=c=d",
+    )
+    .unwrap();
+    assert_eq!(serve.port, 0);
+    assert_eq!(serve.listen, ["::1".parse::<IpAddr>().unwrap(), "::".parse().unwrap()]);
+    assert_eq!(serve.advertise, Some(("::1".to_owned(), 29092)));
+    assert_eq!(serve.data, Some(PathBuf::from("/d")));
+    assert_eq!(serve.durability, Durability::Synced);
+    assert_eq!(serve.memory_ceiling, 64 << 20);
+    assert_eq!(serve.topics, [("orders".to_owned(), 3), ("clicks".to_owned(), 1)]);
+    assert_eq!(serve.configs["a.b"], "c=d");
+}
+
+#[test]
+fn brokers_have_consecutive_ports_or_their_own() {
+    let brokers = |line| serve(line).unwrap().brokers.into_iter().map(|(id, port)| (id.0, port)).collect::<Vec<_>>();
+    assert_eq!(brokers(""), []);
+    assert_eq!(brokers("--brokers 3"), [(1, 9092), (2, 9093), (3, 9094)]);
+    assert_eq!(brokers("--brokers 2 --port 0"), [(1, 0), (2, 0)]);
+    assert_eq!(brokers("--broker 0:9092 --broker 5:9095"), [(0, 9092), (5, 9095)]);
+}
+
+#[test]
+fn acknowledged_records_survive_a_kill_if_there_is_a_directory() {
+    assert_eq!(serve("").unwrap().durability, Durability::Memory);
+    assert_eq!(serve("--data d").unwrap().durability, Durability::Written);
+    assert_eq!(serve("--data d --durability memory").unwrap().durability, Durability::Memory);
+}
+
+#[test]
+fn the_last_value_of_a_repeated_option_wins() {
+    let serve = serve("--port 0 --port 1 --config a=1 --config b=2 --config a=3").unwrap();
+    assert_eq!(serve.port, 1);
+    assert_eq!(serve.configs, [("a".to_owned(), "3".to_owned()), ("b".to_owned(), "2".to_owned())].into());
+}
+
+#[test]
+fn the_memory_ceiling_is_lower_with_a_directory() {
+    assert_eq!(serve("").unwrap().memory_ceiling, 1 << 30);
+    assert_eq!(serve("--data d").unwrap().memory_ceiling, 256 << 20);
+}
+
+#[test]
+fn errors_name_the_invalid_value_and_what_is_expected() {
+    let cases = [
+        ("--port 70000", "'70000' for '--port <PORT>': expected a port from 0 to 65535"),
+        ("--port", "a value is required for '--port <PORT>'"),
+        ("--prot 1", "unexpected argument '--prot' found\n\n  tip: a similar argument exists: '--port'"),
+        ("--advertise example.org", "'example.org' for '--advertise <HOST:PORT>': expected a host and a port"),
+        ("--advertise :9092", "':9092' for '--advertise <HOST:PORT>': expected a host and a port"),
+        ("--durability disk", "'disk' for '--durability <LEVEL>'\n  [possible values: memory, written, synced]"),
+        ("--durability synced", "--durability written and synced need --data"),
+        ("--memory-ceiling 1T", "'1T' for '--memory-ceiling <BYTES>': expected a number with an optional K, M"),
+        ("--brokers 0", "'0' for '--brokers <COUNT>': expected a number from 1 to 100"),
+        ("--brokers 3 --port 65534", "--port 65534 is too large for 3 brokers; choose a lower one"),
+        ("--brokers 3 --broker 1:9092", "'--brokers <COUNT>' cannot be used with '--broker <ID:PORT>'"),
+        ("--join localhost:9093", "--join needs --broker ID:PORT with an id that the cluster does not have"),
+        ("--join a:1 --controller-port 0", "'--join <HOST:PORT>' cannot be used with '--controller-port <PORT>'"),
+        ("--broker 1", "'1' for '--broker <ID:PORT>': expected an id and a port"),
+        ("--broker 101:9092", "'101:9092' for '--broker <ID:PORT>': expected a broker id from 0 to 100"),
+        ("--broker 1:9092 --broker 1:9093", "--broker 1 is given twice; give each broker its own id"),
+        ("--actions faults", "'faults' for '--actions <->'\n  [possible values: -]"),
+        ("--topic orders:10000", "at most 9999 partitions"),
+        ("--topic orders:0", "'orders:0' for '--topic <NAME:PARTITIONS>': expected a name and at least 1"),
+        ("--config retention", "'retention' for '--config <KEY=VALUE>': expected a key and a value"),
+    ];
+    for (line, message) in cases {
+        let error = serve(line).unwrap_err();
+        assert!(error.contains(message), "{line}: {error}");
+    }
+}
+
+#[test]
+fn a_repeated_topic_is_created_once() {
+    assert_eq!(serve("--topic orders:2 --topic orders:3").unwrap().topics, [("orders".to_owned(), 2)]);
+}
+
+#[test]
+fn both_hosts_have_the_same_options_and_errors() {
+    let lines = ["", "--brokers 3 --data -d --http 0 --http-auth -a:b --actions -", "--port x", "--durability synced"];
+    for line in lines {
+        let native = serve(line).map_err(|error| error.replace("shore serve", "kafka-shore"));
+        assert_eq!(parse(Host::Npm, line), native, "{line}");
+    }
+}
+
+#[test]
+fn a_host_rejects_what_only_the_other_supports_and_names_the_way_out() {
+    let cases = [
+        (Host::Native, "--listen example.org", "does not resolve names; use an IP address"),
+        (Host::Npm, "--listen ::1 --listen localhost", "more than one --listen; use 0.0.0.0 or ::"),
+        (Host::Npm, "--broker 1:9092", "--broker; use --brokers COUNT"),
+        (Host::Npm, "--broker 1:9092 --join a:1", "--join; use `shore serve`"),
+        (Host::Npm, "--controller-port 0", "--controller-port; use `shore serve`"),
+        (Host::Npm, "--memory-ceiling 0", "--memory-ceiling 0; use a larger size"),
+    ];
+    for (host, line, message) in cases {
+        let error = parse(host, line).unwrap_err();
+        assert!(error.contains(message), "{line}: {error}");
+        let other = if host == Host::Native { Host::Npm } else { Host::Native };
+        assert!(parse(other, line).is_ok(), "{line}");
+    }
+}
