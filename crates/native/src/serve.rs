@@ -21,9 +21,10 @@ use shore_sim::{Disk, World};
 
 use crate::actions::Actions;
 use crate::buffers::Buffers;
-use crate::directory::Directory;
+use crate::directory::{Directory, Owner};
 use crate::host::{Host, Limits, Listeners, Resources};
 use crate::http::Http;
+use crate::join::ExternalCluster;
 use crate::store::Store;
 use crate::{clock, join, listener, log_line, supervisor};
 
@@ -78,8 +79,128 @@ impl fmt::Display for Failure {
 
 pub fn run(options: &ServeOptions) -> Result<(), Failure> {
     let directory = options.data.as_deref().map(Directory::open).transpose()?;
-    let brokers = brokers(options, directory.as_ref())?;
-    let mut configs = default_configs(brokers.len());
+    let directory = directory.as_ref();
+    let brokers = brokers(options, directory)?;
+    let configs = static_configs(options, brokers.len()).map_err(Failure::Usage)?;
+    let limits = limits(&configs).map_err(Failure::Usage)?;
+    // The usual limit on open files is lower than `max.connections`.
+    let _ = rlimit::increase_nofile_limit(limits.max_connections as u64 + 1_000);
+
+    let (cluster, listeners) = Cluster::open(options, directory, &brokers)?;
+    let credentials = options.http_credentials.clone().unwrap_or_else(|| Credentials {
+        user: "shore".to_owned(),
+        password: format!("{:016x}{:016x}", random_seed(), random_seed()),
+    });
+    let mut resources = open_resources(options, &cluster, listeners, limits, &credentials)?;
+    if let Some(public_address) = options.listen.iter().find(|address| !address.is_loopback()) {
+        log_line(format_args!(
+            "listening on {public_address} without authentication or encryption: \
+             everybody who can connect can read and write"
+        ));
+    }
+    let nodes = cluster.node_configs(options, configs)?;
+    for node in &nodes {
+        Node::new(node.clone(), Instant::ZERO, clock::wall()).map_err(Failure::Usage)?;
+    }
+    if let Some(directory) = directory {
+        directory.save_brokers(&cluster.broker_ids())?;
+    }
+
+    let ready_line = ready_line(options, &cluster, resources.http.as_ref(), &credentials);
+    let ready = move || {
+        let _ = std::io::stdout().write_all(ready_line.as_bytes());
+    };
+    let trace_directory = options.data.clone().unwrap_or_else(std::env::temp_dir);
+    run_nodes(&mut resources, &nodes, &options.topics, &trace_directory, ready).map_err(Failure::Crash)
+}
+
+/// The identity of the cluster, and its nodes in this process.
+struct Cluster {
+    id: Uuid,
+    seed: u64,
+    /// `None` without `--data`.
+    owner: Option<Owner>,
+    /// The cluster of `--join`.
+    external: Option<ExternalCluster>,
+    brokers: Vec<NodeAddress>,
+    controller_ids: Vec<NodeId>,
+    /// Empty without `--controller-port`.
+    controller_addresses: Vec<NodeAddress>,
+}
+
+impl Cluster {
+    /// Finds the cluster id and the controllers, and opens the ports of all nodes.
+    fn open(
+        options: &ServeOptions,
+        directory: Option<&Directory>,
+        brokers: &[(NodeId, u16)],
+    ) -> Result<(Self, Listeners), Failure> {
+        let seed = random_seed();
+        let external = match &options.join {
+            Some((host, port)) => Some(join::discover_cluster(host, *port).map_err(Failure::Usage)?),
+            None => None,
+        };
+        let new_cluster_id = match &external {
+            Some(cluster) => cluster.cluster_id,
+            None => Uuid::random(&mut Random::stream(seed, "cluster id")),
+        };
+        let owner = directory.map(|directory| directory.owner(new_cluster_id, brokers[0].0)).transpose()?;
+        if let (Some(directory), Some(owner), Some(cluster)) = (directory, &owner, &external) {
+            check_joining_directory(directory, owner.cluster_id, cluster.cluster_id)?;
+        }
+        let (mut listeners, addresses) = listen(options, Role::Broker, brokers)?;
+        let controller_ids = if external.is_some() { Vec::new() } else { controllers(directory, brokers)? };
+        let controller_ports: Vec<_> = match options.controller_port {
+            Some(port) => controller_ids.iter().enumerate().map(|(index, id)| (*id, nth_port(port, index))).collect(),
+            None => Vec::new(),
+        };
+        let (controller_listeners, controller_addresses) = listen(options, Role::Controller, &controller_ports)?;
+        listeners.extend(controller_listeners);
+        let id = owner.as_ref().map_or(new_cluster_id, |owner| owner.cluster_id);
+        Ok((Self { id, seed, owner, external, brokers: addresses, controller_ids, controller_addresses }, listeners))
+    }
+
+    fn broker_ids(&self) -> Vec<NodeId> {
+        self.brokers.iter().map(|broker| broker.id).collect()
+    }
+
+    fn node_configs(
+        &self,
+        options: &ServeOptions,
+        static_configs: BTreeMap<String, String>,
+    ) -> Result<Vec<NodeConfig>, Failure> {
+        let first = &self.brokers[0];
+        let is_in_memory = self.owner.is_none();
+        let base = NodeConfig {
+            node_id: first.id,
+            cluster_id: self.id,
+            directory: self.owner.as_ref().map_or_else(|| node_directory(first.id), |owner| owner.directory.clone()),
+            advertised_host: first.host.clone(),
+            advertised_port: first.port,
+            static_configs,
+            durability: options.durability,
+            // With an in-memory store the cache needs no limit, because it shares its bytes with the store.
+            cache_bytes: if is_in_memory { u64::MAX } else { options.memory_ceiling },
+            memory_ceiling_bytes: is_in_memory.then_some(options.memory_ceiling),
+            seed: self.seed,
+        };
+        match &self.external {
+            Some(ExternalCluster { controllers, .. }) => {
+                if let Some(id) = controllers.iter().map(|node| node.id).find(|id| options.has_broker(*id)) {
+                    return Err(Failure::Usage(format!("--broker {id}: a controller of the cluster has this id")));
+                }
+                Ok(base.join(&self.brokers, controllers))
+            }
+            // Other processes can join through these listeners, so the cluster may grow.
+            None if options.controller_port.is_some() => Ok(base.cluster(&self.brokers, &self.controller_addresses)),
+            None => Ok(fixed_node_configs(base, &self.brokers, &self.controller_ids)),
+        }
+    }
+}
+
+/// Returns the validated broker configs: those of `--config` on top of the defaults.
+fn static_configs(options: &ServeOptions, broker_count: usize) -> Result<BTreeMap<String, String>, String> {
+    let mut configs = default_configs(broker_count);
     configs.extend(DEFAULT_LIMITS.map(|(name, value)| (name.to_owned(), value.to_owned())));
     if let Some(largest) =
         options.configs.get("socket.request.max.bytes").and_then(|text| text.trim().parse::<i64>().ok())
@@ -89,56 +210,35 @@ pub fn run(options: &ServeOptions) -> Result<(), Failure> {
         *queued = queued.parse().unwrap_or(0).max(largest).to_string();
     }
     configs.extend(options.configs.clone());
-    if let Some(name) = UNSUPPORTED_CONFIGS.iter().find(|(config, _)| configs.contains_key(*config)) {
-        return Err(Failure::Usage(format!("--config {} is not supported; use {}", name.0, name.1)));
+    if let Some((name, option)) = UNSUPPORTED_CONFIGS.iter().find(|(name, _)| configs.contains_key(*name)) {
+        return Err(format!("--config {name} is not supported; use {option}"));
     }
-    check_static_configs(&configs).map_err(Failure::Usage)?;
-    let limits = limits(&configs).map_err(Failure::Usage)?;
-    // The usual limit on open files is lower than `max.connections`.
-    let _ = rlimit::increase_nofile_limit(limits.max_connections as u64 + 1_000);
+    check_static_configs(&configs)?;
+    Ok(configs)
+}
 
-    let seed = random_seed();
-    let external_cluster = options
-        .join
-        .as_ref()
-        .map(|(host, port)| join::discover_cluster(host, *port))
-        .transpose()
-        .map_err(Failure::Usage)?;
-    let new_cluster_id = match &external_cluster {
-        Some(cluster) => cluster.cluster_id,
-        None => Uuid::random(&mut Random::stream(seed, "cluster id")),
-    };
-    let owner = directory.as_ref().map(|directory| directory.owner(new_cluster_id, brokers[0].0)).transpose()?;
-    if let (Some(directory), Some(owner), Some(cluster)) = (&directory, &owner, &external_cluster) {
-        check_joining_directory(directory, owner.cluster_id, cluster.cluster_id)?;
-    }
-    let (mut listeners, addresses) = listen(options, Role::Broker, &brokers)?;
-    let controller_ids =
-        if external_cluster.is_some() { Vec::new() } else { controllers(directory.as_ref(), &brokers)? };
-    let controller_ports: Vec<_> = match options.controller_port {
-        Some(port) => controller_ids.iter().enumerate().map(|(index, id)| (*id, nth_port(port, index))).collect(),
-        None => Vec::new(),
-    };
-    let (controller_listeners, controllers) = listen(options, Role::Controller, &controller_ports)?;
-    listeners.extend(controller_listeners);
+/// Sets up everything that the event loop waits for: sockets, signals, standard input, HTTP and the store.
+fn open_resources(
+    options: &ServeOptions,
+    cluster: &Cluster,
+    listeners: Listeners,
+    limits: Limits,
+    credentials: &Credentials,
+) -> Result<Resources, Failure> {
     let crash = |error: std::io::Error| Failure::Crash(error.to_string());
     let poll = Poll::new().map_err(crash)?;
     let waker = Resources::waker(&poll).map_err(crash)?;
     let stop = stop_on_signal(waker.clone()).map_err(Failure::Crash)?;
     let actions = options.reads_actions.then(|| Actions::from_stdin(waker.clone())).transpose().map_err(crash)?;
-    let credentials = options.http_credentials.clone().unwrap_or_else(|| Credentials {
-        user: "shore".to_owned(),
-        password: format!("{:016x}{:016x}", random_seed(), random_seed()),
-    });
     let http = options
         .http_port
         .map(|port| Http::listen(port, credentials.clone(), waker.clone()))
         .transpose()
         .map_err(Failure::Listen)?;
     let buffers = Buffers::default();
-    let store = match &owner {
+    let store = match &cluster.owner {
         Some(owner) => {
-            let nodes: BTreeSet<NodeId> = brokers.iter().map(|(id, _)| *id).chain(controller_ids.clone()).collect();
+            let nodes: BTreeSet<NodeId> = cluster.broker_ids().iter().chain(&cluster.controller_ids).copied().collect();
             Store::files(&owner.root, &nodes, &buffers, &waker).map_err(crash)?
         }
         None => Store::memory(),
@@ -146,64 +246,22 @@ pub fn run(options: &ServeOptions) -> Result<(), Failure> {
     let mut resources = Resources::new(poll, listeners, store, buffers, stop, limits).map_err(crash)?;
     resources.actions = actions;
     resources.http = http;
+    Ok(resources)
+}
 
-    if let Some(public_address) = options.listen.iter().find(|address| !address.is_loopback()) {
-        log_line(format_args!(
-            "listening on {public_address} without authentication or encryption: \
-             everybody who can connect can read and write"
-        ));
-    }
-    let cluster_id = owner.as_ref().map_or(new_cluster_id, |owner| owner.cluster_id);
-    let node = NodeConfig {
-        node_id: brokers[0].0,
-        cluster_id,
-        directory: owner.map_or_else(|| node_directory(brokers[0].0), |owner| owner.directory),
-        advertised_host: addresses[0].host.clone(),
-        advertised_port: addresses[0].port,
-        static_configs: configs,
-        durability: options.durability,
-        // With an in-memory store the cache needs no limit, because it shares its bytes with the store.
-        cache_bytes: if directory.is_some() { options.memory_ceiling } else { u64::MAX },
-        memory_ceiling_bytes: directory.is_none().then_some(options.memory_ceiling),
-        seed,
-    };
-    let nodes = match &external_cluster {
-        Some(cluster) => {
-            if let Some(conflicting) = cluster.controllers.iter().find(|controller| options.has_broker(controller.id)) {
-                return Err(Failure::Usage(format!(
-                    "--broker {}: a controller of the cluster has this id",
-                    conflicting.id
-                )));
-            }
-            node.join(&addresses, &cluster.controllers)
-        }
-        // Other processes can join through these listeners, so the cluster may grow.
-        None if options.controller_port.is_some() => node.cluster(&addresses, &controllers),
-        None => fixed_node_configs(node, &addresses, &controller_ids),
-    };
-    for node in &nodes {
-        Node::new(node.clone(), Instant::ZERO, clock::wall()).map_err(Failure::Usage)?;
-    }
-    if let Some(directory) = &directory {
-        directory.save_brokers(&addresses.iter().map(|address| address.id).collect::<Vec<_>>())?;
-    }
-    let data = directory.as_ref().map_or("memory".to_owned(), |directory| directory.path().display().to_string());
-    let mut ready_line = format!("shore ready: {} cluster={cluster_id} data={data}", join_addresses(&addresses));
+fn ready_line(options: &ServeOptions, cluster: &Cluster, http: Option<&Http>, credentials: &Credentials) -> String {
+    let data = options.data.as_ref().map_or("memory".to_owned(), |path| path.display().to_string());
+    let mut line = format!("shore ready: {} cluster={} data={data}", join_addresses(&cluster.brokers), cluster.id);
     if options.controller_port.is_some() {
-        ready_line += &format!(" controllers={}", join_addresses(&controllers));
+        line += &format!(" controllers={}", join_addresses(&cluster.controller_addresses));
     }
-    if let Some(http) = &resources.http {
-        ready_line += &format!(" http=http://127.0.0.1:{}", http.port);
+    if let Some(http) = http {
+        line += &format!(" http=http://127.0.0.1:{}", http.port);
         if options.http_credentials.is_none() {
-            ready_line += &format!(" http-auth={}:{}", credentials.user, credentials.password);
+            line += &format!(" http-auth={}:{}", credentials.user, credentials.password);
         }
     }
-    ready_line.push('\n');
-    let trace_directory = directory.as_ref().map_or(std::env::temp_dir(), |directory| directory.path().to_owned());
-    let ready = move || {
-        let _ = std::io::stdout().write_all(ready_line.as_bytes());
-    };
-    run_nodes(&mut resources, &nodes, &options.topics, &trace_directory, ready).map_err(Failure::Crash)
+    line + "\n"
 }
 
 /// Returns the ids and ports of the brokers: from the command line, or else from the data directory.

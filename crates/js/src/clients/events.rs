@@ -11,7 +11,7 @@ use shore_wire::messages::StrBytes;
 use tsify::Tsify;
 
 use super::JsTopicPartition;
-use super::admin::{AdminCallResult, results};
+use super::admin_results::{AdminCallResult, convert_response};
 use super::producer::TRANSACTION_CALL;
 
 #[derive(Serialize, Tsify)]
@@ -111,7 +111,7 @@ impl ClientEvent {
             ProgramEvent::Producer(event) => Self::from_producer_event(event)?,
             ProgramEvent::Consumer(event) => Self::Notification(Notification::from_consumer_event(event)?),
             ProgramEvent::Admin(event) => {
-                Self::completion(event.call.0 as f64, event.result.and_then(results).map(CallResult::Admin))
+                Self::completion(event.call.0 as f64, event.result.and_then(convert_response).map(CallResult::Admin))
             }
             ProgramEvent::Network(report) => Self::Notification(Notification::from_report(report, start)),
             ProgramEvent::HasRecords => Self::Notification(Notification::HasRecords),

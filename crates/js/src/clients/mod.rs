@@ -4,6 +4,7 @@
 //! carries the result.
 
 mod admin;
+mod admin_results;
 mod consumer;
 mod events;
 mod producer;

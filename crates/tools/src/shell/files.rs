@@ -99,29 +99,26 @@ impl View<'_> {
     /// The paths that match a pattern with `*`. Without any, the pattern itself.
     pub fn glob(&self, pattern: &str) -> Result<Vec<String>, String> {
         let mut paths = vec![String::new()];
-        for part in pattern.split_inclusive('/') {
+        for part in split_at_wildcards(pattern) {
             if paths.len() > MAX_GLOB_DIRECTORIES {
                 return Err(format!("{pattern} matches more than {MAX_GLOB_DIRECTORIES} directories"));
             }
-            let extend = |directory: &String| -> Vec<String> {
-                let path = format!("{directory}{part}");
-                if !part.contains('*') {
-                    let exists = self.list(&path).is_some() || self.find(&path).is_some();
-                    return exists.then_some(path).into_iter().collect();
-                }
-                let names = self.list(directory).unwrap_or_default();
-                let names =
-                    names.iter().map(|name| if part.ends_with('/') { name } else { name.trim_end_matches('/') });
-                names.filter(|name| matches(part, name)).map(|name| format!("{directory}{name}")).collect()
-            };
-            // The start need not exist, because `absolute` knows aliases of whole paths.
-            let is_start =
-                paths.len() == 1 && pattern.starts_with(&format!("{}{part}", paths[0])) && !part.contains('*');
-            paths =
-                if is_start { vec![format!("{}{part}", paths[0])] } else { paths.iter().flat_map(extend).collect() };
+            paths = paths.iter().flat_map(|directory| self.expand(directory, &part)).collect();
         }
         paths.sort();
         Ok(if paths.is_empty() { vec![pattern.to_owned()] } else { paths })
+    }
+
+    /// The existing paths below a directory that match one part of a pattern.
+    fn expand(&self, directory: &str, part: &str) -> Vec<String> {
+        if !part.contains('*') {
+            let path = format!("{directory}{part}");
+            let exists = self.list(&path).is_some() || self.find(&path).is_some();
+            return if exists { vec![path] } else { Vec::new() };
+        }
+        let names = self.list(directory).unwrap_or_default();
+        let names = names.iter().map(|name| if part.ends_with('/') { name } else { name.trim_end_matches('/') });
+        names.filter(|name| matches(part, name)).map(|name| format!("{directory}{name}")).collect()
     }
 
     /// Tutorials assume one broker, which has all partitions, and each has another log directory.
@@ -191,6 +188,13 @@ impl Files for View<'_> {
             if self.list(path).is_some() { "Is a directory".to_owned() } else { self.explain_missing(path) }
         })
     }
+}
+
+/// Splits `/a/b/*/c/d` into `/a/b/`, `*/` and `c/d`.
+fn split_at_wildcards(pattern: &str) -> Vec<String> {
+    let names: Vec<&str> = pattern.split_inclusive('/').collect();
+    let parts = names.chunk_by(|name, next| !name.contains('*') && !next.contains('*'));
+    parts.map(|part| part.concat()).collect()
 }
 
 /// `pattern` has at least one `*`.

@@ -3,7 +3,10 @@
 use base64::prelude::{BASE64_STANDARD, Engine};
 use shore_wire::codec::DecodeError;
 use shore_wire::records::group::{GroupMetadataValue, GroupRecord, MemberMetadata, OffsetCommitValue};
-use shore_wire::records::metadata::{EndPoint, MetadataRecord, SupportedFeature};
+use shore_wire::records::metadata::{
+    ClientQuotaRecord, EndPoint, MetadataRecord, PartitionChangeRecord, PartitionRecord, RegisterBrokerRecord,
+    RegisterControllerRecord, SupportedFeature,
+};
 use shore_wire::records::transaction::{TransactionRecord, TransactionValue};
 
 use crate::failure::Failure;
@@ -182,33 +185,9 @@ pub(super) fn transaction_record(key: &[u8], value: Option<&[u8]>) -> Result<Opt
 /// A record of `__cluster_metadata`.
 pub(super) fn metadata_record(value: &[u8]) -> Result<String, Failure> {
     use MetadataRecord::*;
-    let optional = |ids: &Option<Vec<i32>>| numbers(ids.as_deref().unwrap_or_default());
-    let end_point = |at: &EndPoint| object! { name: quote(&at.name), host: quote(&at.host), port: at.port, securityProtocol: at.security_protocol };
-    let feature = |range: &SupportedFeature| object! { name: quote(&range.name), minSupportedVersion: range.min, maxSupportedVersion: range.max };
     let (kind, data) = match MetadataRecord::decode(value).map_err(malformed)? {
-        RegisterBroker(broker) => (
-            "REGISTER_BROKER",
-            object! {
-                brokerId: broker.broker_id,
-                incarnationId: id(&broker.incarnation_id),
-                brokerEpoch: broker.broker_epoch,
-                endPoints: array(&broker.end_points, end_point),
-                features: array(&broker.features, feature),
-                rack: nullable(broker.rack.as_deref()),
-                fenced: broker.fenced,
-                inControlledShutdown: broker.in_controlled_shutdown,
-                logDirs: array(&broker.log_dirs, id),
-            },
-        ),
-        RegisterController(controller) => (
-            "REGISTER_CONTROLLER",
-            object! {
-                controllerId: controller.controller_id,
-                incarnationId: id(&controller.incarnation_id),
-                endPoints: array(&controller.end_points, end_point),
-                features: array(&controller.features, feature),
-            },
-        ),
+        RegisterBroker(broker) => ("REGISTER_BROKER", register_broker_json(&broker)),
+        RegisterController(controller) => ("REGISTER_CONTROLLER", register_controller_json(&controller)),
         UnregisterBroker { broker_id, broker_epoch } => {
             ("UNREGISTER_BROKER", object! { brokerId: broker_id, brokerEpoch: broker_epoch })
         }
@@ -223,36 +202,8 @@ pub(super) fn metadata_record(value: &[u8]) -> Result<String, Failure> {
         ),
         Topic { name, topic_id } => ("TOPIC", object! { name: quote(&name), topicId: id(&topic_id) }),
         RemoveTopic { topic_id } => ("REMOVE_TOPIC", object! { topicId: id(&topic_id) }),
-        Partition(partition) => (
-            "PARTITION",
-            object! {
-                partitionId: partition.partition,
-                topicId: id(&partition.topic_id),
-                replicas: numbers(&partition.replicas),
-                isr: numbers(&partition.isr),
-                removingReplicas: numbers(&partition.removing_replicas),
-                addingReplicas: numbers(&partition.adding_replicas),
-                leader: partition.leader,
-                leaderEpoch: partition.leader_epoch,
-                partitionEpoch: partition.partition_epoch,
-                directories: array(&partition.directories, id),
-            },
-        ),
-        PartitionChange(change) => (
-            "PARTITION_CHANGE",
-            object! {
-                partitionId: change.partition,
-                topicId: id(&change.topic_id),
-                isr: optional(&change.isr) => if change.isr.is_some(),
-                leader: change.leader.unwrap_or_default() => if change.leader.is_some(),
-                replicas: optional(&change.replicas) => if change.replicas.is_some(),
-                removingReplicas: optional(&change.removing_replicas) => if change.removing_replicas.is_some(),
-                addingReplicas: optional(&change.adding_replicas) => if change.adding_replicas.is_some(),
-                directories: array(change.directories.as_deref().unwrap_or_default(), id) => if change.directories.is_some(),
-                eligibleLeaderReplicas: optional(&change.eligible_leader_replicas) => if change.eligible_leader_replicas.is_some(),
-                lastKnownElr: optional(&change.last_known_elr) => if change.last_known_elr.is_some(),
-            },
-        ),
+        Partition(partition) => ("PARTITION", partition_json(&partition)),
+        PartitionChange(change) => ("PARTITION_CHANGE", partition_change_json(&change)),
         Config(config) => (
             "CONFIG",
             object! {
@@ -262,15 +213,7 @@ pub(super) fn metadata_record(value: &[u8]) -> Result<String, Failure> {
                 value: nullable(config.value.as_deref()),
             },
         ),
-        ClientQuota(quota) => (
-            "CLIENT_QUOTA",
-            object! {
-                entity: array(&quota.entity, |(kind, name)| object! { entityType: quote(kind), entityName: nullable(name.as_deref()) }),
-                key: quote(&quota.key),
-                value: format!("{:?}", quota.value.unwrap_or_default()),
-                remove: quota.value.is_none(),
-            },
-        ),
+        ClientQuota(quota) => ("CLIENT_QUOTA", client_quota_json(&quota)),
         FeatureLevel { name, level } => ("FEATURE_LEVEL", object! { name: quote(&name), featureLevel: level }),
         ProducerIds { broker_id, broker_epoch, next_producer_id } => (
             "PRODUCER_IDS",
@@ -288,4 +231,79 @@ pub(super) fn metadata_record(value: &[u8]) -> Result<String, Failure> {
     };
     // The version follows the frame version and the type, which each take one byte.
     Ok(format!(r#"{{"type":"{kind}_RECORD","version":{},"data":{data}}}"#, value.get(2).unwrap_or(&0)))
+}
+
+fn register_broker_json(broker: &RegisterBrokerRecord) -> String {
+    object! {
+        brokerId: broker.broker_id,
+        incarnationId: id(&broker.incarnation_id),
+        brokerEpoch: broker.broker_epoch,
+        endPoints: array(&broker.end_points, end_point_json),
+        features: array(&broker.features, feature_json),
+        rack: nullable(broker.rack.as_deref()),
+        fenced: broker.fenced,
+        inControlledShutdown: broker.in_controlled_shutdown,
+        logDirs: array(&broker.log_dirs, id),
+    }
+}
+
+fn register_controller_json(controller: &RegisterControllerRecord) -> String {
+    object! {
+        controllerId: controller.controller_id,
+        incarnationId: id(&controller.incarnation_id),
+        endPoints: array(&controller.end_points, end_point_json),
+        features: array(&controller.features, feature_json),
+    }
+}
+
+fn partition_json(partition: &PartitionRecord) -> String {
+    object! {
+        partitionId: partition.partition,
+        topicId: id(&partition.topic_id),
+        replicas: numbers(&partition.replicas),
+        isr: numbers(&partition.isr),
+        removingReplicas: numbers(&partition.removing_replicas),
+        addingReplicas: numbers(&partition.adding_replicas),
+        leader: partition.leader,
+        leaderEpoch: partition.leader_epoch,
+        partitionEpoch: partition.partition_epoch,
+        directories: array(&partition.directories, id),
+    }
+}
+
+fn partition_change_json(change: &PartitionChangeRecord) -> String {
+    let PartitionChangeRecord { directories, eligible_leader_replicas: elr, .. } = change;
+    let optional = |ids: &Option<Vec<i32>>| numbers(ids.as_deref().unwrap_or_default());
+    object! {
+        partitionId: change.partition,
+        topicId: id(&change.topic_id),
+        isr: optional(&change.isr) => if change.isr.is_some(),
+        leader: change.leader.unwrap_or_default() => if change.leader.is_some(),
+        replicas: optional(&change.replicas) => if change.replicas.is_some(),
+        removingReplicas: optional(&change.removing_replicas) => if change.removing_replicas.is_some(),
+        addingReplicas: optional(&change.adding_replicas) => if change.adding_replicas.is_some(),
+        directories: array(directories.as_deref().unwrap_or_default(), id) => if directories.is_some(),
+        eligibleLeaderReplicas: optional(elr) => if elr.is_some(),
+        lastKnownElr: optional(&change.last_known_elr) => if change.last_known_elr.is_some(),
+    }
+}
+
+fn client_quota_json(quota: &ClientQuotaRecord) -> String {
+    let entity = array(&quota.entity, |(kind, name)| {
+        object! { entityType: quote(kind), entityName: nullable(name.as_deref()) }
+    });
+    object! {
+        entity: entity,
+        key: quote(&quota.key),
+        value: format!("{:?}", quota.value.unwrap_or_default()),
+        remove: quota.value.is_none(),
+    }
+}
+
+fn end_point_json(EndPoint { name, host, port, security_protocol }: &EndPoint) -> String {
+    object! { name: quote(name), host: quote(host), port: port, securityProtocol: security_protocol }
+}
+
+fn feature_json(SupportedFeature { name, min, max }: &SupportedFeature) -> String {
+    object! { name: quote(name), minSupportedVersion: min, maxSupportedVersion: max }
 }

@@ -402,61 +402,13 @@ fn write_uuids(writer: &mut Writer, ids: &[Uuid]) {
 
 fn read(key: u32, version: u32, reader: &mut Reader<'_>) -> Result<MetadataRecord, DecodeError> {
     let record = match key {
+        // The records that return early read their own tagged fields.
         REGISTER_BROKER => return read_register_broker(version, reader),
         PARTITION => return read_partition(version, reader),
-        PARTITION_CHANGE => {
-            let mut record = PartitionChangeRecord {
-                partition: reader.i32()?,
-                topic_id: reader.uuid()?,
-                ..PartitionChangeRecord::default()
-            };
-            reader.tagged_fields(|tag, field| {
-                match tag {
-                    0 => record.isr = Some(read_ids(field)?),
-                    1 => record.leader = Some(field.i32()?),
-                    2 => record.replicas = Some(read_ids(field)?),
-                    3 => record.removing_replicas = Some(read_ids(field)?),
-                    4 => record.adding_replicas = Some(read_ids(field)?),
-                    5 => record.leader_recovery_state = Some(field.i8()?),
-                    6 => record.eligible_leader_replicas = Some(read_ids(field)?),
-                    7 => record.last_known_elr = Some(read_ids(field)?),
-                    8 => record.directories = Some(read_uuids(field)?),
-                    _ => return Ok(false),
-                }
-                Ok(true)
-            })?;
-            return Ok(MetadataRecord::PartitionChange(record));
-        }
-        BROKER_REGISTRATION_CHANGE => {
-            let mut record = BrokerRegistrationChangeRecord {
-                broker_id: reader.i32()?,
-                broker_epoch: reader.i64()?,
-                ..BrokerRegistrationChangeRecord::default()
-            };
-            reader.tagged_fields(|tag, field| {
-                match tag {
-                    0 => record.fenced = field.i8()?,
-                    1 => record.in_controlled_shutdown = field.i8()?,
-                    _ => return Ok(false),
-                }
-                Ok(true)
-            })?;
-            return Ok(MetadataRecord::BrokerRegistrationChange(record));
-        }
-        BEGIN_TRANSACTION | ABORT_TRANSACTION => {
-            let mut text = None;
-            reader.tagged_fields(|tag, field| {
-                if tag == 0 {
-                    text = field.compact_nullable_string()?.map(str::to_owned);
-                }
-                Ok(tag == 0)
-            })?;
-            return Ok(if key == BEGIN_TRANSACTION {
-                MetadataRecord::BeginTransaction { name: text }
-            } else {
-                MetadataRecord::AbortTransaction { reason: text }
-            });
-        }
+        PARTITION_CHANGE => return read_partition_change(reader),
+        BROKER_REGISTRATION_CHANGE => return read_broker_registration_change(reader),
+        BEGIN_TRANSACTION => return Ok(MetadataRecord::BeginTransaction { name: read_tagged_string(reader)? }),
+        ABORT_TRANSACTION => return Ok(MetadataRecord::AbortTransaction { reason: read_tagged_string(reader)? }),
         UNREGISTER_BROKER => MetadataRecord::UnregisterBroker { broker_id: reader.i32()?, broker_epoch: reader.i64()? },
         TOPIC => MetadataRecord::Topic { name: reader.compact_string()?.to_owned(), topic_id: reader.uuid()? },
         CONFIG => MetadataRecord::Config(ConfigRecord {
@@ -557,6 +509,59 @@ fn read_partition(version: u32, reader: &mut Reader<'_>) -> Result<MetadataRecor
         Ok(true)
     })?;
     Ok(MetadataRecord::Partition(record))
+}
+
+fn read_partition_change(reader: &mut Reader<'_>) -> Result<MetadataRecord, DecodeError> {
+    let mut record = PartitionChangeRecord {
+        partition: reader.i32()?,
+        topic_id: reader.uuid()?,
+        ..PartitionChangeRecord::default()
+    };
+    reader.tagged_fields(|tag, field| {
+        match tag {
+            0 => record.isr = Some(read_ids(field)?),
+            1 => record.leader = Some(field.i32()?),
+            2 => record.replicas = Some(read_ids(field)?),
+            3 => record.removing_replicas = Some(read_ids(field)?),
+            4 => record.adding_replicas = Some(read_ids(field)?),
+            5 => record.leader_recovery_state = Some(field.i8()?),
+            6 => record.eligible_leader_replicas = Some(read_ids(field)?),
+            7 => record.last_known_elr = Some(read_ids(field)?),
+            8 => record.directories = Some(read_uuids(field)?),
+            _ => return Ok(false),
+        }
+        Ok(true)
+    })?;
+    Ok(MetadataRecord::PartitionChange(record))
+}
+
+fn read_broker_registration_change(reader: &mut Reader<'_>) -> Result<MetadataRecord, DecodeError> {
+    let mut record = BrokerRegistrationChangeRecord {
+        broker_id: reader.i32()?,
+        broker_epoch: reader.i64()?,
+        ..BrokerRegistrationChangeRecord::default()
+    };
+    reader.tagged_fields(|tag, field| {
+        match tag {
+            0 => record.fenced = field.i8()?,
+            1 => record.in_controlled_shutdown = field.i8()?,
+            _ => return Ok(false),
+        }
+        Ok(true)
+    })?;
+    Ok(MetadataRecord::BrokerRegistrationChange(record))
+}
+
+/// Reads the tagged fields of a record whose only field is a string with tag 0.
+fn read_tagged_string(reader: &mut Reader<'_>) -> Result<Option<String>, DecodeError> {
+    let mut text = None;
+    reader.tagged_fields(|tag, field| {
+        if tag == 0 {
+            text = field.compact_nullable_string()?.map(str::to_owned);
+        }
+        Ok(tag == 0)
+    })?;
+    Ok(text)
 }
 
 fn read_end_points(reader: &mut Reader<'_>) -> Result<Vec<EndPoint>, DecodeError> {
