@@ -104,6 +104,7 @@ enum Output {
 
 #[wasm_bindgen]
 impl Cluster {
+    /// The cluster has no nodes until `boot`.
     #[wasm_bindgen(constructor)]
     pub fn new(callbacks: ClusterCallbacks) -> Self {
         panics::install_hook();
@@ -188,6 +189,7 @@ impl Cluster {
         self.state.borrow_mut().host.as_mut().is_some_and(Host::skip)
     }
 
+    /// Abandons a request of `requestHttp` whose sender no longer waits.
     #[wasm_bindgen(js_name = cancelHttp)]
     pub fn cancel_http(&self, number: u32) -> Result<(), String> {
         self.with_world(|world| world.cancel_http(number))
@@ -207,6 +209,7 @@ impl Cluster {
         self.with_world(|world| world.request_http(number, HttpRequest { method, path, headers, body: body.into() }))
     }
 
+    /// The ids of the brokers that serve requests. Empty while the cluster is not running.
     #[wasm_bindgen(js_name = readyBrokers)]
     pub fn ready_brokers(&self) -> Vec<i32> {
         let nodes = self.with_host(|host| host.cluster().snapshot().nodes).unwrap_or_default();
@@ -245,6 +248,7 @@ impl Cluster {
         self.state.borrow_mut().inputs.push(Input::Receive { connection, bytes: bytes.into() });
     }
 
+    /// Reports that the client has closed its connection.
     pub fn disconnect(&self, connection: u32) {
         self.state.borrow_mut().inputs.push(Input::Disconnect { connection });
     }

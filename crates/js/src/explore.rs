@@ -21,6 +21,7 @@ impl Cluster {
         self.with_host(|host| host.sealed().ok_or(NOT_SEALED)?.recording())?
     }
 
+    /// What has gone wrong with records so far. Fails unless the cluster is sealed.
     pub fn incidents(&self) -> Result<Ts<Incidents>, String> {
         let all = self.with_host(|host| host.sealed().map(|sealed| sealed.incidents()))?.ok_or(NOT_SEALED)?;
         Ok(to_js(&Incidents(all.into_iter().map(|(at, text)| (at.as_millis() as f64, text)).collect())))

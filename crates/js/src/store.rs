@@ -72,6 +72,7 @@ impl Store {
         Ok(())
     }
 
+    /// Whether the files end with the process.
     #[wasm_bindgen(getter, js_name = isInMemory)]
     pub fn is_in_memory(&self) -> bool {
         self.0.is_in_memory()
@@ -89,6 +90,7 @@ impl Store {
         Ok(Self(Rc::new(shore_web::store::Store::open_files(files).await?)))
     }
 
+    /// In Kafka's base64 form. It stays the same when a store is opened again.
     #[wasm_bindgen(getter, js_name = clusterId)]
     pub fn cluster_id(&self) -> String {
         self.0.cluster_id().to_string()
@@ -115,6 +117,7 @@ impl Store {
         Ok(())
     }
 
+    /// Releases the store, so that another cluster can open it.
     pub async fn close(&self) -> Result<(), JsValue> {
         self.0.close().await
     }
@@ -132,6 +135,7 @@ impl Layout {
         self.0.brokers
     }
 
+    /// The node ids of the metadata quorum's voters.
     #[wasm_bindgen(getter)]
     pub fn controllers(&self) -> Vec<i32> {
         self.0.controllers.iter().map(|id| id.0).collect()

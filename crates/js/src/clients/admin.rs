@@ -22,6 +22,7 @@ use crate::values::from_js;
 
 #[wasm_bindgen]
 impl Cluster {
+    /// Returns the number by which calls and events refer to the client.
     #[wasm_bindgen(js_name = openAdmin)]
     pub fn open_admin(&self, options: Ts<ClientOptions>) -> Result<u32, String> {
         self.open(&from_js(options)?, |client| AnyClient::Admin(Box::new(Admin::new(client))))

@@ -64,6 +64,7 @@ impl OffsetEntry {
 
 #[wasm_bindgen]
 impl Cluster {
+    /// Returns the number by which calls and events refer to the client.
     #[wasm_bindgen(js_name = openConsumer)]
     pub fn open_consumer(&self, options: Ts<ConsumerOptions>) -> Result<u32, String> {
         let options: ConsumerOptions = from_js(options)?;
@@ -154,6 +155,7 @@ impl Cluster {
         });
     }
 
+    /// A paused partition stays assigned, but returns no records.
     #[wasm_bindgen(js_name = setPaused)]
     pub fn set_paused(&self, consumer: u32, topic: &str, partition: i32, is_paused: bool) {
         let partitions = [TopicPartition::new(topic, partition)];

@@ -52,6 +52,7 @@ pub enum StartResult {
 
 #[wasm_bindgen]
 impl Cluster {
+    /// Returns the number by which calls and events refer to the client.
     #[wasm_bindgen(js_name = openProducer)]
     pub fn open_producer(&self, options: Ts<ProducerOptions>) -> Result<u32, String> {
         let options: ProducerOptions = from_js(options)?;

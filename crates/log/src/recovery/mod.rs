@@ -101,7 +101,7 @@ pub struct RecoveryReport {
     pub scanned_bytes: u64,
     /// The number of bytes that were removed because they were incomplete or damaged.
     pub truncated_bytes: u64,
-    /// The number of segments that lost bytes.
+    /// The number of segments that were deleted as a whole.
     pub truncated_segments: usize,
     /// The offset of the first batch that has a wrong checksum or header, and was kept.
     pub damaged_batch: Option<i64>,
