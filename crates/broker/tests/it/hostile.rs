@@ -3,6 +3,8 @@
 use shore_base::Duration;
 use shore_broker::Role;
 use shore_wire::batch::{BatchBuilder, BatchOptions};
+use shore_wire::error::ErrorCode;
+use shore_wire::frame;
 use shore_wire::messages::describe_configs_request::DescribeConfigsResource;
 use shore_wire::messages::describe_producers_request::TopicRequest;
 use shore_wire::messages::elect_leaders_request::TopicPartitions;
@@ -10,24 +12,44 @@ use shore_wire::messages::incremental_alter_configs_request::{AlterConfigsResour
 use shore_wire::messages::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopic};
 use shore_wire::messages::{
     DescribeConfigsRequest, DescribeGroupsRequest, DescribeProducersRequest, DescribeTransactionsRequest,
-    ElectLeadersRequest, IncrementalAlterConfigsRequest, KafkaRequest, OffsetFetchRequest,
+    ElectLeadersRequest, FindCoordinatorRequest, IncrementalAlterConfigsRequest, KafkaRequest, KafkaResponse,
+    OffsetFetchRequest, RequestResponsePair,
 };
 
 use crate::harness::{Server, WALL, produce_request};
 
-/// The size of the response in bytes, or `None` if the node closes the connection.
-fn response_bytes<M: KafkaRequest>(server: &mut Server, version: i16, request: &M) -> Option<usize> {
+/// None of these requests may cause a larger response.
+const MAX_RESPONSE_BYTES: usize = 1 << 20;
+
+/// Returns `None` if the node closes the connection instead of responding.
+fn try_call<M>(server: &mut Server, version: i16, request: &M) -> Option<M::Response>
+where
+    M: KafkaRequest + RequestResponsePair,
+    M::Response: KafkaResponse,
+{
     let conn = server.connect();
-    server.send(conn, version, request);
+    let sent_id = server.send(conn, version, request);
     let response = server.take_raw_response(conn);
     assert_eq!(response.is_none(), server.closed.contains_key(&conn));
-    response.map(|response| response.len())
+    let bytes = response?;
+    assert!(bytes.len() < MAX_RESPONSE_BYTES, "the response has {} bytes", bytes.len());
+    let (correlation_id, response) = frame::decode_response(bytes, version).expect("a valid response");
+    assert_eq!(correlation_id, sent_id);
+    Some(response)
+}
+
+fn error_of(code: i16) -> ErrorCode {
+    ErrorCode::from_code(code).expect("a known error code")
 }
 
 #[test]
 fn a_request_cannot_ask_for_the_same_state_again_and_again() {
     let mut server = Server::start();
-    for (times, has_response) in [(8, true), (9, false)] {
+    // Without a coordinator, OffsetFetch would fail as a whole.
+    let mut find = FindCoordinatorRequest::default();
+    find.key = "g".into();
+    assert_eq!(error_of(server.call(2, &find).error_code), ErrorCode::None);
+    for (times, expected_entries) in [(8, Some(8)), (9, None)] {
         let mut configs = DescribeConfigsRequest::default();
         configs.resources = vec![DescribeConfigsResource::default(); times];
         let mut groups = DescribeGroupsRequest::default();
@@ -43,15 +65,15 @@ fn a_request_cannot_ask_for_the_same_state_again_and_again() {
         topic.partition_indexes = vec![0; times];
         let mut offsets = OffsetFetchRequest::default();
         offsets.topics = Some(vec![topic]);
-        let responses = [
-            response_bytes(&mut server, 4, &configs),
-            response_bytes(&mut server, 5, &groups),
-            response_bytes(&mut server, 0, &transactions),
-            response_bytes(&mut server, 0, &producers),
-            response_bytes(&mut server, 8, &all_offsets),
-            response_bytes(&mut server, 5, &offsets),
+        let entries = [
+            try_call(&mut server, 4, &configs).map(|response| response.results.len()),
+            try_call(&mut server, 5, &groups).map(|response| response.groups.len()),
+            try_call(&mut server, 0, &transactions).map(|response| response.transaction_states.len()),
+            try_call(&mut server, 0, &producers).map(|response| response.topics[0].partitions.len()),
+            try_call(&mut server, 8, &all_offsets).map(|response| response.groups.len()),
+            try_call(&mut server, 5, &offsets).map(|response| response.topics[0].partitions.len()),
         ];
-        assert_eq!(responses.map(|response| response.is_some()), [has_response; 6], "{times} times");
+        assert_eq!(entries, [expected_entries; 6], "{times} times");
     }
 }
 
@@ -68,9 +90,16 @@ fn errors_do_not_repeat_a_long_topic_name_for_each_partition() {
     producers.topics = vec![TopicRequest::default()];
     producers.topics[0].name = name.into();
     producers.topics[0].partition_indexes = (0..1_000).collect();
-    for bytes in [response_bytes(&mut server, 2, &elections), response_bytes(&mut server, 0, &producers)] {
-        assert!(bytes.is_some_and(|bytes| bytes < 1 << 20), "{bytes:?}");
-    }
+
+    let elected = try_call(&mut server, 2, &elections).expect("a response");
+    let partitions = &elected.replica_election_results[0].partition_result;
+    let errors: Vec<_> = partitions.iter().map(|partition| error_of(partition.error_code)).collect();
+    assert_eq!(errors, [ErrorCode::UnknownTopicOrPartition; 1_000]);
+
+    let described = try_call(&mut server, 0, &producers).expect("a response");
+    let partitions = &described.topics[0].partitions;
+    let errors: Vec<_> = partitions.iter().map(|partition| error_of(partition.error_code)).collect();
+    assert_eq!(errors, [ErrorCode::InvalidTopicException; 1_000]);
 }
 
 #[test]
@@ -82,7 +111,15 @@ fn strings_have_at_most_32767_bytes_in_requests_and_responses() {
         // The error message quotes this name.
         request.resources[0].resource_type = 4;
         request.resources[0].resource_name = "b".repeat(bytes).into();
-        assert_eq!(response_bytes(&mut server, version, &request).is_some(), has_response, "{bytes} bytes");
+        let response = try_call(&mut server, version, &request);
+        assert_eq!(response.is_some(), has_response, "{bytes} bytes");
+        if let Some(response) = response {
+            let result = &response.results[0];
+            assert_eq!(error_of(result.error_code), ErrorCode::InvalidRequest);
+            assert_eq!(result.resource_name, request.resources[0].resource_name);
+            let message = result.error_message.as_ref().expect("an error message");
+            assert!(message.as_str().len() <= 32_767);
+        }
     }
 }
 
@@ -100,6 +137,7 @@ fn no_value_of_a_config_stops_a_node() {
             describe.resources[0].resource_name = resource_name.into();
             let controller = server.connect_to(Role::Controller);
             let configs = server.call(4, &describe).results.remove(0).configs;
+            let mut next_offset = 0;
             for (number, config) in (0..).zip(configs.iter().filter(|config| !config.read_only)) {
                 let mut resource = AlterConfigsResource::default();
                 resource.resource_type = resource_type;
@@ -109,14 +147,33 @@ fn no_value_of_a_config_stops_a_node() {
                 resource.configs[0].value = Some(value.into());
                 let mut alter = IncrementalAlterConfigsRequest::default();
                 alter.resources = vec![resource];
-                server.call_on(controller, 1, &alter);
+                let error = error_of(server.call_on(controller, 1, &alter).responses[0].error_code);
+                assert!(
+                    matches!(error, ErrorCode::None | ErrorCode::InvalidConfig),
+                    "{}={value}: {error:?}",
+                    config.name
+                );
                 let mut batch = BatchBuilder::new(BatchOptions::default());
                 batch.append(WALL + number * 10, Some(b"key"), (number % 2 == 0).then_some(b"value"), []);
-                server.call(9, &produce_request("t", 0, -1, batch.finish()));
+                let produced = server.call(9, &produce_request("t", 0, -1, batch.finish()));
+                let partition = &produced.responses[0].partition_responses[0];
+                match error_of(partition.error_code) {
+                    ErrorCode::None => {
+                        assert_eq!(partition.base_offset, next_offset, "{}={value}", config.name);
+                        next_offset += 1;
+                    }
+                    // Extreme limits reject even a small, recent record.
+                    ErrorCode::MessageTooLarge | ErrorCode::InvalidTimestamp | ErrorCode::NotEnoughReplicas => {}
+                    error => panic!("{}={value}: {error:?}", config.name),
+                }
                 server.advance(Duration::from_millis(5));
             }
             server.advance(Duration::from_secs(31));
-            server.restart().advance(Duration::from_secs(1));
+            assert!(next_offset > 0, "no record was appended with {value}");
+            let mut server = server.restart();
+            server.advance(Duration::from_secs(1));
+            let described = server.call(4, &describe).results.remove(0);
+            assert_eq!(error_of(described.error_code), ErrorCode::None, "after a restart with {value}");
         }
     }
 }

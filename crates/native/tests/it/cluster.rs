@@ -1,12 +1,13 @@
 //! Clusters with several brokers.
 
-use std::time::{Duration, Instant};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use shore_wire::messages::metadata_request::MetadataRequestTopic;
 use shore_wire::messages::{MetadataRequest, MetadataResponse, StrBytes};
 
 use crate::broker::{Broker, TempDir, start_and_fail};
 use crate::client::Client;
+use crate::wait::{wait_for, wait_until};
 
 fn brokers(broker: &Broker) -> Vec<i32> {
     let metadata: MetadataResponse = broker.connect().call(12, &MetadataRequest::default());
@@ -27,21 +28,14 @@ fn leader(client: &mut Client, topic: &str) -> Option<(i32, String)> {
 
 /// Connects to the leader of partition 0. Waits until the leader is not `old_leader`.
 fn connect_to_leader(addresses: &[&str], topic: &str, old_leader: Option<i32>) -> (i32, Client) {
-    let start = Instant::now();
-    loop {
-        for address in addresses {
-            let mut client = Client::connect(address);
-            // A broker that was killed closes the connection.
-            let found = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| leader(&mut client, topic)));
-            if let Ok(Some((leader, address))) = found
-                && Some(leader) != old_leader
-            {
-                return (leader, Client::connect(&address));
-            }
-        }
-        assert!(start.elapsed() < Duration::from_secs(60), "no leader");
-        std::thread::sleep(Duration::from_millis(100));
-    }
+    let ask_for_new_leader = |address: &&str| {
+        let mut client = Client::connect(address);
+        // A broker that was killed closes the connection.
+        let found = catch_unwind(AssertUnwindSafe(|| leader(&mut client, topic))).ok()?;
+        found.filter(|(id, _)| Some(*id) != old_leader)
+    };
+    let (id, address) = wait_for(|| addresses.iter().find_map(ask_for_new_leader));
+    (id, Client::connect(&address))
 }
 
 #[test]
@@ -262,12 +256,4 @@ fn a_broker_whose_directory_is_replaced_stores_the_records_again() {
     let cluster = Broker::start(&["--data", directory.as_str()]);
     let (_, mut client) = connect_to_leader(&[&cluster.address], "orders", None);
     assert_eq!(client.read_all("orders", 0), [(0, b"before".to_vec()), (1, b"after".to_vec())]);
-}
-
-fn wait_until(mut condition: impl FnMut() -> bool) {
-    let start = Instant::now();
-    while !condition() {
-        assert!(start.elapsed() < Duration::from_secs(60), "the condition is never met");
-        std::thread::sleep(Duration::from_millis(20));
-    }
 }

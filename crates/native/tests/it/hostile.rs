@@ -230,19 +230,18 @@ fn waiting_fetches_do_not_block_the_request_queue_for_ever() {
     // Bytes after the end of a request are ignored.
     let mut body = endless_fetch_body();
     body.resize(300_000, 0);
+    let mut waiting = Vec::new();
     for _ in 0..7 {
         let mut client = broker.connect();
         client.topics();
         client.send(&request(1, 4, false, &body));
+        waiting.push(client);
     }
-    // A client that has to wait for longer than `connections.max.idle.ms` is disconnected, and tries again.
-    let is_served = |_| {
-        std::thread::sleep(std::time::Duration::from_millis(100));
-        let mut client = broker.connect();
-        client.send(&request(18, 0, false, &[]));
-        client.receive().is_some()
-    };
-    assert!((0..5).any(is_served));
+    // The last fetch fills the queue. The broker makes room by closing the connections that have waited too long.
+    assert!(waiting[0].is_closed());
+    assert_eq!(broker.connect().topics(), [("orders".to_owned(), 1)]);
+    let (_, log) = broker.stop();
+    assert!(log.contains("its waiting requests block all others"), "{log}");
 }
 
 #[test]

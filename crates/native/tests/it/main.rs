@@ -8,3 +8,4 @@ mod crash;
 mod hostile;
 mod kafka_directory;
 mod start;
+mod wait;
