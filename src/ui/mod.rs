@@ -30,5 +30,6 @@ mod worker_link;
 pub fn mount() {
     let root = gloo::utils::document().get_element_by_id("app").expect("index.html has an element #app");
     root.set_inner_html("");
+    learn::saved::migrate_renamed_lessons();
     yew::Renderer::<site::Site>::with_root(root).render();
 }

@@ -171,7 +171,10 @@ pub fn Site() -> Html {
                 let start = Start::Recorded(file.unwrap_or_else(|| from_base64(&run).into()));
                 (run, start)
             }
-            Route::Lesson { name } => return html! { <Learn view={LearnView::Lesson(name.into(), view)} /> },
+            Route::Lesson { name } => {
+                let name = shore_lesson::current_name(&name).to_owned();
+                return html! { <Learn view={LearnView::Lesson(name.into(), view)} /> };
+            }
             Route::Glossary => return html! { <Learn view={LearnView::Glossary} /> },
             Route::Review { chapter } => return html! { <Learn view={LearnView::Review(chapter)} /> },
             Route::Write => return html! { <Learn view={LearnView::Editor} /> },

@@ -13,7 +13,7 @@ use super::icons::icon;
 use super::site::Route;
 
 const SEEN_KEY: &str = "kafka-shore welcomed";
-const FIRST_LESSON: &str = "first-record";
+const FIRST_LESSON: &str = "records-and-offsets";
 
 #[derive(PartialEq, Properties)]
 pub struct WelcomeProps {

@@ -466,8 +466,8 @@ export const code = {
     await waitForNewRecords(page, await highWatermarks(page));
   },
 
-  'the lesson first-program is solved with its programs': async (context) => {
-    const page = context.watch(await open(context.browser, `${context.url}#/learn/first-program`));
+  'the lesson kafkajs-clients is solved with its programs': async (context) => {
+    const page = context.watch(await open(context.browser, `${context.url}#/learn/kafkajs-clients`));
     await broker(page, 1).waitFor();
     const consumers = ['consumer.ts', 'consumer-2.ts'];
     for (const name of consumers) {
@@ -501,7 +501,7 @@ export const code = {
   },
 
   'a lesson says that a reload has stopped its programs': async (context) => {
-    const page = context.watch(await open(context.browser, `${context.url}#/learn/first-program`));
+    const page = context.watch(await open(context.browser, `${context.url}#/learn/kafkajs-clients`));
     const runAll = async (...names) => {
       for (const name of names) {
         await press(page, name);
@@ -520,8 +520,8 @@ export const code = {
     await pressInLesson(page, 'Next');
   },
 
-  'the lesson two-clients-one-key is solved with its hint': async (context) => {
-    const page = await openCode(context, '#/learn/two-clients-one-key');
+  'the lesson partitioners is solved with its hint': async (context) => {
+    const page = await openCode(context, '#/learn/partitioners');
     await predict(page);
     await press(page, 'Run');
     await waitForOutput(page, "{ 'payment-done': { '1': 0, '2': 0 } }");
@@ -541,8 +541,8 @@ export const code = {
     await pressInLesson(page, 'Next');
   },
 
-  'the lesson serverless-door is solved with its programs': async (context) => {
-    const page = await openCode(context, '#/learn/serverless-door');
+  'the lesson serverless-and-rest is solved with its programs': async (context) => {
+    const page = await openCode(context, '#/learn/serverless-and-rest');
     await addTopic(page, 'ulysses', 3);
     await press(page, 'Run');
     await waitForOutput(page, 'Finished');

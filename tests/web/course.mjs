@@ -68,7 +68,7 @@ export const course = {
   },
 
   'embedded pages wait for a click, run side by side, and store nothing': async ({ browser, url, watch, shots }) => {
-    const page = watch(await open(browser, `${url}#/learn/first-record`));
+    const page = watch(await open(browser, `${url}#/learn/records-and-offsets`));
     await page.getByRole('textbox', { name: 'Value' }).fill('tea');
     await page.keyboard.press('Enter');
     await tape(page, 'orders-0').getByRole('button').waitFor();

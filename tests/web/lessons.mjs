@@ -1,7 +1,7 @@
 // The lesson column, and each lesson.
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { assertAccessible } from './accessibility.mjs';
 import {
   clock,
@@ -19,9 +19,11 @@ import {
 } from './page.mjs';
 
 const DIRECTORY = new URL('../../lessons/', import.meta.url);
-const NAMES = readdirSync(DIRECTORY)
-  .filter((file) => file.endsWith('.md'))
-  .map((file) => file.slice(0, -3));
+const FILES = readdirSync(DIRECTORY, { recursive: true }).filter(
+  (path) => path.endsWith('.md') && dirname(path) !== 'course',
+);
+const PATHS_BY_NAME = new Map(FILES.map((path) => [basename(path, '.md'), path]));
+const NAMES = [...PATHS_BY_NAME.keys()];
 
 const button = (page, name) => lesson(page).getByRole('button', { name, exact: true });
 const records = (page) => tape(page, 'orders-0').getByRole('button');
@@ -52,7 +54,7 @@ async function assertHighlightTakesFocus(page) {
 /** Plays a lesson with "Show me". Each number in its texts must point at something. `onPage` is called for each page. */
 async function play(page, url, name, onPage) {
   await page.goto(`${url}#/learn/${name}`);
-  const file = readFileSync(new URL(`${name}.md`, DIRECTORY), 'utf8');
+  const file = readFileSync(new URL(PATHS_BY_NAME.get(name), DIRECTORY), 'utf8');
   const pages = file.split(/^## /m).filter((section) => /^(Step|What happened)/.test(section));
   await lesson(page)
     .getByRole('heading', { name: file.match(/^# (.*)/)[1], exact: true })
@@ -138,7 +140,7 @@ export const lessons = {
   },
 
   'a lesson keeps its step, prediction and hints through a panel and a reload': async ({ browser, url, watch }) => {
-    const page = watch(await open(browser, `${url}#/learn/first-record`));
+    const page = watch(await open(browser, `${url}#/learn/records-and-offsets`));
     await sendValue(page, 'tea');
     await button(page, 'Next').click();
     await lesson(page).getByRole('radio', { name: 'Two records' }).check();
@@ -160,6 +162,37 @@ export const lessons = {
     await lesson(page).getByRole('heading', { name: 'What happened' }).waitFor();
   },
 
+  'links and progress with the former name of a lesson still work': async ({ browser, url, watch }) => {
+    const page = watch(await open(browser, `${url}#/learn/first-record`));
+    const stored = (key) => page.evaluate((name) => localStorage.getItem(`kafka-shore ${name}`), key);
+    await sendValue(page, 'tea');
+    await button(page, 'Next').click();
+    await until(() => stored('notes records-and-offsets'));
+    await until(() => stored('run records-and-offsets'));
+    await page.getByRole('link', { name: 'Learn', exact: true }).click();
+    await page.getByText(/^0 of \d+ lessons done/).waitFor();
+    await page.evaluate(() => {
+      for (const [key, value] of Object.entries(localStorage)) {
+        localStorage.removeItem(key);
+        localStorage.setItem(key.replace('records-and-offsets', 'first-record'), value);
+      }
+      localStorage.setItem('kafka-shore lessons', 'bad-night');
+      localStorage.setItem('kafka-shore programs first-program', '{"mine.ts":""}');
+    });
+    await page.reload();
+    await page.getByText(/^1 of \d+ lessons done/).waitFor();
+    assert.equal(await stored('programs kafkajs-clients'), '{"mine.ts":""}');
+    assert.equal(await stored('programs first-program'), null);
+
+    const file = { name: 'lessons.txt', mimeType: 'text/plain', buffer: Buffer.from('calm-rebalance') };
+    await page.getByLabel('Load from a file').setInputFiles(file);
+    await page.getByText(/^2 of \d+ lessons done/).waitFor();
+
+    await page.goto(`${url}#/learn/records-and-offsets`);
+    await lesson(page).getByText('Step 2 of 2').waitFor();
+    await until(async () => (await records(page).count()) === 1);
+  },
+
   'a lesson pauses at its evidence, and its figures are those of the stage': async ({ browser, url, watch }) => {
     const page = watch(await browser.newPage());
     await play(page, url, 'acks', () => {});
@@ -175,7 +208,7 @@ export const lessons = {
   },
 
   'a lesson offers to rewind when a task can no longer be done': async ({ browser, url, watch }) => {
-    const page = watch(await open(browser, `${url}#/learn/half-a-transfer`));
+    const page = watch(await open(browser, `${url}#/learn/transactions`));
     await lesson(page).getByRole('radio').first().check();
     assert.equal(await page.getByRole('button', { name: 'New topic' }).count(), 0);
     await page.getByRole('button', { name: 'Show all controls' }).click();
@@ -194,19 +227,19 @@ export const lessons = {
   },
 
   'a lesson has topics of its own': async ({ browser, url, watch }) => {
-    const page = watch(await open(browser, `${url}#/learn/reading-takes-nothing`));
+    const page = watch(await open(browser, `${url}#/learn/consumers`));
     await page.getByRole('button', { name: 'Show all controls' }).click();
     await page.getByRole('link', { name: 'Topics', exact: true }).click();
     await page.getByRole('link', { name: 'orders', exact: true }).click();
     await page.getByRole('button', { name: 'Record 2 of partition 0' }).waitFor();
-    assert.match(page.url(), /#\/learn\/reading-takes-nothing\/topics\/orders$/);
+    assert.match(page.url(), /#\/learn\/consumers\/topics\/orders$/);
     await lesson(page).getByText('Step 1 of').waitFor();
     await page.getByRole('link', { name: 'Cluster', exact: true }).click();
     await records(page).first().waitFor();
   },
 
   'a lesson can be done by keyboard alone': async ({ browser, url, watch }) => {
-    const page = watch(await open(browser, `${url}#/learn/reading-takes-nothing`));
+    const page = watch(await open(browser, `${url}#/learn/consumers`));
     const press = async (name, within, key = 'Enter') => {
       await tabTo(page, name, within);
       await page.keyboard.press(key);

@@ -48,7 +48,7 @@ const SLOW = [
   'everything works by keyboard',
   'many generated clusters',
   'the cluster runs until a condition',
-  'the lesson first-program',
+  'the lesson kafkajs-clients',
   'the npm package and the page open',
   'the Upstash samples run',
   'topics have URLs',

@@ -276,7 +276,7 @@ export const terminal = {
   },
 
   'a click on a command in a lesson or a dialog types it': async (context) => {
-    const page = context.watch(await open(context.browser, `${context.url}#/learn/quickstart`));
+    const page = context.watch(await open(context.browser, `${context.url}#/learn/command-line-tools`));
     await broker(page, 1).waitFor();
     await lesson(page)
       .getByRole('button', { name: /kafka-topics/ })

@@ -23,9 +23,9 @@ fn main() -> ExitCode {
 }
 
 fn play(course: &Course, name: &str) -> Result<(), String> {
-    let entry = course.lesson(name).ok_or_else(|| format!("there is no file lessons/{name}.md"))?;
+    let entry = course.lesson(name).ok_or_else(|| format!("no folder of lessons/ has a file {name}.md"))?;
     println!("\n# {name}: {}", entry.header.title);
-    let lesson = Rc::new(Lesson::parse(&entry.file).map_err(|error| format!("lessons/{name}.md, {error}"))?);
+    let lesson = Rc::new(Lesson::parse(&entry.file).map_err(|error| format!("lessons/{}, {error}", entry.path))?);
     let report = player::solve(player::start(&lesson, 1)?, Duration::from_secs(1), |line| println!("  {line}"))?;
     for page in &report.pages {
         println!("\n{}", page.text);

@@ -28,8 +28,10 @@ pub struct Chapter {
 /// A lesson in the index. Only its header and its configs are parsed.
 #[derive(Debug, PartialEq)]
 pub struct Entry {
-    /// The name of its file, without `.md`.
+    /// The name of its file, without the folder and `.md`. URLs and saved progress contain it.
     pub name: String,
+    /// Within `lessons/`, such as `replication/acks.md`.
+    pub path: String,
     /// What the index shows.
     pub header: Header,
     /// The configs that the lesson explains.
@@ -87,7 +89,7 @@ impl Course {
         entries.sort_by(|one, other| (one.header.order, &one.name).cmp(&(other.header.order, &other.name)));
         for entry in entries {
             let Some(chapter) = course.chapters.iter_mut().find(|chapter| chapter.title == entry.header.chapter) else {
-                return Err(format!("lessons/{}.md: its chapter is not in lessons/course/chapters.md", entry.name));
+                return Err(format!("lessons/{}: its chapter is not in lessons/course/chapters.md", entry.path));
             };
             chapter.lessons.push(entry);
         }
@@ -139,8 +141,9 @@ impl Entry {
         for section in sections.iter().filter(|section| section.name == "In production") {
             configs = section.split(&["config"])?.0.iter().map(ConfigNote::read).collect::<Result<_, _>>()?;
         }
-        let name = path.trim_end_matches(".md").to_owned();
-        Ok(Self { name, header: Header::read(&sections[0])?, configs, file: file.to_owned() })
+        let file_name = path.rsplit('/').next().unwrap_or(path);
+        let name = file_name.trim_end_matches(".md").to_owned();
+        Ok(Self { name, path: path.to_owned(), header: Header::read(&sections[0])?, configs, file: file.to_owned() })
     }
 }
 

@@ -37,8 +37,11 @@ pub fn Index(props: &IndexProps) -> Html {
         move |bytes| {
             let file = String::from_utf8_lossy(&bytes);
             let is_review = |name: &str| (0..course.chapters.len()).any(|chapter| review_name(chapter) == name);
-            let names: Vec<&str> =
-                file.split_whitespace().filter(|name| course.lesson(name).is_some() || is_review(name)).collect();
+            let names: Vec<&str> = file
+                .split_whitespace()
+                .map(shore_lesson::current_name)
+                .filter(|name| course.lesson(name).is_some() || is_review(name))
+                .collect();
             saved::add_finished(&names);
             import_status.set(match names.len() {
                 0 => "This file contains no lessons.".to_owned(),

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use shore_lesson::{RENAMED_LESSONS, current_name};
 use shore_view::learner::Notes;
 use shore_view::message::{decode, encode};
 
@@ -10,7 +11,7 @@ use crate::ui::browser::{self, from_base64, to_base64};
 const FINISHED: &str = "kafka-shore lessons";
 
 pub fn finished() -> Vec<String> {
-    browser::load(FINISHED).unwrap_or_default().split_whitespace().map(str::to_owned).collect()
+    browser::load(FINISHED).unwrap_or_default().split_whitespace().map(current_name).map(str::to_owned).collect()
 }
 
 pub fn add_finished(names: &[&str]) {
@@ -39,4 +40,26 @@ pub fn run(lesson: &str) -> Option<Rc<[u8]>> {
 
 pub fn set_run(lesson: &str, run: Option<&[u8]>) {
     browser::store(&format!("kafka-shore run {lesson}"), run.map(to_base64).as_deref());
+}
+
+/// Moves everything that is stored under the former name of a lesson to its current name.
+pub fn migrate_renamed_lessons() {
+    for (former, current) in RENAMED_LESSONS {
+        // code/src/tab.ts stores the programs.
+        for kind in ["notes", "run", "programs"] {
+            move_value(&format!("kafka-shore {kind} {former}"), &format!("kafka-shore {kind} {current}"));
+        }
+    }
+}
+
+/// Does not overwrite a value, because that is newer.
+fn move_value(from: &str, to: &str) {
+    let Some(value) = browser::load(from) else { return };
+    if browser::load(to).is_none() {
+        browser::store(to, Some(&value));
+    }
+    // If the storage is full, the value stays for the next attempt.
+    if browser::load(to).is_some() {
+        browser::store(from, None);
+    }
 }

@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 use std::rc::Rc;
 
 use shore_base::Duration;
-use shore_lesson::{Entry, Lesson};
+use shore_lesson::{Entry, Lesson, RENAMED_LESSONS, current_name};
 
 use crate::player::{course, solve, start};
 
@@ -118,10 +118,31 @@ fn each_chapter_has_lessons_and_a_review() {
     }
 }
 
+#[test]
+fn each_lesson_has_a_unique_name_and_is_in_the_folder_of_its_chapter() {
+    let course = course();
+    for entry in course.lessons() {
+        let folder = entry.header.chapter.to_lowercase().replace(' ', "-");
+        assert_eq!(entry.path, format!("{folder}/{}.md", entry.name));
+        assert!(course.lesson(&entry.name) == Some(entry), "two lessons have the name {}", entry.name);
+    }
+}
+
+#[test]
+fn former_names_lead_to_lessons_and_are_not_used_again() {
+    let course = course();
+    for (former, _) in RENAMED_LESSONS {
+        assert!(course.lesson(current_name(former)).is_some(), "{former} leads to no lesson");
+    }
+    for entry in course.lessons() {
+        assert_eq!(current_name(&entry.name), entry.name);
+    }
+}
+
 pub fn check_all(check: impl Fn(usize, &Entry) -> Result<(), String>) {
     let course = course();
     let check = |(index, entry): (usize, &Entry)| {
-        check(index, entry).err().map(|error| format!("lessons/{}.md: {error}", entry.name))
+        check(index, entry).err().map(|error| format!("lessons/{}: {error}", entry.path))
     };
     let errors: Vec<String> = course.lessons().enumerate().filter_map(check).collect();
     assert!(errors.is_empty(), "\n{}", errors.join("\n"));

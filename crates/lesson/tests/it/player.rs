@@ -16,9 +16,10 @@ const MAX_WAIT: Duration = Duration::from_secs(15);
 pub fn course() -> Course {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../lessons");
     let mut files = Vec::new();
-    for folder in ["", "course/"] {
-        for entry in std::fs::read_dir(root.join(folder)).expect("the folder of the lessons").flatten() {
-            let name = format!("{folder}{}", entry.file_name().to_string_lossy());
+    let folders = std::fs::read_dir(root).expect("the folder of the lessons").flatten();
+    for folder in folders.filter(|entry| entry.path().is_dir()) {
+        for entry in std::fs::read_dir(folder.path()).expect("the folder of a chapter").flatten() {
+            let name = format!("{}/{}", folder.file_name().display(), entry.file_name().display());
             files.extend(std::fs::read_to_string(entry.path()).ok().map(|text| (name, text)));
         }
     }

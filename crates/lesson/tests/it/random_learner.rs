@@ -18,7 +18,7 @@ use crate::course::check_all;
 use crate::player::start;
 
 /// The incident lesson states goals instead of steps, so any action may reach them.
-const OPEN_ENDED: &str = "bad-night";
+const OPEN_ENDED: &str = "troubleshooting";
 const MAX_DETOURS: u64 = 3;
 
 #[test]
