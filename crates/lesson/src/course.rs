@@ -3,8 +3,10 @@
 use crate::lesson::{ConfigNote, Header};
 use crate::syntax::{Choice, LessonError, Section, join, sections};
 
+/// The contents of `lessons/`.
 #[derive(Debug, Default, PartialEq)]
 pub struct Course {
+    /// In the order of `course/chapters.md`.
     pub chapters: Vec<Chapter>,
     /// In the order of the glossary's file.
     pub terms: Vec<Term>,
@@ -12,35 +14,49 @@ pub struct Course {
     pub example: String,
 }
 
+/// A group of lessons that ends with a review.
 #[derive(Debug, PartialEq)]
 pub struct Chapter {
+    /// Lessons refer to it with `chapter:`.
     pub title: String,
+    /// Sorted by their `order:`.
     pub lessons: Vec<Entry>,
+    /// The questions after the last lesson.
     pub review: Vec<Question>,
 }
 
 /// A lesson in the index. Only its header and its configs are parsed.
 #[derive(Debug, PartialEq)]
 pub struct Entry {
-    /// The name of its file, without `.md`.
+    /// The name of its file, without the folder and `.md`. URLs and saved progress contain it.
     pub name: String,
+    /// Within `lessons/`, such as `replication/acks.md`.
+    pub path: String,
+    /// What the index shows.
     pub header: Header,
+    /// The configs that the lesson explains.
     pub configs: Vec<ConfigNote>,
+    /// The whole text, for [`Lesson::parse`](crate::Lesson::parse).
     pub file: String,
 }
 
+/// A question in the review of a chapter.
 #[derive(Debug, PartialEq)]
 pub struct Question {
+    /// Its answers do not include the explanations.
     pub choice: Choice,
     /// One for each answer.
     pub explanations: Vec<String>,
 }
 
+/// An entry of the glossary.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Term {
+    /// The heading of the entry.
     pub name: String,
     /// Other words for it.
     pub aliases: Vec<String>,
+    /// Two or three sentences in CommonMark.
     pub definition: String,
     /// The name of the lesson that teaches it.
     pub lesson: String,
@@ -73,7 +89,7 @@ impl Course {
         entries.sort_by(|one, other| (one.header.order, &one.name).cmp(&(other.header.order, &other.name)));
         for entry in entries {
             let Some(chapter) = course.chapters.iter_mut().find(|chapter| chapter.title == entry.header.chapter) else {
-                return Err(format!("lessons/{}.md: its chapter is not in lessons/course/chapters.md", entry.name));
+                return Err(format!("lessons/{}: its chapter is not in lessons/course/chapters.md", entry.path));
             };
             chapter.lessons.push(entry);
         }
@@ -85,6 +101,7 @@ impl Course {
         self.chapters.iter().flat_map(|chapter| &chapter.lessons)
     }
 
+    /// Finds a lesson by its [`Entry::name`].
     pub fn lesson(&self, name: &str) -> Option<&Entry> {
         self.lessons().find(|entry| entry.name == name)
     }
@@ -124,8 +141,9 @@ impl Entry {
         for section in sections.iter().filter(|section| section.name == "In production") {
             configs = section.split(&["config"])?.0.iter().map(ConfigNote::read).collect::<Result<_, _>>()?;
         }
-        let name = path.trim_end_matches(".md").to_owned();
-        Ok(Self { name, header: Header::read(&sections[0])?, configs, file: file.to_owned() })
+        let file_name = path.rsplit('/').next().unwrap_or(path);
+        let name = file_name.trim_end_matches(".md").to_owned();
+        Ok(Self { name, path: path.to_owned(), header: Header::read(&sections[0])?, configs, file: file.to_owned() })
     }
 }
 

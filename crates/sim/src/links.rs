@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use core::time::Duration;
-use shore_app::{ClientId, Host};
+use shore_app::ClientId;
 use shore_base::{ConnId, Instant, NodeId, Random};
 use shore_broker::Role;
 

@@ -1,4 +1,4 @@
-//! Watches all events of a world, and the state of its nodes, and reports every broken rule.
+//! Watches all events of a world, and the state of its nodes, and reports every broken invariant.
 
 mod groups;
 mod node;
@@ -31,12 +31,14 @@ use wire::WireChecker;
 
 pub use records::ReadRecords;
 
-/// The number and the text of a rule, and what broke it.
-pub(crate) type BrokenRule = (&'static str, String);
+/// The number and the text of an invariant, and what broke it.
+pub(crate) type BrokenInvariant = (&'static str, String);
 
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 
+/// The invariants that all runs share. Pass it every event, check the nodes periodically, and then call
+/// [`Self::finish`].
 #[derive(Default)]
 pub struct Checker {
     violations: Vec<Violation>,
@@ -51,6 +53,7 @@ pub struct Checker {
     has_memory_ceiling: bool,
     records: RecordChecker,
     transactions: TransactionChecker,
+    /// What the checker has seen so far.
     pub counts: Counts,
 }
 
@@ -72,6 +75,7 @@ impl Checker {
         std::mem::take(&mut self.wire.last_acknowledged)
     }
 
+    /// All violations so far, oldest first.
     pub fn violations(&self) -> &[Violation] {
         &self.violations
     }
@@ -86,10 +90,11 @@ impl Checker {
         self.wire.stuck_groups()
     }
 
-    pub(crate) fn report(&mut self, at: Instant, broken: impl IntoIterator<Item = BrokenRule>) {
-        self.violations.extend(broken.into_iter().map(|(rule, details)| Violation { at, rule, details }));
+    pub(crate) fn report(&mut self, at: Instant, broken: impl IntoIterator<Item = BrokenInvariant>) {
+        self.violations.extend(broken.into_iter().map(|(invariant, details)| Violation { at, invariant, details }));
     }
 
+    /// The checker must see all events of the world, in their order.
     pub fn observe(&mut self, event: &Event) {
         let at = event.at;
         let broken = self.transactions.observe(event, &mut self.counts);
@@ -262,9 +267,9 @@ impl Checker {
         }
     }
 
-    /// Rule 48: a compacted topic keeps its oldest records, unless retention or a request deletes them. Other topics
-    /// also lose them to the memory ceiling.
-    fn check_trimmed_topic(&mut self, topic: &str, partition: i32, start: i64) -> Option<BrokenRule> {
+    /// Invariant 48: a compacted topic keeps its oldest records, unless retention or a request deletes them. Other
+    /// topics also lose them to the memory ceiling.
+    fn check_trimmed_topic(&mut self, topic: &str, partition: i32, start: i64) -> Option<BrokenInvariant> {
         let changes = self.wire.topics.changes(topic);
         if (changes.compacted || is_internal(topic)) && !changes.trimmed {
             let details = format!("{topic}-{partition} is compacted, and has lost all records before {start}");
@@ -276,7 +281,7 @@ impl Checker {
         None
     }
 
-    fn observe_group(&mut self, node: NodeId, event: &GroupEvent) -> Option<BrokenRule> {
+    fn observe_group(&mut self, node: NodeId, event: &GroupEvent) -> Option<BrokenInvariant> {
         match event {
             GroupEvent::StateChanged { group, to: StateName::Dead, .. } | GroupEvent::GroupDeleted { group } => {
                 self.wire.broker(node).remove_group(group);
@@ -320,17 +325,19 @@ fn is_internal(topic: &str) -> bool {
     [OFFSETS_TOPIC, TRANSACTIONS_TOPIC].contains(&topic)
 }
 
+/// An invariant that did not hold.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
+    /// When the checker noticed it. The cause can be earlier.
     pub at: Instant,
-    /// The rule's number, if it has one, and its text.
-    pub rule: &'static str,
-    /// What broke the rule.
+    /// The invariant's number, if it has one, and its text.
+    pub invariant: &'static str,
+    /// What broke the invariant.
     pub details: String,
 }
 
 impl fmt::Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "at {}: {} (rule \"{}\")", self.at, self.details, self.rule)
+        write!(f, "at {}: {} (invariant \"{}\")", self.at, self.details, self.invariant)
     }
 }

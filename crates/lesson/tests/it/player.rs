@@ -6,7 +6,7 @@ use std::path::Path;
 use std::rc::Rc;
 
 use shore_base::{Duration, WallTime};
-use shore_lesson::{Course, Lesson, Play, Progress, Report, Solver};
+use shore_lesson::{Course, Lesson, Play, Progress, ProgressReport, Solver};
 use shore_sim::timeline::{CHECK_INTERVAL, Input, Timeline};
 use shore_sim::{Action, ClockAction};
 
@@ -16,9 +16,10 @@ const MAX_WAIT: Duration = Duration::from_secs(15);
 pub fn course() -> Course {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../lessons");
     let mut files = Vec::new();
-    for folder in ["", "course/"] {
-        for entry in std::fs::read_dir(root.join(folder)).expect("the folder of the lessons").flatten() {
-            let name = format!("{folder}{}", entry.file_name().to_string_lossy());
+    let folders = std::fs::read_dir(root).expect("the folder of the lessons").flatten();
+    for folder in folders.filter(|entry| entry.path().is_dir()) {
+        for entry in std::fs::read_dir(folder.path()).expect("the folder of a chapter").flatten() {
+            let name = format!("{}/{}", folder.file_name().display(), entry.file_name().display());
             files.extend(std::fs::read_to_string(entry.path()).ok().map(|text| (name, text)));
         }
     }
@@ -33,7 +34,11 @@ pub fn start(lesson: &Rc<Lesson>, seed: u64) -> Result<Timeline<Progress>, Strin
 }
 
 /// Plays a lesson until it ends or fails. The learner needs `delay` before each task. `log` gets what happens.
-pub fn solve(mut timeline: Timeline<Progress>, delay: Duration, mut log: impl FnMut(String)) -> Result<Report, String> {
+pub fn solve(
+    mut timeline: Timeline<Progress>,
+    delay: Duration,
+    mut log: impl FnMut(String),
+) -> Result<ProgressReport, String> {
     let mut solver = Solver::default();
     let mut task = None;
     let mut waiting_since = timeline.world().now();

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use shore_app::{ActorEvent, Application, ClientId, Output};
 use shore_base::Instant;
-use shore_client::{AdminEvent, AnyClient, AnyEvent, ConsumerEvent, Input, ProducerEvent, Report};
+use shore_client::{AdminEvent, AnyClient, AnyEvent, ConsumerEvent, Input, NetworkReport, ProducerEvent};
 
 /// An event that a client reports to its program.
 #[derive(Clone, Debug)]
@@ -14,7 +14,7 @@ pub enum ProgramEvent {
     /// Records are available after a poll that returned none.
     HasRecords,
     Admin(AdminEvent),
-    Network(Report),
+    Network(NetworkReport),
     /// The client is closed.
     Closed,
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use shore_app::{Host, HttpRequest, HttpResponse, RequestId};
+use shore_app::{HttpRequest, HttpResponse, RequestId};
 
 use super::{World, WorldOutput};
 use crate::action::Ticket;

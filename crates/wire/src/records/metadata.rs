@@ -9,7 +9,9 @@ use shore_base::Uuid;
 
 use crate::codec::{DecodeError, Reader, TaggedFields, Writer};
 
+/// One change to the cluster's metadata.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub enum MetadataRecord {
     RegisterBroker(RegisterBrokerRecord),
     UnregisterBroker {
@@ -53,7 +55,9 @@ pub enum MetadataRecord {
     },
 }
 
+/// Adds a broker, or replaces its registration after a restart.
 #[derive(Clone, Debug, Default, PartialEq)]
+#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct RegisterBrokerRecord {
     pub broker_id: i32,
     pub incarnation_id: Uuid,
@@ -66,7 +70,9 @@ pub struct RegisterBrokerRecord {
     pub log_dirs: Vec<Uuid>,
 }
 
+/// Announces the listeners and features of a controller.
 #[derive(Clone, Debug, Default, PartialEq)]
+#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct RegisterControllerRecord {
     pub controller_id: i32,
     pub incarnation_id: Uuid,
@@ -76,6 +82,7 @@ pub struct RegisterControllerRecord {
 
 /// The address of a listener.
 #[derive(Clone, Debug, Default, PartialEq)]
+#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct EndPoint {
     pub name: String,
     pub host: String,
@@ -86,13 +93,16 @@ pub struct EndPoint {
 
 /// The range of levels that a node supports for a feature.
 #[derive(Clone, Debug, Default, PartialEq)]
+#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct SupportedFeature {
     pub name: String,
     pub min: i16,
     pub max: i16,
 }
 
+/// The whole state of a partition, when it is created or in a snapshot.
 #[derive(Clone, Debug, Default, PartialEq)]
+#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct PartitionRecord {
     pub partition: i32,
     pub topic_id: Uuid,
@@ -113,6 +123,7 @@ pub struct PartitionRecord {
 /// A change to a partition. Fields that are `None` stay the same. Every change increases the partition epoch; a new
 /// leader also increases the leader epoch.
 #[derive(Clone, Debug, Default, PartialEq)]
+#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct PartitionChangeRecord {
     pub partition: i32,
     pub topic_id: Uuid,
@@ -130,6 +141,7 @@ pub struct PartitionChangeRecord {
 
 /// Sets a config of a resource, or removes it if there is no value.
 #[derive(Clone, Debug, Default, PartialEq)]
+#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct ConfigRecord {
     /// 2 for a topic, 4 for a broker. An empty broker name sets the default for all brokers.
     pub resource_type: i8,
@@ -140,6 +152,7 @@ pub struct ConfigRecord {
 
 /// Sets a quota of an entity, or removes it if there is no value.
 #[derive(Clone, Debug, Default, PartialEq)]
+#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct ClientQuotaRecord {
     /// Pairs of entity type (`user`, `client-id` or `ip`) and name. No name means the default for all entities of that
     /// type.
@@ -150,6 +163,7 @@ pub struct ClientQuotaRecord {
 
 /// A change to the registration of a broker.
 #[derive(Clone, Debug, Default, PartialEq)]
+#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct BrokerRegistrationChangeRecord {
     pub broker_id: i32,
     pub broker_epoch: i64,
@@ -192,6 +206,7 @@ impl MetadataRecord {
         writer.into_bytes()
     }
 
+    /// The inverse of [`Self::encode`]. Fails for record types that this enum lacks.
     pub fn decode(value: &[u8]) -> Result<Self, DecodeError> {
         let mut reader = Reader::new(value);
         let frame_version = reader.unsigned_varint()?;
@@ -387,61 +402,13 @@ fn write_uuids(writer: &mut Writer, ids: &[Uuid]) {
 
 fn read(key: u32, version: u32, reader: &mut Reader<'_>) -> Result<MetadataRecord, DecodeError> {
     let record = match key {
+        // The records that return early read their own tagged fields.
         REGISTER_BROKER => return read_register_broker(version, reader),
         PARTITION => return read_partition(version, reader),
-        PARTITION_CHANGE => {
-            let mut record = PartitionChangeRecord {
-                partition: reader.i32()?,
-                topic_id: reader.uuid()?,
-                ..PartitionChangeRecord::default()
-            };
-            reader.tagged_fields(|tag, field| {
-                match tag {
-                    0 => record.isr = Some(read_ids(field)?),
-                    1 => record.leader = Some(field.i32()?),
-                    2 => record.replicas = Some(read_ids(field)?),
-                    3 => record.removing_replicas = Some(read_ids(field)?),
-                    4 => record.adding_replicas = Some(read_ids(field)?),
-                    5 => record.leader_recovery_state = Some(field.i8()?),
-                    6 => record.eligible_leader_replicas = Some(read_ids(field)?),
-                    7 => record.last_known_elr = Some(read_ids(field)?),
-                    8 => record.directories = Some(read_uuids(field)?),
-                    _ => return Ok(false),
-                }
-                Ok(true)
-            })?;
-            return Ok(MetadataRecord::PartitionChange(record));
-        }
-        BROKER_REGISTRATION_CHANGE => {
-            let mut record = BrokerRegistrationChangeRecord {
-                broker_id: reader.i32()?,
-                broker_epoch: reader.i64()?,
-                ..BrokerRegistrationChangeRecord::default()
-            };
-            reader.tagged_fields(|tag, field| {
-                match tag {
-                    0 => record.fenced = field.i8()?,
-                    1 => record.in_controlled_shutdown = field.i8()?,
-                    _ => return Ok(false),
-                }
-                Ok(true)
-            })?;
-            return Ok(MetadataRecord::BrokerRegistrationChange(record));
-        }
-        BEGIN_TRANSACTION | ABORT_TRANSACTION => {
-            let mut text = None;
-            reader.tagged_fields(|tag, field| {
-                if tag == 0 {
-                    text = field.compact_nullable_string()?.map(str::to_owned);
-                }
-                Ok(tag == 0)
-            })?;
-            return Ok(if key == BEGIN_TRANSACTION {
-                MetadataRecord::BeginTransaction { name: text }
-            } else {
-                MetadataRecord::AbortTransaction { reason: text }
-            });
-        }
+        PARTITION_CHANGE => return read_partition_change(reader),
+        BROKER_REGISTRATION_CHANGE => return read_broker_registration_change(reader),
+        BEGIN_TRANSACTION => return Ok(MetadataRecord::BeginTransaction { name: read_tagged_string(reader)? }),
+        ABORT_TRANSACTION => return Ok(MetadataRecord::AbortTransaction { reason: read_tagged_string(reader)? }),
         UNREGISTER_BROKER => MetadataRecord::UnregisterBroker { broker_id: reader.i32()?, broker_epoch: reader.i64()? },
         TOPIC => MetadataRecord::Topic { name: reader.compact_string()?.to_owned(), topic_id: reader.uuid()? },
         CONFIG => MetadataRecord::Config(ConfigRecord {
@@ -542,6 +509,59 @@ fn read_partition(version: u32, reader: &mut Reader<'_>) -> Result<MetadataRecor
         Ok(true)
     })?;
     Ok(MetadataRecord::Partition(record))
+}
+
+fn read_partition_change(reader: &mut Reader<'_>) -> Result<MetadataRecord, DecodeError> {
+    let mut record = PartitionChangeRecord {
+        partition: reader.i32()?,
+        topic_id: reader.uuid()?,
+        ..PartitionChangeRecord::default()
+    };
+    reader.tagged_fields(|tag, field| {
+        match tag {
+            0 => record.isr = Some(read_ids(field)?),
+            1 => record.leader = Some(field.i32()?),
+            2 => record.replicas = Some(read_ids(field)?),
+            3 => record.removing_replicas = Some(read_ids(field)?),
+            4 => record.adding_replicas = Some(read_ids(field)?),
+            5 => record.leader_recovery_state = Some(field.i8()?),
+            6 => record.eligible_leader_replicas = Some(read_ids(field)?),
+            7 => record.last_known_elr = Some(read_ids(field)?),
+            8 => record.directories = Some(read_uuids(field)?),
+            _ => return Ok(false),
+        }
+        Ok(true)
+    })?;
+    Ok(MetadataRecord::PartitionChange(record))
+}
+
+fn read_broker_registration_change(reader: &mut Reader<'_>) -> Result<MetadataRecord, DecodeError> {
+    let mut record = BrokerRegistrationChangeRecord {
+        broker_id: reader.i32()?,
+        broker_epoch: reader.i64()?,
+        ..BrokerRegistrationChangeRecord::default()
+    };
+    reader.tagged_fields(|tag, field| {
+        match tag {
+            0 => record.fenced = field.i8()?,
+            1 => record.in_controlled_shutdown = field.i8()?,
+            _ => return Ok(false),
+        }
+        Ok(true)
+    })?;
+    Ok(MetadataRecord::BrokerRegistrationChange(record))
+}
+
+/// Reads the tagged fields of a record whose only field is a string with tag 0.
+fn read_tagged_string(reader: &mut Reader<'_>) -> Result<Option<String>, DecodeError> {
+    let mut text = None;
+    reader.tagged_fields(|tag, field| {
+        if tag == 0 {
+            text = field.compact_nullable_string()?.map(str::to_owned);
+        }
+        Ok(tag == 0)
+    })?;
+    Ok(text)
 }
 
 fn read_end_points(reader: &mut Reader<'_>) -> Result<Vec<EndPoint>, DecodeError> {
