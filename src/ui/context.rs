@@ -2,9 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_view::learner::Guide;
 use shore_view::message::{Command, Query};
-use shore_view::state::{App, Dialog, Msg, Selection};
+use shore_view::state::{App, Dialog, Guide, Msg, Selection};
 use yew::prelude::*;
 
 use super::worker_link::WorkerLink;

@@ -4,7 +4,7 @@ use core::time::Duration;
 
 use shore_base::NodeId;
 use shore_sim::{Action, LinkAction, LinkEnd, NodeAction};
-use shore_view::model::{DiskState, Faults, Node, Screen};
+use shore_view::message::{DiskState, Faults, Node, Screen};
 use yew::prelude::*;
 
 use super::context::{Ui, use_ui};

@@ -4,9 +4,7 @@ use std::rc::Rc;
 
 use gloo::timers::callback::Timeout;
 use shore_sim::{Action, ClockAction};
-use shore_view::event::EventEntry;
-use shore_view::message::Command;
-use shore_view::model::{Screen, Storage};
+use shore_view::message::{Command, EventEntry, Screen, Storage};
 use shore_view::state::{Crash, Dialog, Msg, Notice};
 use shore_view::text;
 use yew::prelude::*;

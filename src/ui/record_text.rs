@@ -1,6 +1,6 @@
 //! Keys and values in lists and on cards.
 
-use shore_view::sent::RecordText;
+use shore_view::message::RecordText;
 use yew::prelude::*;
 
 /// The class that gives an element the colour of a key.

@@ -2,7 +2,7 @@
 
 use shore_base::NodeId;
 use shore_sim::{Action, NodeAction};
-use shore_view::model::{NodeState, Screen};
+use shore_view::message::{NodeState, Screen};
 use shore_view::state::{Msg, Tab};
 use yew::prelude::*;
 use yew_router::hooks::use_navigator;

@@ -9,8 +9,8 @@ use shore_broker::node_directory;
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{FileEntry, ReadRange, StoreCall, StoreError, StoreOp, StoreReply, Token};
 use shore_sim::{Action, World};
+use shore_view::capture::restore;
 use shore_view::message::{decode, encode};
-use shore_view::restore;
 use shore_web::store::Store;
 
 /// The actions that set the racks and the faults and add the clients, one per line. Kept beside the cluster's files.

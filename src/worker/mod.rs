@@ -4,8 +4,6 @@ mod cluster;
 mod export;
 mod mirror;
 mod port;
-mod queries;
-mod screen;
 mod start;
 
 use std::cell::{Cell, RefCell};

@@ -1,7 +1,9 @@
 //! `cargo xtask layers` checks which crate uses which. docs/ARCHITECTURE.md shows the layers.
 
+use std::fs;
+
 use crate::crates::{Kind, Package, normal_tree, packages};
-use crate::runner::Outcome;
+use crate::runner::{Outcome, Run, root};
 
 /// The crates that all hosts may use.
 const CORE: &[&str] =
@@ -62,12 +64,29 @@ const IO_CRATES: &[&str] = &[
     "yew",
 ];
 
+/// The folders of the page, each with a module that it must not use. Its two sides share only their messages.
+const MUST_NOT_USE: &[(&str, &str)] = &[
+    ("crates/view/src/message", "crate::capture"),
+    ("crates/view/src/message", "crate::state"),
+    ("crates/view/src/capture", "crate::state"),
+    ("crates/view/src/state", "crate::capture"),
+    ("src/ui", "shore_view::capture"),
+    ("src/worker", "shore_view::state"),
+];
+
 pub fn run(_: &[String]) -> Outcome {
     let mut wrong = forbidden_dependencies(&packages()?);
     for name in SANS_IO {
         for used in normal_tree(name)? {
             if IO_CRATES.contains(&used.as_str()) {
                 wrong.push(format!("{name} uses {used}, which only hosts may use"));
+            }
+        }
+    }
+    for (folder, module) in MUST_NOT_USE {
+        for file in Run::line(&format!("git ls-files {folder}")).output()?.lines() {
+            if fs::read_to_string(root().join(file)).is_ok_and(|source| source.contains(module)) {
+                wrong.push(format!("{file} uses {module}"));
             }
         }
     }

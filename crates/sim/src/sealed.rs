@@ -7,7 +7,7 @@ use shore_base::{Duration, Instant};
 
 use crate::action::{Action, Ticket};
 use crate::event::{ActorEvent, Event, EventKind};
-use crate::ledger::{ABANDONED, Fate, RecordEntry, Step};
+use crate::ledger::{ABANDONED, Outcome, RecordEntry, Step};
 use crate::recording::{Recording, Setup};
 use crate::remote::{Arrival, ProgramId};
 use crate::timeline::{Input, Timeline};
@@ -119,15 +119,15 @@ impl SealedCluster {
             let place = format!("{}-{}", stream.topic, entry.partition?);
             let last =
                 |is_wanted: fn(&Step) -> bool| entry.details.as_ref()?.steps.iter().rfind(|(_, step)| is_wanted(step));
-            let (at, text) = match entry.fate() {
-                Fate::Duplicated => {
+            let (at, text) = match entry.outcome() {
+                Outcome::Duplicated => {
                     let (first, _) = entry.appends().next()?;
                     let (again, _) = entry.appends().next_back()?;
                     let text =
                         format!("the retry of {producer} wrote offset {first} of {place} again, at offset {again}");
                     (last(|step| matches!(step, Step::Appended { .. }))?.0, text)
                 }
-                Fate::AcknowledgedThenLost | Fate::SentThenLost => {
+                Outcome::AcknowledgedThenLost | Outcome::SentThenLost => {
                     let Some((at, Step::Missing { leader, offset, .. })) =
                         last(|step| matches!(step, Step::Missing { .. }))
                     else {
@@ -140,14 +140,15 @@ impl SealedCluster {
                         ),
                     )
                 }
-                Fate::NeverStored => {
+                Outcome::NeverStored => {
                     (entry.sent_at, format!("a record of {producer} with acks=0 never reached {place}"))
                 }
-                Fate::Failed | Fate::FailedButStored => {
+                Outcome::Failed | Outcome::FailedButStored => {
                     let Some((at, Step::Failed { error })) = last(|step| matches!(step, Step::Failed { .. })) else {
                         return None;
                     };
-                    let stored = if entry.fate() == Fate::FailedButStored { ", which a broker has stored" } else { "" };
+                    let stored =
+                        if entry.outcome() == Outcome::FailedButStored { ", which a broker has stored" } else { "" };
                     let text = if **error == *ABANDONED {
                         format!("{producer} was closed while it sent a record to {place}{stored}")
                     } else {

@@ -80,6 +80,11 @@ pub fn count(number: impl TryInto<i64>, noun: &str) -> String {
     format!("{} {noun}{}", format_number(number), if number == 1 { "" } else { "s" })
 }
 
+/// The protocol's name of an API.
+pub fn api_name(api_key: i16) -> String {
+    shore_wire::api::ApiKey::from_key(api_key).map_or_else(|| format!("API {api_key}"), |key| key.name().to_owned())
+}
+
 /// The name of a partition, as in Kafka's logs: `orders-0`.
 pub fn partition(topic: &str, index: i32) -> String {
     format!("{topic}-{index}")

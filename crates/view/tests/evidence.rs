@@ -5,14 +5,12 @@ use shore_sim::layout::{Layout, base_config, fixed_node_configs, on_localhost};
 use shore_sim::shell::LineKind;
 use shore_sim::timeline::{Input, Timeline};
 use shore_sim::{Action, Disk, DiskModel, TerminalAction, World};
-use shore_view::exchanges::SentExchanges;
-use shore_view::model::{NodeState, Screen};
-use shore_view::observer::{Observer, ledger};
-use shore_view::record_tape::{self, Cell, TapeQuery};
-use shore_view::records::RecoveredLogs;
-use shore_view::screen::NO_COORDINATOR;
-use shore_view::sent::{self, FateFilter, SentQuery};
-use shore_view::{command_line, key_hues, metrics, racks, replica, restore, share};
+use shore_view::capture::exchanges::SentExchanges;
+use shore_view::capture::records::RecoveredLogs;
+use shore_view::capture::{Observer, key_hues, ledger, metrics, record_history, record_tape, restore, sent, share};
+use shore_view::message::{NO_COORDINATOR, NodeState, OutcomeFilter, Screen, SentQuery, TapeCell, TapeQuery};
+use shore_view::state::command_line;
+use shore_view::state::summary::{outcomes, racks, replica};
 
 const ISOLATED_LEADER: &[(&str, u64)] = &[
     ("create-topic name=t partitions=1 replication=3", 1),
@@ -97,7 +95,7 @@ fn a_lost_record_has_a_history() {
         "Broker 2 is the new leader and does not have it. Its log end offset was 4.",
         "Broker 1 truncated it.",
     ];
-    assert_eq!(Cluster::run(3, ISOLATED_LEADER).history(FateFilter::Lost), expected);
+    assert_eq!(Cluster::run(3, ISOLATED_LEADER).history(OutcomeFilter::Lost), expected);
 }
 
 #[test]
@@ -244,10 +242,13 @@ fn records_that_are_handled_twice_have_a_counter_a_filter_and_an_event() {
     ];
     let cluster = Cluster::run(1, &script);
     assert_eq!(Vec::from_iter(cluster.screen().groups.iter().map(|group| group.handled_twice)), [0, 3]);
-    let query = SentQuery { filter: FateFilter::HandledTwice, limit: 9, ..SentQuery::default() };
+    let query = SentQuery { filter: OutcomeFilter::HandledTwice, limit: 9, ..SentQuery::default() };
     let page = sent::page(&query, ledger(cluster.0.world()), &cluster.0.watcher().nodes(cluster.0.world()));
     assert_eq!(query.filter.count(&page.counts), 3);
-    assert_eq!(Vec::from_iter(page.rows.iter().map(|row| row.outcome().0)), ["Handled twice by billing"; 3]);
+    assert_eq!(
+        Vec::from_iter(page.rows.iter().map(|row| outcomes::describe_record(&row).0)),
+        ["Handled twice by billing"; 3]
+    );
     assert_eq!(cluster.events("twice"), ["billing: Handled 2 records twice", "billing: Handled 1 record twice"]);
 }
 
@@ -458,15 +459,15 @@ impl Cluster {
 
     fn outcomes(&self) -> Vec<String> {
         let counts = ledger(self.0.world()).records().counts(|_| true);
-        sent::outcomes(&counts).into_iter().map(|(text, ..)| text).collect()
+        outcomes::exceptions(&counts).into_iter().map(|(text, ..)| text).collect()
     }
 
-    /// The history of the newest record with this fate.
-    fn history(&self, filter: FateFilter) -> Vec<String> {
+    /// The history of the newest record with this outcome.
+    fn history(&self, filter: OutcomeFilter) -> Vec<String> {
         let ledger = ledger(self.0.world());
         let nodes = self.0.watcher().nodes(self.0.world());
         let page = sent::page(&SentQuery { filter, limit: 1, ..SentQuery::default() }, ledger, &nodes);
-        let history = sent::history(page.rows[0].id, ledger, &nodes).expect("a history");
+        let history = record_history::history(page.rows[0].id, ledger, &nodes).expect("a history");
         history.steps.iter().map(|(_, step)| step.to_string()).collect()
     }
 
@@ -474,14 +475,14 @@ impl Cluster {
         let world = self.0.world();
         let query = TapeQuery { topic: "t".into(), partition: 0, from, cells, lookup: None };
         let tape = record_tape::read(&query, world, &self.0.watcher().nodes(world), &mut RecoveredLogs::default());
-        let describe = |cell: &Cell| match cell {
-            Cell::Record(record) => match record.duplicate_of {
+        let describe = |cell: &TapeCell| match cell {
+            TapeCell::Record(record) => match record.duplicate_of {
                 Some(original) => format!("{}(={original})", record.offset),
                 None => record.offset.to_string(),
             },
-            Cell::Gap { first, last } => format!("gap({first}-{last})"),
-            Cell::Lost { offset, .. } => format!("lost({offset})"),
-            Cell::Break { first, last, .. } => format!("break({first}-{last})"),
+            TapeCell::Gap { first, last } => format!("gap({first}-{last})"),
+            TapeCell::Lost { offset, .. } => format!("lost({offset})"),
+            TapeCell::Break { first, last, .. } => format!("break({first}-{last})"),
         };
         tape.cells.iter().map(describe).collect::<Vec<_>>().join(" ")
     }

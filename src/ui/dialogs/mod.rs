@@ -43,7 +43,7 @@ pub fn dialogs(app: &App) -> Html {
         app.screen.topics.iter().filter(|topic| !topic.internal).map(|topic| topic.name.clone()).collect();
     let presets: Rc<[Action]> = app.presets().map(|action| without_taken_name(action, app)).collect();
     let content = match dialog {
-        Dialog::NewProducer | Dialog::NewMember | Dialog::NewProcessor | Dialog::Send { .. } if topics.is_empty() => {
+        Dialog::NewProducer | Dialog::NewConsumer | Dialog::NewProcessor | Dialog::Send { .. } if topics.is_empty() => {
             html! { <TopicNeeded title="No topics yet" text="Create a topic first." /> }
         }
         Dialog::NewProcessor if topics.len() == 1 => {
@@ -74,7 +74,7 @@ pub fn dialogs(app: &App) -> Html {
             html! { <Reassign topic={topic.clone()} partition={*partition} {replicas} {brokers} /> }
         }
         Dialog::NewProducer => html! { <AddProducer {topics} /> },
-        Dialog::NewMember => {
+        Dialog::NewConsumer => {
             let groups = app.screen.groups.iter().map(|group| group.id.clone()).collect::<Vec<_>>();
             html! { <AddConsumer {topics} {groups} /> }
         }

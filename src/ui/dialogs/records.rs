@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_sim::{Action, AdminAction, RecordSpec};
-use shore_view::model::{Partition, Topic};
+use shore_view::message::{Partition, Topic};
 use shore_view::text;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;

@@ -1,7 +1,6 @@
 //! The dialog that runs the cluster until a condition holds.
 
-use shore_view::message::Command;
-use shore_view::model::Screen;
+use shore_view::message::{Command, Screen};
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 

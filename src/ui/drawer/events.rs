@@ -2,9 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_view::event::{Cause, EventEntry, Kind, Subject};
-use shore_view::sent::FateFilter;
-use shore_view::state::{Msg, Selection};
+use shore_view::message::{Cause, EventEntry, EventType, OutcomeFilter, Subject};
+use shore_view::state::{EventCategory, Msg, Selection};
 use shore_view::text;
 use yew::prelude::*;
 
@@ -80,19 +79,19 @@ fn EventRow(props: &EventRowProps) -> Html {
         Subject::Group(id) => Selection::Group { id: id.clone() },
         Subject::Transaction(id) => Selection::Transaction { id: id.clone() },
     };
-    let is_loss = matches!(event.kind, Kind::RecordsLost { .. });
-    let fate = match event.kind {
-        Kind::RecordsLost { .. } => Some(FateFilter::Lost),
-        Kind::HandledTwice { .. } => Some(FateFilter::HandledTwice),
+    let is_loss = matches!(event.kind, EventType::RecordsLost { .. });
+    let outcome = match event.kind {
+        EventType::RecordsLost { .. } => Some(OutcomeFilter::Lost),
+        EventType::HandledTwice { .. } => Some(OutcomeFilter::HandledTwice),
         _ => None,
     };
-    let show_records = fate.map(|fate| Msg::ShowRecords { fate, topic: selection.topic().cloned() });
+    let show_records = outcome.map(|outcome| Msg::ShowRecords { outcome, topic: selection.topic().cloned() });
     html! {
         <tr class={classes!(is_loss.then_some("loss"), props.is_linked.then_some("selected"))} onclick={ui.on_select(selection)}>
             <td class="mono muted">{ text::clock(event.at_micros) }</td>
             <td>
                 <button ref={button}>
-                    <i class={format!("swatch kind-{}", event.category().slug())}></i>
+                    <i class={format!("swatch kind-{}", EventCategory::of(event).slug())}></i>
                     <span class="name">{ event.subject.label() }</span>
                 </button>
             </td>

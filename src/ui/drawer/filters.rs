@@ -2,12 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_view::api::Kind;
-use shore_view::event::Category;
-use shore_view::message::Query;
-use shore_view::metrics::RANGES;
-use shore_view::sent::FateFilter;
-use shore_view::state::{Filter, Msg, Tab};
+use shore_view::message::{OutcomeFilter, Query};
+use shore_view::state::{EventCategory, Filter, Msg, RANGES, RequestKind, Tab};
 use shore_view::text;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
@@ -33,30 +29,31 @@ pub(super) fn of_tab(ui: &Ui, props: &HeadProps) -> Html {
         Tab::Events | Tab::Requests if ui.guide.is_limited => Html::default(),
         Tab::Records => {
             // The normal state is quiet: a filter appears with its first record.
-            let is_shown =
-                |fate: &FateFilter| *fate == FateFilter::All || *fate == filter.fate || fate.count(&props.counts) > 0;
-            let fate = |fate: FateFilter| {
-                let label = format!("{} {}", fate.label(), text::format_number(fate.count(&props.counts)));
-                chip(&label, None, fate == filter.fate, Filter { fate, ..filter.clone() })
+            let is_shown = |outcome: &OutcomeFilter| {
+                *outcome == OutcomeFilter::All || *outcome == filter.outcome || outcome.count(&props.counts) > 0
+            };
+            let outcome = |outcome: OutcomeFilter| {
+                let label = format!("{} {}", outcome.label(), text::format_number(outcome.count(&props.counts)));
+                chip(&label, None, outcome == filter.outcome, Filter { outcome, ..filter.clone() })
             };
             html! {
                 <>
                     { (!ui.guide.is_limited).then(|| topic_choice(ui, props)) }
-                    <div class="group choices">{ for FateFilter::ALL.into_iter().filter(is_shown).map(fate) }</div>
+                    <div class="group choices">{ for OutcomeFilter::ALL.into_iter().filter(is_shown).map(outcome) }</div>
                     { search(ui, filter, "Key or value", "Find a key or value") }
                     { freeze() }
                 </>
             }
         }
         Tab::Events => {
-            let category = |category: Category| {
+            let category = |category: EventCategory| {
                 let is_chosen = filter.category == Some(category);
                 let changed = Filter { category: (!is_chosen).then_some(category), ..filter.clone() };
                 chip(category.label(), Some(category.slug()), is_chosen, changed)
             };
             html! {
                 <>
-                    <div class="group choices">{ for Category::ALL.map(category) }</div>
+                    <div class="group choices">{ for EventCategory::ALL.map(category) }</div>
                     { search(ui, filter, "Find", "Find in events") }
                 </>
             }
@@ -77,7 +74,7 @@ pub(super) fn of_tab(ui: &Ui, props: &HeadProps) -> Html {
         }
         Tab::Requests => html! {
             <>
-                <>{ for Kind::ALL.map(|kind| chip(kind.label(), Some(kind.slug()), filter.shows(kind), filter.toggled(kind))) }</>
+                <>{ for RequestKind::ALL.map(|kind| chip(kind.label(), Some(kind.slug()), filter.shows(kind), filter.toggled(kind))) }</>
                 { chip("Empty fetches and heartbeats", None, filter.shows_routine, Filter { shows_routine: !filter.shows_routine, ..filter.clone() }) }
                 { chip("Between nodes", None, filter.shows_node_requests, Filter { shows_node_requests: !filter.shows_node_requests, ..filter.clone() }) }
                 { search(ui, filter, "Find", "Find in requests") }

@@ -3,9 +3,7 @@
 use std::fmt::Write;
 use std::rc::Rc;
 
-use shore_view::history::History;
-use shore_view::message::{Command, MetricsQuery, Query};
-use shore_view::metrics::{Chart, Charts, Series};
+use shore_view::message::{Chart, Charts, Command, History, MetricsQuery, Query, Series};
 use shore_view::text;
 use web_sys::Element;
 use yew::prelude::*;

@@ -11,7 +11,7 @@ pub mod terminal;
 use std::rc::Rc;
 
 use shore_lesson::LessonText;
-use shore_view::sent::Counts;
+use shore_view::message::Counts;
 use shore_view::state::{App, Filter, Msg, Selection, Tab};
 use wasm_bindgen::JsCast;
 use web_sys::{Element, HtmlElement};

@@ -1,9 +1,9 @@
-//! The list of the records that producers have sent, with their fates.
+//! The list of the records that producers have sent, with their outcomes.
 
 use std::rc::Rc;
 
-use shore_view::message::Query;
-use shore_view::sent::{FateFilter, RecordId, SentPage, SentQuery, SentRecord};
+use shore_view::message::{OutcomeFilter, Query, RecordId, SentPage, SentQuery, SentRecord};
+use shore_view::state::summary::outcomes;
 use shore_view::state::{Filter, Selection};
 use shore_view::text;
 use yew::prelude::*;
@@ -25,12 +25,12 @@ pub fn SentList(props: &SentListProps) -> Html {
     let scroll = use_node_ref();
     let (limit, onscroll) = use_row_count(&scroll);
     let filter = &props.filter;
-    let query = SentQuery { filter: filter.fate, topic: filter.topic.clone(), text: filter.text.clone(), limit };
+    let query = SentQuery { filter: filter.outcome, topic: filter.topic.clone(), text: filter.text.clone(), limit };
     use_query(Query::Sent(query), (!filter.is_frozen).then_some(props.refresh));
     let rows = props.page.as_ref().map_or(&[][..], |page| &page.rows);
-    let empty_text = match props.page.as_ref().map(|page| filter.fate.count(&page.counts)) {
+    let empty_text = match props.page.as_ref().map(|page| filter.outcome.count(&page.counts)) {
         None => "Loading",
-        Some(0) if filter.fate == FateFilter::All => "No records were sent since this page was loaded",
+        Some(0) if filter.outcome == OutcomeFilter::All => "No records were sent since this page was loaded",
         Some(1..) if filter.text.is_empty() => "These records are too old. Rewind the clock to see them.",
         Some(_) => "No records match the filter",
     };
@@ -72,7 +72,7 @@ struct RowProps {
 fn SentRow(props: &RowProps) -> Html {
     let ui = use_ui();
     let record = &props.record;
-    let (outcome, tone) = record.outcome();
+    let (outcome, tone) = outcomes::describe_record(record);
     html! {
         <tr class={classes!(props.selected.then_some("selected"))} onclick={ui.on_select(Selection::Sent { id: record.id })}>
             <td class="mono muted">{ text::clock(record.sent_micros) }</td>

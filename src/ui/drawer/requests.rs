@@ -2,9 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_view::api::{self, Kind};
-use shore_view::model::Exchange;
-use shore_view::state::Selection;
+use shore_view::message::Exchange;
+use shore_view::state::{RequestKind, Selection};
 use shore_view::text;
 use yew::prelude::*;
 
@@ -70,8 +69,8 @@ fn RequestRow(props: &RowProps) -> Html {
             <td class="mono muted">{ text::clock(request.sent_micros) }</td>
             <td>
                 <button>
-                    <i class={format!("swatch kind-{}", Kind::of(request.api_key).slug())}></i>
-                    <span class="name">{ api::name(request.api_key) }</span>{ " " }
+                    <i class={format!("swatch kind-{}", RequestKind::of(request.api_key).slug())}></i>
+                    <span class="name">{ text::api_name(request.api_key) }</span>{ " " }
                     <span class="muted small">{ format!("v{}", request.version) }</span>
                 </button>
             </td>

@@ -4,7 +4,7 @@ mod storage;
 
 use std::rc::Rc;
 
-use shore_view::model::{Clock, Storage};
+use shore_view::message::{Clock, Storage};
 use shore_view::state::{Dialog, WorkerState};
 use yew::prelude::*;
 use yew_router::components::Link;

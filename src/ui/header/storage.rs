@@ -2,8 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_view::message::Command;
-use shore_view::model::Storage;
+use shore_view::message::{Command, Storage};
 use shore_view::state::Dialog;
 use shore_view::text;
 use wasm_bindgen::JsCast;

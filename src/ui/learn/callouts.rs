@@ -61,7 +61,7 @@ fn mark(attribute: &str, elements: &[(&HtmlElement, u32)]) {
 }
 
 pub fn reveal_callout(number: u8) {
-    for element in query_all(&document_element(), &format!("[{CALLOUT}~='{number}']")).iter() {
+    for element in &query_all(&document_element(), &format!("[{CALLOUT}~='{number}']")) {
         reveal(element);
     }
 }

@@ -5,9 +5,9 @@ use std::rc::Rc;
 use gloo::utils::document_element;
 use shore_lesson::{Choice, ConfigNote, Course, LessonText, StepText};
 use shore_sim::{Action, ClockAction};
-use shore_view::learner::Notes;
 use shore_view::message::{Command, LessonProgress, Start};
-use shore_view::state::{App, Msg};
+use shore_view::state::summary::topics::format_period;
+use shore_view::state::{App, Msg, Notes};
 use shore_view::text;
 use yew::prelude::*;
 use yew_router::components::Link;
@@ -102,7 +102,7 @@ fn Column(props: &Props) -> Html {
     });
     // The tasks appear after the prediction, and must not cover it.
     use_effect_with(props.awaits_prediction, |_| {
-        for element in browser::query_all(&document_element(), ".lesson .prediction:focus-within").iter() {
+        for element in &browser::query_all(&document_element(), ".lesson .prediction:focus-within") {
             reveal(element);
         }
     });
@@ -310,7 +310,7 @@ fn config_row(config: &ConfigNote) -> Html {
     let ConfigNote { owner, name, default } = config;
     let url = format!("https://kafka.apache.org/43/configuration/{owner}-configs/#{owner}configs_{name}");
     let readable = match default.parse::<u64>() {
-        Ok(millis @ 1_000..) if name.ends_with(".ms") => Some(shore_view::topics::format_period(millis)),
+        Ok(millis @ 1_000..) if name.ends_with(".ms") => Some(format_period(millis)),
         Ok(bytes @ 100_000..) if name.ends_with(".bytes") => Some(format!("about {}", text::size(bytes))),
         _ => None,
     };

@@ -122,7 +122,7 @@ fn use_check(file: Rc<str>, check: &UseStateHandle<Check>) {
             link
         });
         move || {
-            for link in link.iter() {
+            for link in &link {
                 link.leave();
             }
         }

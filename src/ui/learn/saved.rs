@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_view::learner::Notes;
 use shore_view::message::{decode, encode};
+use shore_view::state::Notes;
 
 use crate::ui::browser::{self, from_base64, to_base64};
 

@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_view::api::Kind;
-use shore_view::key_hues::KeyHues;
+use shore_view::message::KeyHues;
+use shore_view::state::RequestKind;
 use web_sys::{CanvasRenderingContext2d, DomRect};
 
 use super::{Anchors, Colors, FLIGHT_MILLIS, REPLICATION_MILLIS};
@@ -15,7 +15,7 @@ pub struct Flight {
     pub path: Path,
     /// In milliseconds of cluster time.
     pub start: f64,
-    pub kind: Kind,
+    pub kind: RequestKind,
     /// 0 for a request or response without records.
     pub record_bytes: u32,
     pub hues: KeyHues,
@@ -128,7 +128,7 @@ const REPLICA_MIDDLE: f64 = 41.0;
 const REPLICA_END: f64 = 33.0;
 
 impl Flight {
-    pub fn new(from: Rc<str>, to: Rc<str>, start: f64, kind: Kind) -> Self {
+    pub fn new(from: Rc<str>, to: Rc<str>, start: f64, kind: RequestKind) -> Self {
         let path = Path::default();
         let hues = KeyHues::default();
         Self { from, to, path, start, kind, hues, record_bytes: 0, is_response: false, is_replication: false }

@@ -12,9 +12,8 @@ use gloo::events::{EventListener, EventListenerOptions};
 use gloo::render::{AnimationFrame, request_animation_frame};
 use gloo::utils::window;
 use shore_sim::ledger::HUES;
-use shore_view::api::Kind;
-use shore_view::key_hues::KeyHues;
-use shore_view::model::{Clock, Delta, Exchange, Partition, TopicChange};
+use shore_view::message::{Clock, Delta, Exchange, KeyHues, Partition, TopicChange};
+use shore_view::state::RequestKind;
 use shore_view::text;
 use wasm_bindgen::prelude::*;
 use web_sys::{CanvasRenderingContext2d, Element, HtmlCanvasElement, HtmlElement, ResizeObserver};
@@ -68,7 +67,7 @@ struct Inner {
 #[derive(Default)]
 struct Colors {
     read_at_millis: f64,
-    kinds: BTreeMap<Kind, String>,
+    kinds: BTreeMap<RequestKind, String>,
     hues: Vec<String>,
     outline: String,
 }
@@ -173,12 +172,13 @@ impl Motion {
             && let Some(anchors) = self.update_layout()
         {
             let now = time.now();
-            for exchange in exchanges.iter() {
+            for exchange in exchanges {
                 self.start_flights(exchange, &anchors, now);
             }
             for (leader, follower) in replications {
                 let hues = self.0.newest_hues.borrow().get(&leader).copied().unwrap_or_default();
-                let flight = Flight { is_replication: true, hues, ..Flight::new(leader, follower, now, Kind::Fetch) };
+                let flight =
+                    Flight { is_replication: true, hues, ..Flight::new(leader, follower, now, RequestKind::Fetch) };
                 self.add_flight(flight, &anchors);
             }
             self.0.requests.borrow_mut().retain(|_, start| now - *start < REQUEST_EXPIRY_MILLIS);
@@ -246,21 +246,21 @@ impl Motion {
 
     fn start_flights(&self, exchange: &Exchange, anchors: &Anchors, now: f64) {
         let mut requests = self.0.requests.borrow_mut();
-        let kind = Kind::of(exchange.api_key);
+        let kind = RequestKind::of(exchange.api_key);
         let client: Rc<str> = format!("client:{}", exchange.client).into();
         let broker: Rc<str> = format!("broker:{}", exchange.broker).into();
         let records = |has_records: bool| if has_records { exchange.record_bytes } else { 0 };
         let sent = *requests.entry(exchange.id).or_insert_with(|| {
             let request = Flight::new(client.clone(), broker.clone(), now, kind);
             self.add_flight(
-                Flight { record_bytes: records(kind == Kind::Produce), hues: exchange.hues, ..request },
+                Flight { record_bytes: records(kind == RequestKind::Produce), hues: exchange.hues, ..request },
                 anchors,
             );
             now
         });
         if exchange.response.is_some() {
             let response = Flight::new(broker, client, now.max(sent + FLIGHT_MILLIS), kind);
-            let record_bytes = records(kind == Kind::Fetch);
+            let record_bytes = records(kind == RequestKind::Fetch);
             self.add_flight(Flight { record_bytes, hues: exchange.hues, is_response: true, ..response }, anchors);
             requests.remove(&exchange.id);
         }
@@ -317,7 +317,7 @@ impl Motion {
         };
         *colors = Colors {
             read_at_millis: now,
-            kinds: Kind::ALL.into_iter().map(|kind| (kind, read(&format!("kind-{}", kind.slug())))).collect(),
+            kinds: RequestKind::ALL.into_iter().map(|kind| (kind, read(&format!("kind-{}", kind.slug())))).collect(),
             hues: (0..HUES).map(|hue| read(&format!("hue-{hue}"))).collect(),
             outline: read("muted"),
         };

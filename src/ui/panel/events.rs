@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_view::event::{EventEntry, Subject};
+use shore_view::message::{EventEntry, Subject};
 use shore_view::state::App;
 use shore_view::text;
 use yew::prelude::*;

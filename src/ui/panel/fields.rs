@@ -1,6 +1,6 @@
 //! Decoded fields and the bytes that they come from.
 
-use shore_view::fields::Field;
+use shore_view::message::Field;
 use shore_view::text;
 use yew::prelude::*;
 

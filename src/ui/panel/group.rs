@@ -2,9 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_view::event::Subject;
-use shore_view::model::{Assigned, Group, Member, Ownership};
-use shore_view::screen::NO_COORDINATOR;
+use shore_view::message::{AssignedPartition, Group, Member, NO_COORDINATOR, Ownership, Subject};
+use shore_view::state::layout::state_diagram::GROUP;
 use shore_view::state::{App, Dialog};
 use shore_view::text;
 use yew::prelude::*;
@@ -32,7 +31,7 @@ pub fn group(app: &App, id: &Rc<str>) -> Html {
         <Sheet title={group.id.to_string()} subtitle="Consumer group">
             { committed_offsets(app, group) }
             { members(group) }
-            { state_diagram::state_diagram(&shore_view::state_diagram::GROUP, &group.state, &events) }
+            { state_diagram::state_diagram(&GROUP, &group.state, &events) }
             { facts(&rows) }
             { rebalance::comparison(&app.screen, group) }
             { events::list(&events) }
@@ -74,7 +73,7 @@ fn members(group: &Group) -> Html {
 }
 
 fn partitions(member: &Member) -> String {
-    let text = |assigned: &Assigned| {
+    let text = |assigned: &AssignedPartition| {
         let partition = text::partition(&assigned.topic, assigned.partition);
         match assigned.ownership {
             Ownership::Owned => partition,

@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_view::message::{Query, RecordRef};
-use shore_view::sent::{RecordHistory, RecordId, describe_fate};
+use shore_view::message::{Query, RecordHistory, RecordId, RecordRef};
+use shore_view::state::summary::outcomes::describe_outcome;
 use shore_view::state::{App, Selection};
 use shore_view::text;
 use yew::prelude::*;
@@ -60,14 +60,14 @@ fn HistorySection(props: &HistoryProps) -> Html {
         Some(Some(history)) => history,
     };
     let record = &history.record;
-    let (outcome, tone) = describe_fate(record.fate);
+    let (outcome, tone) = describe_outcome(record.outcome);
     let in_log = record
         .partition
         .zip(record.offset)
-        .filter(|_| !is_stored && !record.fate.is_lost() && !record.stored_on.is_empty());
+        .filter(|_| !is_stored && !record.outcome.is_lost() && !record.stored_on.is_empty());
     html! {
         <>
-            <p class={classes!("fate", tone.slug())}>{ outcome }</p>
+            <p class={classes!("outcome", tone.slug())}>{ outcome }</p>
             <dl class="facts">
                 if let Some(content) = record.content.as_ref().filter(|_| !is_stored) {
                     <dt>{ "Key" }</dt><dd>{ record_text::key(content) }</dd>

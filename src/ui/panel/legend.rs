@@ -1,6 +1,6 @@
 //! The legend: what the marks on the stage mean.
 
-use shore_view::api::Kind;
+use shore_view::state::RequestKind;
 use yew::prelude::*;
 use yew_router::components::Link;
 
@@ -16,12 +16,12 @@ pub fn Legend() -> Html {
         ("lost", "Lost: truncated from the log after it was written"),
     ];
     let kinds = [
-        (Kind::Produce, "write records"),
-        (Kind::Fetch, "read records"),
-        (Kind::Group, "join, sync, heartbeat"),
-        (Kind::Offsets, "commit and look up positions"),
-        (Kind::Metadata, "find brokers, leaders and versions"),
-        (Kind::Admin, "manage topics, configs and producer ids"),
+        (RequestKind::Produce, "write records"),
+        (RequestKind::Fetch, "read records"),
+        (RequestKind::Group, "join, sync, heartbeat"),
+        (RequestKind::Offsets, "commit and look up positions"),
+        (RequestKind::Metadata, "find brokers, leaders and versions"),
+        (RequestKind::Admin, "manage topics, configs and producer ids"),
     ];
     html! {
         <>

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_sim::{Action, ClientAction, ClientSpec, CommitTime, ConsumerSpec, OnError};
-use shore_view::model::Member;
+use shore_view::message::Member;
 use shore_view::state::{App, Dialog};
 use shore_view::text;
 use yew::prelude::*;

@@ -5,10 +5,9 @@ use std::rc::Rc;
 
 use shore_base::NodeId;
 use shore_sim::{Action, NodeAction};
-use shore_view::event::{EventEntry, Subject};
-use shore_view::model::{Node, NodeState};
-use shore_view::racks::{self, Rack};
+use shore_view::message::{EventEntry, Node, NodeState, Subject};
 use shore_view::state::App;
+use shore_view::state::summary::racks::{self, Rack};
 use shore_view::text;
 use web_sys::HtmlSelectElement;
 use yew::prelude::*;

@@ -3,10 +3,10 @@
 use std::rc::Rc;
 
 use shore_sim::{Action, AdminAction};
-use shore_view::event::{EventEntry, Subject};
-use shore_view::message::{Details, PartitionDetails, ProducerState, Query, SegmentDetails};
-use shore_view::model::{Cleaning, Partition};
-use shore_view::segment_bar::{self, SegmentBar};
+use shore_view::message::{
+    Cleaning, Details, EventEntry, Partition, PartitionDetails, ProducerState, Query, SegmentDetails, Subject,
+};
+use shore_view::state::layout::segment_bar::{self, SegmentBar};
 use shore_view::state::{App, Dialog};
 use shore_view::text;
 use yew::prelude::*;

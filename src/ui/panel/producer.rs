@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_sim::{Action, ClientAction, ClientSpec, LinkAction, LinkEnd, ProducerSpec};
-use shore_view::model::Producer;
+use shore_view::message::Producer;
 use shore_view::state::{App, Dialog};
 use shore_view::text;
 use yew::prelude::*;

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use shore_base::NodeId;
 use shore_sim::{Action, NodeAction};
-use shore_view::model::{Node, NodeState};
+use shore_view::message::{Node, NodeState};
 use shore_view::state::{App, Selection};
 use shore_view::text;
 use yew::prelude::*;

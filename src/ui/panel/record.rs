@@ -2,10 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_view::message::{Details, Query, RecordRef};
-use shore_view::model::BatchState;
-use shore_view::records::format::{self, Format};
-use shore_view::records::{Content, Record};
+use shore_view::message::format::{self, Format};
+use shore_view::message::{BatchState, Content, Details, Query, Record, RecordRef};
 use shore_view::state::{App, Msg, Selection};
 use shore_view::text;
 use yew::prelude::*;

@@ -3,11 +3,9 @@
 use std::rc::Rc;
 
 use shore_sim::Action;
-use shore_view::api::{self, Kind};
-use shore_view::message::{Details, FrameDetails, Query};
-use shore_view::model::Exchange;
-use shore_view::state::App;
-use shore_view::{rules, text};
+use shore_view::message::{Details, Exchange, FrameDetails, Query};
+use shore_view::state::{App, RequestKind, request_faults};
+use shore_view::text;
 use web_sys::HtmlSelectElement;
 use yew::prelude::*;
 
@@ -35,7 +33,7 @@ fn RequestPanel(props: &RequestProps) -> Html {
     let exchange = &props.exchange;
     // Repeat the query when the response arrives.
     use_query(Query::Exchange { id: exchange.id }, exchange.response.is_some());
-    let kind = Kind::of(exchange.api_key);
+    let kind = RequestKind::of(exchange.api_key);
     let mut rows = vec![
         ("Client", exchange.client.to_string()),
         ("Broker", exchange.broker.to_string()),
@@ -47,7 +45,7 @@ fn RequestPanel(props: &RequestProps) -> Html {
         exchange.response.iter().map(|response| ("Error", response.error.as_deref().unwrap_or("none").to_owned())),
     );
     html! {
-        <Sheet title={format!("{} v{}", api::name(exchange.api_key), exchange.version)} subtitle={exchange.summary.to_string()}>
+        <Sheet title={format!("{} v{}", text::api_name(exchange.api_key), exchange.version)} subtitle={exchange.summary.to_string()}>
             <p class={format!("group kind-{}", kind.slug())}><i class="swatch"></i>{ kind.label() }</p>
             { facts(&rows) }
             <MakeFail key={exchange.api_key} exchange={exchange.clone()} />
@@ -73,11 +71,11 @@ struct MakeFailProps {
 fn MakeFail(props: &MakeFailProps) -> Html {
     let ui = use_ui();
     let select = use_node_ref();
-    let choices = rules::choices(&props.exchange);
+    let choices = request_faults::choices(&props.exchange);
     if choices.is_empty() {
         return Html::default();
     }
-    let request = format!("next {} of {}", api::name(props.exchange.api_key), props.exchange.client);
+    let request = format!("next {} of {}", text::api_name(props.exchange.api_key), props.exchange.client);
     let options: Vec<Html> = (0..)
         .zip(&choices)
         .map(|(index, (label, _))| html! { <option selected={index == 0}>{ label }</option> })

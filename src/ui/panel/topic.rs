@@ -2,9 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_view::event::{EventEntry, Subject};
-use shore_view::message::{Config, Query};
-use shore_view::model::Topic;
+use shore_view::message::{Config, EventEntry, Query, Subject, Topic};
 use shore_view::state::{App, Dialog};
 use shore_view::text;
 use yew::prelude::*;

@@ -2,8 +2,9 @@
 
 use std::rc::Rc;
 
-use shore_view::event::Subject;
+use shore_view::message::Subject;
 use shore_view::state::App;
+use shore_view::state::layout::state_diagram::TRANSACTION;
 use shore_view::text;
 use yew::prelude::*;
 
@@ -28,7 +29,7 @@ pub fn transaction(app: &App, id: &Rc<str>) -> Html {
     }
     html! {
         <Sheet title={id.to_string()} subtitle="Transactional id">
-            { state_diagram::state_diagram(&shore_view::state_diagram::TRANSACTION, &transaction.state, &events) }
+            { state_diagram::state_diagram(&TRANSACTION, &transaction.state, &events) }
             { facts(&rows) }
             <section>
                 <h3>{ "Partitions in the transaction" }</h3>

@@ -6,16 +6,15 @@ use std::rc::Rc;
 use shore_base::NodeId;
 use shore_lesson::Control;
 use shore_sim::{Action, AdminAction, NodeAction, RestartAction};
-use shore_view::columns::{self, Columns, Demand, Detail, Priority};
-use shore_view::message::Command;
-use shore_view::model::{Assigned, Group, Node, NodeState, Partition, Screen, Topic};
-use shore_view::racks::{self, Rack};
-use shore_view::record_tape::Cell;
-use shore_view::replica::{describe, health, health_summary, replication};
+use shore_view::message::{AssignedPartition, Command, Group, Node, NodeState, Partition, Screen, TapeCell, Topic};
+use shore_view::state::layout::columns::{self, Columns, Demand, Detail, Priority};
+use shore_view::state::layout::overview;
+use shore_view::state::layout::tape::{self, Tape};
+use shore_view::state::summary::racks::{self, Rack};
+use shore_view::state::summary::replica::{describe, health, health_summary, replication};
+use shore_view::state::summary::topics::record_count;
 use shore_view::state::{Dialog, Msg, Selection, Tapes};
-use shore_view::tape::{self, Tape};
-use shore_view::topics::record_count;
-use shore_view::{overview, text};
+use shore_view::text;
 use yew::prelude::*;
 
 use super::partition_row::PartitionRow;
@@ -398,7 +397,7 @@ fn selected_key(props: &ClusterProps, name: &Rc<str>) -> Option<Rc<str>> {
     let Some(Selection::Record { topic, partition, offset }) = &props.selection else { return None };
     let tape = props.tapes.get(&(topic.clone(), *partition)).filter(|_| topic == name)?;
     tape.cells.iter().find_map(|cell| match cell {
-        Cell::Record(record) if record.offset == *offset => record.text.key.clone(),
+        TapeCell::Record(record) if record.offset == *offset => record.text.key.clone(),
         _ => None,
     })
 }
@@ -558,7 +557,7 @@ fn high_watermarks<'a>(layout: &'a TopicLayout<'_>) -> impl Iterator<Item = Html
 fn lag_bars(props: &ClusterProps, layouts: &[TopicLayout<'_>]) -> Html {
     let bars = |group: &Group| -> Vec<(usize, String, i64)> {
         let assigned = group.members.iter().flat_map(|member| &member.assignment);
-        let bar = |assigned: &Assigned| {
+        let bar = |assigned: &AssignedPartition| {
             let layout = layouts.iter().find(|layout| layout.topic.name == assigned.topic)?;
             let line = layout.line + assigned.partition as usize;
             let name = text::partition(&assigned.topic, assigned.partition);

@@ -2,9 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_view::model::{Assigned, Group, Member, Ownership};
-use shore_view::rebalance::Rebalance;
-use shore_view::sent::FateFilter;
+use shore_view::message::{AssignedPartition, Group, Member, OutcomeFilter, Ownership, Rebalance};
 use shore_view::state::{Msg, Selection};
 use shore_view::text;
 use yew::prelude::*;
@@ -44,7 +42,7 @@ pub fn GroupCard(props: &GroupProps) -> Html {
     };
     let show_repeated = {
         let ui = ui.clone();
-        Callback::from(move |_| ui.send(Msg::ShowRecords { fate: FateFilter::HandledTwice, topic: None }))
+        Callback::from(move |_| ui.send(Msg::ShowRecords { outcome: OutcomeFilter::HandledTwice, topic: None }))
     };
     html! {
         <section class="group-card" data-anchor={format!("group:{}", group.id)} aria-label={format!("Group {}", group.id)}>
@@ -55,7 +53,7 @@ pub fn GroupCard(props: &GroupProps) -> Html {
                 <span class="group small muted"><i class={classes!("dot", dot)}></i>{ state }</span>
             </header>
             if group.handled_twice > 0 && !ui.guide.is_limited {
-                <button class="fate small tone-warning" title="Show these records" onclick={show_repeated}>
+                <button class="outcome small tone-warning" title="Show these records" onclick={show_repeated}>
                     { format!("{} handled twice", text::format_number(group.handled_twice as i64)) }
                 </button>
             }
@@ -170,7 +168,7 @@ fn MemberCard(props: &MemberProps) -> Html {
     }
 }
 
-fn assigned(assigned: &Assigned) -> Html {
+fn assigned(assigned: &AssignedPartition) -> Html {
     let (class, lag_class, status_text) = match (&assigned.ownership, assigned.lag) {
         (Ownership::Owned, Some(0)) => (None, None, "lag 0".to_owned()),
         (Ownership::Owned, Some(lag)) => (None, Some("behind"), format!("lag {}", text::format_number(lag))),

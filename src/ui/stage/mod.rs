@@ -11,7 +11,7 @@ mod replica;
 mod send_form;
 
 use shore_lesson::Control;
-use shore_view::model::Screen;
+use shore_view::message::Screen;
 use shore_view::state::{Dialog, Selection, Tapes};
 use yew::prelude::*;
 
@@ -108,7 +108,7 @@ pub fn Stage(props: &StageProps) -> Html {
             <div class="column clients consumers">
                 <header>
                     <h2><TermButton term="Consumer" label="Consumers" /></h2>
-                    <button class="button slim" hidden={!ui.guide.shows(Control::AddConsumer)} data-anchor="control:add-consumer" onclick={ui.on_open(Dialog::NewMember)} aria-label="Add consumer">{ if has_no_consumers { "Add consumer" } else { "Add" } }</button>
+                    <button class="button slim" hidden={!ui.guide.shows(Control::AddConsumer)} data-anchor="control:add-consumer" onclick={ui.on_open(Dialog::NewConsumer)} aria-label="Add consumer">{ if has_no_consumers { "Add consumer" } else { "Add" } }</button>
                 </header>
                 <div class="cards">
                     <>{ for screen.groups.iter().map(|group| html! {

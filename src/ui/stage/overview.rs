@@ -2,9 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_view::model::Partition;
-use shore_view::overview::{Label, LabelKind, Overview, Side};
-use shore_view::record_tape::RecordTape;
+use shore_view::message::{Partition, RecordTape};
+use shore_view::state::layout::overview::{Label, LabelKind, Overview, Side};
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
 

@@ -3,11 +3,11 @@
 use std::rc::Rc;
 
 use shore_lesson::Control;
-use shore_view::message::Query;
-use shore_view::model::{BatchState, Partition};
-use shore_view::record_tape::{Cell, Handling, RecordTape, TapeQuery, TapeRecord};
-use shore_view::sent::{RecordText, describe_fate};
+use shore_view::message::{
+    BatchState, Handling, Partition, Query, RecordTape, RecordText, TapeCell, TapeQuery, TapeRecord,
+};
 use shore_view::state::Selection;
+use shore_view::state::summary::outcomes::describe_outcome;
 use shore_view::text;
 use yew::prelude::*;
 
@@ -105,24 +105,24 @@ pub fn PartitionRow(props: &PartitionRowProps) -> Html {
     }
 }
 
-fn cell(ui: &Ui, props: &PartitionRowProps, cells: &[Cell], index: usize) -> Html {
+fn cell(ui: &Ui, props: &PartitionRowProps, cells: &[TapeCell], index: usize) -> Html {
     // The Tab key reaches one cell of a tape, and the arrow keys reach the others.
-    let is_button = |cell: &Cell| matches!(cell, Cell::Record(_) | Cell::Lost { .. });
+    let is_button = |cell: &TapeCell| matches!(cell, TapeCell::Record(_) | TapeCell::Lost { .. });
     let tabindex = if cells.iter().rposition(is_button) == Some(index) { "0" } else { "-1" };
     let range =
         |first: i64, last: i64| if first == last { first.to_string() } else { format!("{first}\u{2013}{last}") };
     let (key, offset, content, mut class, note, selection) = match &cells[index] {
-        Cell::Gap { first, last } => {
+        TapeCell::Gap { first, last } => {
             return html! { <p key={format!("gap {first}")} class="cell gap"><span>{ range(*first, *last) }</span><span>{ "compacted" }</span></p> };
         }
-        Cell::Break { first, last, count } => {
+        TapeCell::Break { first, last, count } => {
             return html! { <p key={format!("break {first}")} class="cell break"><span>{ range(*first, *last) }</span><span>{ format!("{count} more lost") }</span></p> };
         }
-        Cell::Lost { id, offset, text, fate } => {
-            let note = describe_fate(*fate).0.to_lowercase();
+        TapeCell::Lost { id, offset, text, outcome } => {
+            let note = describe_outcome(*outcome).0.to_lowercase();
             (format!("lost {}", id.0), *offset, text, classes!("lost"), note, Selection::Sent { id: *id })
         }
-        Cell::Record(record) => {
+        TapeCell::Record(record) => {
             let (class, note) = state(record, props, cells, index);
             let selection = Selection::Record {
                 topic: props.topic.clone(),
@@ -161,7 +161,7 @@ fn cell(ui: &Ui, props: &PartitionRowProps, cells: &[Cell], index: usize) -> Htm
 }
 
 /// The classes of a record, and the word for its exceptional state.
-fn state(record: &TapeRecord, props: &PartitionRowProps, cells: &[Cell], index: usize) -> (Classes, String) {
+fn state(record: &TapeRecord, props: &PartitionRowProps, cells: &[TapeCell], index: usize) -> (Classes, String) {
     let (class, note) = match (record.state, record.duplicate_of) {
         (BatchState::CommitMarker, _) => ("marker", "commit".to_owned()),
         (BatchState::AbortMarker, _) => ("marker abort", "abort".to_owned()),
@@ -174,8 +174,7 @@ fn state(record: &TapeRecord, props: &PartitionRowProps, cells: &[Cell], index: 
         _ if record.is_deduplicated => ("deduplicated", "retried".to_owned()),
         _ => ("", String::new()),
     };
-    let is_same_batch =
-        |cell: Option<&Cell>| matches!(cell, Some(Cell::Record(other)) if other.batch_offset == record.batch_offset);
+    let is_same_batch = |cell: Option<&TapeCell>| matches!(cell, Some(TapeCell::Record(other)) if other.batch_offset == record.batch_offset);
     let class = classes!(
         class,
         (record.offset >= props.partition.high_watermark).then_some("uncommitted"),

@@ -4,8 +4,8 @@ use std::rc::Rc;
 
 use shore_lesson::Control;
 use shore_sim::{Action, ClientAction, Rate};
-use shore_view::model::{Producer, Transaction};
-use shore_view::sent::{self, FateFilter, Tone};
+use shore_view::message::{OutcomeFilter, Producer, Transaction};
+use shore_view::state::summary::outcomes::{self, Tone};
 use shore_view::state::{Msg, Selection};
 use shore_view::text;
 use yew::prelude::*;
@@ -39,7 +39,7 @@ pub fn ProducerCard(props: &ProducerProps) -> Html {
             if !producer.topic.is_empty() {
                 <p class="small muted target">{ "to " }<code>{ producer.topic.clone() }</code></p>
             }
-            { fates(&ui, producer) }
+            { outcomes(&ui, producer) }
             if let Some(transactions) = &producer.transactions {
                 <p class="figures">
                     <span><b>{ text::format_number(transactions.committed as i64) }</b>{ " committed" }</span>
@@ -61,22 +61,22 @@ pub fn ProducerCard(props: &ProducerProps) -> Html {
 }
 
 /// One figure while all is well. Otherwise what was sent, what is stored, and each exception.
-fn fates(ui: &Ui, producer: &Producer) -> Html {
+fn outcomes(ui: &Ui, producer: &Producer) -> Html {
     let counts = &producer.counts;
     let number = text::format_number;
     let (count, label) =
         if producer.expects_acks() { (counts.acknowledged, " acknowledged") } else { (counts.sent, " sent") };
-    let mut outcomes = sent::outcomes(counts);
+    let mut outcomes = outcomes::exceptions(counts);
     if producer.is_stalled() {
         outcomes.retain(|(_, tone, _)| *tone != Tone::Safe);
-        outcomes.push((format!("{} waiting", number(counts.pending)), Tone::Warning, FateFilter::All));
+        outcomes.push((format!("{} waiting", number(counts.pending)), Tone::Warning, OutcomeFilter::All));
     }
-    let outcome = |(label, tone, fate): &(String, Tone, FateFilter)| {
+    let outcome = |(label, tone, outcome): &(String, Tone, OutcomeFilter)| {
         let topic = Some(producer.topic.clone()).filter(|topic| !topic.is_empty());
         let ui = ui.clone();
-        let message = Msg::ShowRecords { fate: *fate, topic };
+        let message = Msg::ShowRecords { outcome: *outcome, topic };
         html! {
-            <button class={classes!("fate", "above", tone.slug())} title="Show these records"
+            <button class={classes!("outcome", "above", tone.slug())} title="Show these records"
                 onclick={Callback::from(move |_| ui.send(message.clone()))}>{ label }</button>
         }
     };

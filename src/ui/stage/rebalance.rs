@@ -3,9 +3,8 @@
 use std::rc::Rc;
 
 use shore_lesson::Control;
-use shore_view::learner::Guide;
-use shore_view::model::{Group, Screen};
-use shore_view::rebalance::{Lane, Rebalance};
+use shore_view::message::{Group, Lane, Rebalance, Screen};
+use shore_view::state::Guide;
 use shore_view::text;
 use yew::prelude::*;
 

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_sim::{Action, RecordSpec};
-use shore_view::sent::SentRecord;
+use shore_view::message::SentRecord;
 use shore_view::text;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;

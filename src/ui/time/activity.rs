@@ -3,8 +3,7 @@
 use std::rc::Rc;
 
 use shore_lesson::Control;
-use shore_view::history::{History, Mark};
-use shore_view::message::Command;
+use shore_view::message::{Command, EventMark, History};
 use shore_view::text;
 use yew::prelude::*;
 
@@ -71,7 +70,7 @@ fn throughput(throughput: &[u32]) -> String {
 }
 
 /// Puts each label to the right of its mark, or else to the left. Hides it if neither side has room.
-fn place_labels(marks: &[Rc<Mark>], position: impl Fn(&Mark) -> f64, width: f64) -> Vec<&'static str> {
+fn place_labels(marks: &[Rc<EventMark>], position: impl Fn(&EventMark) -> f64, width: f64) -> Vec<&'static str> {
     const CHAR_WIDTH: f64 = 6.2;
     const GAP: f64 = 8.0;
     let mut free_from = 0.0;

@@ -6,9 +6,7 @@ use std::rc::Rc;
 
 use shore_lesson::Control;
 use shore_sim::{Action, ClockAction, Speed};
-use shore_view::history::History;
-use shore_view::message::Command;
-use shore_view::model::Clock;
+use shore_view::message::{Clock, Command, History};
 use shore_view::state::Dialog;
 use shore_view::text;
 use web_sys::{Element, HtmlSelectElement};

@@ -2,12 +2,11 @@
 
 use std::rc::Rc;
 
-use shore_view::message::Query;
-use shore_view::model::Topic;
-use shore_view::records::format::Format;
-use shore_view::records::{Record, RecordPage, SeekTarget};
+use shore_view::message::format::Format;
+use shore_view::message::{Query, Record, RecordPage, SeekTarget, Topic};
 use shore_view::state::Selection;
-use shore_view::{text, topics};
+use shore_view::state::summary::topics;
+use shore_view::text;
 use wasm_bindgen::JsCast;
 use web_sys::{Element, HtmlElement, HtmlInputElement};
 use yew::prelude::*;

@@ -2,11 +2,11 @@
 
 use std::rc::Rc;
 
-use shore_view::message::{Config, Query};
-use shore_view::model::{Screen, Topic};
-use shore_view::replica::health_summary;
+use shore_view::message::{Config, Query, Screen, Topic};
+use shore_view::state::summary::replica::health_summary;
+use shore_view::state::summary::topics;
 use shore_view::state::{Dialog, Msg, Selection};
-use shore_view::{text, topics};
+use shore_view::text;
 use yew::prelude::*;
 use yew_router::components::Link;
 

@@ -2,10 +2,10 @@
 
 use std::rc::Rc;
 
-use shore_view::model::{BatchState, Partition, Topic};
-use shore_view::records::{
-    Direction, Offsets, RecordFilter, RecordList, RecordPage, RecordPart, RecordQuery, SeekTarget,
+use shore_view::message::{
+    BatchState, Direction, Offsets, Partition, RecordFilter, RecordPage, RecordPart, RecordQuery, SeekTarget, Topic,
 };
+use shore_view::state::RecordList;
 
 use super::tools::PARTS;
 use crate::ui::url_query::{HistoryEntry, current_params, update_params};

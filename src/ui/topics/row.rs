@@ -2,9 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_view::model::BatchState;
-use shore_view::records::format::{self, Format};
-use shore_view::records::{Content, Record};
+use shore_view::message::format::{self, Format};
+use shore_view::message::{BatchState, Content, Record};
 use shore_view::state::Selection;
 use shore_view::text;
 use yew::prelude::*;
@@ -62,7 +61,7 @@ pub fn RecordRow(props: &RowProps) -> Html {
                 <td class="mono key">{ content(record.key.as_ref(), *format, "null") }</td>
                 <td class="mono value">
                     if let Some((label, title)) = state {
-                        <span class="outcome" {title}>{ label }</span>
+                        <span class="transaction-state" {title}>{ label }</span>
                     }
                     { content(record.value.as_ref(), *format, if record.key.is_some() { "null (tombstone)" } else { "null" }) }
                 </td>

@@ -2,9 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_view::model::Topic;
-use shore_view::records::format::Format;
-use shore_view::records::{RecordFilter, RecordPart, SeekTarget};
+use shore_view::message::format::Format;
+use shore_view::message::{RecordFilter, RecordPart, SeekTarget, Topic};
 use shore_view::text;
 use wasm_bindgen::JsCast;
 use web_sys::{Element, HtmlInputElement, HtmlSelectElement};

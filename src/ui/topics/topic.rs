@@ -2,12 +2,11 @@
 
 use std::rc::Rc;
 
-use shore_view::message::{Config, Query};
-use shore_view::model::{Partition, Screen, Topic};
-use shore_view::records::RecordPage;
-use shore_view::records::format::Format;
+use shore_view::message::format::Format;
+use shore_view::message::{Config, Partition, Query, RecordPage, Screen, Topic};
+use shore_view::state::summary::topics;
 use shore_view::state::{Dialog, Selection};
-use shore_view::{text, topics};
+use shore_view::text;
 use yew::prelude::*;
 
 use super::browser::RecordBrowser;

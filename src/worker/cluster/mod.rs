@@ -26,11 +26,10 @@ use shore_sim::pace::Pace;
 use shore_sim::recording::{Recording, Setup};
 use shore_sim::timeline::{Input, Position, Timeline};
 use shore_sim::{Action, ActionId, ActorEvent, ClockAction, Event, EventKind, Speed, World};
-use shore_view::history::{Branch, History, Marks, throughput};
-use shore_view::message::{Command, FromWorker, Query};
-use shore_view::model::{Storage, Tasks};
-use shore_view::observer::ledger;
-use shore_view::records::RecoveredLogs;
+use shore_view::capture::history::{EventMarks, throughput};
+use shore_view::capture::records::RecoveredLogs;
+use shore_view::capture::{ScreenUpdates, ledger, queries};
+use shore_view::message::{BackgroundTasks, Branch, Command, FromWorker, History, Query, Storage};
 use shore_web::browser::now_micros;
 use shore_web::store::Store;
 use wasm_bindgen_futures::spawn_local;
@@ -39,9 +38,8 @@ use self::lesson::LessonRun;
 use self::programs::Programs;
 use self::watcher::PageWatcher;
 use super::mirror::Mirror;
-use super::screen::ScreenUpdates;
+use super::port;
 use super::start::{self, Opened, Started};
-use super::{port, queries};
 
 #[global_allocator]
 static MEMORY: Cap<std::alloc::System> = Cap::new(std::alloc::System, usize::MAX);
@@ -92,7 +90,7 @@ struct Inner {
     /// The ids of the commands that wait for the result of an action.
     pending_commands: BTreeMap<ActionId, u32>,
     /// The events of each branch, for the time bar.
-    marks: BTreeMap<u32, Marks>,
+    marks: BTreeMap<u32, EventMarks>,
     branch: u32,
     history: Rc<History>,
     history_updated_micros: u64,
@@ -149,7 +147,7 @@ impl Cluster {
         let is_lesson = progress.is_some();
         let storage =
             Storage { kind: kind.into(), memory_only: memory_only.filter(|_| !is_lesson), ..Storage::default() };
-        let mut marks = Marks::default();
+        let mut marks = EventMarks::default();
         marks.record(&observer);
         let watcher = PageWatcher { observer, progress };
         let timeline = Timeline::new(world, watcher, HISTORY_BYTES, || MEMORY.allocated() as u64);
@@ -240,8 +238,8 @@ impl Cluster {
         inner.persisted = inner.timeline.position();
         inner.send_progress();
         inner.send_ticks();
-        for message in std::mem::take(&mut inner.messages).iter() {
-            port::post(message);
+        for message in std::mem::take(&mut inner.messages) {
+            port::post(&message);
         }
         let sleep = if inner.commands.is_empty() && !inner.has_missed_iteration && inner.replay.is_none() {
             inner.next_delay()
@@ -279,7 +277,7 @@ impl Cluster {
         if inner.is_writing {
             return;
         }
-        match inner.screen.next_update() {
+        match inner.screen.next_update(now_micros()) {
             Some(Duration::ZERO) => inner.send_screen(),
             Some(wait) if !inner.screen.is_scheduled => {
                 inner.screen.is_scheduled = true;
@@ -446,12 +444,15 @@ impl Inner {
             self.history = Rc::new(self.summarize_history());
         }
         self.screen.storage.used = self.screen.storage.used.max(self.mirror.store().bytes());
-        self.screen.tasks = Tasks {
+        self.screen.tasks = BackgroundTasks {
             replay_end_micros: self.replay.as_ref().map(|recording| recording.end().as_micros()),
             rolling_restart: self.timeline.world().rolling_restart_status().map(Into::into),
         };
         let PageWatcher { observer, .. } = self.timeline.watcher();
-        self.screen.send(self.timeline.world(), observer, self.history.clone(), self.speed, self.is_paused);
+        let world = self.timeline.world();
+        let delta = self.screen.take_delta(world, observer, self.history.clone(), self.speed, self.is_paused);
+        self.screen.mark_sent(now_micros());
+        port::post(&FromWorker::Delta(Box::new(delta)));
     }
 
     fn summarize_history(&self) -> History {
@@ -471,7 +472,7 @@ impl Inner {
             branch,
             branches: timeline.branches().into_iter().map(summary).collect(),
             throughput: throughput(ledger(timeline.last_world()).metrics(), begin, end),
-            marks: self.marks.get(&branch).map(Marks::newest).unwrap_or_default(),
+            marks: self.marks.get(&branch).map(EventMarks::newest).unwrap_or_default(),
         }
     }
 }

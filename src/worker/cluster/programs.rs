@@ -210,7 +210,7 @@ impl Programs {
     /// Discards the arrivals of an iteration that is rolled back. The programs' responses stay in the world, because
     /// they were applied before the rollback point.
     pub fn roll_back(&mut self) {
-        for program in self.running.iter_mut() {
+        for program in &mut self.running {
             program.arrivals.truncate(program.persisted_arrivals);
         }
     }

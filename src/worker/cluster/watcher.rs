@@ -3,7 +3,7 @@
 use shore_lesson::Progress;
 use shore_sim::timeline::{Input, Watcher};
 use shore_sim::{Event, World};
-use shore_view::observer::Observer;
+use shore_view::capture::Observer;
 
 /// The state that the timeline saves and restores together with the world.
 #[derive(Clone)]

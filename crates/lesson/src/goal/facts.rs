@@ -7,7 +7,7 @@ use shore_broker::group::StateName;
 use shore_broker::view::LogView;
 use shore_log::BatchHeader;
 use shore_sim::Action;
-use shore_sim::ledger::{Counts, Fate, Handling, Lag};
+use shore_sim::ledger::{Counts, Handling, Lag, Outcome};
 use shore_sim::shell::LineKind;
 use shore_sim::snapshot::{ActorSnapshot, ActorState, NodeState};
 use shore_wire::error::ErrorCode;
@@ -498,16 +498,16 @@ fn filtered<'a>(cluster: &ClusterState<'a>, query: &Query) -> Vec<Record<'a>> {
     };
     let is_match = |record: &Record| {
         let producer = record.entry.map(|entry| cluster.ledger.records().stream_of(entry).producer.to_string());
-        let fate = record.entry.map(|entry| entry.fate());
+        let outcome = record.entry.map(|entry| entry.outcome());
         let handling = record.entry.and_then(|entry| entry.handling());
         is_equal("key", text(record.key.as_ref()))
             && is_equal("value", text(record.value.as_ref()))
             && is_equal("by", producer)
             && has("open") == record.is_open
-            && has("aborted") == (fate == Some(Fate::Aborted))
+            && has("aborted") == (outcome == Some(Outcome::Aborted))
             && (!has("keyed") || record.key.is_some())
-            && (!has("duplicate") || fate == Some(Fate::Duplicated))
-            && (!has("retried") || fate == Some(Fate::Retried))
+            && (!has("duplicate") || outcome == Some(Outcome::Duplicated))
+            && (!has("retried") || outcome == Some(Outcome::Retried))
             && (!has("repeated") || handling == Some(Handling::Repeated))
             && (!has("missed") || handling == Some(Handling::Interrupted))
     };

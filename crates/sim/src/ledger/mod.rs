@@ -32,7 +32,7 @@ pub use self::metrics::{Histogram, Metrics, Traffic};
 pub use self::offset_set::OffsetSet;
 pub use self::partitions::{Loss, PartitionLedger};
 use self::producing::{Connection, Sends};
-pub use self::records::{Counts, Details, Fate, Handling, Preview, RecordEntry, RecordId, Records, Step, Stream};
+pub use self::records::{Counts, Details, Handling, Outcome, Preview, RecordEntry, RecordId, Records, Step, Stream};
 use crate::action::{Action, ClientAction};
 use crate::actor::ActorId;
 use crate::event::{ActorEvent, Event, EventKind};

@@ -14,7 +14,7 @@ use shore_wire::batch::{BatchView, ControlKind};
 use shore_wire::compress::MAX_DECOMPRESSED;
 
 use super::shared_map::SharedMap;
-use super::{Fate, Ledger, OffsetSet, PartitionName, Preview, RecordEntry, RecordId, Step};
+use super::{Ledger, OffsetSet, Outcome, PartitionName, Preview, RecordEntry, RecordId, Step};
 use crate::world::World;
 
 #[derive(Clone)]
@@ -63,7 +63,7 @@ pub struct Loss {
     pub producer: Rc<str>,
     pub topic: Rc<str>,
     pub partition: i32,
-    pub fate: Fate,
+    pub outcome: Outcome,
     pub count: u64,
     /// One of the records.
     pub example: RecordId,
@@ -439,13 +439,13 @@ impl Ledger {
 
     /// Changes a record, and adds it to a [`Loss`] if it is lost now.
     pub(super) fn update_and_track_loss(&mut self, now: Instant, id: RecordId, change: impl FnOnce(&mut RecordEntry)) {
-        let Some(fate) = self.records.update(id, change).filter(|fate| fate.is_lost()) else { return };
+        let Some(outcome) = self.records.update(id, change).filter(|outcome| outcome.is_lost()) else { return };
         let Some(entry) = self.records.get(id) else { return };
         let stream = self.records.stream_of(entry);
         let partition = entry.partition.unwrap_or_default();
         let is_same = |loss: &Loss| {
-            (&loss.producer, &loss.topic, loss.partition, loss.fate)
-                == (&stream.producer, &stream.topic, partition, fate)
+            (&loss.producer, &loss.topic, loss.partition, loss.outcome)
+                == (&stream.producer, &stream.topic, partition, outcome)
                 && now <= loss.last_at + MAX_LOSS_PAUSE
         };
         let index = self.losses.iter().rposition(is_same).unwrap_or_else(|| {
@@ -462,7 +462,7 @@ impl Ledger {
                 producer,
                 topic,
                 partition,
-                fate,
+                outcome,
                 count: 0,
                 example: id,
                 offsets: None,

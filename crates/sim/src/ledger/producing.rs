@@ -42,7 +42,7 @@ struct Batch {
 #[derive(Clone)]
 pub(super) struct Connection {
     broker: NodeId,
-    /// The Produce requests whose fate is open, oldest first.
+    /// The Produce requests whose outcome is open, oldest first.
     requests: VecDeque<Request>,
     closed_at: Option<Instant>,
 }

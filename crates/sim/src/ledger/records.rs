@@ -14,7 +14,7 @@ use super::shared_map::SharedMap;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct RecordId(pub i64);
 
-/// This many of the newest records keep their details, and so do [`MAX_UNUSUAL`] older ones with an unusual fate.
+/// This many of the newest records keep their details, and so do [`MAX_UNUSUAL`] older ones with an unusual outcome.
 const MAX_DETAILED: i64 = 10_000;
 const MAX_UNUSUAL: usize = 1_000;
 /// The ledger follows this many of the newest records. Older ones stay in the counts as they were last seen.
@@ -175,7 +175,7 @@ pub enum Step {
 
 /// The most important fact about a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Fate {
+pub enum Outcome {
     Sending,
     Acknowledged,
     /// Sent with `acks=0`, and in the leader's log.
@@ -286,15 +286,15 @@ impl Records {
         id
     }
 
-    /// Changes a record, and the counts with it. Returns the record's new fate if that has changed.
-    pub(super) fn update(&mut self, id: RecordId, change: impl FnOnce(&mut RecordEntry)) -> Option<Fate> {
+    /// Changes a record, and the counts with it. Returns the record's new outcome if that has changed.
+    pub(super) fn update(&mut self, id: RecordId, change: impl FnOnce(&mut RecordEntry)) -> Option<Outcome> {
         let entry = self.entries.get_mut(id.0)?;
         let stream = &mut self.streams[entry.stream as usize];
-        let fate = entry.fate();
+        let outcome = entry.outcome();
         stream.counts.add(entry.counts(), -1);
         change(entry);
         stream.counts += entry.counts();
-        Some(entry.fate()).filter(|new| *new != fate)
+        Some(entry.outcome()).filter(|new| *new != outcome)
     }
 
     pub(super) fn set_acks(&mut self, id: RecordId, acks: Acks) {
@@ -327,7 +327,7 @@ impl Records {
         }
         while self.next_id - self.first_tracked > MAX_TRACKED {
             let entry = self.entries.get(self.first_tracked).expect("tracked records have an entry");
-            if entry.fate() == Fate::Sending && self.next_id - self.first_tracked <= MAX_UNFINISHED {
+            if entry.outcome() == Outcome::Sending && self.next_id - self.first_tracked <= MAX_UNFINISHED {
                 break;
             }
             if entry.details.is_none() {
@@ -347,22 +347,22 @@ impl Records {
 }
 
 impl RecordEntry {
-    pub fn fate(&self) -> Fate {
+    pub fn outcome(&self) -> Outcome {
         match (self.result, self.copies) {
-            (_, 2..) => Fate::Duplicated,
-            (SendResult::Pending, _) => Fate::Sending,
-            (SendResult::Acknowledged, 0) => Fate::AcknowledgedThenLost,
-            (SendResult::Unconfirmed, 0) if self.is_in_transit => Fate::Sending,
-            (SendResult::Unconfirmed, 0) if self.was_appended => Fate::SentThenLost,
-            (SendResult::Unconfirmed, 0) => Fate::NeverStored,
-            (SendResult::Failed, 0) => Fate::Failed,
-            _ if self.is_aborted => Fate::Aborted,
-            (SendResult::Failed, _) => Fate::FailedButStored,
-            _ if self.remaining_copies == 0 && self.was_compacted => Fate::Compacted,
-            _ if self.remaining_copies == 0 => Fate::Deleted,
-            _ if self.is_retried() => Fate::Retried,
-            (SendResult::Unconfirmed, _) => Fate::Stored,
-            (SendResult::Acknowledged, _) => Fate::Acknowledged,
+            (_, 2..) => Outcome::Duplicated,
+            (SendResult::Pending, _) => Outcome::Sending,
+            (SendResult::Acknowledged, 0) => Outcome::AcknowledgedThenLost,
+            (SendResult::Unconfirmed, 0) if self.is_in_transit => Outcome::Sending,
+            (SendResult::Unconfirmed, 0) if self.was_appended => Outcome::SentThenLost,
+            (SendResult::Unconfirmed, 0) => Outcome::NeverStored,
+            (SendResult::Failed, 0) => Outcome::Failed,
+            _ if self.is_aborted => Outcome::Aborted,
+            (SendResult::Failed, _) => Outcome::FailedButStored,
+            _ if self.remaining_copies == 0 && self.was_compacted => Outcome::Compacted,
+            _ if self.remaining_copies == 0 => Outcome::Deleted,
+            _ if self.is_retried() => Outcome::Retried,
+            (SendResult::Unconfirmed, _) => Outcome::Stored,
+            (SendResult::Acknowledged, _) => Outcome::Acknowledged,
         }
     }
 
@@ -387,7 +387,8 @@ impl RecordEntry {
     }
 
     fn is_unusual(&self) -> bool {
-        let is_usual = matches!(self.fate(), Fate::Acknowledged | Fate::Stored | Fate::Compacted | Fate::Deleted);
+        let is_usual =
+            matches!(self.outcome(), Outcome::Acknowledged | Outcome::Stored | Outcome::Compacted | Outcome::Deleted);
         !is_usual || self.is_retried() || self.is_handled_twice
     }
 
@@ -403,7 +404,7 @@ impl RecordEntry {
         let Some(details) = &mut self.details else { return };
         let steps = &mut Rc::make_mut(details).steps;
         if steps.len() == MAX_STEPS {
-            // The appends say where the record is, and the last steps explain its fate.
+            // The appends say where the record is, and the last steps explain its outcome.
             let is_repetition = |(_, step): &(Instant, Step)| !matches!(step, Step::Appended { .. });
             let index = steps.iter().skip(MAX_STEPS / 2).position(is_repetition).unwrap_or(0);
             steps.remove(MAX_STEPS / 2 + index);
@@ -412,7 +413,7 @@ impl RecordEntry {
     }
 
     fn counts(&self) -> Counts {
-        let fate = self.fate();
+        let outcome = self.outcome();
         Counts {
             sent: 1,
             pending: (self.result == SendResult::Pending).into(),
@@ -420,17 +421,17 @@ impl RecordEntry {
             failed: (self.result == SendResult::Failed).into(),
             in_log: (self.remaining_copies > 0).into(),
             removed: (self.copies > 0 && self.remaining_copies == 0).into(),
-            acknowledged_then_lost: (fate == Fate::AcknowledgedThenLost).into(),
-            sent_then_lost: (fate == Fate::SentThenLost).into(),
-            never_stored: (fate == Fate::NeverStored).into(),
-            duplicated: (fate == Fate::Duplicated).into(),
+            acknowledged_then_lost: (outcome == Outcome::AcknowledgedThenLost).into(),
+            sent_then_lost: (outcome == Outcome::SentThenLost).into(),
+            never_stored: (outcome == Outcome::NeverStored).into(),
+            duplicated: (outcome == Outcome::Duplicated).into(),
             retried: self.is_retried().into(),
             handled_twice: self.is_handled_twice.into(),
         }
     }
 }
 
-impl Fate {
+impl Outcome {
     /// Whether the record is gone although its producer reported no error.
     pub fn is_lost(self) -> bool {
         matches!(self, Self::AcknowledgedThenLost | Self::SentThenLost | Self::NeverStored)
@@ -438,7 +439,7 @@ impl Fate {
 }
 
 impl Counts {
-    /// The records for which [`Fate::is_lost`] holds.
+    /// The records for which [`Outcome::is_lost`] holds.
     pub fn lost(&self) -> i64 {
         self.acknowledged_then_lost + self.sent_then_lost + self.never_stored
     }

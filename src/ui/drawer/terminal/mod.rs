@@ -6,8 +6,7 @@ use std::rc::Rc;
 
 use shore_sim::shell::{Line, LineKind, TerminalView};
 use shore_sim::{Action, ClockAction, TerminalAction};
-use shore_view::state::Msg;
-use shore_view::terminals::{TerminalMsg, Terminals};
+use shore_view::state::{Msg, TerminalMsg, Terminals};
 use yew::prelude::*;
 
 use self::prompt::Prompt;

@@ -6,8 +6,7 @@ use std::rc::Rc;
 use shore_sim::shell::TerminalView;
 use shore_sim::{Action, TerminalAction};
 use shore_view::message::Query;
-use shore_view::state::Msg;
-use shore_view::terminals::{Menu, TerminalMsg};
+use shore_view::state::{Menu, Msg, TerminalMsg};
 use web_sys::{HtmlElement, HtmlTextAreaElement, ScrollIntoViewOptions, ScrollLogicalPosition};
 use yew::prelude::*;
 
@@ -69,7 +68,7 @@ pub fn Prompt(props: &PromptProps) -> Html {
     use_effect_with((props.menu.clone(), chosen.clone()), |(_, chosen)| {
         let options = ScrollIntoViewOptions::new();
         options.set_block(ScrollLogicalPosition::Nearest);
-        for item in chosen.cast::<HtmlElement>().iter() {
+        for item in &chosen.cast::<HtmlElement>() {
             item.scroll_into_view_with_scroll_into_view_options(&options);
         }
     });

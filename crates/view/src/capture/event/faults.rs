@@ -1,0 +1,130 @@
+//! Describes the faults that actions inject, and the records that are lost.
+
+use shore_sim::ledger::{Loss, Outcome};
+use shore_sim::{Action, AdminAction, ClientAction, LinkAction, LinkEnd, NodeAction, RuleEffect};
+use shore_wire::api::ApiKey;
+
+use crate::capture::screen::SLOW_LINK;
+use crate::message::{EventEntry, EventType, Screen, Subject};
+use crate::text::{self, format_number};
+
+/// `None` for actions that are no faults, and for those whose effects are events themselves.
+pub fn describe_action(action: &Action, screen: &Screen) -> Option<EventEntry> {
+    let requested = |topic: &str, partition, text| {
+        EventEntry::new(EventType::MoveRequested, Subject::Partition(topic.into(), partition), text)
+    };
+    match action {
+        Action::Link(action) => describe_link_action(action, screen),
+        Action::Node(node, action) => {
+            let (kind, text) = describe_node_action(action)?;
+            Some(EventEntry::new(kind, screen.node_subject(node.0), text))
+        }
+        Action::Client(name, ClientAction::Vanish) => {
+            Some(EventEntry::new(EventType::ClientCrashed, Subject::Client(name.as_str().into()), "Crashed".into()))
+        }
+        Action::Admin(AdminAction::Reassign { topic, partition, replicas }) => Some(requested(
+            topic,
+            *partition,
+            format!("Reassignment requested, to the brokers {}", text::list(replicas)),
+        )),
+        Action::Admin(AdminAction::ElectLeader { topic, partition, unclean }) => {
+            let kind = if *unclean { "Unclean" } else { "Preferred" };
+            Some(requested(topic, *partition, format!("{kind} leader election requested")))
+        }
+        _ => None,
+    }
+}
+
+pub fn describe_rule_hit(client: &str, broker: i32, api: ApiKey, effect: RuleEffect) -> EventEntry {
+    let outcome = match effect {
+        RuleEffect::Error { error, is_applied: false } => format!("fails with {}", error.name()),
+        RuleEffect::Error { error, is_applied: true } => format!("is executed, but fails with {}", error.name()),
+        RuleEffect::Delay(delay) => format!("is delayed by {}", text::duration(delay.as_micros() as u64)),
+        RuleEffect::DropRequest => "is lost".to_owned(),
+        RuleEffect::DropResponse => "is executed, but its response is lost".to_owned(),
+        RuleEffect::Close { is_applied: false } => "is lost, because its connection breaks".to_owned(),
+        RuleEffect::Close { is_applied: true } => {
+            "is executed, but its connection breaks before the response".to_owned()
+        }
+    };
+    let text = format!("{} to broker {broker} {outcome}", api.name());
+    EventEntry::new(EventType::FaultSet { other: None }, Subject::Client(client.into()), text)
+}
+
+fn describe_node_action(action: &NodeAction) -> Option<(EventType, String)> {
+    let text = match action {
+        NodeAction::SlowDisk { latency } => {
+            format!("Each disk access takes {}", text::duration(latency.as_micros() as u64))
+        }
+        NodeAction::FillDisk => "The disk is full".to_owned(),
+        NodeAction::FailDisk => "The disk fails".to_owned(),
+        NodeAction::LockDisk => "The disk is read-only".to_owned(),
+        NodeAction::ReplaceDisk => "The disk was replaced by an empty one".to_owned(),
+        NodeAction::DriftClock { speed } => format!("The clock runs at {} % of the normal speed", speed.0),
+        NodeAction::SetRack { rack } => {
+            return Some((
+                EventType::ConfigChanged,
+                rack.as_ref().map_or("Has no rack".to_owned(), |rack| format!("Moved to rack {rack}")),
+            ));
+        }
+        NodeAction::HealDisk => {
+            return Some((EventType::FaultCleared { other: None }, "The disk is normal again".to_owned()));
+        }
+        NodeAction::Stop => return Some((EventType::ShutdownRequested, "Shutdown requested".to_owned())),
+        NodeAction::Kill | NodeAction::LosePower | NodeAction::Start | NodeAction::CrashInCalls { .. } => {
+            return None;
+        }
+    };
+    Some((EventType::FaultSet { other: None }, text))
+}
+
+fn describe_link_action(action: &LinkAction, screen: &Screen) -> Option<EventEntry> {
+    let subject = |end: &LinkEnd| match end {
+        LinkEnd::Node(node) => screen.node_subject(node.0),
+        LinkEnd::Client(name) => Subject::Client(name.as_str().into()),
+    };
+    let name = |end: &LinkEnd| match end {
+        LinkEnd::Node(_) => subject(end).label().to_lowercase(),
+        LinkEnd::Client(name) => name.clone(),
+    };
+    let (end, to, is_fault, text) = match action {
+        LinkAction::Cut { from, to, .. } => (from, Some(to), true, format!("The link to {} is cut", name(to))),
+        LinkAction::Heal { from, to } => (from, Some(to), false, format!("The link to {} works again", name(to))),
+        LinkAction::Isolate { of } => (of, None, true, "Isolated from all other nodes".to_owned()),
+        LinkAction::Reconnect { of } => (of, None, false, "Connected to all other nodes again".to_owned()),
+        LinkAction::DropConnections { from, to, responses: 0 } => {
+            (from, to.as_ref(), true, "Its connections broke".to_owned())
+        }
+        LinkAction::DropConnections { from, to, .. } => (from, to.as_ref(), true, "A response will be lost".to_owned()),
+        LinkAction::SetLatency { of, latency, .. } => {
+            let text = format!("Its links have a latency of {}", text::duration(latency.as_micros() as u64));
+            (of.as_ref()?, None, *latency >= SLOW_LINK, text)
+        }
+    };
+    let other = match to {
+        Some(LinkEnd::Node(node)) => Some(node.0),
+        Some(LinkEnd::Client(_)) | None => None,
+    };
+    let kind = if is_fault { EventType::FaultSet { other } } else { EventType::FaultCleared { other } };
+    Some(EventEntry::new(kind, subject(end), text))
+}
+
+pub fn describe_loss(loss: &Loss) -> EventEntry {
+    let (noun, verb) = if loss.count == 1 { ("record", "was") } else { ("records", "were") };
+    let count = format_number(loss.count as i64);
+    let producer = &loss.producer;
+    let text = match loss.outcome {
+        Outcome::AcknowledgedThenLost => format!("{count} acknowledged {noun} of {producer} {verb} lost"),
+        Outcome::NeverStored => format!("{count} {noun} of {producer} {verb} never stored"),
+        _ => format!("{count} {noun} of {producer} {verb} lost"),
+    };
+    let offsets = loss.offsets.map(|(first, last)| text::offsets(first, last)).unwrap_or_default();
+    let [first, last] = [loss.sent.0, loss.sent.1].map(|at| text::clock(at.as_micros()));
+    let sent = if first == last { format!("sent at {first}") } else { format!("sent from {first} to {last}") };
+    let kind = EventType::RecordsLost { loss: loss.id, outcome: loss.outcome };
+    EventEntry::new(
+        kind,
+        Subject::Partition(loss.topic.clone(), loss.partition),
+        text::join_non_empty([&text, &offsets, &sent]),
+    )
+}

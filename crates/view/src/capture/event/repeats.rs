@@ -1,0 +1,53 @@
+//! Turns the records that groups have handled twice into events, one for each burst.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use shore_base::{Duration, Instant};
+
+use super::EventLog;
+use crate::message::{EventEntry, EventType, Group, Subject};
+use crate::text;
+
+/// A burst ends after this time without a repeated record.
+const BURST_GAP: Duration = Duration::from_secs(5);
+
+#[derive(Clone, Default)]
+pub struct Repeats {
+    /// The last burst of each group.
+    bursts: BTreeMap<Rc<str>, Burst>,
+    last_id: u64,
+}
+
+#[derive(Clone, Copy)]
+struct Burst {
+    id: u64,
+    /// The group's counter before the burst, and at `updated_at`.
+    before: u64,
+    total: u64,
+    updated_at: Instant,
+}
+
+impl Repeats {
+    pub fn report(&mut self, now: Instant, groups: &[Rc<Group>], events: &mut EventLog) {
+        for group in groups {
+            let last = self.bursts.get(&group.id).copied();
+            let known = last.map_or(0, |burst| burst.total);
+            if group.handled_twice <= known {
+                continue;
+            }
+            let total = group.handled_twice;
+            let burst = match last.filter(|burst| burst.updated_at + BURST_GAP > now) {
+                Some(burst) => Burst { total, updated_at: now, ..burst },
+                None => {
+                    self.last_id += 1;
+                    Burst { id: self.last_id, before: known, total, updated_at: now }
+                }
+            };
+            self.bursts.insert(group.id.clone(), burst);
+            let text = format!("Handled {} twice", text::count(total - burst.before, "record"));
+            let kind = EventType::HandledTwice { burst: burst.id };
+            events.add_or_update(now, EventEntry::new(kind, Subject::Group(group.id.clone()), text));
+        }
+    }
+}

@@ -1,0 +1,354 @@
+//! The newest requests with their responses. Only those that are sent to the page are decoded.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::rc::Rc;
+
+use bytes::Bytes;
+use shore_base::{ConnId, Instant, NodeId, Uuid};
+use shore_sim::ledger::Ledger;
+use shore_sim::{Event, EventKind, World};
+use shore_wire::api::ApiKey;
+use shore_wire::frame::{decode_request_head, response_correlation_id};
+
+use super::decode::{
+    RecordSet, Summary, TopicRef, request_details, response_details, summarize_request, summarize_response, topic_names,
+};
+use crate::message::{Details, Exchange, ExchangeDetails, KeyHues, LOG_LENGTH, NoResponse, Response};
+use crate::text;
+
+/// The maximum total size of the frames of one queue.
+const MAX_FRAME_BYTES: usize = 8 * 1024 * 1024;
+const METADATA_TOPIC_ID: [u8; 16] = 1_u128.to_be_bytes();
+
+#[derive(Clone, Default)]
+pub struct Exchanges {
+    connections: BTreeMap<ConnId, Connection>,
+    /// The number of requests that each broker has received from clients.
+    requests: BTreeMap<NodeId, u64>,
+    of_clients: Queue,
+    /// A separate queue, because the many requests between nodes would evict those of clients.
+    of_nodes: Queue,
+    last_id: u64,
+    /// Newer request versions contain only topic ids. Clients learn these ids from responses, and so does this map.
+    topic_names: BTreeMap<[u8; 16], Rc<str>>,
+}
+
+#[derive(Clone, Copy)]
+struct Connection {
+    to: NodeId,
+    /// `None` for a client.
+    from: Option<NodeId>,
+}
+
+/// Oldest first.
+#[derive(Clone, Default)]
+struct Queue {
+    recorded: VecDeque<Recorded>,
+    bytes: usize,
+}
+
+#[derive(Clone)]
+struct Recorded {
+    id: u64,
+    sent_at: Instant,
+    conn: ConnId,
+    connection: Connection,
+    /// The name of a program's client, which may differ from its client id.
+    name: Option<Rc<str>>,
+    request: Bytes,
+    has_arrived: bool,
+    response: Option<(Instant, Bytes)>,
+    no_response: Option<NoResponse>,
+}
+
+impl Exchanges {
+    pub fn handle_event(&mut self, event: &Event, world: &World) {
+        match &event.kind {
+            EventKind::Connected { conn, node, from } => {
+                self.connections.insert(*conn, Connection { to: *node, from: *from });
+            }
+            EventKind::RequestSent { conn, frame } => self.add_request(event.at, *conn, frame, world),
+            EventKind::Request { conn, frame } => {
+                let Some(connection) = self.connections.get(conn).copied() else { return };
+                *self.requests.entry(connection.to).or_default() += u64::from(connection.from.is_none());
+                if let Some(recorded) = self.queue(connection).find(*conn, request_correlation_id(frame)) {
+                    recorded.has_arrived = true;
+                }
+            }
+            EventKind::ResponseArrived { conn, frame } => self.add_response(event.at, *conn, frame),
+            EventKind::Dropped { conn } => self.end_requests(*conn, true),
+            EventKind::Closed { conn, .. } => {
+                self.end_requests(*conn, false);
+                self.connections.remove(conn);
+            }
+            _ => {}
+        }
+    }
+
+    /// The number of connections and of requests that a node has from clients.
+    pub fn client_load(&self, node: NodeId) -> (u32, u64) {
+        let connections =
+            self.connections.values().filter(|connection| connection.to == node && connection.from.is_none());
+        (connections.count() as u32, self.requests.get(&node).copied().unwrap_or_default())
+    }
+
+    pub fn details(&self, id: u64) -> Details {
+        let recorded =
+            self.of_clients.recorded.iter().chain(&self.of_nodes.recorded).find(|recorded| recorded.id == id);
+        let Some((recorded, Ok((head, _)))) =
+            recorded.map(|recorded| (recorded, decode_request_head(&recorded.request)))
+        else {
+            return Details::Unavailable { reason: "Only the bytes of recent requests are kept.".into() };
+        };
+        let response =
+            recorded.response.as_ref().map(|(_, frame)| response_details(head.api_key, head.api_version, frame));
+        Details::Exchange(ExchangeDetails { request: request_details(&recorded.request), response })
+    }
+
+    fn queue(&mut self, connection: Connection) -> &mut Queue {
+        if connection.from.is_some() { &mut self.of_nodes } else { &mut self.of_clients }
+    }
+
+    fn add_request(&mut self, sent_at: Instant, conn: ConnId, frame: &Bytes, world: &World) {
+        let Some(connection) = self.connections.get(&conn).copied() else { return };
+        self.last_id += 1;
+        let recorded = Recorded {
+            id: self.last_id,
+            sent_at,
+            conn,
+            connection,
+            name: world.proxy_name(conn).map(Into::into),
+            request: frame.clone(),
+            has_arrived: false,
+            response: None,
+            no_response: None,
+        };
+        let queue = self.queue(connection);
+        queue.recorded.push_back(recorded);
+        queue.add_bytes(frame.len());
+    }
+
+    fn add_response(&mut self, at: Instant, conn: ConnId, frame: &Bytes) {
+        // A response can arrive after its connection has closed.
+        let is_node = self.connections.get(&conn).is_some_and(|connection| connection.from.is_some());
+        let queue = if is_node { &mut self.of_nodes } else { &mut self.of_clients };
+        let Some(recorded) = queue.find(conn, response_correlation_id(frame)) else { return };
+        recorded.response = Some((at, frame.clone()));
+        if recorded.request.starts_with(&ApiKey::Metadata.key().to_be_bytes())
+            && let Ok((head, _)) = decode_request_head(&recorded.request)
+        {
+            self.topic_names.extend(topic_names(head.api_version, frame));
+        }
+        queue.add_bytes(frame.len());
+    }
+
+    fn end_requests(&mut self, conn: ConnId, is_dropped: bool) {
+        let Some(connection) = self.connections.get(&conn).copied() else { return };
+        for recorded in self.queue(connection).recorded.iter_mut().filter(|recorded| recorded.conn == conn) {
+            recorded.no_response.get_or_insert(match (recorded.has_arrived, is_dropped) {
+                (false, _) => NoResponse::RequestLost,
+                (true, true) => NoResponse::ResponseLost,
+                (true, false) => NoResponse::ConnectionClosed,
+            });
+        }
+    }
+
+    fn decode(&self, recorded: &Recorded, ledger: &Ledger) -> Option<Exchange> {
+        let (head, body) = decode_request_head(&recorded.request).ok()?;
+        let request = summarize_request(head.api_key, head.api_version, &body);
+        let response = recorded.response.as_ref();
+        let response =
+            response.map(|(at, frame)| (at, frame, summarize_response(head.api_key, head.api_version, frame)));
+        let summary = response.as_ref().map(|(.., summary)| summary).filter(|summary| !summary.record_sets.is_empty());
+        let summary = summary.unwrap_or(&request);
+        let client_id = head.client_id.as_ref().map_or("", |id| id.as_str());
+        Some(Exchange {
+            id: recorded.id,
+            sent_micros: recorded.sent_at.as_micros(),
+            broker: recorded.connection.to.0,
+            client: match recorded.connection.from {
+                Some(node) => format!("node {node}").into(),
+                None => recorded.name.clone().unwrap_or_else(|| client_id.into()),
+            },
+            is_from_node: recorded.connection.from.is_some(),
+            api_key: head.api_key,
+            version: head.api_version,
+            correlation: head.correlation_id,
+            request_bytes: recorded.request.len() as u32,
+            summary: self.summary_text(summary),
+            record_bytes: summary.record_sets.iter().map(|set| set.bytes).sum(),
+            hues: self.hues(summary, ledger),
+            no_response: if request.has_no_acks { Some(NoResponse::NoAcks) } else { recorded.no_response },
+            response: response.as_ref().map(|(at, frame, summary)| Response {
+                micros: at.since(recorded.sent_at).as_micros() as u64,
+                bytes: frame.len() as u32,
+                error: summary.error.clone(),
+            }),
+        })
+    }
+
+    fn hues(&self, summary: &Summary, ledger: &Ledger) -> KeyHues {
+        let hues = summary.record_sets.iter().flat_map(|set| {
+            let topic = self.topic_name(&set.topic);
+            set.keys.iter().map(move |key| ledger.key_hue(&topic, key))
+        });
+        hues.collect()
+    }
+
+    fn summary_text(&self, summary: &Summary) -> Rc<str> {
+        if let Some(name) = &summary.name {
+            return name.clone();
+        }
+        let name = |topic: &TopicRef, partition: i32| text::partition(&self.topic_name(topic), partition);
+        let records =
+            |set: &RecordSet| format!("{}: {}", name(&set.topic, set.partition), text::count(set.records, "record"));
+        let requested = summary.requested.iter().map(|(topic, partition)| name(topic, *partition));
+        summary.record_sets.iter().map(records).chain(requested).take(6).collect::<Vec<_>>().join(", ").into()
+    }
+
+    fn topic_name(&self, topic: &TopicRef) -> Rc<str> {
+        match topic {
+            TopicRef::Name(name) => name.clone(),
+            TopicRef::Id(METADATA_TOPIC_ID) => "__cluster_metadata".into(),
+            TopicRef::Id(id) => self.topic_names.get(id).cloned().unwrap_or_else(|| Uuid(*id).to_string().into()),
+        }
+    }
+
+    /// Adds a topic that no client may have asked for.
+    pub fn add_topic_name(&mut self, id: Uuid, name: &str) {
+        self.topic_names.entry(id.0).or_insert_with(|| name.into());
+    }
+}
+
+impl Queue {
+    fn find(&mut self, conn: ConnId, correlation_id: Option<i32>) -> Option<&mut Recorded> {
+        let mut of_connection = self.recorded.iter_mut().rev().filter(|recorded| recorded.conn == conn);
+        of_connection.find(|recorded| request_correlation_id(&recorded.request) == correlation_id)
+    }
+
+    /// Accounts for a new frame, and evicts old exchanges.
+    fn add_bytes(&mut self, bytes: usize) {
+        self.bytes += bytes;
+        while self.recorded.len() > LOG_LENGTH || (self.bytes > MAX_FRAME_BYTES && self.recorded.len() > 1) {
+            let Some(oldest) = self.recorded.pop_front() else { return };
+            self.bytes -= oldest.request.len() + oldest.response.map_or(0, |(_, frame)| frame.len());
+        }
+    }
+}
+
+/// The correlation id follows the API key and the version.
+fn request_correlation_id(frame: &[u8]) -> Option<i32> {
+    Some(i32::from_be_bytes(*frame.get(4..)?.first_chunk()?))
+}
+
+/// Tracks which exchanges the page has.
+#[derive(Default)]
+pub struct SentExchanges {
+    last_id: u64,
+    /// Those that may still get a response, and whether the page knows that their connection has ended.
+    open: BTreeMap<u64, bool>,
+}
+
+impl SentExchanges {
+    /// Takes the exchanges that are new to the page or have changed, oldest first.
+    pub fn take(&mut self, exchanges: &Exchanges, ledger: &Ledger, with_nodes: bool) -> Vec<Exchange> {
+        let of_nodes = exchanges.of_nodes.recorded.iter().filter(|_| with_nodes);
+        let mut all: Vec<&Recorded> = exchanges.of_clients.recorded.iter().chain(of_nodes).collect();
+        all.sort_by_key(|recorded| recorded.id);
+        let has_changed = |recorded: &&&Recorded| match self.open.get(&recorded.id) {
+            Some(has_ended) => recorded.response.is_some() || *has_ended != recorded.no_response.is_some(),
+            None => recorded.id > self.last_id,
+        };
+        let updates =
+            all.iter().filter(has_changed).filter_map(|recorded| exchanges.decode(recorded, ledger)).collect();
+        let open = all.iter().filter(|recorded| recorded.response.is_none());
+        self.open = open.map(|recorded| (recorded.id, recorded.no_response.is_some())).collect();
+        self.last_id = exchanges.last_id;
+        updates
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use shore_base::Duration;
+    use shore_sim::timeline::Watcher;
+
+    use super::*;
+    use crate::capture::Observer;
+    use crate::test_node;
+
+    fn act(world: &mut World, action: &str) {
+        world.act(action.parse().expect("an action")).expect("a valid action");
+    }
+
+    fn updates_after(
+        observer: &mut Observer,
+        log: &mut SentExchanges,
+        world: &mut World,
+        time: Duration,
+    ) -> Vec<Exchange> {
+        world.advance(world.now() + time);
+        let events = world.events();
+        observer.observe(world, &events);
+        log.take(&observer.exchanges, ledger(world), false)
+    }
+
+    #[test]
+    fn requests_show_topic_names_from_the_start() {
+        let mut world = test_node::world();
+        let mut observer = Observer::default();
+        let mut log = SentExchanges::default();
+        updates_after(&mut observer, &mut log, &mut world, Duration::from_secs(2));
+        act(&mut world, "create-topic name=orders partitions=1 replication=1");
+        act(&mut world, "add-producer name=shop topic=orders rate=5");
+        act(&mut world, "add-consumer name=a group=billing topics=orders");
+        let updates = updates_after(&mut observer, &mut log, &mut world, Duration::from_secs(10));
+        let summary = |api_key: i16| {
+            let of_api = updates.iter().filter(move |exchange| exchange.api_key == api_key);
+            of_api.map(|exchange| &*exchange.summary).collect::<Vec<_>>()
+        };
+        let produced = summary(0);
+        let fetched = summary(1);
+        assert!(produced.len() > 5 && produced.iter().all(|summary| summary.starts_with("orders-0: ")), "{produced:?}");
+        let has_topic_name =
+            |summary: &&str| summary.starts_with("orders-0") || *summary == "same partitions as before";
+        assert!(fetched.len() > 5 && fetched.iter().all(has_topic_name), "{fetched:?}");
+    }
+
+    #[test]
+    fn every_request_on_the_page_gets_its_response() {
+        let mut world = test_node::world();
+        let mut observer = Observer::default();
+        let mut log = SentExchanges::default();
+        updates_after(&mut observer, &mut log, &mut world, Duration::from_secs(2));
+        act(&mut world, "create-topic name=orders partitions=1 replication=1");
+        act(&mut world, "add-producer name=shop topic=orders rate=100");
+        act(&mut world, "add-consumer name=a group=billing topics=orders");
+        // More requests than the page keeps.
+        let sent = updates_after(&mut observer, &mut log, &mut world, Duration::from_secs(30));
+        assert_eq!(sent.len(), LOG_LENGTH);
+        let mut waiting: BTreeSet<u64> =
+            sent.iter().filter(|exchange| exchange.response.is_none()).map(|exchange| exchange.id).collect();
+        assert!(!waiting.is_empty());
+        let mut page: VecDeque<u64> = sent.iter().map(|exchange| exchange.id).collect();
+        for _ in 0..100 {
+            for exchange in updates_after(&mut observer, &mut log, &mut world, Duration::from_millis(50)) {
+                let is_new = page.back().is_some_and(|last| *last < exchange.id);
+                assert!(is_new || waiting.contains(&exchange.id), "exchange {} is sent again", exchange.id);
+                if is_new {
+                    page.push_back(exchange.id);
+                }
+                if exchange.response.is_some() {
+                    waiting.remove(&exchange.id)
+                } else {
+                    waiting.insert(exchange.id)
+                };
+            }
+            page.drain(..page.len() - LOG_LENGTH);
+        }
+        let newest = page[LOG_LENGTH - 20];
+        assert!(waiting.iter().all(|id| *id < page[0] || *id > newest), "{waiting:?} never got a response");
+    }
+}

@@ -1,0 +1,28 @@
+//! Looks up the colours of the keys in each batch.
+
+use std::rc::Rc;
+
+use shore_sim::ledger::Ledger;
+
+use crate::message::{Batch, KeyHues, MAX_HUES, Screen};
+
+/// Colours the batches of a screen. Only screens that are drawn need this.
+pub fn add_to_screen(screen: &mut Screen, ledger: &Ledger) {
+    for topic in screen.topics.iter_mut().filter(|topic| ledger.has_key_hues(&topic.name)) {
+        let topic = Rc::make_mut(topic);
+        for partition in topic.partitions.iter_mut().map(Rc::make_mut) {
+            for batch in &mut partition.batches {
+                batch.hues = of_batch(batch, &topic.name, partition.index, ledger);
+            }
+        }
+    }
+}
+
+fn of_batch(batch: &Batch, topic: &str, partition: i32, ledger: &Ledger) -> KeyHues {
+    let hue = |offset| {
+        let (_, entry) = ledger.record_at(topic, partition, offset)?;
+        let (key, _) = entry.details.as_ref()?.content.as_ref()?;
+        Some(ledger.key_hue(topic, &key.as_ref()?.bytes))
+    };
+    (batch.base_offset..=batch.last_offset).take(MAX_HUES).filter_map(hue).collect()
+}

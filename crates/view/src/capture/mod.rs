@@ -1,0 +1,35 @@
+//! Captures a world into [messages](crate::message). This needs no browser and no clock, so any host can serve a page.
+//!
+//! The host's world must keep a ledger. The host then does three things:
+//!
+//! 1. It passes the world's events to an [`Observer`], which keeps the recent requests and events.
+//! 2. It sends the deltas of [`ScreenUpdates`] when the page requests frames.
+//! 3. It passes the page's queries to [`queries::respond`].
+//!
+//! [`share`] and [`restore`] capture the setup of a world as actions, with which another world can continue.
+
+mod batch_state;
+mod decode;
+mod event;
+pub mod exchanges;
+mod fields;
+pub mod history;
+pub mod key_hues;
+pub mod metrics;
+mod nodes;
+mod observer;
+pub mod queries;
+mod rebalance;
+pub mod record_history;
+pub mod record_tape;
+pub mod records;
+pub mod restore;
+mod screen;
+pub mod sent;
+pub mod share;
+mod stored_batches;
+mod updates;
+
+pub use self::nodes::Nodes;
+pub use self::observer::{Observer, ledger};
+pub use self::updates::ScreenUpdates;

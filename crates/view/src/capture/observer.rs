@@ -1,0 +1,213 @@
+//! Observes a world for the page, and keeps its recent requests and events.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use shore_base::{Instant, NodeId};
+use shore_broker::event::Event as NodeEvent;
+use shore_sim::event::TransactionStep;
+use shore_sim::ledger::Ledger;
+use shore_sim::timeline::{Input, Watcher};
+use shore_sim::{Action, ActorEvent, ActorId, Event, EventKind, World};
+
+use super::Nodes;
+use super::event::{EventLog, Repeats, changes, describe, describe_action, describe_loss, describe_rule_hit};
+use super::exchanges::Exchanges;
+use super::rebalance::Rebalances;
+use super::screen::{self, Errors};
+use super::stored_batches::StoredBatches;
+use crate::message::{EventEntry, EventType, Screen, Subject};
+
+/// Records recent requests and events, because a world only holds its current state. The observer is cloned with the
+/// world, so rewinding restores these lists too.
+#[derive(Clone, Default)]
+pub struct Observer {
+    pub exchanges: Exchanges,
+    pub events: EventLog,
+    /// Truncations wait for the next check, which finds the elections that have caused them.
+    truncations: Vec<EventEntry>,
+    /// The number of records of each loss, as far as it is an event.
+    losses: BTreeMap<u64, u64>,
+    repeats: Repeats,
+    down_since: BTreeMap<NodeId, Instant>,
+    rebalances: Rebalances,
+    errors: Errors,
+    /// Each client's last error, and how often it has occurred in a row.
+    repeated_errors: BTreeMap<String, (String, u32)>,
+    stored_batches: Rc<StoredBatches>,
+    nodes: Nodes,
+    /// The screen at the last check. What has changed since then becomes events.
+    screen: Screen,
+}
+
+/// The ledger of the page's world.
+pub fn ledger(world: &World) -> &Ledger {
+    world.ledger().expect("the page's world keeps a ledger")
+}
+
+impl Watcher for Observer {
+    fn prepare(&mut self, world: &World, input: &Input) {
+        if matches!(input, Input::Act(Action::Node(..))) {
+            // Save the node's view first, so that the page can show it while the node is down.
+            self.nodes.update(&world.snapshot(), world, true);
+        }
+    }
+
+    fn observe(&mut self, world: &World, events: &[Event]) {
+        for event in events {
+            self.handle_event(event, world);
+        }
+    }
+
+    fn check(&mut self, world: &World) {
+        self.rebalances.end_timed_out(world.now().as_micros());
+        let (nodes, screen) = self.capture(world, false);
+        for change in changes(&self.screen, &screen) {
+            self.events.add(world.now(), change);
+        }
+        self.add_losses(world);
+        self.repeats.report(world.now(), &screen.groups, &mut self.events);
+        for entry in self.truncations.drain(..) {
+            self.events.add(world.now(), entry);
+        }
+        self.nodes = nodes;
+        self.screen = screen;
+    }
+}
+
+impl Observer {
+    /// Creates an observer for a restarted cluster, whose disks hold older batches.
+    pub fn for_existing_cluster(world: &World) -> Self {
+        let mut observer = Self::default();
+        observer.nodes.update(&world.snapshot(), world, true);
+        observer.stored_batches = Rc::new(StoredBatches::read(&observer.nodes, world));
+        observer
+    }
+
+    /// Captures the cluster's current state. `internal_partitions` includes the partitions of internal topics.
+    pub fn capture(&self, world: &World, internal_partitions: bool) -> (Nodes, Screen) {
+        let snapshot = world.snapshot();
+        let mut nodes = self.nodes.clone();
+        nodes.update(&snapshot, world, internal_partitions);
+        let mut screen = screen::screen(&snapshot, &nodes, ledger(world), &self.errors);
+        self.stored_batches.add_to_screen(&mut screen);
+        self.rebalances.add_to_screen(&mut screen);
+        for node in &mut screen.nodes {
+            let id = NodeId(node.id);
+            let node = Rc::make_mut(node);
+            (node.connections, node.requests) = self.exchanges.client_load(id);
+            node.down_since_micros = self.down_since.get(&id).map(|at| at.as_micros());
+        }
+        for group in screen.groups.iter_mut().filter(|group| group.members.iter().any(|it| it.silence.is_some())) {
+            for member in Rc::make_mut(group).members.iter_mut().map(Rc::make_mut) {
+                let is_crash = |event: &&Rc<EventEntry>| {
+                    event.kind == EventType::ClientCrashed && event.subject == Subject::Client(member.client_id.clone())
+                };
+                if let (Some(crash), Some(silence)) = (self.events.iter().rfind(is_crash), &mut member.silence) {
+                    silence.seconds = Some((world.now().as_micros() - crash.at_micros) / 1_000_000);
+                }
+            }
+        }
+        (nodes, screen)
+    }
+
+    /// The current views of the nodes, without the partitions of internal topics.
+    pub fn nodes(&self, world: &World) -> Nodes {
+        let mut nodes = self.nodes.clone();
+        nodes.update(&world.snapshot(), world, false);
+        nodes
+    }
+
+    fn handle_event(&mut self, event: &Event, world: &World) {
+        self.rebalances.handle_event(event);
+        self.exchanges.handle_event(event, world);
+        let of_node =
+            |node: &NodeId, kind, text: &str| EventEntry::new(kind, self.screen.node_subject(node.0), text.into());
+        let entry = match &event.kind {
+            EventKind::Acted(action) => describe_action(action, &self.screen),
+            EventKind::RuleHit { client, node, api, effect } => Some(describe_rule_hit(client, node.0, *api, *effect)),
+            EventKind::Node { node, event } => self.handle_node_event(*node, event),
+            EventKind::NodeKilled { node, .. } => Some(of_node(node, EventType::Killed, "Killed")),
+            EventKind::NodeStopped { node } => Some(of_node(node, EventType::Stopped, "Stopped")),
+            EventKind::NodeStarted { node } => {
+                self.down_since.remove(node).map(|_| of_node(node, EventType::Started, "Started"))
+            }
+            EventKind::Actor { actor, event } => return self.track_error(*actor, event, world),
+            _ => None,
+        };
+        if let EventKind::NodeKilled { node, .. } | EventKind::NodeStopped { node } = event.kind {
+            self.down_since.insert(node, event.at);
+        }
+        match entry {
+            Some(entry) if entry.kind == EventType::Truncated => self.truncations.push(entry),
+            Some(entry) => self.events.add(event.at, entry),
+            None => {}
+        }
+    }
+
+    fn handle_node_event(&mut self, node: NodeId, event: &NodeEvent) -> Option<EventEntry> {
+        match event {
+            NodeEvent::TopicDeleted { topic, .. } => Rc::make_mut(&mut self.stored_batches).remove_topic(topic),
+            NodeEvent::TopicCreated { topic, id, .. } => self.exchanges.add_topic_name(*id, topic),
+            _ => {}
+        }
+        describe(event, || self.screen.node_subject(node.0))
+            .filter(|_| !is_follower_duplicate(event, node, &self.screen))
+    }
+
+    fn add_losses(&mut self, world: &World) {
+        for loss in ledger(world).losses() {
+            if self.losses.insert(loss.id, loss.count) != Some(loss.count) {
+                self.events.add_or_update(world.now(), describe_loss(loss));
+            }
+        }
+        let oldest = ledger(world).losses().next().map_or(0, |loss| loss.id);
+        self.losses.retain(|id, _| *id >= oldest);
+    }
+
+    /// A client shows its last error until its next success.
+    fn track_error(&mut self, actor: ActorId, event: &ActorEvent, world: &World) {
+        let error = match event {
+            ActorEvent::Failed { error, .. } | ActorEvent::CommitFailed { error } | ActorEvent::Problem(error) => {
+                Some(error)
+            }
+            ActorEvent::Transaction(TransactionStep::Failed { error, .. } | TransactionStep::Fatal { error }) => {
+                Some(error)
+            }
+            ActorEvent::Acknowledged { .. } | ActorEvent::Assigned { .. } | ActorEvent::Consumed { .. }
+                if !self.errors.is_empty() =>
+            {
+                None
+            }
+            _ => return,
+        };
+        let actors = world.snapshot().actors;
+        let Some(name) = actors.into_iter().find(|snapshot| snapshot.id == actor).map(|snapshot| snapshot.name) else {
+            return;
+        };
+        match error {
+            Some(error) => {
+                let (last, count) = self.repeated_errors.entry(name.clone()).or_default();
+                *count = if last == error { *count + 1 } else { 1 };
+                last.clone_from(error);
+                let text = if *count > 1 { format!("{error} ({count} times)") } else { error.clone() };
+                self.errors.insert(name, text.into());
+            }
+            None => {
+                self.repeated_errors.remove(&name);
+                self.errors.remove(&name);
+            }
+        }
+    }
+}
+
+/// Whether this is a follower's event that duplicates one of its leader.
+fn is_follower_duplicate(event: &NodeEvent, node: NodeId, screen: &Screen) -> bool {
+    let (NodeEvent::LogStartMoved { topic, partition, .. }
+    | NodeEvent::CleaningBegan { topic, partition, .. }
+    | NodeEvent::LogCleaned { topic, partition, .. }) = event
+    else {
+        return false;
+    };
+    screen.partition(topic, *partition).is_some_and(|partition| partition.leader != node.0)
+}

@@ -1,0 +1,167 @@
+//! Responds to the page's queries for data that is too large for the regular updates.
+
+use bytes::Bytes;
+use shore_broker::node_directory;
+use shore_broker::view::{LogView, TopicConfigView};
+use shore_sim::World;
+use shore_sim::recording::Recording;
+use shore_wire::batch;
+
+use super::records::{self, RecoveredLogs};
+use super::screen::topics::cleaning;
+use super::{Nodes, Observer, decode, ledger, metrics, record_history, record_tape, sent, share, stored_batches};
+use crate::message::{
+    Charts, Config, Details, FromWorker, MetricsQuery, PartitionDetails, ProducerState, Query, RecordRef,
+    SegmentDetails, Share,
+};
+use crate::text;
+
+/// The maximum number of points in a chart.
+const CHART_POINTS: u64 = 400;
+
+/// The state that queries read.
+pub struct Sources<'a> {
+    /// The world at the point in time that is shown.
+    pub world: &'a World,
+    /// The world at the end of the branch.
+    pub last_world: &'a World,
+    pub observer: &'a Observer,
+    pub recovered: &'a mut RecoveredLogs,
+    /// Records the run, unless it has begun from stored data.
+    pub record: &'a dyn Fn() -> Option<Recording>,
+}
+
+pub fn respond(
+    id: u32,
+    query: &Query,
+    Sources { world, last_world, observer, recovered, record }: Sources<'_>,
+) -> FromWorker {
+    let nodes = || observer.capture(world, true).0;
+    let charts = |query: &MetricsQuery, max_points| {
+        let end = last_world.now().as_micros() / 1_000_000;
+        let window =
+            query.range_seconds.map(|length| metrics::window(length, world.now().as_micros() / 1_000_000, end));
+        let seconds = window.as_ref().map_or(0..end, |window| window.start..window.end.min(end));
+        let charts = metrics::charts(ledger(last_world).metrics(), seconds, query.topic.as_deref(), max_points);
+        Charts { window, ..charts }
+    };
+    let details = match query {
+        Query::Sent(query) => Details::Sent(sent::page(query, ledger(world), &observer.nodes(world))),
+        Query::History(record) => {
+            let id = match record {
+                RecordRef::Sent(id) => Some(*id),
+                RecordRef::Stored { topic, partition, offset } => {
+                    ledger(world).record_at(topic, *partition, *offset).map(|(id, _)| id)
+                }
+            };
+            Details::History(
+                record.clone(),
+                id.and_then(|id| record_history::history(id, ledger(world), &observer.nodes(world))),
+            )
+        }
+        Query::Tape(query) => Details::Tape(record_tape::read(query, world, &observer.nodes(world), recovered)),
+        Query::Metrics(query) => Details::Metrics(charts(query, CHART_POINTS)),
+        Query::MetricsFile(query) => {
+            let name = format!("metrics-{}.csv", query.topic.as_deref().unwrap_or("all-topics"));
+            return FromWorker::Exported { name: name.into(), bytes: charts(query, u64::MAX).to_csv().into() };
+        }
+        Query::Share => {
+            let screen = observer.capture(world, true).1;
+            let brokers = screen.brokers().count() as i32;
+            let script = share::script(world, &screen);
+            let run = record().ok_or("it began from stored data".to_owned()).and_then(|recording| recording.encode());
+            Details::Share(Share { run: run.map(Into::into).map_err(Into::into), brokers, script: script.into() })
+        }
+        Query::Complete { terminal, line } => {
+            Details::Completion { terminal: *terminal, line: line.clone(), completion: world.complete(*terminal, line) }
+        }
+        Query::Exchange { id } => observer.exchanges.details(*id),
+        Query::Batch { topic, partition, offset } => match batch_at(world, &nodes(), topic, *partition, *offset) {
+            Some(bytes) => Details::Batch(decode::batch_details(&bytes)),
+            None => unavailable("The log no longer has this batch."),
+        },
+        // Without the topic, there are no records either.
+        Query::Records(query) => Details::Records(records::read(query, world, &nodes(), recovered).unwrap_or_default()),
+        Query::Record { topic, partition, offset } => {
+            match records::record_at(topic, *partition, *offset, world, &nodes(), recovered) {
+                Some(record) => Details::Record(record),
+                None => unavailable("The log no longer has this record."),
+            }
+        }
+        Query::Partition { topic, partition } => match nodes().find(topic, *partition) {
+            Some((_, broker, log)) => {
+                let directory = node_directory(broker).join(&format!("{topic}-{partition}"));
+                let files = world.files_of(broker).map(|files| files.list(&directory)).unwrap_or_default();
+                let files: Vec<_> = files.iter().map(|entry| (entry.file.base_name().to_owned(), entry.len)).collect();
+                Details::Partition(partition_details(directory.as_str(), log, &files))
+            }
+            None => unavailable("This partition no longer exists."),
+        },
+        Query::Configs { topic } => {
+            let nodes = nodes();
+            let broker = nodes.metadata().and_then(|view| world.node(view.node_id));
+            broker.map_or(unavailable("No broker is running."), |broker| {
+                let configs = broker.topic_configs(topic.as_deref()).iter().map(config).collect();
+                Details::Configs { topic: topic.clone(), configs }
+            })
+        }
+    };
+    FromWorker::Details { id, details: Box::new(details) }
+}
+
+fn unavailable(reason: &str) -> Details {
+    Details::Unavailable { reason: reason.into() }
+}
+
+/// The batch with an offset, from memory or from the disk.
+fn batch_at(world: &World, nodes: &Nodes, topic: &str, partition: i32, offset: i64) -> Option<Bytes> {
+    let (id, broker, log) = nodes.find(topic, partition)?;
+    if let Some(bytes) = world.node(broker).and_then(|node| node.batch_at(id, partition, offset)) {
+        return Some(bytes);
+    }
+    let segment = log.segments.iter().rev().find(|segment| segment.base_offset <= offset)?;
+    let bytes = stored_batches::read_segment(world, broker, topic, partition, segment.base_offset)?;
+    let mut batches = batch::batches(&bytes).map_while(Result::ok);
+    let found = batches.find(|batch| batch.last_offset() >= offset)?;
+    Some(bytes.slice_ref(found.bytes()))
+}
+
+/// The segments of a partition with their files, and its idempotent producers.
+fn partition_details(directory: &str, log: &LogView, files: &[(String, u64)]) -> PartitionDetails {
+    let last = log.segments.len().saturating_sub(1);
+    let segment = |(index, segment): (usize, &shore_log::SegmentInfo)| {
+        let prefix = format!("{:020}", segment.base_offset);
+        let segment_files = files.iter().filter(|(name, _)| name.starts_with(&prefix));
+        SegmentDetails {
+            base_offset: segment.base_offset,
+            end_offset: segment.end_offset,
+            bytes: segment.size,
+            newest_millis: (segment.max_timestamp >= 0).then_some(segment.max_timestamp),
+            active: index == last,
+            files: segment_files.map(|(name, len)| format!("{name}, {}", text::size(*len)).into()).collect(),
+        }
+    };
+    let producer = |producer: &shore_broker::view::ProducerView| ProducerState {
+        id: producer.producer_id,
+        epoch: producer.epoch,
+        last_sequence: producer.last_sequence,
+        last_offset: producer.last_offset,
+        transaction_start: producer.transaction_start,
+    };
+    PartitionDetails {
+        directory: directory.into(),
+        segments: log.segments.iter().enumerate().map(segment).collect(),
+        cleaning: cleaning(log),
+        producers: log.producers.iter().map(producer).collect(),
+    }
+}
+
+fn config(view: &TopicConfigView) -> Config {
+    Config {
+        name: view.name.into(),
+        value: view.value.as_str().into(),
+        is_override: view.is_override,
+        choices: view.choices.iter().map(|&choice| choice.into()).collect(),
+        documentation: view.documentation.into(),
+    }
+}

@@ -1,0 +1,224 @@
+//! What the Sandbox keeps beside its disks, and how it continues after a reload.
+
+use std::collections::BTreeSet;
+
+use shore_base::{Duration, Instant, NodeId};
+use shore_sim::snapshot::NodeState;
+use shore_sim::timeline::Watcher;
+use shore_sim::{Action, Event, HOST_CLIENT_ID, LinkAction, LinkEnd, NodeAction, World, WorldOutput};
+use shore_wire::frame::encode_request;
+use shore_wire::messages::leave_group_request::MemberIdentity;
+use shore_wire::messages::{LeaveGroupRequest, StrBytes};
+
+use super::{Observer, share};
+
+const STEP: Duration = Duration::from_millis(50);
+/// The start continues after this time, even if what it waits for has not happened.
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// Longer than the session of a broker. A partition has no leader after this time if it needs an absent broker.
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(12);
+const ELECTION_STEP: Duration = Duration::from_millis(250);
+/// The time that a new coordinator gets to load its groups, and then to store that their members have left.
+const SETTLE_TIME: Duration = Duration::from_millis(300);
+const OFFSETS_TOPIC: &str = "__consumer_offsets";
+
+/// The actions that give a restarted cluster the same racks, faults and clients.
+pub fn actions(world: &World) -> Vec<Action> {
+    // The page fills all disks while the browser's storage is full. The next visit finds that out by itself.
+    let may_be_full_store = world.snapshot().nodes.iter().all(|node| node.disk_fault.is_some());
+    let mut faults = share::fault_actions(world);
+    faults.retain(|action| !(may_be_full_store && matches!(action, Action::Node(_, NodeAction::FillDisk))));
+    [world.rack_actions(), faults, world.client_actions()].concat()
+}
+
+/// Starts a world whose nodes have just booted on their old disks, and applies [`actions`]. Returns the observer of
+/// that world, and the errors of the actions. Fails if a node cannot start.
+pub fn resume(world: &mut World, actions: Vec<Action>) -> Result<(Observer, Vec<String>), String> {
+    let cut_off = start_absent_brokers_last(world, &absent_brokers(world, &actions))?;
+    world.start(&[], |_, _| {})?;
+    remove_old_members(world);
+    if actions.iter().any(is_fault) {
+        wait_for_full_isrs(world, &cut_off);
+    }
+    let mut observer = Observer::for_existing_cluster(world);
+    observer.check(world);
+    stop_killed_brokers(world, &actions, &mut observer);
+    for (from, to) in links_to_other_brokers(world, &cut_off) {
+        world.act(Action::Link(LinkAction::Heal { from, to }))?;
+    }
+    // The user has not healed these links, so the Events tab must not list that.
+    world.events();
+    let mut errors = Vec::new();
+    for action in actions {
+        let is_done = matches!(action, Action::Node(node, NodeAction::Kill) if world.node(node).is_none());
+        if !is_done {
+            errors.extend(world.act(action).err());
+        }
+    }
+    Ok((observer, errors))
+}
+
+/// The brokers that were down, or cut off from a controller.
+fn absent_brokers(world: &World, actions: &[Action]) -> Vec<NodeId> {
+    let (controllers, brokers): (Vec<_>, Vec<_>) = world.snapshot().nodes.into_iter().partition(|it| it.is_controller);
+    let is_controller = |id: &NodeId| controllers.iter().any(|controller| controller.id == *id);
+    let makes_absent = |action: &Action, broker: &NodeId| match action {
+        Action::Node(node, NodeAction::Kill) => node == broker,
+        Action::Link(LinkAction::Cut { from: LinkEnd::Node(from), to: LinkEnd::Node(to), .. }) => {
+            (from == broker && is_controller(to)) || (to == broker && is_controller(from))
+        }
+        _ => false,
+    };
+    let ids = brokers.iter().map(|broker| broker.id);
+    ids.filter(|id| actions.iter().any(|action| makes_absent(action, id))).collect()
+}
+
+/// Starts the absent brokers after the others. After a crash of all brokers, the longest log wins the election, so an
+/// absent broker could become the leader with records that the cluster has already lost.
+///
+/// Returns the absent brokers that were fenced. They start cut off from the other brokers, so they cannot replicate.
+fn start_absent_brokers_last(world: &mut World, absent: &[NodeId]) -> Result<Vec<NodeId>, String> {
+    if absent.is_empty() {
+        return Ok(Vec::new());
+    }
+    for &broker in absent {
+        world.act(Action::Node(broker, NodeAction::Kill))?;
+    }
+    let deadline = world.now() + ELECTION_TIMEOUT;
+    run_until(world, deadline, |world| fenced_brokers(world).is_some())?;
+    let mut fenced = fenced_brokers(world).unwrap_or_default();
+    fenced.retain(|broker| absent.contains(broker));
+    let present = brokers(world).into_iter().find(|broker| !absent.contains(broker));
+    let has_all_leaders = |world: &World| {
+        let Some(view) = present.and_then(|id| world.node(id)).map(|node| node.view()) else { return true };
+        let mut leaders = view.topics.iter().flat_map(|topic| &topic.partitions).map(|partition| partition.leader);
+        view.is_ready && leaders.all(|leader| leader >= 0 && !absent.contains(&NodeId(leader)))
+    };
+    run_until(world, deadline, has_all_leaders)?;
+    for (from, to) in links_to_other_brokers(world, &fenced) {
+        world.act(Action::Link(LinkAction::Cut { from, to, oneway: false }))?;
+    }
+    for &broker in absent {
+        world.act(Action::Node(broker, NodeAction::Start))?;
+    }
+    Ok(fenced)
+}
+
+/// `None` until a controller is active.
+fn fenced_brokers(world: &World) -> Option<Vec<NodeId>> {
+    let mut views = world.files().filter_map(|(node, _)| Some(world.node(node)?.view_with(false)));
+    let controller = views.find(|view| view.controller.leader == Some(view.node_id.0) && !view.brokers.is_empty())?;
+    Some(controller.brokers.iter().filter(|broker| broker.is_fenced).map(|broker| NodeId(broker.id)).collect())
+}
+
+fn brokers(world: &World) -> Vec<NodeId> {
+    world.snapshot().nodes.iter().filter(|node| node.is_broker).map(|node| node.id).collect()
+}
+
+/// Leaves out the links to brokers that are controllers too, because a broker cannot start without them.
+fn links_to_other_brokers(world: &World, of: &[NodeId]) -> Vec<(LinkEnd, LinkEnd)> {
+    let mut links = Vec::new();
+    for other in world.snapshot().nodes.iter().filter(|node| !node.is_controller) {
+        let brokers = of.iter().filter(|broker| **broker != other.id);
+        links.extend(brokers.map(|broker| (LinkEnd::Node(*broker), LinkEnd::Node(other.id))));
+    }
+    links
+}
+
+fn run_until(world: &mut World, deadline: Instant, is_done: impl Fn(&World) -> bool) -> Result<(), String> {
+    while world.now() < deadline && !is_done(world) {
+        world.advance(world.now() + ELECTION_STEP);
+        while let Some(output) = world.poll() {
+            if let WorldOutput::BootFailed { reason, .. } = output {
+                return Err(reason);
+            }
+        }
+        world.events();
+    }
+    Ok(())
+}
+
+fn is_fault(action: &Action) -> bool {
+    match action {
+        Action::Node(_, action) => !matches!(action, NodeAction::SetRack { .. }),
+        _ => matches!(action, Action::Link(_)),
+    }
+}
+
+/// After a crash of all brokers, an ISR has only its leader. A fault of that broker would take the partition offline.
+fn wait_for_full_isrs(world: &mut World, cut_off: &[NodeId]) {
+    let is_under_replicated = |world: &World| {
+        let views = world.files().filter_map(|(node, _)| Some(world.node(node)?.view()));
+        let mut partitions = views.flat_map(|view| view.topics).flat_map(|topic| topic.partitions);
+        let can_fetch = |broker: i32| !cut_off.contains(&NodeId(broker));
+        partitions.any(|partition| {
+            let mut missing = partition.replicas.iter().filter(|replica| !partition.isr.contains(replica));
+            can_fetch(partition.leader) && missing.any(|replica| can_fetch(*replica))
+        })
+    };
+    let deadline = world.now() + TIMEOUT;
+    while world.now() < deadline && is_under_replicated(world) {
+        step(world);
+    }
+}
+
+/// The consumers have ended with the page. Their members would block the new ones until their sessions expire.
+fn remove_old_members(world: &mut World) {
+    let deadline = world.now() + TIMEOUT;
+    let mut settled_at = world.now() + SETTLE_TIME;
+    let mut removed = BTreeSet::new();
+    let nodes: Vec<NodeId> = world.files().map(|(node, _)| node).collect();
+    while world.now() < settled_at.min(deadline) {
+        let mut is_busy = world.leaders(OFFSETS_TOPIC).contains(&-1);
+        for &node in &nodes {
+            for group in world.node(node).map(|node| node.groups()).unwrap_or_default() {
+                if !group.members.is_empty() && removed.insert((node, group.group.clone())) {
+                    leave(world, node, &group.group, group.members.iter().map(|member| &*member.member));
+                    is_busy = true;
+                }
+            }
+        }
+        if is_busy {
+            settled_at = world.now() + SETTLE_TIME;
+        }
+        step(world);
+    }
+}
+
+fn leave<'a>(world: &mut World, coordinator: NodeId, group: &str, members: impl Iterator<Item = &'a str>) {
+    let identity = |id: &str| {
+        let mut member = MemberIdentity::default();
+        member.member_id = StrBytes::from(id);
+        member
+    };
+    let mut request = LeaveGroupRequest::default();
+    request.group_id = StrBytes::from(group);
+    request.members = members.map(identity).collect();
+    let Ok(frame) = encode_request(0, Some(HOST_CLIENT_ID), 5, &request) else { return };
+    let conn = world.connect(coordinator);
+    world.receive(conn, frame.body());
+    step(world);
+    world.disconnect(conn);
+}
+
+/// The page can show the logs of a broker only if it has started once. A clean stop then hands over its partitions, so
+/// that the reload does not cause a second outage.
+fn stop_killed_brokers(world: &mut World, actions: &[Action], observer: &mut Observer) {
+    for node in world.snapshot().nodes {
+        if node.is_broker && actions.contains(&Action::Node(node.id, NodeAction::Kill)) {
+            // A broker that could not start is down already.
+            let _ = world.act(Action::Node(node.id, NodeAction::Stop));
+        }
+    }
+    let deadline = world.now() + TIMEOUT;
+    while world.now() < deadline && world.snapshot().nodes.iter().any(|node| node.state == NodeState::Stopping) {
+        let events = step(world);
+        observer.observe(world, &events);
+    }
+}
+
+fn step(world: &mut World) -> Vec<Event> {
+    world.advance(world.now() + STEP);
+    while world.poll().is_some() {}
+    world.events()
+}

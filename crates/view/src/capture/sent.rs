@@ -1,0 +1,91 @@
+//! Finds the records that producers have sent in the ledger.
+
+use std::collections::BTreeSet;
+use std::rc::Rc;
+
+use shore_sim::ledger::{KeyHue, Ledger, Outcome, Preview, RecordEntry, RecordId, Step};
+
+use super::Nodes;
+use crate::message::format::{self, Format};
+use crate::message::{Content, OutcomeFilter, RecordText, SentPage, SentQuery, SentRecord};
+
+pub fn page(query: &SentQuery, ledger: &Ledger, nodes: &Nodes) -> SentPage {
+    let records = ledger.records();
+    let is_topic = |topic: &Rc<str>| query.topic.as_ref().is_none_or(|selected| selected == topic);
+    let needle = query.text.to_lowercase();
+    let has_text = |entry: &RecordEntry| {
+        let content = entry.details.iter().flat_map(|details| &details.content);
+        let bytes = content.flat_map(|(key, value)| key.iter().chain(value)).map(|preview| &*preview.bytes);
+        let mut all = bytes.chain([records.stream_of(entry).producer.as_bytes()]);
+        all.any(|bytes| String::from_utf8_lossy(bytes).to_lowercase().contains(&needle))
+    };
+    let is_listed = |(_, entry): &(RecordId, &RecordEntry)| {
+        entry.details.is_some()
+            && matches(query.filter, entry)
+            && is_topic(&records.stream_of(entry).topic)
+            && (needle.is_empty() || has_text(entry))
+    };
+    let rows = records.newest_first().filter(is_listed).take(query.limit);
+    SentPage {
+        counts: records.counts(|stream| is_topic(&stream.topic)),
+        rows: rows.map(|(id, entry)| Rc::new(sent_record(id, entry, ledger, nodes))).collect(),
+    }
+}
+
+fn repeating_groups(entry: &RecordEntry) -> Vec<Rc<str>> {
+    let steps = entry.details.iter().flat_map(|details| &details.steps);
+    let groups = steps.filter_map(|(_, step)| match step {
+        Step::Handled { group, is_repeated: true, .. } => Some(group.clone()),
+        _ => None,
+    });
+    groups.collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+pub(super) fn sent_record(id: RecordId, entry: &RecordEntry, ledger: &Ledger, nodes: &Nodes) -> SentRecord {
+    let stream = ledger.records().stream_of(entry);
+    let appends = entry.appends().filter(|_| !matches!(entry.outcome(), Outcome::Compacted | Outcome::Deleted));
+    let brokers = appends.flat_map(|at| nodes.brokers_with(&stream.topic, entry.partition.unwrap_or(-1), at));
+    let mut stored_on: Vec<i32> = brokers.collect();
+    stored_on.sort_unstable();
+    stored_on.dedup();
+    SentRecord {
+        id,
+        sent_micros: entry.sent_at.as_micros(),
+        producer: stream.producer.clone(),
+        topic: stream.topic.clone(),
+        partition: entry.partition,
+        offset: entry.appends().next_back().map(|(offset, _)| offset),
+        content: entry_text(entry, ledger),
+        outcome: entry.outcome(),
+        stored_on,
+        repeated_by: repeating_groups(entry),
+    }
+}
+
+fn matches(filter: OutcomeFilter, entry: &RecordEntry) -> bool {
+    match filter {
+        OutcomeFilter::All => true,
+        OutcomeFilter::Lost => entry.outcome().is_lost(),
+        OutcomeFilter::Duplicated => entry.outcome() == Outcome::Duplicated,
+        OutcomeFilter::HandledTwice => entry.is_handled_twice,
+        OutcomeFilter::Retried => entry.is_retried(),
+        OutcomeFilter::Failed => entry.has_failed(),
+    }
+}
+
+pub(super) fn record_text(topic: &str, key: Option<&Content>, value: Option<&Content>, ledger: &Ledger) -> RecordText {
+    let line = |content: &Content| format::line(content, Format::Text).into();
+    let hue = match key.map(|key| ledger.key_hue(topic, &key.bytes)) {
+        Some(KeyHue::Known(hue)) => Some(hue),
+        Some(KeyHue::Unknown) | None => None,
+    };
+    RecordText { key: key.map(line), value: value.map(line), hue }
+}
+
+pub(super) fn entry_text(entry: &RecordEntry, ledger: &Ledger) -> Option<RecordText> {
+    let (key, value) = entry.details.as_ref()?.content.as_ref()?;
+    let content = |preview: &Preview| Content { bytes: preview.bytes.to_vec(), len: preview.len };
+    let key = key.as_ref().map(content);
+    let value = value.as_ref().map(content);
+    Some(record_text(&ledger.records().stream_of(entry).topic, key.as_ref(), value.as_ref(), ledger))
+}

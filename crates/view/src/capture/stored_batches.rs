@@ -1,0 +1,94 @@
+//! Batches that were on the disks before the nodes started. A node loads them only when a client fetches them, but the
+//! page shows them immediately.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use bytes::Bytes;
+use shore_base::NodeId;
+use shore_broker::node_directory;
+use shore_log::storage::{FileName, ReadRange};
+use shore_sim::World;
+use shore_wire::batch;
+
+use super::screen::topics::MAX_BATCHES;
+use super::{Nodes, batch_state};
+use crate::message::{Batch, Partition, Screen};
+
+/// The last batches of each partition.
+#[derive(Clone, Debug, Default)]
+pub struct StoredBatches {
+    /// By topic and partition.
+    batches: BTreeMap<(String, i32), Vec<Batch>>,
+}
+
+impl StoredBatches {
+    /// Reads the last segment of each partition that is not internal.
+    pub fn read(nodes: &Nodes, world: &World) -> Self {
+        let mut stored_batches = Self::default();
+        let topics = nodes.metadata().map_or(&[][..], |view| &view.topics);
+        for topic in topics.iter().filter(|topic| !topic.is_internal) {
+            for partition in &topic.partitions {
+                let Some((broker, log)) = nodes.reference_replica(topic, partition) else { continue };
+                let Some(segment) = log.segments.last().filter(|segment| segment.size > 0) else { continue };
+                if let Some(bytes) = read_segment(world, broker, &topic.name, partition.partition, segment.base_offset)
+                {
+                    stored_batches.batches.insert((topic.name.to_string(), partition.partition), last_batches(&bytes));
+                }
+            }
+        }
+        stored_batches
+    }
+
+    /// Adds older batches to partitions that have few batches in memory.
+    pub fn add_to_screen(&self, screen: &mut Screen) {
+        for topic in &mut screen.topics {
+            let name = topic.name.to_string();
+            if topic.partitions.iter().any(|partition| self.needs_older_batches(&name, partition)) {
+                for partition in &mut Rc::make_mut(topic).partitions {
+                    if self.needs_older_batches(&name, partition) {
+                        self.prepend_older_batches(&name, Rc::make_mut(partition));
+                    }
+                }
+            }
+        }
+    }
+
+    fn needs_older_batches(&self, topic: &str, partition: &Partition) -> bool {
+        partition.batches.len() < MAX_BATCHES && self.batches.contains_key(&(topic.to_owned(), partition.index))
+    }
+
+    fn prepend_older_batches(&self, topic: &str, partition: &mut Partition) {
+        let Some(old) = self.batches.get(&(topic.to_owned(), partition.index)) else { return };
+        let first = partition.batches.first().map_or(partition.log_end, |batch| batch.base_offset);
+        let older =
+            old.iter().copied().filter(|batch| batch.last_offset < first && batch.base_offset >= partition.log_start);
+        let mut batches: Vec<Batch> = older.collect();
+        batches.append(&mut partition.batches);
+        batch_state::resolve(&mut batches, &partition.open_transactions.iter().copied().collect());
+        batches.drain(..batches.len().saturating_sub(MAX_BATCHES));
+        partition.batches = batches;
+    }
+
+    /// Removes the batches of a deleted topic, because a new topic may reuse its name.
+    pub fn remove_topic(&mut self, topic: &str) {
+        self.batches.retain(|(name, _), _| name != topic);
+    }
+}
+
+fn last_batches(segment: &Bytes) -> Vec<Batch> {
+    let batches = batch::batches(segment).map_while(Result::ok);
+    let mut batches: Vec<Batch> = batches.map(|view| batch_state::stored_batch(&view)).collect();
+    batches.drain(..batches.len().saturating_sub(MAX_BATCHES));
+    batches
+}
+
+/// The records of a segment, from the disk of a broker.
+pub fn read_segment(world: &World, broker: NodeId, topic: &str, partition: i32, base_offset: i64) -> Option<Bytes> {
+    let file = segment_file(broker, topic, partition, base_offset);
+    world.files_of(broker)?.read(&ReadRange { file, position: 0, len: u64::MAX }).ok()
+}
+
+fn segment_file(broker: NodeId, topic: &str, partition: i32, base_offset: i64) -> FileName {
+    node_directory(broker).join(&format!("{topic}-{partition}/{base_offset:020}.log"))
+}

@@ -1,0 +1,101 @@
+//! Decides when the page gets its next update, and captures that update as a delta.
+
+use std::rc::Rc;
+
+use shore_base::Duration;
+use shore_sim::{Speed, World};
+
+use super::exchanges::SentExchanges;
+use super::{Observer, key_hues, ledger};
+use crate::message::{BackgroundTasks, Delta, History, Screen, Storage};
+
+/// The shortest time between two updates, however fast the page draws.
+const MIN_INTERVAL: Duration = Duration::from_millis(45);
+
+/// What one page has received so far. The host provides the real time and sends the deltas.
+pub struct ScreenUpdates {
+    /// The page is ready to draw and has received no update since.
+    pub is_requested: bool,
+    /// A timer for the next update is set.
+    pub is_scheduled: bool,
+    /// The page shows the partitions of internal topics.
+    pub show_internal: bool,
+    pub storage: Storage,
+    pub tasks: BackgroundTasks,
+    /// The screen that was last sent to the page.
+    sent: Screen,
+    exchanges: SentExchanges,
+    shows_node_requests: bool,
+    event_revision: u64,
+    has_jumped: bool,
+    sent_at_micros: u64,
+}
+
+impl ScreenUpdates {
+    pub fn new(storage: Storage) -> Self {
+        Self {
+            is_requested: false,
+            is_scheduled: false,
+            show_internal: false,
+            storage,
+            tasks: BackgroundTasks::default(),
+            sent: Screen::default(),
+            exchanges: SentExchanges::default(),
+            shows_node_requests: false,
+            event_revision: 0,
+            has_jumped: false,
+            sent_at_micros: 0,
+        }
+    }
+
+    /// Marks the next update as a jump to another point in time.
+    pub fn jump(&mut self) {
+        self.has_jumped = true;
+        self.exchanges = SentExchanges::default();
+        self.event_revision = 0;
+        self.sent_at_micros = 0;
+    }
+
+    pub fn show_node_requests(&mut self, shown: bool) {
+        if std::mem::replace(&mut self.shows_node_requests, shown) != shown {
+            self.jump();
+        }
+    }
+
+    /// How long to wait before the next update. `None` if the page has not requested one.
+    pub fn next_update(&self, now_micros: u64) -> Option<Duration> {
+        let since = Duration::from_micros(now_micros.saturating_sub(self.sent_at_micros));
+        self.is_requested.then(|| MIN_INTERVAL.saturating_sub(since))
+    }
+
+    /// Captures what has changed since the last call. The page must apply every delta, in order.
+    pub fn take_delta(
+        &mut self,
+        world: &World,
+        observer: &Observer,
+        history: Rc<History>,
+        speed: Speed,
+        is_paused: bool,
+    ) -> Delta {
+        let (_, mut next) = observer.capture(world, self.show_internal);
+        next.clock.paused = is_paused;
+        next.clock.percent = speed.0;
+        next.storage = Rc::new(self.storage.clone());
+        next.history = history;
+        next.tasks = Rc::new(self.tasks.clone());
+        key_hues::add_to_screen(&mut next, ledger(world));
+        next.terminals = world.shell().views().into_iter().map(Rc::new).collect();
+        let mut delta = self.sent.delta_to(&next);
+        delta.has_jumped = std::mem::take(&mut self.has_jumped);
+        delta.exchanges = self.exchanges.take(&observer.exchanges, ledger(world), self.shows_node_requests);
+        delta.events = observer.events.take_changes(&mut self.event_revision);
+        self.sent = next;
+        delta
+    }
+
+    /// Starts the wait for the next update. The time of the capture does not count towards it.
+    pub fn mark_sent(&mut self, now_micros: u64) {
+        self.sent_at_micros = now_micros;
+        self.is_requested = false;
+    }
+}

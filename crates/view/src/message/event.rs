@@ -1,0 +1,160 @@
+//! Events: what happens inside the cluster and is not visible as a request, and why.
+
+use std::rc::Rc;
+
+use serde::{Deserialize, Serialize};
+use shore_sim::ledger::Outcome;
+
+use crate::text;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EventEntry {
+    pub id: u64,
+    pub at_micros: u64,
+    pub kind: EventType,
+    pub subject: Subject,
+    pub text: Rc<str>,
+    /// The old and the new state, if the event is a change of state.
+    pub transition: Option<(Rc<str>, Rc<str>)>,
+    pub cause: Option<Cause>,
+}
+
+impl EventEntry {
+    /// The capture sets the id, the time and the cause when it logs the entry.
+    pub fn new(kind: EventType, subject: Subject, text: String) -> Self {
+        Self { id: 0, at_micros: 0, kind, subject, text: text.into(), transition: None, cause: None }
+    }
+
+    /// The whole event as text.
+    pub fn announcement(&self) -> String {
+        let subject = self.subject.label();
+        match &self.transition {
+            Some((_, to)) if self.text.is_empty() => format!("{subject}: {to}"),
+            Some((_, to)) => format!("{subject}: {to}, {}", self.text),
+            None => format!("{subject}: {}", self.text),
+        }
+    }
+
+    /// Whether screen readers announce the event.
+    pub fn is_important(&self) -> bool {
+        self.mark().is_some() || matches!(self.kind, EventType::GenerationBegan | EventType::MemberRemoved { .. })
+    }
+
+    /// The label on the time bar, after the subject, and the name of its colour. `None` for minor events.
+    pub fn mark(&self) -> Option<(&'static str, &'static str)> {
+        Some(match self.kind {
+            _ if matches!(&self.subject, Subject::Topic(name) if name.starts_with("__")) => return None,
+            EventType::FaultSet { .. } => ("fault injected", "error"),
+            EventType::FaultCleared { .. } => ("fault cleared", "good"),
+            EventType::ClientCrashed => ("crashed", "error"),
+            EventType::Killed => ("killed", "error"),
+            EventType::Stopped => ("stopped", "error"),
+            EventType::Started => ("started", "good"),
+            EventType::Fenced => ("fenced", "error"),
+            EventType::Unfenced => ("unfenced", "good"),
+            EventType::StoreFailed => ("storage failed", "error"),
+            EventType::StoreRecovered => ("storage works again", "good"),
+            EventType::TopicCreated => ("created", "admin"),
+            EventType::TopicDeleted => ("deleted", "admin"),
+            EventType::LeaderMoved { to: -1, .. } => ("lost its leader", "error"),
+            EventType::RecordsLost { .. } => ("lost records", "error"),
+            EventType::RebalanceBegan => ("rebalances", "group"),
+            EventType::HandledTwice { .. } => ("repeats records", "offsets"),
+            EventType::TransactionTimedOut => ("timed out", "produce"),
+            _ => return None,
+        })
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum EventType {
+    /// `other` is the node at the other end of a link.
+    FaultSet {
+        other: Option<i32>,
+    },
+    FaultCleared {
+        other: Option<i32>,
+    },
+    ClientCrashed,
+    Killed,
+    ShutdownRequested,
+    Stopped,
+    Started,
+    Fenced,
+    Unfenced,
+    ControllerElected,
+    StoreFailed,
+    StoreRecovered,
+    TopicCreated,
+    TopicDeleted,
+    ConfigChanged,
+    /// The visitor has asked for a reassignment or an election.
+    MoveRequested,
+    /// -1 is no leader.
+    LeaderMoved {
+        from: i32,
+        to: i32,
+    },
+    IsrShrank {
+        broker: i32,
+        leader: i32,
+    },
+    IsrExpanded {
+        broker: i32,
+    },
+    Truncated,
+    /// `loss` is the id in the ledger.
+    RecordsLost {
+        loss: u64,
+        outcome: Outcome,
+    },
+    AppendRefused,
+    RecordsDeleted,
+    CleaningBegan,
+    LogCleaned,
+    RebalanceBegan,
+    GenerationBegan,
+    MemberRemoved {
+        has_timed_out: bool,
+    },
+    /// `burst` tells apart the times at which a group has repeated records.
+    HandledTwice {
+        burst: u64,
+    },
+    GroupChanged,
+    TransactionChanged,
+    TransactionTimedOut,
+}
+
+/// The subject of an event.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Subject {
+    /// A broker or controller, with its name.
+    Node(i32, Rc<str>),
+    Client(Rc<str>),
+    Topic(Rc<str>),
+    Partition(Rc<str>, i32),
+    Group(Rc<str>),
+    Transaction(Rc<str>),
+}
+
+impl Subject {
+    pub fn label(&self) -> String {
+        match self {
+            Self::Partition(topic, partition) => text::partition(topic, *partition),
+            Self::Node(_, name)
+            | Self::Client(name)
+            | Self::Topic(name)
+            | Self::Group(name)
+            | Self::Transaction(name) => name.to_string(),
+        }
+    }
+}
+
+/// Why an event happened.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Cause {
+    pub text: Rc<str>,
+    /// The end of the sentence, and the id of the earlier event that it refers to.
+    pub link: Option<(Rc<str>, u64)>,
+}

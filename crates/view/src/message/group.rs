@@ -1,0 +1,120 @@
+//! Consumer groups and their members.
+
+use std::rc::Rc;
+
+use serde::{Deserialize, Serialize};
+
+use super::{RecordText, TransactionStats};
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Group {
+    pub id: Rc<str>,
+    pub state: Rc<str>,
+    pub protocol: Rc<str>,
+    /// All members keep their partitions during a rebalance.
+    pub cooperative: bool,
+    pub generation: i32,
+    /// The time of the last change of state, in milliseconds since 1970.
+    pub since_millis: Option<i64>,
+    pub members: Vec<Rc<Member>>,
+    pub committed: Vec<CommittedOffset>,
+    /// The number of records that the group has handled more than once.
+    pub handled_twice: u64,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Member {
+    /// The name of the client, if it is one of the cluster's simulated clients.
+    pub actor: Option<Rc<str>>,
+    /// Empty until the coordinator has assigned one.
+    pub member_id: Rc<str>,
+    pub client_id: Rc<str>,
+    /// `group.instance.id` of a static member.
+    pub instance: Option<Rc<str>>,
+    pub state: Rc<str>,
+    pub leader: bool,
+    pub running: bool,
+    pub last_error: Option<Rc<str>>,
+    pub read: u64,
+    /// `None` for a plain consumer.
+    pub processing: Option<ProcessorState>,
+    /// The action that adds this client, as text. Empty if it is not a simulated client.
+    pub settings: Rc<str>,
+    pub assignment: Vec<AssignedPartition>,
+    /// The offsets and contents of the records that the member has received last, oldest first.
+    pub last_handled: Vec<(i64, Option<RecordText>)>,
+    /// Set if the member's process is gone, and the coordinator has not noticed yet.
+    pub silence: Option<Silence>,
+}
+
+impl Member {
+    pub fn belongs_to_program(&self) -> bool {
+        self.actor.is_some() && self.settings.is_empty()
+    }
+
+    /// A name that never changes. The member id is different: the coordinator assigns it, and assigns a new one to a
+    /// member that it had removed.
+    pub fn name(&self) -> &Rc<str> {
+        self.actor.as_ref().unwrap_or(&self.member_id)
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Silence {
+    /// The time since the crash. `None` if the process has ended in another way.
+    pub seconds: Option<u64>,
+    pub session_timeout_seconds: u64,
+}
+
+impl Silence {
+    pub fn text(self) -> String {
+        let cause = self.seconds.map_or("Process ended".to_owned(), |seconds| format!("Crashed {seconds} s ago"));
+        format!("{cause}. Stays a member until its session timeout of {} s", self.session_timeout_seconds)
+    }
+}
+
+/// The topics and counters of a processor.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProcessorState {
+    pub from: Rc<str>,
+    pub to: Rc<str>,
+    /// The number of records in committed transactions.
+    pub processed: u64,
+    /// A transaction is open.
+    pub is_open: bool,
+    pub transactions: TransactionStats,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AssignedPartition {
+    pub topic: Rc<str>,
+    pub partition: i32,
+    /// The next offset that the member reads, if known.
+    pub position: Option<i64>,
+    /// The offsets from the position to the high watermark.
+    pub lag: Option<i64>,
+    pub ownership: Ownership,
+}
+
+/// A member's ownership of a partition, during and after rebalances.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Ownership {
+    #[default]
+    Owned,
+    /// The member still reads the partition, but has to revoke it.
+    Revoking,
+    /// The member read the partition until this rebalance. `to` is the new owner.
+    Revoked { to: Option<Rc<str>> },
+    /// The partition is assigned to the member, which does not know yet.
+    Pending,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CommittedOffset {
+    pub topic: Rc<str>,
+    pub partition: i32,
+    pub offset: i64,
+}
+
+/// The state of a group between two coordinators.
+pub const NO_COORDINATOR: &str = "Waiting for a coordinator";

@@ -1,0 +1,31 @@
+//! The colours of the keys in batches and requests, so that a record has one colour from its producer to its consumer.
+
+use serde::{Deserialize, Serialize};
+use shore_sim::ledger::KeyHue;
+
+/// The hues of the first records that have one.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeyHues([Option<u8>; MAX_HUES]);
+
+impl KeyHues {
+    pub fn iter(self) -> impl Iterator<Item = u8> {
+        self.0.into_iter().flatten()
+    }
+
+    pub fn is_empty(self) -> bool {
+        self == Self::default()
+    }
+}
+
+impl FromIterator<KeyHue> for KeyHues {
+    fn from_iter<I: IntoIterator<Item = KeyHue>>(hues: I) -> Self {
+        let mut known = hues.into_iter().filter_map(|hue| match hue {
+            KeyHue::Known(hue) => Some(hue),
+            KeyHue::Unknown => None,
+        });
+        Self(std::array::from_fn(|_| known.next()))
+    }
+}
+
+/// More stripes would be too thin to see.
+pub const MAX_HUES: usize = 4;

@@ -1,0 +1,239 @@
+//! The messages between the page and its worker: plain data, which depends on neither of the two sides.
+//!
+//! The page sends [`ToWorker`] and receives [`FromWorker`]. There are three conversations:
+//!
+//! - The page requests a frame, and gets a [`Delta`] that updates its [`Screen`].
+//! - The page sends a [`Command`] that changes the cluster, and gets its result.
+//! - The page sends a [`Query`] for data that the screen lacks, and gets [`Details`].
+//!
+//! A point in time that ends in `_micros` is virtual time since the start of the cluster. One that ends in `_millis` is
+//! Unix time. Both sides come from the same build, so the [encoding](encode) has no version.
+
+mod delta;
+mod event;
+mod exchange;
+pub mod format;
+mod group;
+mod history;
+mod key_hues;
+mod metrics;
+mod node;
+mod producer;
+mod query;
+mod rebalance;
+mod record_tape;
+mod records;
+mod screen;
+mod sent;
+mod topic;
+
+use std::rc::Rc;
+
+use serde::{Deserialize, Serialize};
+use shore_lesson::{LessonText, Report};
+use shore_sim::Action;
+pub use shore_sim::ledger::{Counts, Handling, Outcome, RecordId};
+
+pub use self::delta::{Delta, ListDelta, PartitionChange, TopicChange};
+pub use self::event::{Cause, EventEntry, EventType, Subject};
+pub use self::exchange::{Exchange, NoResponse, Response};
+pub use self::group::{
+    AssignedPartition, CommittedOffset, Group, Member, NO_COORDINATOR, Ownership, ProcessorState, Silence,
+};
+pub use self::history::{Branch, EventMark, History};
+pub use self::key_hues::{KeyHues, MAX_HUES};
+pub use self::metrics::{Chart, ChartUnit, Charts, MetricsQuery, Series};
+pub use self::node::{DiskState, Faults, Node, NodeState};
+pub use self::producer::{Producer, Transaction, TransactionStats};
+pub use self::query::{
+    BatchDetails, Config, Details, ExchangeDetails, Field, FrameDetails, PartitionDetails, ProducerState, Query,
+    RecordDetails, RecordRef, SegmentDetails, Share,
+};
+pub use self::rebalance::{Lane, Rebalance, Span};
+pub use self::record_tape::{RecordTape, TapeCell, TapeQuery, TapeRecord};
+pub use self::records::{
+    Content, Direction, Offsets, Record, RecordFilter, RecordPage, RecordPart, RecordQuery, SeekTarget,
+};
+pub use self::screen::{BackgroundTasks, Clock, Screen, Storage};
+pub use self::sent::{OutcomeFilter, RecordHistory, RecordText, SentPage, SentQuery, SentRecord};
+pub use self::topic::{Batch, BatchState, Cleaning, Partition, Replica, Topic};
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum ToWorker {
+    /// Opens a store. The first message, sent after [`FromWorker::Ready`].
+    Start {
+        store: Rc<str>,
+        start: Start,
+    },
+    /// The page is ready to draw, so the worker may send one delta.
+    RequestFrame,
+    /// The page shows the partitions of internal topics, or hides them. At first they are hidden.
+    ShowInternal(bool),
+    /// The page lists the requests between nodes, or hides them. At first they are hidden.
+    ShowNodeRequests(bool),
+    /// The visitor has left the cluster for a lesson. Its clock stops.
+    Suspend,
+    /// The visitor is back. The worker replies as it does to [`ToWorker::Start`].
+    Resume,
+    Command {
+        id: u32,
+        command: Command,
+    },
+    Query {
+        id: u32,
+        query: Query,
+    },
+    /// The browser's storage limits for this site.
+    StorageEstimate {
+        used: u64,
+        quota: u64,
+        persisted: bool,
+    },
+}
+
+/// Which cluster a worker runs.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Start {
+    /// Runs the stored cluster, or an in-memory one if browser storage is unavailable.
+    Stored,
+    /// Runs a cluster in memory. The store is not modified.
+    InMemory,
+    /// Runs the cluster of a lesson in memory. The store is not modified. `saved` is a recording to continue.
+    Lesson { file: Rc<str>, saved: Option<Rc<[u8]>> },
+    /// Runs the cluster of a shared link in memory. The store is not modified.
+    Shared { brokers: i32, script: Rc<str> },
+    /// Replays a recording in memory. The store is not modified.
+    Recorded(Rc<[u8]>),
+    /// Runs no cluster. The worker can only export or delete the store.
+    WithoutCluster,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum FromWorker {
+    /// The worker accepts messages.
+    Ready,
+    Opened,
+    StartFailed(StartError),
+    Delta(Box<Delta>),
+    /// A lesson begins.
+    Lesson(Rc<LessonText>),
+    /// The learner's progress in the lesson.
+    Progress(Rc<LessonProgress>),
+    /// A recording of the lesson so far, from which it can continue after a reload.
+    LessonRun(Vec<u8>),
+    /// The cluster has been saved as the sandbox. Its files are as they would be after a crash.
+    SavedToSandbox,
+    /// The outcome of a command.
+    CommandResult {
+        id: u32,
+        result: Result<Rc<str>, Rc<str>>,
+    },
+    Details {
+        id: u32,
+        details: Box<Details>,
+    },
+    /// A terminal starts a file of the Code tab. Without a file, it stops that process.
+    Program {
+        process: u32,
+        file: Option<String>,
+    },
+    /// A file to download.
+    Exported {
+        name: Rc<str>,
+        bytes: Vec<u8>,
+    },
+    /// The store was deleted. The page starts a new worker.
+    StoreDeleted,
+    /// The worker panicked and has stopped.
+    Crashed {
+        trace: Rc<str>,
+    },
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LessonProgress {
+    pub report: Report,
+    /// The lesson has paused the clock. The learner's next action resumes it.
+    pub is_pausing: bool,
+    /// "Show me" is taking the actions of the solution.
+    pub is_solving: bool,
+}
+
+/// Why no cluster runs in this tab.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum StartError {
+    /// Another tab holds the store's lock. `since_millis` is the Unix time at which it took the lock.
+    Locked {
+        since_millis: Option<i64>,
+    },
+    /// A newer version of the page wrote the store.
+    NewerVersion {
+        reason: Rc<str>,
+    },
+    Failed {
+        reason: Rc<str>,
+    },
+}
+
+/// A command from a button or a dialog.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Command {
+    /// Executes an action, given in its text form ([`Action`]).
+    Act(Rc<str>),
+    /// While the clock is paused: runs to the next visible event.
+    Step,
+    /// Runs as fast as possible until a condition holds. The condition has the syntax of lesson goals.
+    RunUntil(Rc<str>),
+    /// Rewinds to just before the last event.
+    StepBack,
+    /// Seeks to a point in the history, and pauses there.
+    GoTo { micros: u64 },
+    /// Returns to the live end.
+    GoToEnd,
+    /// Starts a new branch at the point in time that is shown.
+    Fork,
+    /// Rewinds to the start of the lesson step, and starts a new branch there.
+    ResetStep,
+    /// Resets the lesson step, and plays its solution.
+    ShowSolution,
+    /// Switches to another branch, at the same point in time.
+    ShowBranch(u32),
+    /// Adds a broker to the cluster.
+    AddBroker,
+    /// Replaces the stored sandbox with this in-memory cluster.
+    SaveToSandbox,
+    /// Exports the store as an archive.
+    Export,
+    /// Deletes the store and starts a new cluster.
+    Reset,
+}
+
+impl From<Action> for Command {
+    fn from(action: Action) -> Self {
+        Self::Act(action.to_string().into())
+    }
+}
+
+pub fn encode<T: Serialize>(message: &T) -> Vec<u8> {
+    postcard::to_allocvec(message).expect("plain data can always be encoded")
+}
+
+/// `None` if the bytes are from another build.
+pub fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Option<T> {
+    postcard::from_bytes(bytes).ok()
+}
+
+/// The page keeps this many requests and this many events.
+pub const LOG_LENGTH: usize = 500;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn messages_round_trip() {
+        let message = ToWorker::Command { id: 7, command: Command::Act("pause".into()) };
+        assert_eq!(decode(&encode(&message)), Some(message));
+        assert_eq!(decode::<FromWorker>(&[0xff, 1, 2]), None);
+    }
+}

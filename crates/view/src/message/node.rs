@@ -1,0 +1,115 @@
+//! Brokers and controllers, with their injected faults.
+
+use std::rc::Rc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::text;
+
+/// A broker or a controller, or both.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Node {
+    pub id: i32,
+    pub is_broker: bool,
+    pub is_controller: bool,
+    pub state: NodeState,
+    pub rack: Option<Rc<str>>,
+    /// Whether this controller leads the quorum, in which epoch, and the end of its metadata log.
+    pub is_active: bool,
+    pub epoch: i32,
+    pub metadata_end: i64,
+    /// The controller has fenced the broker: it has missed its heartbeats, or it has just started.
+    pub is_fenced: bool,
+    pub down_since_micros: Option<u64>,
+    /// Connections and requests of clients.
+    pub connections: u32,
+    pub requests: u64,
+    pub faults: Faults,
+}
+
+impl Node {
+    pub fn name(&self) -> String {
+        format!("{} {}", if self.is_broker { "Broker" } else { "Controller" }, self.id)
+    }
+
+    /// How long the node has been down.
+    pub fn down_seconds(&self, now_micros: u64) -> u64 {
+        self.down_since_micros.map_or(0, |since| now_micros.saturating_sub(since) / 1_000_000)
+    }
+}
+
+/// The faults that were injected into a node's disk and links.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Faults {
+    pub disk: DiskState,
+    /// The nodes that it cannot reach.
+    pub cut_off: Vec<i32>,
+    /// It cannot reach any other node.
+    pub is_isolated: bool,
+    pub has_slow_links: bool,
+}
+
+impl Faults {
+    /// `slow disk, 1 link cut`, or an empty string.
+    pub fn text(&self) -> String {
+        let disk = self.disk.text();
+        let disk = if self.disk == DiskState::Normal { String::new() } else { format!("{disk} disk") };
+        text::join_non_empty([&disk, &self.links_text()])
+    }
+
+    /// `1 link cut, slow links`, or an empty string.
+    pub fn links_text(&self) -> String {
+        let cut = match self.cut_off.len() {
+            0 => String::new(),
+            _ if self.is_isolated => "isolated".to_owned(),
+            count => format!("{} cut", text::count(count, "link")),
+        };
+        let slow = if self.has_slow_links { "slow links" } else { "" };
+        text::join_non_empty([&cut, slow])
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum DiskState {
+    #[default]
+    Normal,
+    Slow,
+    Full,
+    Failing,
+    Locked,
+}
+
+impl DiskState {
+    pub fn text(self) -> &'static str {
+        match self {
+            Self::Normal => "normal",
+            Self::Slow => "slow",
+            Self::Full => "full",
+            Self::Failing => "failing",
+            Self::Locked => "read-only",
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum NodeState {
+    #[default]
+    Down,
+    Starting,
+    Running,
+    Stopping,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn faults_are_described_as_text() {
+        let slow = Faults { disk: DiskState::Slow, cut_off: vec![2], ..Faults::default() };
+        assert_eq!(slow.text(), "slow disk, 1 link cut");
+        let links = Faults { cut_off: vec![1, 2], has_slow_links: true, ..Faults::default() };
+        assert_eq!(links.text(), "2 links cut, slow links");
+        assert_eq!(Faults::default().text(), "");
+    }
+}

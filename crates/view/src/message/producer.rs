@@ -1,0 +1,71 @@
+//! Producers and transactions.
+
+use std::rc::Rc;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Counts, SentRecord};
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Producer {
+    pub name: Rc<str>,
+    pub topic: Rc<str>,
+    /// The rate, in thousandths of a record per second.
+    pub rate_milli: u32,
+    pub running: bool,
+    /// `0`, `1` or `all`. `None` for a program that has not sent a request yet.
+    pub acks: Option<Rc<str>>,
+    /// Of all producers that have had this name.
+    pub counts: Counts,
+    /// The records in an average batch, and the batches per second, both rounded.
+    pub batching: (u32, u32),
+    /// For a producer that only sends the records of actions: its newest record, and the hash of its key.
+    pub last_sent: Option<(SentRecord, Option<i32>)>,
+    pub last_error: Option<Rc<str>>,
+    /// `None` if the producer does not use transactions.
+    pub transactions: Option<TransactionStats>,
+    /// The action that adds this client, as text. Empty if it belongs to a program.
+    pub settings: Rc<str>,
+}
+
+impl Producer {
+    pub fn belongs_to_program(&self) -> bool {
+        self.settings.is_empty()
+    }
+
+    /// Whether more records wait for their result than a healthy producer has in flight.
+    pub fn is_stalled(&self) -> bool {
+        self.counts.pending >= i64::from(self.rate_milli / 1_000).max(5)
+    }
+
+    /// With `acks=0`, nothing is ever acknowledged.
+    pub fn expects_acks(&self) -> bool {
+        self.acks.as_deref() != Some("0")
+    }
+}
+
+/// The transactions of a producer.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TransactionStats {
+    pub id: Rc<str>,
+    /// Records in the open transaction, or else in the last one.
+    pub records: u64,
+    pub committed: u64,
+    pub aborted: u64,
+}
+
+/// The coordinator's state of a transactional id.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Transaction {
+    pub id: Rc<str>,
+    pub state: Rc<str>,
+    /// The next state, while it is being stored.
+    pub pending: Option<Rc<str>>,
+    pub producer_id: i64,
+    pub producer_epoch: i16,
+    pub timeout_millis: i32,
+    /// The start of the last transaction, in milliseconds since 1970.
+    pub started_millis: Option<i64>,
+    /// The partitions of the transaction. While it ends, only those without a marker.
+    pub partitions: Vec<(Rc<str>, i32)>,
+}

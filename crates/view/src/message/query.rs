@@ -1,0 +1,192 @@
+//! The page's queries for data that is too large for the regular updates, and their results.
+
+use std::rc::Rc;
+
+use serde::{Deserialize, Serialize};
+use shore_sim::shell::Completion;
+
+use super::{
+    Charts, Cleaning, MetricsQuery, Record, RecordHistory, RecordId, RecordPage, RecordQuery, RecordTape, SentPage,
+    SentQuery, TapeQuery,
+};
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Query {
+    Batch {
+        topic: Rc<str>,
+        partition: i32,
+        offset: i64,
+    },
+    Exchange {
+        id: u64,
+    },
+    /// A page of a topic's records.
+    Records(RecordQuery),
+    /// A record with its whole content.
+    Record {
+        topic: Rc<str>,
+        partition: i32,
+        offset: i64,
+    },
+    Partition {
+        topic: Rc<str>,
+        partition: i32,
+    },
+    /// The configs of a topic, or the default configs for `None`.
+    Configs {
+        topic: Option<Rc<str>>,
+    },
+    Share,
+    /// The ways to continue the input line of a terminal.
+    Complete {
+        terminal: u32,
+        line: Rc<str>,
+    },
+    /// The records that producers have sent.
+    Sent(SentQuery),
+    History(RecordRef),
+    Tape(TapeQuery),
+    Metrics(MetricsQuery),
+    /// The same at the full resolution. The reply is [`FromWorker::Exported`].
+    MetricsFile(MetricsQuery),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RecordRef {
+    Sent(RecordId),
+    /// A record in the leader's log.
+    Stored {
+        topic: Rc<str>,
+        partition: i32,
+        offset: i64,
+    },
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum Details {
+    Batch(BatchDetails),
+    Exchange(ExchangeDetails),
+    Records(RecordPage),
+    Record(Record),
+    Partition(PartitionDetails),
+    Sent(SentPage),
+    /// `None` if the history is unknown.
+    History(RecordRef, Option<RecordHistory>),
+    Tape(RecordTape),
+    Metrics(Charts),
+    Configs {
+        topic: Option<Rc<str>>,
+        configs: Vec<Config>,
+    },
+    Share(Share),
+    Completion {
+        terminal: u32,
+        line: Rc<str>,
+        completion: Completion,
+    },
+    /// The requested details are no longer available.
+    Unavailable {
+        reason: Rc<str>,
+    },
+}
+
+/// The two ways to share a cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Share {
+    /// The recording of the run, or why there is none.
+    pub run: Result<Rc<[u8]>, Rc<str>>,
+    /// The number of brokers of a cluster like this one, and the script that starts it.
+    pub brokers: i32,
+    pub script: Rc<str>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BatchDetails {
+    /// A prefix of the bytes. `total_bytes` is the full length.
+    pub bytes: Vec<u8>,
+    pub total_bytes: u64,
+    /// The fields of the header.
+    pub fields: Vec<Field>,
+    pub records: Vec<RecordDetails>,
+    pub total_records: u32,
+    /// Why the records cannot be shown.
+    pub decode_error: Option<Rc<str>>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecordDetails {
+    pub offset: i64,
+    pub timestamp: i64,
+    pub key: Option<Rc<str>>,
+    pub value: Option<Rc<str>>,
+    pub headers: Vec<(Rc<str>, Option<Rc<str>>)>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ExchangeDetails {
+    pub request: FrameDetails,
+    pub response: Option<FrameDetails>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FrameDetails {
+    /// A prefix of the bytes. `total_bytes` is the full length.
+    pub bytes: Vec<u8>,
+    pub total_bytes: u64,
+    pub fields: Vec<Field>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PartitionDetails {
+    pub directory: Rc<str>,
+    pub segments: Vec<SegmentDetails>,
+    /// `None` for a log that is not compacted.
+    pub cleaning: Option<Cleaning>,
+    pub producers: Vec<ProducerState>,
+}
+
+/// The state of an idempotent producer in a partition.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProducerState {
+    pub id: i64,
+    pub epoch: i16,
+    pub last_sequence: i32,
+    pub last_offset: i64,
+    /// The first offset of its open transaction.
+    pub transaction_start: Option<i64>,
+}
+
+/// A config of a topic.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Config {
+    pub name: Rc<str>,
+    pub value: Rc<str>,
+    /// The topic overrides the default.
+    pub is_override: bool,
+    /// All allowed values, if there are only a few.
+    pub choices: Vec<Rc<str>>,
+    pub documentation: Rc<str>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SegmentDetails {
+    pub base_offset: i64,
+    pub end_offset: i64,
+    pub bytes: u64,
+    /// The largest timestamp of a record.
+    pub newest_millis: Option<i64>,
+    pub active: bool,
+    pub files: Vec<Rc<str>>,
+}
+
+/// One line of a decoded message.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Field {
+    pub depth: u8,
+    pub name: Rc<str>,
+    pub value: Rc<str>,
+    /// An explanation of the value.
+    pub meaning: Rc<str>,
+    /// The field's position and length in the bytes.
+    pub bytes: Option<(u32, u32)>,
+}

@@ -1,0 +1,136 @@
+//! Browsing the records of a topic: the page's queries and their results.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use serde::{Deserialize, Serialize};
+
+use super::BatchState;
+
+/// A position in a topic: one offset for each partition.
+pub type Offsets = BTreeMap<i32, i64>;
+
+/// A query for the records after or before a position.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecordQuery {
+    pub topic: Rc<str>,
+    /// `None` reads all partitions, merged by timestamp.
+    pub partition: Option<i32>,
+    pub from: SeekTarget,
+    pub direction: Direction,
+    /// The maximum number of records in the response.
+    pub limit: usize,
+    pub filter: RecordFilter,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Direction {
+    #[default]
+    Newer,
+    Older,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SeekTarget {
+    Start,
+    #[default]
+    End,
+    Offset(i64),
+    /// The first record with at least this timestamp, in milliseconds since 1970.
+    Time(i64),
+    /// The position with this many offsets before it, summed over all partitions.
+    Position(i64),
+    Offsets(Offsets),
+}
+
+impl SeekTarget {
+    /// The target as a URL parameter. `None` for the end, and for targets whose meaning changes as the log grows.
+    pub fn name(&self) -> Option<String> {
+        match self {
+            Self::Start => Some("start".to_owned()),
+            Self::Offset(offset) => Some(offset.to_string()),
+            Self::Time(millis) => Some(format!("{millis}ms")),
+            Self::End | Self::Position(_) | Self::Offsets(_) => None,
+        }
+    }
+
+    /// Parses the output of [`SeekTarget::name`].
+    pub fn from_name(name: &str) -> Option<Self> {
+        match name.strip_suffix("ms") {
+            _ if name == "start" => Some(Self::Start),
+            Some(millis) => millis.parse().ok().map(Self::Time),
+            None => name.parse().ok().map(Self::Offset),
+        }
+    }
+}
+
+/// Which records to show. An empty string matches all.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecordFilter {
+    pub part: RecordPart,
+    pub text: Rc<str>,
+}
+
+/// The part of a record that a filter searches.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RecordPart {
+    #[default]
+    Any,
+    Key,
+    Value,
+    Header,
+}
+
+/// Consecutive records, oldest first.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecordPage {
+    pub records: Vec<Rc<Record>>,
+    /// The position before the first record. Everything between `from` and `to` was searched.
+    pub from: Offsets,
+    /// The position after the last record.
+    pub to: Offsets,
+    /// Where the partitions begin and end for consumers.
+    pub starts: Offsets,
+    pub ends: Offsets,
+    /// Why some records could not be read.
+    pub error: Option<Rc<str>>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Record {
+    pub partition: i32,
+    pub offset: i64,
+    /// The base offset of the record's batch.
+    pub batch_offset: i64,
+    /// In milliseconds since 1970.
+    pub timestamp: i64,
+    pub key: Option<Content>,
+    pub value: Option<Content>,
+    pub headers: Vec<(Content, Option<Content>)>,
+    pub state: BatchState,
+}
+
+/// The first bytes of a key, a value or a header.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Content {
+    pub bytes: Vec<u8>,
+    /// The full length, before truncation.
+    pub len: usize,
+}
+
+impl Content {
+    pub(crate) fn new(bytes: &[u8], max_len: usize) -> Self {
+        Self { bytes: bytes[..bytes.len().min(max_len)].to_vec(), len: bytes.len() }
+    }
+
+    pub fn is_truncated(&self) -> bool {
+        self.bytes.len() < self.len
+    }
+}
+
+impl Record {
+    /// Whether this is the marker that ended a transaction.
+    pub fn is_marker(&self) -> bool {
+        matches!(self.state, BatchState::CommitMarker | BatchState::AbortMarker)
+    }
+}

@@ -1,0 +1,115 @@
+//! The state of the cluster on the page. The worker builds a [`Screen`] from a snapshot and sends only the changes.
+
+use std::rc::Rc;
+
+use serde::{Deserialize, Serialize};
+use shore_sim::shell::TerminalView;
+use shore_sim::{Action, ClientSpec};
+
+use super::{
+    CommittedOffset, Group, History, Member, Node, NodeState, Partition, Producer, Rebalance, Subject, Topic,
+    Transaction,
+};
+
+/// Everything that is always drawn. The page asks for details with a [`Query`](super::Query).
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Screen {
+    pub clock: Clock,
+    pub cluster_id: Rc<str>,
+    /// Sorted by id.
+    pub nodes: Vec<Rc<Node>>,
+    pub topics: Vec<Rc<Topic>>,
+    pub producers: Vec<Rc<Producer>>,
+    pub groups: Vec<Rc<Group>>,
+    pub transactions: Vec<Rc<Transaction>>,
+    /// The last rebalances of each group, oldest first.
+    pub rebalances: Vec<Rc<Rebalance>>,
+    pub terminals: Vec<Rc<TerminalView>>,
+    pub storage: Rc<Storage>,
+    pub history: Rc<History>,
+    pub tasks: Rc<BackgroundTasks>,
+}
+
+/// What is being done for the visitor, if it takes a while.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BackgroundTasks {
+    /// The time at which a shared run ends, while it is being replayed.
+    pub replay_end_micros: Option<u64>,
+    /// What a rolling restart is waiting for.
+    pub rolling_restart: Option<Rc<str>>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Clock {
+    pub now_micros: u64,
+    pub wall_millis: i64,
+    pub paused: bool,
+    pub percent: u32,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Storage {
+    /// "IndexedDB" or "memory".
+    pub kind: Rc<str>,
+    /// Why the cluster runs in memory only. Closing the tab deletes it.
+    pub memory_only: Option<Rc<str>>,
+    pub used: u64,
+    /// The browser's limit for this site; 0 if unknown.
+    pub quota: u64,
+    pub persisted: bool,
+    /// Why the last write failed. `None` after a successful one.
+    pub full: Option<Rc<str>>,
+}
+
+impl Screen {
+    pub fn node(&self, id: i32) -> Option<&Rc<Node>> {
+        self.nodes.iter().find(|node| node.id == id)
+    }
+
+    pub fn node_subject(&self, id: i32) -> Subject {
+        Subject::Node(id, self.node(id).map_or_else(|| format!("Node {id}"), |node| node.name()).into())
+    }
+
+    pub fn brokers(&self) -> impl Iterator<Item = &Rc<Node>> {
+        self.nodes.iter().filter(|node| node.is_broker)
+    }
+
+    /// Whether a broker serves clients.
+    pub fn is_ready(&self) -> bool {
+        self.brokers().any(|broker| broker.state == NodeState::Running)
+    }
+
+    pub fn topic(&self, name: &str) -> Option<&Rc<Topic>> {
+        self.topics.iter().find(|topic| &*topic.name == name)
+    }
+
+    pub fn member(&self, group: &str, name: &str) -> Option<&Rc<Member>> {
+        let group = self.groups.iter().find(|candidate| &*candidate.id == group)?;
+        group.members.iter().find(|member| &**member.name() == name)
+    }
+
+    /// The records after a group's committed offsets.
+    pub fn committed_lag(&self, group: &Group) -> i64 {
+        let lag = |committed: &CommittedOffset| {
+            let partition = self.partition(&committed.topic, committed.partition)?;
+            Some((partition.high_watermark - committed.offset.max(partition.log_start)).max(0))
+        };
+        group.committed.iter().filter_map(lag).sum()
+    }
+
+    /// The settings of a simulated client.
+    pub fn client(&self, name: &str) -> Option<Rc<ClientSpec>> {
+        let producers = self.producers.iter().filter(|producer| &*producer.name == name);
+        let members = self.groups.iter().flat_map(|group| &group.members);
+        let members = members.filter(|member| member.actor.as_deref() == Some(name));
+        let found = producers.map(|producer| &producer.settings).chain(members.map(|member| &member.settings)).next();
+        match found?.parse() {
+            Ok(Action::Add(client)) => Some(Rc::new(client)),
+            _ => None,
+        }
+    }
+
+    pub fn partition(&self, topic: &str, index: i32) -> Option<&Rc<Partition>> {
+        self.topic(topic)?.partitions.iter().find(|partition| partition.index == index)
+    }
+}

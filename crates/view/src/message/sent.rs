@@ -1,0 +1,116 @@
+//! The records that producers have sent: the Records tab, the cards, and the history of a record.
+
+use std::rc::Rc;
+
+use serde::{Deserialize, Serialize};
+use shore_sim::ledger::{Counts, Outcome, RecordId};
+
+use crate::text;
+
+/// Which records the Records tab lists.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SentQuery {
+    pub filter: OutcomeFilter,
+    /// `None` for all topics.
+    pub topic: Option<Rc<str>>,
+    /// A part of the key, the value or the producer's name.
+    pub text: Rc<str>,
+    pub limit: usize,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum OutcomeFilter {
+    #[default]
+    All,
+    Lost,
+    Duplicated,
+    HandledTwice,
+    Retried,
+    Failed,
+}
+
+impl OutcomeFilter {
+    pub const ALL: [Self; 6] =
+        [Self::All, Self::Lost, Self::Duplicated, Self::HandledTwice, Self::Retried, Self::Failed];
+
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::All => "All",
+            Self::Lost => "Lost",
+            Self::Duplicated => "Duplicated",
+            Self::HandledTwice => "Handled twice",
+            Self::Retried => "Retried",
+            Self::Failed => "Failed",
+        }
+    }
+
+    pub fn count(self, counts: &Counts) -> i64 {
+        match self {
+            Self::All => counts.sent,
+            Self::Lost => counts.lost(),
+            Self::Duplicated => counts.duplicated,
+            Self::HandledTwice => counts.handled_twice,
+            Self::Retried => counts.retried,
+            Self::Failed => counts.failed,
+        }
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SentPage {
+    /// The counts for the query's topic. The query's filters do not apply to them.
+    pub counts: Counts,
+    /// Newest first.
+    pub rows: Vec<Rc<SentRecord>>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SentRecord {
+    pub id: RecordId,
+    pub sent_micros: u64,
+    pub producer: Rc<str>,
+    pub topic: Rc<str>,
+    pub partition: Option<i32>,
+    /// Of the last append.
+    pub offset: Option<i64>,
+    /// `None` until a program has put the record into a request.
+    pub content: Option<RecordText>,
+    pub outcome: Outcome,
+    /// The brokers whose logs have the record.
+    pub stored_on: Vec<i32>,
+    /// The groups that have handled the record more than once.
+    pub repeated_by: Vec<Rc<str>>,
+}
+
+impl SentRecord {
+    /// `orders-0`, or only the topic before the producer has chosen a partition.
+    pub fn partition_name(&self) -> String {
+        self.partition.map_or(self.topic.to_string(), |partition| text::partition(&self.topic, partition))
+    }
+
+    pub fn stored_on_text(&self) -> String {
+        match &self.stored_on[..] {
+            [] => "No broker".to_owned(),
+            [only] => format!("Broker {only} only"),
+            brokers => format!("Brokers {}", text::list(brokers)),
+        }
+    }
+}
+
+/// The beginnings of a record's key and value. `None` is null.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecordText {
+    pub key: Option<Rc<str>>,
+    pub value: Option<Rc<str>>,
+    /// The number of the key's colour.
+    pub hue: Option<u8>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecordHistory {
+    pub record: SentRecord,
+    /// `None` until the record was in a request.
+    pub acks: Option<Rc<str>>,
+    /// Times in microseconds, oldest first.
+    pub steps: Vec<(u64, Rc<str>)>,
+}

@@ -1,0 +1,68 @@
+//! The open dialog, and the command that it waits for.
+
+use std::rc::Rc;
+
+#[derive(Clone, Debug, PartialEq)]
+pub enum Dialog {
+    NewTopic,
+    DeleteTopic {
+        topic: Rc<str>,
+    },
+    AlterConfigs {
+        topic: Rc<str>,
+    },
+    CreatePartitions {
+        topic: Rc<str>,
+    },
+    /// `offset` is the initial value.
+    DeleteRecords {
+        topic: Rc<str>,
+        partition: i32,
+        offset: i64,
+    },
+    Reassign {
+        topic: Rc<str>,
+        partition: i32,
+    },
+    NewProducer,
+    NewConsumer,
+    NewProcessor,
+    /// Changes the settings of a client.
+    ClientSettings {
+        name: Rc<str>,
+    },
+    ResetOffsets {
+        group: Rc<str>,
+    },
+    Send {
+        topic: Option<Rc<str>>,
+    },
+    AssignRacks,
+    RollingRestart,
+    RunUntil,
+    Share,
+    SaveToSandbox,
+    Reset,
+    Help,
+}
+
+impl Dialog {
+    /// The topic that the dialog needs.
+    pub(super) fn topic(&self) -> Option<&Rc<str>> {
+        match self {
+            Self::DeleteTopic { topic }
+            | Self::AlterConfigs { topic }
+            | Self::CreatePartitions { topic }
+            | Self::Reassign { topic, .. }
+            | Self::DeleteRecords { topic, .. } => Some(topic),
+            _ => None,
+        }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub struct SentCommand {
+    pub id: u32,
+    /// Why the command failed.
+    pub error: Option<Rc<str>>,
+}

@@ -1,0 +1,128 @@
+//! Which records, events, metrics and requests the drawer's tabs show.
+
+use std::rc::Rc;
+
+use super::RequestKind;
+use crate::message::{EventEntry, EventType, Exchange, MetricsQuery, OutcomeFilter, Subject};
+use crate::text;
+
+/// The filters of the drawer's tabs.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Filter {
+    pub text: Rc<str>,
+    /// The list does not change, so that it can be read.
+    pub is_frozen: bool,
+    /// For records and metrics. `None` is all topics.
+    pub topic: Option<Rc<str>>,
+    pub outcome: OutcomeFilter,
+    /// For metrics. `None` is the whole run.
+    pub range_seconds: Option<u64>,
+    /// For events. `None` is all of them.
+    pub category: Option<EventCategory>,
+    /// For requests.
+    pub hidden_kinds: Vec<RequestKind>,
+    /// Lists empty fetches and heartbeats.
+    pub shows_routine: bool,
+    pub shows_node_requests: bool,
+}
+
+impl Filter {
+    pub fn metrics_query(&self) -> MetricsQuery {
+        MetricsQuery { topic: self.topic.clone(), range_seconds: self.range_seconds }
+    }
+
+    pub fn shows(&self, kind: RequestKind) -> bool {
+        !self.hidden_kinds.contains(&kind)
+    }
+
+    pub fn toggled(&self, kind: RequestKind) -> Self {
+        let hidden_kinds = RequestKind::ALL.into_iter().filter(|&other| self.shows(other) == (other == kind)).collect();
+        Self { hidden_kinds, ..self.clone() }
+    }
+
+    pub(super) fn matches(&self, exchange: &Exchange) -> bool {
+        let error = exchange.response.as_ref().and_then(|response| response.error.as_deref()).unwrap_or_default();
+        self.shows(RequestKind::of(exchange.api_key))
+            && (self.shows_routine || !exchange.is_routine())
+            && (self.text.is_empty()
+                || self.is_in(&[
+                    &text::api_name(exchange.api_key),
+                    &exchange.client,
+                    &exchange.summary,
+                    error,
+                    &exchange.latency_text(),
+                ]))
+    }
+
+    pub(super) fn matches_event(&self, event: &EventEntry) -> bool {
+        let cause = event.cause.as_ref().map_or("", |cause| &cause.text);
+        self.category.is_none_or(|category| category == EventCategory::of(event))
+            && (self.text.is_empty() || self.is_in(&[&event.announcement(), cause]))
+    }
+
+    fn is_in(&self, texts: &[&str]) -> bool {
+        let needle = self.text.to_lowercase();
+        texts.iter().any(|text| text.to_lowercase().contains(&needle))
+    }
+}
+
+/// The time ranges that a visitor can choose, in seconds.
+pub const RANGES: [(Option<u64>, &str); 5] = [
+    (None, "Whole run"),
+    (Some(60), "1 minute"),
+    (Some(300), "5 minutes"),
+    (Some(900), "15 minutes"),
+    (Some(3_600), "1 hour"),
+];
+
+/// The filters of the Events tab.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum EventCategory {
+    Faults,
+    DataLoss,
+    Brokers,
+    Partitions,
+    Groups,
+}
+
+impl EventCategory {
+    pub const ALL: [Self; 5] = [Self::Faults, Self::DataLoss, Self::Brokers, Self::Partitions, Self::Groups];
+
+    /// Each event is in exactly one category.
+    pub fn of(event: &EventEntry) -> Self {
+        match (event.kind, &event.subject) {
+            (
+                EventType::FaultSet { .. }
+                | EventType::FaultCleared { .. }
+                | EventType::ClientCrashed
+                | EventType::Killed,
+                _,
+            ) => Self::Faults,
+            (EventType::RecordsLost { .. } | EventType::Truncated, _) => Self::DataLoss,
+            (_, Subject::Node(..)) => Self::Brokers,
+            (_, Subject::Topic(_) | Subject::Partition(..)) => Self::Partitions,
+            (_, Subject::Client(_) | Subject::Group(_) | Subject::Transaction(_)) => Self::Groups,
+        }
+    }
+
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::Faults => "Faults",
+            Self::DataLoss => "Data loss",
+            Self::Brokers => "Brokers",
+            Self::Partitions => "Partitions",
+            Self::Groups => "Groups and transactions",
+        }
+    }
+
+    /// The name of its colour.
+    pub const fn slug(self) -> &'static str {
+        match self {
+            Self::Faults => "admin",
+            Self::DataLoss => "error",
+            Self::Brokers => "metadata",
+            Self::Partitions => "offsets",
+            Self::Groups => "group",
+        }
+    }
+}

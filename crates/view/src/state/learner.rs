@@ -1,0 +1,145 @@
+//! What the learner has chosen in a lesson, and what the page shows as a result.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use shore_lesson::{Control, Drawer, Page, StepText, TaskText};
+use shore_sim::Action;
+
+use super::{App, Selection, Tab};
+use crate::message::OutcomeFilter;
+
+/// The learner's choices. They survive a reload, and do not rewind with the clock.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Notes {
+    /// The page that the learner has turned to.
+    pub page: usize,
+    /// The chosen answer, by step.
+    pub predictions: BTreeMap<usize, usize>,
+    /// The number of hints that are shown, by step.
+    pub hints: BTreeMap<usize, usize>,
+    pub shows_all_controls: bool,
+}
+
+/// How a lesson changes the stage and the drawer. The default changes nothing.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Guide {
+    pub is_lesson: bool,
+    /// Only the listed controls are shown.
+    pub is_limited: bool,
+    listed: Vec<Control>,
+    /// The names of the charts. Empty for all.
+    charts: Vec<String>,
+    /// The partitions and offsets of the records that callouts point at.
+    records: Vec<(String, i64)>,
+}
+
+impl Guide {
+    pub fn shows(&self, control: Control) -> bool {
+        let is_only_for_lessons = matches!(control, Control::Batching | Control::Lookup);
+        self.listed.contains(&control) || !(self.is_limited || is_only_for_lessons)
+    }
+
+    pub fn shows_chart(&self, name: &str) -> bool {
+        !self.is_limited || self.charts.is_empty() || self.charts.iter().any(|chart| chart == name)
+    }
+
+    /// The offsets that the tape of a partition must show, if they fit.
+    pub fn pinned_offsets(&self, partition: &str) -> Option<(i64, i64)> {
+        let offsets = self.records.iter().filter(|(name, _)| name == partition).map(|(_, offset)| *offset);
+        offsets.clone().min().zip(offsets.max())
+    }
+}
+
+impl App {
+    /// The index of the lesson's page that is shown. After a rewind, it can be earlier than the learner's choice.
+    pub fn page_index(&self) -> Option<usize> {
+        Some(self.notes.page.min(self.progress.report.pages.len().checked_sub(1)?))
+    }
+
+    pub fn page(&self) -> Option<&Page> {
+        Some(&self.progress.report.pages[self.page_index()?])
+    }
+
+    /// `None` on the page "What happened".
+    pub fn step(&self) -> Option<&StepText> {
+        self.lesson.as_ref()?.steps.get(self.page_index()?)
+    }
+
+    /// The tasks could reveal the answer, so they are hidden until the learner has predicted it.
+    pub fn awaits_prediction(&self) -> bool {
+        let is_answered = self.page_index().is_some_and(|index| self.notes.predictions.contains_key(&index));
+        !is_answered && self.step().is_some_and(|step| step.prediction.is_some())
+    }
+
+    /// The task that the learner sees and has to do now.
+    pub fn current_task(&self) -> Option<&TaskText> {
+        let is_current = self.page_index() == Some(self.progress.report.step) && !self.awaits_prediction();
+        self.step().filter(|_| is_current)?.tasks.get(self.progress.report.task)
+    }
+
+    /// The targets of the shown page's callouts. Those of an earlier step would point at a state that has passed.
+    pub fn callouts(&self) -> &[Option<String>] {
+        let page = self.page().filter(|_| self.page_index() == Some(self.progress.report.step));
+        page.map_or(&[], |page| &page.callouts)
+    }
+
+    /// The targets that the current task highlights. A button of a panel counts only in the panel of the target before
+    /// it.
+    pub fn highlights(&self) -> Vec<String> {
+        let mut targets = self.current_task().map(|_| self.progress.report.highlights.clone()).unwrap_or_default();
+        let selected = match &self.selection {
+            Some(Selection::Node { id }) => format!("broker:{id}"),
+            Some(Selection::Topic { name }) => format!("topic:{name}"),
+            Some(Selection::Partition { topic, partition }) => format!("partition:{topic}-{partition}"),
+            Some(Selection::Producer { name } | Selection::Member { name, .. }) => format!("client:{name}"),
+            Some(Selection::Group { id }) => format!("group:{id}"),
+            _ => String::new(),
+        };
+        if targets.first() != Some(&selected) {
+            targets.truncate(1);
+        }
+        targets
+    }
+
+    /// The actions of the lesson's solution, from the current task on. Dialogs take their initial values from them.
+    pub fn presets(&self) -> impl Iterator<Item = Action> {
+        let steps = self.lesson.iter().flat_map(|lesson| &lesson.steps).skip(self.progress.report.step);
+        let tasks = steps.flat_map(|step| &step.tasks).skip(self.progress.report.task);
+        tasks.flat_map(|task| &task.solution).filter_map(|action| action.parse().ok())
+    }
+
+    pub fn guide(&self, is_lesson: bool) -> Guide {
+        let drawer = self.lesson.as_ref().zip(self.page_index()).and_then(|(lesson, index)| lesson.drawers.get(index));
+        let record = |target: &String| {
+            let (partition, offset) = target.strip_prefix("record:")?.split_once('/')?;
+            Some((partition.to_owned(), offset.parse().ok()?))
+        };
+        // While the clock runs, the tapes must follow the new records.
+        let callouts = if self.screen.clock.paused { self.callouts() } else { &[] };
+        Guide {
+            is_lesson,
+            is_limited: is_lesson && !self.notes.shows_all_controls,
+            listed: self.lesson.as_ref().map(|lesson| lesson.header.controls.clone()).unwrap_or_default(),
+            charts: if let Some(Drawer::Metrics(charts)) = drawer { charts.clone() } else { Vec::new() },
+            records: callouts.iter().flatten().filter_map(record).collect(),
+        }
+    }
+
+    /// Arranges the drawer and the panel for another page of the lesson.
+    pub(super) fn turn_page(&mut self) {
+        let Some((lesson, index)) = self.lesson.clone().zip(self.page_index()) else { return };
+        let drawer = &lesson.drawers[index];
+        self.selection = None;
+        self.filter.outcome = if *drawer == Drawer::LostRecords { OutcomeFilter::Lost } else { OutcomeFilter::All };
+        match drawer {
+            Drawer::Closed => self.is_drawer_closed = true,
+            Drawer::Records | Drawer::LostRecords => self.show_tab(Tab::Records),
+            Drawer::Events => self.show_tab(Tab::Events),
+            Drawer::Metrics(_) => self.show_tab(Tab::Metrics),
+            Drawer::Requests => self.show_tab(Tab::Requests),
+            Drawer::Terminal => self.show_tab(Tab::Terminal),
+            Drawer::Code => self.show_tab(Tab::Code),
+        }
+    }
+}

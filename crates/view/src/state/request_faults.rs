@@ -1,0 +1,44 @@
+//! The choices of "Make this fail" for a request.
+
+use core::time::Duration;
+
+use shore_sim::{HOST_CLIENT_ID, Rule, RuleEffect};
+use shore_wire::api::ApiKey;
+use shore_wire::error::ErrorCode;
+
+use crate::message::Exchange;
+
+/// Labels and rules for the client's next request of the same API. Empty if rules do not apply to its sender.
+pub fn choices(exchange: &Exchange) -> Vec<(String, Rule)> {
+    let is_exempt = exchange.is_from_node || &*exchange.client == HOST_CLIENT_ID;
+    let Some(api) = ApiKey::from_key(exchange.api_key).filter(|_| !is_exempt) else { return Vec::new() };
+    let error = |&error: &ErrorCode| (error.name().to_owned(), RuleEffect::Error { error, is_applied: false });
+    let others = [
+        ("The connection breaks before the response", RuleEffect::Close { is_applied: true }),
+        ("The response is lost", RuleEffect::DropResponse),
+        ("The request is lost", RuleEffect::DropRequest),
+        ("The request takes 5 seconds", RuleEffect::Delay(Duration::from_secs(5))),
+    ];
+    let effects = typical_errors(api).iter().map(error).chain(others.map(|(label, effect)| (label.to_owned(), effect)));
+    let client = Some(exchange.client.to_string());
+    effects
+        .map(|(label, effect)| (label, Rule { api: Some(api), client: client.clone(), ..Rule::new(effect) }))
+        .collect()
+}
+
+fn typical_errors(api: ApiKey) -> &'static [ErrorCode] {
+    use ErrorCode::*;
+    match api {
+        _ if !Rule::supports_errors(api) => &[],
+        ApiKey::Produce => &[NotLeaderOrFollower, NotEnoughReplicas, MessageTooLarge],
+        ApiKey::Fetch => &[NotLeaderOrFollower, OffsetOutOfRange],
+        ApiKey::ListOffsets | ApiKey::DeleteRecords => &[NotLeaderOrFollower],
+        ApiKey::Metadata => &[LeaderNotAvailable],
+        ApiKey::FindCoordinator | ApiKey::ListGroups => &[CoordinatorNotAvailable],
+        ApiKey::Heartbeat | ApiKey::SyncGroup | ApiKey::OffsetCommit => {
+            &[RebalanceInProgress, UnknownMemberId, NotCoordinator]
+        }
+        ApiKey::CreateTopics | ApiKey::DeleteTopics | ApiKey::CreatePartitions => &[PolicyViolation],
+        _ => &[NotCoordinator],
+    }
+}

@@ -1,0 +1,53 @@
+//! Kinds of requests. Each has a colour and a filter on the page.
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum RequestKind {
+    Produce,
+    Fetch,
+    /// Group membership.
+    Group,
+    /// Committed offsets.
+    Offsets,
+    /// Topics, configs, producer ids and everything else.
+    Admin,
+    /// Brokers, topics and API versions.
+    Metadata,
+}
+
+impl RequestKind {
+    pub const ALL: [Self; 6] = [Self::Produce, Self::Fetch, Self::Group, Self::Offsets, Self::Metadata, Self::Admin];
+
+    pub const fn of(api_key: i16) -> Self {
+        match api_key {
+            0 => Self::Produce,
+            1 | 2 => Self::Fetch,
+            8 | 9 => Self::Offsets,
+            10..=16 | 42 | 68 | 69 => Self::Group,
+            3 | 18 | 60 | 75 => Self::Metadata,
+            _ => Self::Admin,
+        }
+    }
+
+    /// The name that CSS classes and element ids use.
+    pub const fn slug(self) -> &'static str {
+        match self {
+            Self::Produce => "produce",
+            Self::Fetch => "fetch",
+            Self::Group => "group",
+            Self::Offsets => "offsets",
+            Self::Admin => "admin",
+            Self::Metadata => "metadata",
+        }
+    }
+
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::Produce => "Produce",
+            Self::Fetch => "Fetch",
+            Self::Group => "Groups",
+            Self::Offsets => "Offsets",
+            Self::Admin => "Admin",
+            Self::Metadata => "Metadata",
+        }
+    }
+}
