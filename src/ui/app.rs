@@ -100,77 +100,93 @@ pub fn Page(props: &PageProps) -> Html {
     use_selection_in_url(&ui, &state.0);
 
     let app = &state.0;
-    let lesson = &props.lesson;
-    use_effect_with((app.show_internal, app.worker_state == WorkerState::Running), {
+    let is_running = app.worker_state == WorkerState::Running;
+    use_effect_with((app.show_internal, is_running), {
         let link = ui.link.clone();
         // A new worker starts with internal topics hidden, so send the setting again.
         move |&(show_internal, _)| link.send(&ToWorker::ShowInternal(show_internal))
     });
-    use_effect_with((app.filter.shows_node_requests, app.worker_state == WorkerState::Running), {
+    use_effect_with((app.filter.shows_node_requests, is_running), {
         let link = ui.link.clone();
         move |&(shown, _)| link.send(&ToWorker::ShowNodeRequests(shown))
     });
+
     let screen = &app.screen;
-    let shared_app = Rc::new(app.clone());
-    let welcome = html! {
-        if props.start == Start::Stored && app.worker_state == WorkerState::Running {
-            <Welcome is_hidden={app.selection.is_some() || app.tab != Tab::Records} leader={welcome::leader(screen)} />
-        }
+    let is_temporary = props.start != Start::Stored;
+    let storage = props.lesson.is_none().then(|| screen.storage.clone());
+    let replay = props.lesson.is_none().then(|| replay_progress(&ui, screen));
+    let important = app.events.iter().rev().filter(|event| event.is_important());
+    let announced: Vec<_> = important.take(MAX_ANNOUNCED).cloned().collect();
+    html! {
+        <ContextProvider<Ui> context={ui}>
+            <div class={classes!("page", screen.clock.paused.then_some("paused"))}>
+                <Header clock={screen.clock} is_ready={screen.is_ready()} worker_state={app.worker_state.clone()}
+                    {is_temporary} {storage} />
+                <Banners running={is_running} storage={screen.storage.clone()} crash={app.crash.clone()} />
+                { replay }
+                if matches!(app.worker_state, WorkerState::Starting | WorkerState::Running) {
+                    { main_area(props, app, &motion) }
+                } else {
+                    <NotRunning worker_state={app.worker_state.clone()} {is_temporary} />
+                }
+            </div>
+            { dialogs(app) }
+            <Toast notice={app.notice.clone()} />
+            <Announcer events={announced} />
+        </ContextProvider<Ui>>
+    }
+}
+
+/// The stage or the topics, with the time bar and the drawer below them, and the lesson and the panel beside them.
+fn main_area(props: &PageProps, app: &App, motion: &Motion) -> Html {
+    let screen = &app.screen;
+    let lesson = &props.lesson;
+    let is_running = app.worker_state == WorkerState::Running;
+    let shows_topics = props.view != PageView::Cluster;
+    let topic = match &props.view {
+        PageView::Topic(name) => Some(name),
+        PageView::Cluster | PageView::Topics => None,
     };
-    let important = app.events.iter().rev().filter(|event| event.is_important()).take(MAX_ANNOUNCED);
-    let topics_view = match &props.view {
-        PageView::Cluster => None,
-        PageView::Topics => Some(None),
-        PageView::Topic(name) => Some(Some(name)),
-    };
-    let drawer_class = match app.tab {
-        _ if topics_view.is_some() => None,
+    let layout_class = match app.tab {
+        _ if shows_topics => Some("with-topics"),
         _ if app.is_drawer_closed => Some("without-drawer"),
         Tab::Metrics => Some("with-metrics"),
         Tab::Terminal => Some("with-terminal"),
         _ => None,
     };
-    let replay = lesson.is_none().then(|| replay_progress(&ui, screen));
+    let welcome = html! {
+        if props.start == Start::Stored && is_running {
+            <Welcome is_hidden={app.selection.is_some() || app.tab != Tab::Records} leader={welcome::leader(screen)} />
+        }
+    };
+    let shared_app = Rc::new(app.clone());
     html! {
-        <ContextProvider<Ui> context={ui}>
-            <div class={classes!("page", screen.clock.paused.then_some("paused"))}>
-                <Header clock={screen.clock} is_ready={screen.is_ready()} worker_state={app.worker_state.clone()} is_temporary={props.start != Start::Stored}
-                    storage={lesson.is_none().then(|| screen.storage.clone())} />
-                <Banners running={app.worker_state == WorkerState::Running} storage={screen.storage.clone()} crash={app.crash.clone()} />
-                { replay }
-                if matches!(app.worker_state, WorkerState::Starting | WorkerState::Running) {
-                    <main class={classes!("work", lesson.is_some().then_some("in-lesson"), topics_view.map(|_| "with-topics"), drawer_class)} tabindex="-1">
-                        if let Some(name) = topics_view {
-                            <section key="topics" class="topics-region" aria-label="Topics">{ topics(app, name) }</section>
-                        } else {
-                            <section key="cluster" class="stage-region" aria-label="Cluster">
-                                <Stage screen={screen.clone()} selection={app.selection.clone()} show_internal={app.show_internal}
-                                    tapes={app.tapes.clone()} jumps={app.jumps} motion={(*motion).clone()} running={app.worker_state == WorkerState::Running && screen.is_ready()} />
-                            </section>
-                        }
-                        if app.worker_state == WorkerState::Running {
-                            <TimeBar clock={screen.clock} history={screen.history.clone()} is_paused_by_lesson={app.progress.is_pausing} />
-                        } else {
-                            <div class="time"></div>
-                        }
-                        if topics_view.is_none() {
-                            { drawer(app, lesson.clone(), welcome) }
-                        }
-                        <div class="side">
-                            if let Some(name) = lesson {
-                                <LessonColumn {name} app={shared_app.clone()} start={props.start.clone()} />
-                            }
-                            <Panel app={shared_app} has_legend={lesson.is_none()} />
-                        </div>
-                    </main>
-                } else {
-                    <NotRunning worker_state={app.worker_state.clone()} is_temporary={props.start != Start::Stored} />
+        <main class={classes!("work", lesson.is_some().then_some("in-lesson"), layout_class)} tabindex="-1">
+            if shows_topics {
+                <section key="topics" class="topics-region" aria-label="Topics">{ topics(app, topic) }</section>
+            } else {
+                <section key="cluster" class="stage-region" aria-label="Cluster">
+                    <Stage screen={screen.clone()} selection={app.selection.clone()} show_internal={app.show_internal}
+                        tapes={app.tapes.clone()} jumps={app.jumps} motion={motion.clone()}
+                        running={is_running && screen.is_ready()} />
+                </section>
+            }
+            if is_running {
+                <TimeBar clock={screen.clock} history={screen.history.clone()}
+                    is_paused_by_lesson={app.progress.is_pausing} />
+            } else {
+                <div class="time"></div>
+            }
+            if !shows_topics {
+                { drawer(app, lesson.clone(), welcome) }
+            }
+            <div class="side">
+                if let Some(name) = lesson {
+                    <LessonColumn {name} app={shared_app.clone()} start={props.start.clone()} />
                 }
+                <Panel app={shared_app} has_legend={lesson.is_none()} />
             </div>
-            { dialogs(app) }
-            <Toast notice={app.notice.clone()} />
-            <Announcer events={important.cloned().collect::<Vec<_>>()} />
-        </ContextProvider<Ui>>
+        </main>
     }
 }
 

@@ -83,6 +83,11 @@ impl Ui {
         }
     }
 
+    pub fn on_send<E>(&self, message: Msg) -> Callback<E> {
+        let ui = self.clone();
+        Callback::from(move |_| ui.send(message.clone()))
+    }
+
     pub fn on_select(&self, selection: Selection) -> Callback<MouseEvent> {
         let ui = self.clone();
         Callback::from(move |_| ui.select(selection.clone()))

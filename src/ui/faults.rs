@@ -4,19 +4,15 @@ use core::time::Duration;
 
 use shore_base::NodeId;
 use shore_sim::{Action, LinkAction, LinkEnd, NodeAction};
-use shore_view::message::{DiskState, Faults, Node, Screen};
+use shore_view::message::{DiskState, Faults, Node, NodeState, Screen};
 use yew::prelude::*;
 
 use super::context::{Ui, use_ui};
-use super::icons::icon;
+use super::icons::{self, icon};
 
 const SLOW_DISK: Duration = Duration::from_millis(200);
 const SLOW_LINKS: Duration = Duration::from_millis(100);
 const NORMAL_LINKS: Duration = Duration::from_millis(1);
-
-const DISK_ICON: &str = "M4 7c0-4 16-4 16 0v10c0 4-16 4-16 0zM4 7c0 4 16 4 16 0";
-const ISOLATION_ICON: &str = "M12 4a8 8 0 1 0 0 16 8 8 0 0 0 0-16zM6.500 6.500l11 11";
-const LINKS_ICON: &str = "M9 15l6-6M10.5 6.5l2-2a4.2 4.2 0 0 1 6 6l-2 2M13.5 17.5l-2 2a4.2 4.2 0 0 1-6-6l2-2";
 
 #[derive(Clone, PartialEq, Properties)]
 pub struct FaultProps {
@@ -46,44 +42,76 @@ impl FaultProps {
 #[component]
 pub fn FaultMenus(props: &FaultProps) -> Html {
     let ui = use_ui();
-    let FaultProps { id, name, faults, is_collapsed, .. } = props;
-    let links = faults.links_text();
-    let disk_title = format!("Disk of {name}");
-    let links_title = format!("Links of {name}");
-    let menus = [
-        ("disk", DISK_ICON, disk_title, faults.disk.text().to_owned(), disk(&ui, props)),
-        (
-            "links",
-            LINKS_ICON,
-            links_title,
-            if links.is_empty() { "all up".to_owned() } else { links },
-            self::links(&ui, props),
-        ),
-    ];
+    let FaultProps { name, faults, .. } = props;
+    let disk_menu = Menu {
+        kind: "disk",
+        icon: icons::DISK,
+        title: format!("Disk of {name}"),
+        state: faults.disk.text(),
+        has_fault: faults.disk != DiskState::Normal,
+        choices: disk(&ui, props),
+    };
+    let link_faults = faults.links_text();
+    let links_menu = Menu {
+        kind: "links",
+        icon: icons::LINKS,
+        title: format!("Links of {name}"),
+        state: if link_faults.is_empty() { "all up" } else { &link_faults },
+        has_fault: !link_faults.is_empty(),
+        choices: links(&ui, props),
+    };
     html! {
         <>
             if !props.others.is_empty() {
                 { isolation(&ui, props) }
             }
-            { for menus.into_iter().map(|(kind, path, title, state, content)| {
-                let target = format!("{kind}-{id}");
-                let has_fault = !matches!(&*state, "normal" | "all up");
-                if !is_collapsed {
-                    return html! { <fieldset class="faults"><legend>{ title }</legend>{ content }</fieldset> };
-                }
-                html! {
-                    <>
-                        <button class={classes!("button", "plain", "slim", "icon", has_fault.then_some("set"))} popovertarget={target.clone()} data-anchor={format!("{kind}:{id}")}
-                            style={format!("anchor-name:--{target}")} aria-label={format!("{title}: {state}")} title={format!("{title}: {state}")}>
-                            { icon(path) }
-                        </button>
-                        <fieldset class="faults" popover="auto" id={target.clone()} style={format!("position-anchor:--{target}")}>
-                            <legend>{ title }</legend>{ content }
-                        </fieldset>
-                    </>
-                }
-            }) }
+            { menu(props, disk_menu) }
+            { menu(props, links_menu) }
         </>
+    }
+}
+
+struct Menu<'a> {
+    /// The prefix of its element id and of its anchor.
+    kind: &'static str,
+    icon: &'static str,
+    title: String,
+    state: &'a str,
+    has_fault: bool,
+    choices: Html,
+}
+
+fn menu(props: &FaultProps, menu: Menu<'_>) -> Html {
+    let Menu { kind, title, state, choices, .. } = menu;
+    if !props.is_collapsed {
+        return html! { <fieldset class="faults"><legend>{ title }</legend>{ choices }</fieldset> };
+    }
+    let id = format!("{kind}-{}", props.id);
+    let anchor = format!("{kind}:{}", props.id);
+    let label = format!("{title}: {state}");
+    html! {
+        <>
+            <button class={button_class(menu.has_fault)} popovertarget={id.clone()} data-anchor={anchor}
+                style={format!("anchor-name:--{id}")} aria-label={label.clone()} title={label}>
+                { icon(menu.icon) }
+            </button>
+            <fieldset class="faults" popover="auto" id={id.clone()} style={format!("position-anchor:--{id}")}>
+                <legend>{ title }</legend>{ choices }
+            </fieldset>
+        </>
+    }
+}
+
+fn button_class(has_fault: bool) -> Classes {
+    classes!("button", "plain", "slim", "icon", has_fault.then_some("set"))
+}
+
+/// The verb and the action of the button that kills a node, or starts it if it is down.
+pub fn power_action(node: &Node) -> (&'static str, Action) {
+    let id = NodeId(node.id);
+    match node.state {
+        NodeState::Down => ("Start", Action::Node(id, NodeAction::Start)),
+        _ => ("Kill", Action::Node(id, NodeAction::Kill)),
     }
 }
 
@@ -99,8 +127,8 @@ fn isolation(ui: &Ui, props: &FaultProps) -> Html {
         if is_isolated { label.clone() } else { format!("{label} from all other nodes. Clients can still reach it.") };
     match props.is_collapsed {
         true => html! {
-            <button class={classes!("button", "plain", "slim", "icon", is_isolated.then_some("set"))} aria-label={label} {title} {onclick}>
-                { icon(ISOLATION_ICON) }
+            <button class={button_class(is_isolated)} aria-label={label} {title} {onclick}>
+                { icon(icons::ISOLATE) }
             </button>
         },
         false => html! { <div class="actions"><button class="button" {title} {onclick}>{ verb }</button></div> },
@@ -120,7 +148,8 @@ fn disk(ui: &Ui, props: &FaultProps) -> Html {
         let ui = ui.clone();
         let action = Action::Node(NodeId(props.id), action);
         let onchange = Callback::from(move |_: Event| ui.command(action.clone()));
-        html! { <label><input type="radio" name={group.clone()} checked={props.faults.disk == state} {onchange} />{ label }</label> }
+        let checked = props.faults.disk == state;
+        html! { <label><input type="radio" name={group.clone()} {checked} {onchange} />{ label }</label> }
     };
     html! { { for choices.into_iter().map(choice) } }
 }

@@ -2,6 +2,7 @@
 
 use yew::prelude::*;
 
+/// Draws one of the SVG paths below.
 pub fn icon(path: &'static str) -> Html {
     html! { <svg viewBox="0 0 24 24" width="16" height="16" aria-hidden="true"><path d={path} /></svg> }
 }
@@ -15,3 +16,31 @@ pub fn logo() -> Html {
         </svg>
     }
 }
+
+pub const BOOK: &str = "M12 6C9 4 6 4 3 5v14c3-1 6-1 9 1 3-2 6-2 9-1V5c-3-1-6-1-9 1v14";
+pub const CHECK: &str = "M5 12.5l4.5 4.5L19 7.5";
+pub const CHEVRON_DOWN: &str = "M6 9l6 6 6-6";
+pub const CHEVRON_RIGHT: &str = "M9 6l6 6-6 6";
+pub const CHEVRON_UP: &str = "M6 15l6-6 6 6";
+pub const CLOSE: &str = "M6 6l12 12M18 6L6 18";
+pub const CODE: &str = "M9 7l-5 5 5 5M15 7l5 5-5 5";
+pub const DISK: &str = "M4 7c0-4 16-4 16 0v10c0 4-16 4-16 0zM4 7c0 4 16 4 16 0";
+pub const FORK: &str = "M6 4v16M6 14c0-5 12-3 12-10M15 7l3-3 3 3";
+pub const HELP: &str =
+    "M9.2 9a3 3 0 1 1 4.2 3.2c-.9.5-1.4 1-1.4 2M12 17.5v.01M21.5 12a9.5 9.5 0 1 1-19 0 9.5 9.5 0 0 1 19 0";
+pub const IMPORT: &str = "M12 3v12M7.5 10.5L12 15l4.5-4.5M5 12v8h14v-8";
+pub const ISOLATE: &str = "M12 4a8 8 0 1 0 0 16 8 8 0 0 0 0-16zM6.500 6.500l11 11";
+pub const LIGHTNING: &str = "M13 3L5 14h6l-1 7 8-11h-6z";
+pub const LINKS: &str = "M9 15l6-6M10.5 6.5l2-2a4.2 4.2 0 0 1 6 6l-2 2M13.5 17.5l-2 2a4.2 4.2 0 0 1-6-6l2-2";
+pub const MOON: &str = "M20 14.5A8.5 8.5 0 0 1 9.5 4a8.5 8.5 0 1 0 10.5 10.5z";
+pub const PAUSE: &str = "M8 5v14M16 5v14";
+pub const PLAY: &str = "M7 5l11 7-11 7z";
+pub const PLUS: &str = "M12 5v14M5 12h14";
+pub const RUN_UNTIL: &str = "M4 5l7 7-7 7zM12 5l7 7-7 7zM21 5v14";
+pub const SHARE: &str = "M12 15V3M7.500 7.500L12 3l4.500 4.500M5 12v8h14v-8";
+pub const SPLIT: &str = "M4 5h16v14H4zM12 5v14";
+pub const STEP: &str = "M6 5l8 7-8 7zM18 5v14";
+pub const STEP_BACK: &str = "M18 5l-8 7 8 7zM6 5v14";
+pub const STORAGE: &str = "M4 7c0-4 16-4 16 0v10c0 4-16 4-16 0zM4 7c0 4 16 4 16 0M4 12c0 4 16 4 16 0";
+pub const SUN: &str = "M12 4V2M12 22v-2M4 12H2M22 12h-2M6.3 6.3L4.9 4.9M19.1 19.1l-1.4-1.4\
+                       M6.3 17.7l-1.4 1.4M19.1 4.9l-1.4 1.4M16 12a4 4 0 1 1-8 0 4 4 0 0 1 8 0";

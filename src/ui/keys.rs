@@ -55,7 +55,8 @@ pub fn listen_for_shortcuts(ui: Ui, paused: bool) -> EventListener {
 
 /// The rows of the stage: the partition headers, and below them the brokers with their replicas.
 const ROW: &str = ".matrix > .heads, .matrix .broker";
-const CELLS: &str = ".quorum .button, .topic.counts h3 .button, .head .index, .broker-head h3 .button, .replica:not(.none):not(.counts)";
+const CELLS: &str = ".quorum .button, .topic.counts h3 .button, .head .index, .broker-head h3 .button, \
+                     .replica:not(.none):not(.counts)";
 
 /// Returns the cell beside, above or below the one with this element.
 fn next_cell(from: &Element, key: &str) -> Option<HtmlElement> {

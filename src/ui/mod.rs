@@ -6,6 +6,7 @@ mod clicks;
 mod context;
 mod dialogs;
 mod drawer;
+mod elements;
 mod faults;
 mod header;
 mod icons;

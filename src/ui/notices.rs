@@ -21,10 +21,7 @@ pub struct BannersProps {
 #[component]
 pub fn Banners(props: &BannersProps) -> Html {
     let ui = use_ui();
-    let dismiss_crash = {
-        let ui = ui.clone();
-        Callback::from(move |_| ui.send(Msg::DismissCrash))
-    };
+    let dismiss_crash = ui.on_send(Msg::DismissCrash);
     let memory_dismissed = use_state(|| false);
     let dismiss_memory = {
         let memory_dismissed = memory_dismissed.clone();
@@ -34,7 +31,11 @@ pub fn Banners(props: &BannersProps) -> Html {
         <>
             if let Some(reason) = props.storage.memory_only.as_ref().filter(|_| !*memory_dismissed) {
                 <div class="banner banner-info" role="status">
-                    <p><b>{ "In memory only. " }</b>{ reason.clone() }{ " Closing or reloading this tab deletes the cluster." }</p>
+                    <p>
+                        <b>{ "In memory only. " }</b>
+                        { reason.clone() }
+                        { " Closing or reloading this tab deletes the cluster." }
+                    </p>
                     <button class="button" onclick={dismiss_memory}>{ "Dismiss" }</button>
                 </div>
             }
@@ -42,18 +43,15 @@ pub fn Banners(props: &BannersProps) -> Html {
                 <div class="banner banner-error" role="alert">
                     <p>
                         <b>{ "Storage is full: " }</b>{ reason.clone() }
-                        { ". Stored records are safe, but producers get KAFKA_STORAGE_ERROR. Free some disk space, or save a copy and reset the cluster." }
+                        { ". Stored records are safe, but producers get KAFKA_STORAGE_ERROR. Free some disk space, \
+                           or save a copy and reset the cluster." }
                     </p>
                     { save_or_reset(&ui) }
                 </div>
             }
             if let Some(Crash { trace, lost }) = &props.crash {
                 <div class="banner banner-error" role="alert">
-                    <p><b>{ "The cluster crashed. " }</b>{ match (props.running, lost) {
-                        (false, _) => "",
-                        (true, true) => "It was in memory only, so a new cluster has started.",
-                        (true, false) => "It has restarted with all acknowledged records.",
-                    } }</p>
+                    <p><b>{ "The cluster crashed. " }</b>{ recovery_text(props.running, *lost) }</p>
                     if props.running {
                         { save_or_reset(&ui) }
                     }
@@ -62,6 +60,14 @@ pub fn Banners(props: &BannersProps) -> Html {
                 </div>
             }
         </>
+    }
+}
+
+fn recovery_text(is_running: bool, is_lost: bool) -> &'static str {
+    match (is_running, is_lost) {
+        (false, _) => "",
+        (true, true) => "It was in memory only, so a new cluster has started.",
+        (true, false) => "It has restarted with all acknowledged records.",
     }
 }
 
@@ -108,7 +114,7 @@ pub fn Toast(props: &ToastProps) -> Html {
             move || drop(timeout)
         });
     }
-    let dismiss = Callback::from(move |_| ui.send(Msg::DismissNotice));
+    let dismiss = ui.on_send(Msg::DismissNotice);
     html! {
         <div role="status" aria-live="polite">
             if let Some(notice) = &props.notice {

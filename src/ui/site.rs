@@ -132,9 +132,8 @@ impl Route {
     /// The HTML that embeds this route in another page.
     pub fn iframe(&self) -> String {
         let url = self.url_with_query("?embed");
-        format!(
-            r#"<iframe src="{url}" title="A Kafka cluster" width="100%" height="720" loading="lazy" style="border:0"></iframe>"#
-        )
+        let attributes = r#"title="A Kafka cluster" width="100%" height="720" loading="lazy" style="border:0""#;
+        format!(r#"<iframe src="{url}" {attributes}></iframe>"#)
     }
 
     fn url_with_query(&self, query: &str) -> String {

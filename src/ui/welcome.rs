@@ -9,7 +9,7 @@ use yew_router::hooks::use_navigator;
 
 use super::browser;
 use super::context::use_ui;
-use super::icons::icon;
+use super::icons::{self, icon};
 use super::site::Route;
 
 const SEEN_KEY: &str = "kafka-shore welcomed";
@@ -54,24 +54,24 @@ pub fn Welcome(props: &WelcomeProps) -> Html {
     };
     let code = close_and(Box::new(move || ui.send(Msg::ShowTab(Tab::Code))));
     let ways = [
-        (
-            "M12 6C9 4 6 4 3 5v14c3-1 6-1 9 1 3-2 6-2 9-1V5c-3-1-6-1-9 1v14",
-            "Learn Kafka",
-            "Begin with a short lesson on records.",
-            learn,
-        ),
-        ("M13 3L5 14h6l-1 7 8-11h-6z", "Break this cluster", "Take a broker down and watch the leader election.", kill),
-        ("M9 7l-5 5 5 5M15 7l5 5-5 5", "Run your code", "Write a producer or a consumer for this cluster.", code),
+        (icons::BOOK, "Learn Kafka", "Begin with a short lesson on records.", learn),
+        (icons::LIGHTNING, "Break this cluster", "Take a broker down and watch the leader election.", kill),
+        (icons::CODE, "Run your code", "Write a producer or a consumer for this cluster.", code),
     ];
     html! {
         <section class="card welcome" aria-label="Welcome">
             <header>
                 <h2>{ "Welcome to kafka-shore" }</h2>
-                <button class="button plain icon" aria-label="Hide the welcome card" onclick={close_and(Box::new(|| {}))}>{ icon("M6 6l12 12M18 6L6 18") }</button>
+                <button class="button plain icon" aria-label="Hide the welcome card"
+                    onclick={close_and(Box::new(|| {}))}>
+                    { icon(icons::CLOSE) }
+                </button>
             </header>
             <p>{ "This Kafka cluster runs in your browser tab. You can change anything and rewind afterwards." }</p>
             <>{ for ways.map(|(path, title, text, onclick)| html! {
-                <button class="way" {onclick}>{ icon(path) }<span><b>{ title }</b><small>{ text }</small></span></button>
+                <button class="way" {onclick}>
+                    { icon(path) }<span><b>{ title }</b><small>{ text }</small></span>
+                </button>
             }) }</>
         </section>
     }

@@ -137,7 +137,9 @@ impl WorkerLink {
     pub fn command(&self, command: Command) -> u32 {
         if command == Command::SaveToSandbox {
             // Its worker holds the lock of the store.
-            SUSPENDED.take().inspect(|sandbox| sandbox.stop());
+            if let Some(sandbox) = SUSPENDED.take() {
+                sandbox.stop();
+            }
         }
         let id = self.allocate_id();
         self.send(&ToWorker::Command { id, command });

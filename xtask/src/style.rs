@@ -4,6 +4,9 @@ use std::fs;
 
 use crate::runner::{Outcome, Run, root};
 
+/// The `max_width` of rustfmt, which does not format `html!`.
+const MAX_LINE_CHARS: usize = 120;
+
 pub fn check() -> Outcome {
     let files = Run::line("git ls-files --cached --others --exclude-standard *.rs").output()?;
     let mut problems = Vec::new();
@@ -12,7 +15,7 @@ pub fn check() -> Outcome {
         let Ok(source) = fs::read_to_string(root().join(file)) else { continue };
         let mut rest = source.as_str();
         for (index, line) in source.split_inclusive('\n').enumerate() {
-            if let Some(problem) = find_problem(rest) {
+            if let Some(problem) = find_problem(rest).or(check_width(file, line)) {
                 problems.push(format!("{file}:{}: {problem}", index + 1));
             }
             rest = &rest[line.len()..];
@@ -22,6 +25,12 @@ pub fn check() -> Outcome {
         return Ok(());
     }
     Err(format!("style:\n  {}", problems.join("\n  ")))
+}
+
+/// Only the page's sources have markup.
+fn check_width(file: &str, line: &str) -> Option<&'static str> {
+    let is_too_wide = file.starts_with("src/") && line.trim_end().chars().count() > MAX_LINE_CHARS;
+    is_too_wide.then_some("the line has more than 120 characters; name its values, or extract a function")
 }
 
 /// Checks the statement that begins in the first line of `source`.
@@ -64,6 +73,20 @@ fn skip_parentheses(text: &str) -> Option<&str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_line_of_the_page_has_at_most_120_characters() {
+        let cases = [
+            ("src/ui/app.rs", "x", 120, true),
+            ("src/ui/app.rs", "×", 120, true),
+            ("src/ui/app.rs", "x", 121, false),
+            ("crates/view/src/lib.rs", "x", 121, true),
+        ];
+        for (file, character, count, is_allowed) in cases {
+            let line = character.repeat(count) + "\n";
+            assert_eq!(check_width(file, &line).is_none(), is_allowed, "{count} times {character} in {file}");
+        }
+    }
 
     #[test]
     fn a_statement_does_one_thing() {

@@ -54,6 +54,12 @@ impl Control {
     pub(crate) fn parse(name: &str) -> Result<Self, String> {
         find(&Self::ALL, "control", name)
     }
+
+    /// The name in a lesson's file, and in the anchor of the control.
+    pub fn name(self) -> &'static str {
+        let (name, _) = Self::ALL.into_iter().find(|(_, control)| *control == self).expect("all controls have names");
+        name
+    }
 }
 
 /// What the drawer shows.

@@ -43,8 +43,10 @@ pub fn AssignRacks(props: &RacksProps) -> Html {
                 <p class="small muted">{ format!("No preview: {problem}.") }</p>
             }
             <p class="small muted">
-                { "The brokers restart one after the other to read broker.rack. Dedicated controllers are in no rack. " }
-                { "New topics spread their replicas over the racks. For existing topics, press Spread replicas afterwards." }
+                { "The brokers restart one after the other to read broker.rack. Dedicated controllers are in no \
+                   rack. " }
+                { "New topics spread their replicas over the racks. For existing topics, press Spread replicas \
+                   afterwards." }
             </p>
         </Frame>
     }

@@ -13,6 +13,7 @@ use yew::prelude::*;
 use super::frame::{Form, Frame, Input, OnSubmit, folded_settings, more_settings};
 use super::records::TopicField;
 use super::use_preset;
+use crate::ui::elements::suggestion;
 
 #[derive(PartialEq, Properties)]
 pub struct TopicsProps {
@@ -21,10 +22,10 @@ pub struct TopicsProps {
 
 #[component]
 pub fn AddProducer(props: &TopicsProps) -> Html {
-    let preset =
-        use_preset(
-            |action| if let Action::Add(ClientSpec::Producer(spec)) = action { Some(spec.clone()) } else { None },
-        );
+    let preset = use_preset(|action| match action {
+        Action::Add(ClientSpec::Producer(spec)) => Some(spec.clone()),
+        _ => None,
+    });
     // With more keys, the records would have no colours.
     let usual = ProducerSpec { rate: Rate::per_second(2), keys: 12, ..ProducerSpec::new("", "") };
     let defaults = (*preset).clone().unwrap_or(usual);
@@ -78,13 +79,17 @@ fn other_producer_fields(spec: &ProducerSpec) -> Html {
                 <small>{ "Records with the same key go to the same partition. With 0 they have no key." }</small>
             </label>
             { select_field("idempotence", "Idempotence", &idempotence, if spec.idempotence { ON } else { OFF }) }
-            <p class="small muted">{ "Idempotence prevents duplicates after a retry. It is always off unless all in-sync replicas acknowledge." }</p>
+            <p class="small muted">
+                { "Idempotence prevents duplicates after a retry. It is always off unless all in-sync replicas \
+                   acknowledge." }
+            </p>
             <div class="pair">
                 <label class="field"><span>{ "Batch size (bytes)" }</span>
                     <Input kind="number" name="batch" min="1" max="1048576" value={spec.batch_bytes.to_string()} />
                 </label>
                 <label class="field"><span>{ "Linger (ms)" }</span>
-                    <Input kind="number" name="linger" min="0" max="10000" value={spec.linger.as_millis().to_string()} />
+                    <Input kind="number" name="linger" min="0" max="10000"
+                        value={spec.linger.as_millis().to_string()} />
                 </label>
             </div>
             { select_field("compression", "Compression", &codecs, spec.compression.name()) }
@@ -174,7 +179,9 @@ fn select_field(
     html! {
         <label class="field"><span>{ label }</span>
             <select {name}>
-                { for choices.iter().map(|(value, text)| html! { <option value={*value} selected={*value == selected}>{ *text }</option> }) }
+                { for choices.iter().map(|(value, text)| html! {
+                    <option value={*value} selected={*value == selected}>{ *text }</option>
+                }) }
             </select>
         </label>
     }
@@ -204,10 +211,10 @@ fn transaction_fields(spec: &TransactionSpec) -> Html {
 /// A processor is a group member that writes what it reads to another topic, in transactions.
 #[component]
 pub fn AddProcessor(props: &TopicsProps) -> Html {
-    let preset =
-        use_preset(
-            |action| if let Action::Add(ClientSpec::Processor(spec)) = action { Some(spec.clone()) } else { None },
-        );
+    let preset = use_preset(|action| match action {
+        Action::Add(ClientSpec::Processor(spec)) => Some(spec.clone()),
+        _ => None,
+    });
     let topic = |index: usize| props.topics.get(index).map_or("", |topic| topic);
     let defaults = (*preset).clone().unwrap_or_else(|| ProcessorSpec {
         transactions: TransactionSpec { records: 10, abort_percent: 20, ..TransactionSpec::new("") },
@@ -226,10 +233,15 @@ pub fn AddProcessor(props: &TopicsProps) -> Html {
     });
     html! {
         <Frame title="Add a processor" action="Add" {onsubmit}>
-            <p class="small">{ "A processor reads records from one topic and writes them to another. Each transaction contains the new records and the offsets of the old ones, so every record is processed exactly once." }</p>
+            <p class="small">
+                { "A processor reads records from one topic and writes them to another. Each transaction contains \
+                   the new records and the offsets of the old ones, so every record is processed exactly once." }
+            </p>
             <div class="pair">
-                <TopicField name="from" label="Read from" topics={props.topics.clone()} selected={Rc::from(&*defaults.from)} />
-                <TopicField name="to" label="Write to" topics={props.topics.clone()} selected={Rc::from(&*defaults.to)} />
+                <TopicField name="from" label="Read from" topics={props.topics.clone()}
+                    selected={Rc::from(&*defaults.from)} />
+                <TopicField name="to" label="Write to" topics={props.topics.clone()}
+                    selected={Rc::from(&*defaults.to)} />
             </div>
             <div class="pair">
                 <label class="field"><span>{ "Group" }</span>
@@ -240,9 +252,7 @@ pub fn AddProcessor(props: &TopicsProps) -> Html {
                 </label>
             </div>
             { transaction_fields(&defaults.transactions) }
-            <label class="field"><span>{ "Records per second" }</span>
-                <Input kind="number" name="pace" min="1" max="10000" placeholder="unlimited" value={pace(defaults.records_per_second)} />
-            </label>
+            { pace_field(defaults.records_per_second) }
         </Frame>
     }
 }
@@ -258,10 +268,10 @@ const ASSIGNORS: [&str; 5] = ["range,cooperative-sticky", "range", "roundrobin",
 
 #[component]
 pub fn AddConsumer(props: &ConsumerProps) -> Html {
-    let preset =
-        use_preset(
-            |action| if let Action::Add(ClientSpec::Consumer(spec)) = action { Some(spec.clone()) } else { None },
-        );
+    let preset = use_preset(|action| match action {
+        Action::Add(ClientSpec::Consumer(spec)) => Some(spec.clone()),
+        _ => None,
+    });
     let group = props.groups.first().map_or("readers", |group| group);
     let defaults = (*preset).clone().unwrap_or_else(|| demo::consumer("", group, ""));
     let onsubmit = {
@@ -278,21 +288,25 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
             Some(Action::add(consumer).into())
         })
     };
+    let topic = defaults.topics.first().map(|topic| Rc::from(&**topic));
     html! {
         <Frame title="Add a consumer" action="Add" {onsubmit}>
             <label class="field"><span>{ "Group" }</span>
                 <Input name="group" value={defaults.group.clone()} list="groups" />
-                <datalist id="groups">{ for props.groups.iter().map(|group| html! { <option key={&**group} value={group.to_string()} /> }) }</datalist>
+                <datalist id="groups">{ for props.groups.iter().map(suggestion) }</datalist>
                 <small>{ "The members of a group share the partitions. Enter a new name for a new group." }</small>
             </label>
-            <TopicField topics={props.topics.clone()} selected={defaults.topics.first().map(|topic| Rc::from(&**topic))} />
+            <TopicField topics={props.topics.clone()} selected={topic} />
             // A lesson's setting must not be hidden.
             { folded_settings(defaults.isolation == Isolation::ReadCommitted, html! {
                 <>
                     { consumer_fields(&defaults) }
                     <label class="field"><span>{ "Instance id" }</span>
                         <input type="text" name="instance" maxlength="200" autocomplete="off" placeholder="none" />
-                        <small>{ "With an instance id, the consumer is a static member: it can restart without a rebalance." }</small>
+                        <small>
+                            { "With an instance id, the consumer is a static member: it can restart without a \
+                               rebalance." }
+                        </small>
                     </label>
                 </>
             }) }
@@ -304,6 +318,9 @@ const AT_INTERVALS: &str = "intervals";
 const BEFORE: &str = "before";
 const AFTER: &str = "after";
 const NEVER: &str = "never";
+
+/// Kafka's default of `auto.commit.interval.ms`.
+const DEFAULT_COMMIT_SECONDS: u64 = 5;
 
 /// The settings of a consumer except for its names and its topic.
 fn consumer_fields(spec: &ConsumerSpec) -> Html {
@@ -319,18 +336,17 @@ fn consumer_fields(spec: &ConsumerSpec) -> Html {
     };
     let error_policies = ERROR_POLICIES.map(|(name, _, text)| (name, text));
     let policy = ERROR_POLICIES.iter().find(|(_, policy, _)| *policy == spec.on_error).map_or("", |(name, ..)| name);
+    let commit_seconds = spec.auto_commit.map_or(DEFAULT_COMMIT_SECONDS, |interval| interval.as_secs());
     html! {
         <>
             <div class="pair">
                 { select_field("isolation", "Isolation level", &isolation, &spec.isolation.to_string()) }
-                <label class="field"><span>{ "Records per second" }</span>
-                    <Input kind="number" name="pace" min="1" max="10000" placeholder="unlimited" value={pace(spec.records_per_second)} />
-                </label>
+                { pace_field(spec.records_per_second) }
             </div>
             <div class="pair">
                 { select_field("commit", "Commits offsets", &commits, commit) }
                 <label class="field"><span>{ "Time between commits (s)" }</span>
-                    <Input kind="number" name="every" min="1" max="3600" value={spec.auto_commit.unwrap_or(Duration::from_secs(5)).as_secs().to_string()} />
+                    <Input kind="number" name="every" min="1" max="3600" value={commit_seconds.to_string()} />
                 </label>
             </div>
             <div class="pair">
@@ -339,7 +355,10 @@ fn consumer_fields(spec: &ConsumerSpec) -> Html {
                 </label>
                 { select_field("on-error", "After an error", &error_policies, policy) }
             </div>
-            <p class="small muted">{ "The dead letter topic of a topic such as orders is orders-dead. A new group starts at the oldest record (auto.offset.reset=earliest)." }</p>
+            <p class="small muted">
+                { "The dead letter topic of a topic such as orders is orders-dead. A new group starts at the oldest \
+                   record (auto.offset.reset=earliest)." }
+            </p>
             { select_field("assignors", "Assignors", &ASSIGNORS.map(|name| (name, name)), &assignors) }
             <p class="small muted">{ "All members of a group need one assignor in common." }</p>
         </>
@@ -347,8 +366,13 @@ fn consumer_fields(spec: &ConsumerSpec) -> Html {
 }
 
 /// An empty field is no limit.
-fn pace(records_per_second: u64) -> String {
-    if records_per_second == 0 { String::new() } else { records_per_second.to_string() }
+fn pace_field(records_per_second: u64) -> Html {
+    let value = if records_per_second == 0 { String::new() } else { records_per_second.to_string() };
+    html! {
+        <label class="field"><span>{ "Records per second" }</span>
+            <Input kind="number" name="pace" min="1" max="10000" placeholder="unlimited" {value} />
+        </label>
+    }
 }
 
 const ERROR_POLICIES: [(&str, OnError, &str); 3] = [
@@ -361,7 +385,7 @@ const ERROR_POLICIES: [(&str, OnError, &str); 3] = [
 fn read_consumer(form: &Form, old: &ConsumerSpec) -> ConsumerSpec {
     let is_read_committed = form.text("isolation") == Isolation::ReadCommitted.to_string();
     let commit = form.text("commit");
-    let commit_interval = Duration::from_secs(form.text("every").parse().unwrap_or(5));
+    let commit_interval = Duration::from_secs(form.text("every").parse().unwrap_or(DEFAULT_COMMIT_SECONDS));
     let on_error = form.text("on-error");
     ConsumerSpec {
         assignors: form.text("assignors").split(',').filter_map(Assignor::from_name).collect(),
@@ -401,14 +425,17 @@ pub fn ClientSettings(props: &SettingsProps) -> Html {
             Some(Action::Restart(changed).into())
         })
     };
+    let fields = match &*props.client {
+        ClientSpec::Producer(spec) => html! { <>{ common_producer_fields(spec) }{ other_producer_fields(spec) }</> },
+        ClientSpec::Consumer(spec) => consumer_fields(spec),
+        ClientSpec::Processor(_) => Html::default(),
+    };
     html! {
         <Frame title={format!("Settings of {}", props.client.name())} action="Restart" {onsubmit}>
-            { match &*props.client {
-                ClientSpec::Producer(spec) => html! { <>{ common_producer_fields(spec) }{ other_producer_fields(spec) }</> },
-                ClientSpec::Consumer(spec) => consumer_fields(spec),
-                ClientSpec::Processor(_) => Html::default(),
-            } }
-            <p class="small muted">{ "A client reads its settings when it starts, so it restarts with the new ones." }</p>
+            { fields }
+            <p class="small muted">
+                { "A client reads its settings when it starts, so it restarts with the new ones." }
+            </p>
         </Frame>
     }
 }
@@ -437,16 +464,19 @@ pub fn ResetOffsets(props: &ResetProps) -> Html {
         })
     };
     let positions = [("-2", "the first record"), ("-1", "the next new record")];
+    let offset = offset.filter(|offset| *offset >= 0).map(|offset| offset.to_string()).unwrap_or_default();
     html! {
         <Frame title={format!("Reset the offsets of {}", props.group)} action="Reset" {onsubmit}>
             <TopicField topics={props.topics.clone()} selected={topic} />
             <div class="pair">
                 { select_field("position", "Continue with", &positions, "-2") }
                 <label class="field"><span>{ "Or with offset" }</span>
-                    <Input kind="number" name="offset" min="0" placeholder="none" value={offset.filter(|offset| *offset >= 0).map(|offset| offset.to_string()).unwrap_or_default()} />
+                    <Input kind="number" name="offset" min="0" placeholder="none" value={offset} />
                 </label>
             </div>
-            <p class="small muted">{ "This applies to every partition of the topic. The group must have no members." }</p>
+            <p class="small muted">
+                { "This applies to every partition of the topic. The group must have no members." }
+            </p>
         </Frame>
     }
 }

@@ -7,6 +7,7 @@ use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 
 use super::LoadedConfigs;
+use crate::ui::elements::{name_option, suggestion};
 
 /// A config override. The number identifies the row when its name changes.
 #[derive(Clone, Debug, PartialEq)]
@@ -34,86 +35,76 @@ pub struct ConfigRowsProps {
     pub onchange: Callback<Vec<Row>>,
 }
 
-type Edit = Rc<dyn Fn(&mut Vec<Row>)>;
+impl ConfigRowsProps {
+    fn is_overridden(&self, name: &str) -> bool {
+        self.rows.iter().any(|row| &*row.name == name)
+    }
+
+    /// A callback that edits a copy of the rows, and passes the copy to `onchange`.
+    fn on_edit<E>(&self, edit: impl Fn(&mut Vec<Row>, E) + 'static) -> Callback<E> {
+        let rows = self.rows.clone();
+        self.onchange.reform(move |event| {
+            let mut rows = rows.clone();
+            edit(&mut rows, event);
+            rows
+        })
+    }
+}
 
 #[component]
 pub fn ConfigRows(props: &ConfigRowsProps) -> Html {
     let Some(configs) = &props.configs else { return html! { <p class="small muted">{ "Loading" }</p> } };
-    let change = |edit: Edit| {
-        let rows = props.rows.clone();
-        let onchange = props.onchange.clone();
-        move || {
-            let mut rows = rows.clone();
-            edit(&mut rows);
-            onchange.emit(rows);
+    let unused = configs.iter().find(|config| !props.is_overridden(&config.name)).cloned();
+    let add = props.on_edit(move |rows, _| {
+        if let Some(unused) = &unused {
+            rows.push(Row { number: next_number(rows), name: unused.name.clone(), value: unused.value.clone() });
         }
-    };
-    let is_overridden = |name: &str| props.rows.iter().any(|row| &*row.name == name);
-    let add = {
-        let unused = configs.iter().find(|config| !is_overridden(&config.name)).cloned();
-        let add = change(Rc::new(move |rows| {
-            let number = next_number(rows);
-            if let Some(unused) = &unused {
-                rows.push(Row { number, name: unused.name.clone(), value: unused.value.clone() });
-            }
-        }));
-        Callback::from(move |_: MouseEvent| add())
-    };
+    });
     html! {
         <fieldset class="configs">
             <legend>{ "Configs" }</legend>
-            <>{ for props.rows.iter().enumerate().map(|(index, row)| {
-                let rename = {
-                    let rows = props.rows.clone();
-                    let onchange = props.onchange.clone();
-                    let configs = configs.clone();
-                    Callback::from(move |event: Event| {
-                        let name: Rc<str> = event.target_unchecked_into::<HtmlSelectElement>().value().into();
-                        let default = configs.iter().find(|config| config.name == name).map(|config| config.value.clone());
-                        let mut rows = rows.clone();
-                        rows[index].name = name;
-                        rows[index].value = default.unwrap_or_default();
-                        onchange.emit(rows);
-                    })
-                };
-                let set = {
-                    let rows = props.rows.clone();
-                    let onchange = props.onchange.clone();
-                    Callback::from(move |event: InputEvent| {
-                        let mut rows = rows.clone();
-                        rows[index].value = event.target_unchecked_into::<HtmlInputElement>().value().into();
-                        onchange.emit(rows);
-                    })
-                };
-                let remove = change(Rc::new(move |rows| { rows.remove(index); }));
-                let definition = configs.iter().find(|config| config.name == row.name);
-                html! {
-                    <div key={row.number} class="config">
-                        <select aria-label="Config" onchange={rename}>
-                            { for configs.iter().filter(|config| config.name == row.name || !is_overridden(&config.name)).map(|config| html! {
-                                <option key={&*config.name} value={config.name.to_string()} selected={config.name == row.name}>{ config.name.clone() }</option>
-                            }) }
-                        </select>
-                        <input type="text" aria-label={row.name.to_string()} value={row.value.to_string()} oninput={set}
-                            list={format!("choices-{}", row.number)} autocomplete="off" spellcheck="false" />
-                        { choices(row.number, definition) }
-                        <button type="button" class="button plain icon" aria-label={format!("Remove {}", row.name)} title="Use the default"
-                            onclick={Callback::from(move |_: MouseEvent| remove())}>{ "×" }</button>
-                        if let Some(definition) = definition {
-                            <small>{ definition.documentation.clone() }</small>
-                        }
-                    </div>
-                }
-            }) }</>
+            <>{ for (0..props.rows.len()).map(|index| config_row(props, configs, index)) }</>
             <button type="button" class="button slim" onclick={add}>{ "Add a config" }</button>
         </fieldset>
     }
 }
 
-fn choices(number: u32, config: Option<&Config>) -> Html {
+fn config_row(props: &ConfigRowsProps, configs: &Rc<Vec<Config>>, index: usize) -> Html {
+    let row = &props.rows[index];
+    let rename = {
+        let configs = configs.clone();
+        props.on_edit(move |rows, event: Event| {
+            let name: Rc<str> = event.target_unchecked_into::<HtmlSelectElement>().value().into();
+            let default = configs.iter().find(|config| config.name == name).map(|config| config.value.clone());
+            rows[index].name = name;
+            rows[index].value = default.unwrap_or_default();
+        })
+    };
+    let set_value = props.on_edit(move |rows, event: InputEvent| {
+        rows[index].value = event.target_unchecked_into::<HtmlInputElement>().value().into();
+    });
+    let remove = props.on_edit(move |rows, _| {
+        rows.remove(index);
+    });
+    let available = configs.iter().filter(|config| config.name == row.name || !props.is_overridden(&config.name));
+    let definition = configs.iter().find(|config| config.name == row.name);
+    let choices = definition.iter().flat_map(|config| &config.choices);
+    let choices_id = format!("choices-{}", row.number);
     html! {
-        <datalist id={format!("choices-{number}")}>
-            { for config.iter().flat_map(|config| &config.choices).map(|choice| html! { <option key={&**choice} value={choice.to_string()} /> }) }
-        </datalist>
+        <div key={row.number} class="config">
+            <select aria-label="Config" onchange={rename}>
+                { for available.map(|config| name_option(&config.name, config.name == row.name)) }
+            </select>
+            <input type="text" aria-label={row.name.to_string()} value={row.value.to_string()} oninput={set_value}
+                list={choices_id.clone()} autocomplete="off" spellcheck="false" />
+            <datalist id={choices_id}>{ for choices.map(suggestion) }</datalist>
+            <button type="button" class="button plain icon" aria-label={format!("Remove {}", row.name)}
+                title="Use the default" onclick={remove}>
+                { "×" }
+            </button>
+            if let Some(definition) = definition {
+                <small>{ definition.documentation.clone() }</small>
+            }
+        </div>
     }
 }

@@ -71,26 +71,7 @@ impl Form {
 pub fn Frame(props: &FrameProps) -> Html {
     let ui = use_ui();
     let pending: Pending = use_context().unwrap_or_default();
-    let node = use_node_ref();
-    {
-        let node = node.clone();
-        use_effect_with((), move |()| {
-            let opener = browser::focused();
-            let dialog = node.cast::<HtmlDialogElement>();
-            if let Some(dialog) = &dialog {
-                let _ = dialog.show_modal();
-            }
-            // Restore the focus. The browser does so only if the dialog closes on its own.
-            move || {
-                if let Some(dialog) = dialog.filter(|dialog| dialog.open()) {
-                    dialog.close();
-                }
-                if let Some((opener, _)) = opener {
-                    let _ = opener.focus();
-                }
-            }
-        });
-    }
+    let node = use_modal();
     let equivalent = use_state_eq(|| None);
     let update_equivalent = {
         let node = node.clone();
@@ -106,14 +87,7 @@ pub fn Frame(props: &FrameProps) -> Html {
         let update = update_equivalent.clone();
         move || update.emit(())
     });
-    let close = {
-        let ui = ui.clone();
-        Callback::from(move |_: MouseEvent| ui.send(Msg::SetDialog(None)))
-    };
-    let onclose = {
-        let ui = ui.clone();
-        Callback::from(move |_: Event| ui.send(Msg::SetDialog(None)))
-    };
+    let onclose = ui.on_send(Msg::SetDialog(None));
     let onsubmit = {
         let ui = ui.clone();
         let onsubmit = props.onsubmit.clone();
@@ -136,6 +110,11 @@ pub fn Frame(props: &FrameProps) -> Html {
     });
     let error = pending.command.as_ref().and_then(|command| command.error.clone());
     let is_pending = pending.command.is_some() && error.is_none();
+    let waits_for_clock = is_pending && pending.paused;
+    let close_label = if props.action.is_some() && !is_pending { "Cancel" } else { "Close" };
+    let submit_class = classes!("button", if props.danger { "danger" } else { "primary" });
+    let close = ui.on_send(Msg::SetDialog(None));
+    let play = ui.on_command(Action::Clock(ClockAction::Resume));
     // Without a form, focus the title. Focusing the close button would scroll a long text to its end.
     let autofocus = props.action.is_none();
     html! {
@@ -144,24 +123,54 @@ pub fn Frame(props: &FrameProps) -> Html {
                 <header><h2 tabindex={autofocus.then_some("-1")} {autofocus}>{ props.title.clone() }</h2></header>
                 { props.children.clone() }
                 if let Some(command) = (*equivalent).clone() {
-                    <div class="commands"><span class="small muted">{ "With Kafka's tools" }</span><CommandButton {command} /></div>
+                    <div class="commands">
+                        <span class="small muted">{ "With Kafka's tools" }</span><CommandButton {command} />
+                    </div>
                 }
                 if let Some(error) = error {
                     <p class="form-error" role="alert">{ error }</p>
-                } else if is_pending && pending.paused {
-                    <p class="small muted" role="status">{ "The request is sent, but the cluster is paused. It will respond when you press Play." }</p>
+                } else if waits_for_clock {
+                    <p class="small muted" role="status">
+                        { "The request is sent, but the cluster is paused. It will respond when you press Play." }
+                    </p>
                 }
                 <footer>
-                    <button type="button" class="button" onclick={close}>{ if props.action.is_some() && !is_pending { "Cancel" } else { "Close" } }</button>
-                    if is_pending && pending.paused {
-                        <button type="button" class="button primary" onclick={ui.on_command(Action::Clock(ClockAction::Resume))}>{ "Play" }</button>
+                    <button type="button" class="button" onclick={close}>{ close_label }</button>
+                    if waits_for_clock {
+                        <button type="button" class="button primary" onclick={play}>{ "Play" }</button>
                     } else if let Some(action) = &props.action {
-                        <button type="submit" disabled={is_pending} class={classes!("button", if props.danger { "danger" } else { "primary" })}>{ action.clone() }</button>
+                        <button type="submit" disabled={is_pending} class={submit_class}>{ action.clone() }</button>
                     }
                 </footer>
             </form>
         </dialog>
     }
+}
+
+/// Keeps the `<dialog>` with the returned reference open while the component is mounted.
+#[hook]
+fn use_modal() -> NodeRef {
+    let node = use_node_ref();
+    {
+        let node = node.clone();
+        use_effect_with((), move |()| {
+            let opener = browser::focused();
+            let dialog = node.cast::<HtmlDialogElement>();
+            if let Some(dialog) = &dialog {
+                let _ = dialog.show_modal();
+            }
+            // Restore the focus. The browser does so only if the dialog closes on its own.
+            move || {
+                if let Some(dialog) = dialog.filter(|dialog| dialog.open()) {
+                    dialog.close();
+                }
+                if let Some((opener, _)) = opener {
+                    let _ = opener.focus();
+                }
+            }
+        });
+    }
+    node
 }
 
 #[derive(PartialEq, Properties)]
@@ -195,8 +204,9 @@ pub fn Input(props: &InputProps) -> Html {
         })
     };
     html! {
-        <input type={props.kind} name={props.name} required={props.placeholder.is_none()} autocomplete="off" min={props.min} max={props.max.clone()}
-            step={props.step} list={props.list} placeholder={props.placeholder} value={(*value).clone()} {oninput} />
+        <input type={props.kind} name={props.name} required={props.placeholder.is_none()} autocomplete="off"
+            min={props.min} max={props.max.clone()} step={props.step} list={props.list} placeholder={props.placeholder}
+            value={(*value).clone()} {oninput} />
     }
 }
 
@@ -206,7 +216,9 @@ pub fn more_settings(fields: Html) -> Html {
 }
 
 pub fn folded_settings(open: bool, fields: Html) -> Html {
-    html! { <details class="more-settings" {open}><summary>{ "More settings" }</summary><div>{ fields }</div></details> }
+    html! {
+        <details class="more-settings" {open}><summary>{ "More settings" }</summary><div>{ fields }</div></details>
+    }
 }
 
 #[derive(PartialEq, Properties)]

@@ -21,12 +21,19 @@ pub fn Help() -> Html {
     ];
     html! {
         <Frame title="A Kafka cluster in this tab" wide=true>
-            <p>{ "Kafka brokers run in this tab and store their data in this browser. Producers and consumers send them real \
-                  Kafka requests. The list at the bottom shows each request, down to its bytes." }</p>
-            <p>{ "Kill a broker to see how the others take over. With the default settings, no acknowledged record is lost. \
-                  The time bar rewinds to any point in time. You can inspect the cluster there, or change something and compare." }</p>
-            <p>{ "Click a batch, request, client or partition for details. The cluster stops when you close this tab and \
-                  continues when you open it again." }</p>
+            <p>
+                { "Kafka brokers run in this tab and store their data in this browser. Producers and consumers send \
+                   them real Kafka requests. The list at the bottom shows each request, down to its bytes." }
+            </p>
+            <p>
+                { "Kill a broker to see how the others take over. With the default settings, no acknowledged record \
+                   is lost. The time bar rewinds to any point in time. You can inspect the cluster there, or change \
+                   something and compare." }
+            </p>
+            <p>
+                { "Click a batch, request, client or partition for details. The cluster stops when you close this \
+                   tab and continues when you open it again." }
+            </p>
             <Legend />
             <dl class="keys">
                 { for keys.iter().map(|(key, action)| html! { <><dt><kbd>{ *key }</kbd></dt><dd>{ *action }</dd></> }) }

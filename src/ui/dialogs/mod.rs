@@ -47,7 +47,10 @@ pub fn dialogs(app: &App) -> Html {
             html! { <TopicNeeded title="No topics yet" text="Create a topic first." /> }
         }
         Dialog::NewProcessor if topics.len() == 1 => {
-            html! { <TopicNeeded title="A second topic is needed" text="A processor reads one topic and writes to another. Create the other one first." /> }
+            html! {
+                <TopicNeeded title="A second topic is needed"
+                    text="A processor reads one topic and writes to another. Create the other one first." />
+            }
         }
         Dialog::NewTopic => {
             html! { <NewTopic configs={app.defaults.clone()} brokers={app.screen.brokers().count()} /> }
@@ -93,14 +96,16 @@ pub fn dialogs(app: &App) -> Html {
         Dialog::Send { topic } => {
             html! { <SendRecord {topics} topic={topic.clone()} topic_details={app.screen.topics.clone()} /> }
         }
-        Dialog::DeleteTopic { topic } => html! {
-            <Confirm title={format!("Delete topic {topic}?")}
-                text="This deletes all its records. If a producer still sends to this topic, the broker creates it again."
-                action="Delete" command={Command::from(Action::Admin(AdminAction::DeleteTopic { name: topic.to_string() }))} />
-        },
+        Dialog::DeleteTopic { topic } => {
+            let text =
+                "This deletes all its records. If a producer still sends to this topic, the broker creates it again.";
+            let command = Command::from(Action::Admin(AdminAction::DeleteTopic { name: topic.to_string() }));
+            html! { <Confirm title={format!("Delete topic {topic}?")} {text} action="Delete" {command} /> }
+        }
         Dialog::Reset => html! {
-            <Confirm title="Reset the cluster?" text="This deletes all topics, records, groups and clients, and starts a new cluster."
-                action="Reset" command={Command::Reset} />
+            <Confirm title="Reset the cluster?"
+                text="This deletes all topics, records, groups and clients, and starts a new cluster." action="Reset"
+                command={Command::Reset} />
         },
         Dialog::AssignRacks => {
             html! { <AssignRacks brokers={app.screen.brokers().map(|broker| broker.id).collect::<Vec<_>>()} /> }

@@ -10,6 +10,7 @@ use yew::prelude::*;
 
 use super::frame::{Form, Frame, Input, OnSubmit, more_settings};
 use super::use_preset;
+use crate::ui::elements::{name_option, on_toggle};
 
 #[derive(PartialEq, Properties)]
 pub struct SendProps {
@@ -36,23 +37,20 @@ pub fn SendRecord(props: &SendProps) -> Html {
         props.topic.as_ref().or(preset).or(props.topics.first()).cloned()
     });
     let is_tombstone = use_state(|| initial.value.is_none());
-    let toggle_tombstone = {
-        let is_tombstone = is_tombstone.clone();
-        Callback::from(move |_| is_tombstone.set(!*is_tombstone))
-    };
     let onchange = {
         let selected = selected.clone();
         Callback::from(move |topic| selected.set(Some(topic)))
     };
     let topic = props.topic_details.iter().find(|topic| Some(&topic.name) == selected.as_ref());
-    let partitions = topic.map_or(0, |topic| topic.partitions.len());
+    let last_partition = topic.map_or(0, |topic| topic.partitions.len().saturating_sub(1));
+    let partition = initial.partition.map(|partition| partition.to_string()).unwrap_or_default();
     html! {
         <Frame title="Send a record" action="Send" {onsubmit}>
             <div class="pair">
                 <TopicField topics={props.topics.clone()} selected={(*selected).clone()} {onchange} />
                 <label class="field"><span>{ "Partition" }</span>
-                    <Input kind="number" name="partition" min="0" max={AttrValue::from(partitions.saturating_sub(1).to_string())} placeholder="automatic"
-                        value={initial.partition.map(|partition| partition.to_string()).unwrap_or_default()} />
+                    <Input kind="number" name="partition" min="0" max={last_partition.to_string()}
+                        placeholder="automatic" value={partition} />
                 </label>
             </div>
             <label class="field"><span>{ "Key" }</span>
@@ -61,7 +59,10 @@ pub fn SendRecord(props: &SendProps) -> Html {
             <label class="field"><span>{ "Value" }</span>
                 <textarea name="value" disabled={*is_tombstone} defaultvalue={initial.value.unwrap_or_default()} />
             </label>
-            <label class="group small"><input type="checkbox" name="tombstone" checked={*is_tombstone} onchange={toggle_tombstone} />{ "No value (tombstone)" }</label>
+            <label class="group small">
+                <input type="checkbox" name="tombstone" checked={*is_tombstone} onchange={on_toggle(&is_tombstone)} />
+                { "No value (tombstone)" }
+            </label>
             { more_settings(html! {
                 <label class="field"><span>{ "Headers" }</span>
                     <textarea name="headers" rows="2" placeholder="trace-id: 42" />
@@ -116,9 +117,7 @@ pub fn TopicField(props: &TopicFieldProps) -> Html {
     html! {
         <label class="field"><span>{ props.label }</span>
             <select name={props.name} required=true {onchange}>
-                { for props.topics.iter().map(|topic| html! {
-                    <option key={&**topic} value={topic.to_string()} selected={selected == Some(topic)}>{ topic.clone() }</option>
-                }) }
+                { for props.topics.iter().map(|topic| name_option(topic, selected == Some(topic))) }
             </select>
         </label>
     }
@@ -160,8 +159,8 @@ pub fn DeleteRecords(props: &DeleteRecordsProps) -> Html {
             <label class="field"><span>{ "Delete before offset" }</span>
                 <input type="number" name="offset" required=true value={offset.to_string()} oninput={oninput.clone()} />
             </label>
-            <input type="range" aria-label="Delete before offset" min={partition.log_start.to_string()} max={partition.high_watermark.to_string()}
-                value={offset.to_string()} {oninput} />
+            <input type="range" aria-label="Delete before offset" min={partition.log_start.to_string()}
+                max={partition.high_watermark.to_string()} value={offset.to_string()} {oninput} />
             <p class="ends-of-range small muted">
                 <span>{ format!("log start {}", text::format_number(partition.log_start)) }</span>
                 <span>{ format!("high watermark {}", text::format_number(partition.high_watermark)) }</span>

@@ -35,47 +35,57 @@ pub fn ShareDialog(props: &ShareProps) -> Html {
             }
             if let Some(share) = &props.share {
                 <h3>{ "This run" }</h3>
-                { run(share) }
+                { match &share.run {
+                    Ok(recording) => recorded_run(recording),
+                    Err(reason) => unrecorded_run(share, reason),
+                } }
                 <h3>{ "A new cluster like this one" }</h3>
                 <p>
-                    { "It has the same topics, clients and faults, but no records, history, broker configs or quotas. " }
+                    { "It has the same topics, clients and faults, but no records, history, broker configs or \
+                       quotas. " }
                     { "Its replicas may be on other brokers, so a fault can have another effect." }
                 </p>
                 { link("Link to a new cluster", &Route::shared(share.brokers, &share.script)) }
-                <label class="field"><span>{ "Open a run from a file" }</span><input type="file" accept=".shore-run" onchange={open_file} /></label>
+                <label class="field">
+                    <span>{ "Open a run from a file" }</span>
+                    <input type="file" accept=".shore-run" onchange={open_file} />
+                </label>
             }
         </Frame>
     }
 }
 
-fn run(share: &Share) -> Html {
-    match &share.run {
-        Ok(recording) => {
-            let bytes = recording.clone();
-            html! {
-                <>
-                    <p>{ "It replays everything that has happened, with the same leaders and records, and opens at this point in time. \
-                        It contains the records that you and your programs have sent, and all that you have typed in a terminal." }</p>
-                    if recording.len() <= MAX_LINK_BYTES {
-                        { link("Link to this run", &Route::run(recording)) }
-                        { embed_code("HTML that embeds this run", &Route::run(recording)) }
-                    } else {
-                        <div class="group">
-                            <button type="button" class="button primary" onclick={Callback::from(move |_| browser::download("run.shore-run", &bytes))}>
-                                { "Save as a file" }
-                            </button>
-                            <span class="muted">{ format!("With {}, it is too long for a link.", text::size(recording.len() as u64)) }</span>
-                        </div>
-                    }
-                </>
+fn recorded_run(recording: &Rc<[u8]>) -> Html {
+    let size = text::size(recording.len() as u64);
+    let bytes = recording.clone();
+    let save = Callback::from(move |_| browser::download("run.shore-run", &bytes));
+    html! {
+        <>
+            <p>
+                { "It replays everything that has happened, with the same leaders and records, and opens at this \
+                   point in time. It contains the records that you and your programs have sent, and all that you \
+                   have typed in a terminal." }
+            </p>
+            if recording.len() <= MAX_LINK_BYTES {
+                { link("Link to this run", &Route::run(recording)) }
+                { embed_code("HTML that embeds this run", &Route::run(recording)) }
+            } else {
+                <div class="group">
+                    <button type="button" class="button primary" onclick={save}>{ "Save as a file" }</button>
+                    <span class="muted">{ format!("With {size}, it is too long for a link.") }</span>
+                </div>
             }
-        }
-        Err(reason) => html! {
-            <>
-                <p>{ format!("This run cannot be replayed, because {reason}. A new run with the same setup can be.") }</p>
-                <p><Link<Route> classes="button" to={Route::shared(share.brokers, &share.script)}>{ "Start a new run from a seed" }</Link<Route>></p>
-            </>
-        },
+        </>
+    }
+}
+
+fn unrecorded_run(share: &Share, reason: &str) -> Html {
+    let new_run = Route::shared(share.brokers, &share.script);
+    html! {
+        <>
+            <p>{ format!("This run cannot be replayed, because {reason}. A new run with the same setup can be.") }</p>
+            <p><Link<Route> classes="button" to={new_run}>{ "Start a new run from a seed" }</Link<Route>></p>
+        </>
     }
 }
 

@@ -82,7 +82,8 @@ pub fn NewTopic(props: &NewTopicProps) -> Html {
         <Frame title="New topic" action="Create" wide=true {onsubmit}>
             <div class="name-and-numbers">
                 <label class="field"><span>{ "Name" }</span>
-                    <input type="text" name="name" required=true autocomplete="off" spellcheck="false" placeholder="payments" value={(*name).clone()} oninput={set_name}
+                    <input type="text" name="name" required=true autocomplete="off" spellcheck="false"
+                        placeholder="payments" value={(*name).clone()} oninput={set_name}
                         aria-invalid={is_invalid.to_string()} aria-describedby="topic-name-rule" />
                 </label>
                 <label class="field"><span>{ "Partitions" }</span>
@@ -96,7 +97,11 @@ pub fn NewTopic(props: &NewTopicProps) -> Html {
                 { "A name has up to 249 ASCII letters, digits, dots, underscores and hyphens." }
             </p>
             <label class="field"><span>{ "Preset" }</span>
-                <select onchange={apply_preset}>{ for PRESETS.iter().enumerate().map(|(index, (name, _))| html! { <option selected={index == 0}>{ *name }</option> }) }</select>
+                <select onchange={apply_preset}>
+                    { for PRESETS.iter().enumerate().map(|(index, (name, _))| html! {
+                        <option selected={index == 0}>{ *name }</option>
+                    }) }
+                </select>
             </label>
             <ConfigRows configs={props.configs.clone()} rows={(*overrides).clone()} {onchange} />
         </Frame>
@@ -188,7 +193,9 @@ pub fn AddPartitions(props: &PartitionsProps) -> Html {
                 <Input kind="number" name="total" value={(props.current + 1).to_string()} />
                 <small>{ format!("Now {}. Partitions cannot be removed.", props.current) }</small>
             </label>
-            <p class="small muted">{ "New records may go to another partition than older records with the same key." }</p>
+            <p class="small muted">
+                { "New records may go to another partition than older records with the same key." }
+            </p>
         </Frame>
     }
 }
@@ -221,26 +228,35 @@ pub fn Reassign(props: &ReassignProps) -> Html {
             let others = replicas.iter().copied().filter(|other| *other != broker);
             replicas.set(others.chain((!checked).then_some(broker)).collect());
         });
-        html! { <label key={broker}><input type="checkbox" {checked} {onchange} />{ format!("Broker {broker}") }</label> }
+        html! {
+            <label key={broker}><input type="checkbox" {checked} {onchange} />{ format!("Broker {broker}") }</label>
+        }
     };
     let prefer = {
         let replicas = replicas.clone();
         Callback::from(move |event: Event| {
             let first = event.target_unchecked_into::<HtmlSelectElement>().value().parse().ok();
-            replicas
-                .set(first.into_iter().chain(replicas.iter().copied().filter(|other| Some(*other) != first)).collect());
+            let others = replicas.iter().copied().filter(|other| Some(*other) != first);
+            replicas.set(first.into_iter().chain(others).collect());
         })
     };
     html! {
         <Frame title={format!("Reassign {}-{}", props.topic, props.partition)} action="Reassign" {onsubmit}>
-            <fieldset class="faults"><legend>{ "Replicas" }</legend><>{ for props.brokers.iter().map(checkbox) }</></fieldset>
+            <fieldset class="faults">
+                <legend>{ "Replicas" }</legend><>{ for props.brokers.iter().map(checkbox) }</>
+            </fieldset>
             <label class="field"><span>{ "Preferred leader" }</span>
                 <select required=true onchange={prefer}>
                     { for replicas.iter().enumerate().map(|(index, broker)| html! {
-                        <option key={*broker} value={broker.to_string()} selected={index == 0}>{ format!("Broker {broker}") }</option>
+                        <option key={*broker} value={broker.to_string()} selected={index == 0}>
+                            { format!("Broker {broker}") }
+                        </option>
                     }) }
                 </select>
-                <small>{ "New replicas copy the log before the old ones are removed. The leader only changes if it is removed, or with an election." }</small>
+                <small>
+                    { "New replicas copy the log before the old ones are removed. The leader only changes if it is \
+                       removed, or with an election." }
+                </small>
             </label>
         </Frame>
     }

@@ -35,7 +35,8 @@ pub fn RunUntil(props: &UntilProps) -> Html {
                 </select>
             </label>
             <label class="field"><span>{ "Condition" }</span>
-                <input type="text" class="mono" name="condition" required=true autocomplete="off" value={(*condition).clone()} {oninput} />
+                <input type="text" class="mono" name="condition" required=true autocomplete="off"
+                    value={(*condition).clone()} {oninput} />
                 <small>{ "You can change the numbers, and join several conditions with commas." }</small>
             </label>
         </Frame>

@@ -27,8 +27,10 @@ pub fn EventList(props: &EventListProps) -> Html {
     let (rows, onscroll) = use_row_count(&scroll);
     let linked = props.events.iter().position(|event| Some(event.id) == props.linked);
     let rows = rows.max(linked.map_or(0, |index| index + 1));
+    let empty_text = if props.has_events { "No events match the filter" } else { "No events yet" };
     html! {
-        <div class="drawer-list" id="drawer-list" ref={scroll} {onscroll} tabindex="0" role="tabpanel" aria-label="Events, newest first">
+        <div class="drawer-list" id="drawer-list" ref={scroll} {onscroll} tabindex="0" role="tabpanel"
+            aria-label="Events, newest first">
             <table class="log events">
                 <thead>
                     <tr>
@@ -45,7 +47,7 @@ pub fn EventList(props: &EventListProps) -> Html {
                 </tbody>
             </table>
             if props.events.is_empty() {
-                <p class="empty-list">{ if props.has_events { "No events match the filter" } else { "No events yet" } }</p>
+                <p class="empty-list">{ empty_text }</p>
             }
         </div>
     }
@@ -86,8 +88,9 @@ fn EventRow(props: &EventRowProps) -> Html {
         _ => None,
     };
     let show_records = outcome.map(|outcome| Msg::ShowRecords { outcome, topic: selection.topic().cloned() });
+    let class = classes!(is_loss.then_some("loss"), props.is_linked.then_some("selected"));
     html! {
-        <tr class={classes!(is_loss.then_some("loss"), props.is_linked.then_some("selected"))} onclick={ui.on_select(selection)}>
+        <tr {class} onclick={ui.on_select(selection)}>
             <td class="mono muted">{ text::clock(event.at_micros) }</td>
             <td>
                 <button ref={button}>

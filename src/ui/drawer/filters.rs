@@ -10,78 +10,98 @@ use yew::prelude::*;
 
 use super::HeadProps;
 use crate::ui::context::Ui;
+use crate::ui::elements::name_option;
 
 pub(super) fn of_tab(ui: &Ui, props: &HeadProps) -> Html {
-    let filter = &props.filter;
-    let chip = |label: &str, swatch: Option<&str>, is_pressed: bool, changed: Filter| {
-        let ui = ui.clone();
-        html! {
-            <button class="chip" aria-pressed={is_pressed.to_string()} onclick={Callback::from(move |_| ui.send(Msg::SetFilter(changed.clone())))}>
-                if let Some(swatch) = swatch {
-                    <i class={format!("swatch kind-{swatch}")}></i>
-                }
-                { label.to_owned() }
-            </button>
-        }
-    };
-    let freeze = || chip("Freeze", None, filter.is_frozen, Filter { is_frozen: !filter.is_frozen, ..filter.clone() });
     match props.tab {
         Tab::Events | Tab::Requests if ui.guide.is_limited => Html::default(),
-        Tab::Records => {
-            // The normal state is quiet: a filter appears with its first record.
-            let is_shown = |outcome: &OutcomeFilter| {
-                *outcome == OutcomeFilter::All || *outcome == filter.outcome || outcome.count(&props.counts) > 0
-            };
-            let outcome = |outcome: OutcomeFilter| {
-                let label = format!("{} {}", outcome.label(), text::format_number(outcome.count(&props.counts)));
-                chip(&label, None, outcome == filter.outcome, Filter { outcome, ..filter.clone() })
-            };
-            html! {
-                <>
-                    { (!ui.guide.is_limited).then(|| topic_choice(ui, props)) }
-                    <div class="group choices">{ for OutcomeFilter::ALL.into_iter().filter(is_shown).map(outcome) }</div>
-                    { search(ui, filter, "Key or value", "Find a key or value") }
-                    { freeze() }
-                </>
-            }
-        }
-        Tab::Events => {
-            let category = |category: EventCategory| {
-                let is_chosen = filter.category == Some(category);
-                let changed = Filter { category: (!is_chosen).then_some(category), ..filter.clone() };
-                chip(category.label(), Some(category.slug()), is_chosen, changed)
-            };
-            html! {
-                <>
-                    <div class="group choices">{ for EventCategory::ALL.map(category) }</div>
-                    { search(ui, filter, "Find", "Find in events") }
-                </>
-            }
-        }
-        Tab::Metrics => {
-            let link = ui.link.clone();
-            let query = filter.metrics_query();
-            let save = Callback::from(move |_| {
-                link.query(Query::MetricsFile(query.clone()));
-            });
-            html! {
-                <>
-                    { topic_choice(ui, props) }
-                    { range_choice(ui, filter) }
-                    <button class="button slim save" onclick={save}>{ "Save as CSV" }</button>
-                </>
-            }
-        }
-        Tab::Requests => html! {
-            <>
-                <>{ for RequestKind::ALL.map(|kind| chip(kind.label(), Some(kind.slug()), filter.shows(kind), filter.toggled(kind))) }</>
-                { chip("Empty fetches and heartbeats", None, filter.shows_routine, Filter { shows_routine: !filter.shows_routine, ..filter.clone() }) }
-                { chip("Between nodes", None, filter.shows_node_requests, Filter { shows_node_requests: !filter.shows_node_requests, ..filter.clone() }) }
-                { search(ui, filter, "Find", "Find in requests") }
-                { freeze() }
-            </>
-        },
+        Tab::Records => record_filters(ui, props),
+        Tab::Events => event_filters(ui, &props.filter),
+        Tab::Metrics => metric_filters(ui, props),
+        Tab::Requests => request_filters(ui, &props.filter),
         Tab::Terminal | Tab::Code => Html::default(),
+    }
+}
+
+fn record_filters(ui: &Ui, props: &HeadProps) -> Html {
+    let filter = &props.filter;
+    // The normal state is quiet: a filter appears with its first record.
+    let is_shown = |outcome: &OutcomeFilter| {
+        *outcome == OutcomeFilter::All || *outcome == filter.outcome || outcome.count(&props.counts) > 0
+    };
+    let outcome_chip = |outcome: OutcomeFilter| {
+        let label = format!("{} {}", outcome.label(), text::format_number(outcome.count(&props.counts)));
+        chip(ui, &label, None, outcome == filter.outcome, Filter { outcome, ..filter.clone() })
+    };
+    html! {
+        <>
+            { (!ui.guide.is_limited).then(|| topic_choice(ui, props)) }
+            <div class="group choices">{ for OutcomeFilter::ALL.into_iter().filter(is_shown).map(outcome_chip) }</div>
+            { search(ui, filter, "Key or value", "Find a key or value") }
+            { freeze_chip(ui, filter) }
+        </>
+    }
+}
+
+fn event_filters(ui: &Ui, filter: &Filter) -> Html {
+    let category = |category: EventCategory| {
+        let is_chosen = filter.category == Some(category);
+        let changed = Filter { category: (!is_chosen).then_some(category), ..filter.clone() };
+        chip(ui, category.label(), Some(category.slug()), is_chosen, changed)
+    };
+    html! {
+        <>
+            <div class="group choices">{ for EventCategory::ALL.map(category) }</div>
+            { search(ui, filter, "Find", "Find in events") }
+        </>
+    }
+}
+
+fn metric_filters(ui: &Ui, props: &HeadProps) -> Html {
+    let filter = &props.filter;
+    let link = ui.link.clone();
+    let query = filter.metrics_query();
+    let save = Callback::from(move |_| {
+        link.query(Query::MetricsFile(query.clone()));
+    });
+    html! {
+        <>
+            { topic_choice(ui, props) }
+            { range_choice(ui, filter) }
+            <button class="button slim save" onclick={save}>{ "Save as CSV" }</button>
+        </>
+    }
+}
+
+fn request_filters(ui: &Ui, filter: &Filter) -> Html {
+    let kind_chip =
+        |kind: RequestKind| chip(ui, kind.label(), Some(kind.slug()), filter.shows(kind), filter.toggled(kind));
+    let routine_toggled = Filter { shows_routine: !filter.shows_routine, ..filter.clone() };
+    let nodes_toggled = Filter { shows_node_requests: !filter.shows_node_requests, ..filter.clone() };
+    html! {
+        <>
+            <>{ for RequestKind::ALL.map(kind_chip) }</>
+            { chip(ui, "Empty fetches and heartbeats", None, filter.shows_routine, routine_toggled) }
+            { chip(ui, "Between nodes", None, filter.shows_node_requests, nodes_toggled) }
+            { search(ui, filter, "Find", "Find in requests") }
+            { freeze_chip(ui, filter) }
+        </>
+    }
+}
+
+fn freeze_chip(ui: &Ui, filter: &Filter) -> Html {
+    chip(ui, "Freeze", None, filter.is_frozen, Filter { is_frozen: !filter.is_frozen, ..filter.clone() })
+}
+
+/// A toggle button. A click replaces the filter with `changed`.
+fn chip(ui: &Ui, label: &str, swatch: Option<&str>, is_pressed: bool, changed: Filter) -> Html {
+    html! {
+        <button class="chip" aria-pressed={is_pressed.to_string()} onclick={ui.on_send(Msg::SetFilter(changed))}>
+            if let Some(swatch) = swatch {
+                <i class={format!("swatch kind-{swatch}")}></i>
+            }
+            { label.to_owned() }
+        </button>
     }
 }
 
@@ -122,12 +142,11 @@ fn topic_choice(ui: &Ui, props: &HeadProps) -> Html {
     });
     // The ledger remembers the records of a deleted topic.
     let deleted = chosen.iter().filter(|topic| !props.topics.contains(topic));
+    let topics = props.topics.iter().chain(deleted);
     html! {
         <select aria-label="Shown topic" {onchange}>
             <option value="" selected={chosen.is_none()}>{ "All topics" }</option>
-            <>{ for props.topics.iter().chain(deleted).map(|topic| html! {
-                <option key={&**topic} value={topic.to_string()} selected={chosen.as_ref() == Some(topic)}>{ topic.clone() }</option>
-            }) }</>
+            <>{ for topics.map(|topic| name_option(topic, chosen.as_ref() == Some(topic))) }</>
         </select>
     }
 }

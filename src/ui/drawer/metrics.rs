@@ -75,12 +75,14 @@ pub fn MetricCharts(props: &MetricsProps) -> Html {
     let right = percent(charts.start_micros(charts.point_count()));
     let placement: AttrValue = format!("--left:{left:.2}%;--width:{:.2}%", right - left).into();
     let at = |micros: u64| format!("left:{:.2}%", percent(micros));
+    let ticks = (0..=TICKS).map(|tick| begin + length * tick / TICKS);
+    let shown_charts = (0..charts.charts.len()).filter(|&index| guide.shows_chart(&charts.charts[index].name));
     html! {
         <div class="drawer-list" id="drawer-list" tabindex="0" role="tabpanel" aria-label="Metrics">
             <div class="charts" style={placement} {onmousemove} {onmouseleave} {onclick}>
                 <div class="chart-axis">
                     <div aria-hidden="true">
-                        <>{ for (0..=TICKS).map(|tick| begin + length * tick / TICKS).map(|micros| html! {
+                        <>{ for ticks.map(|micros| html! {
                             <span style={at(micros)}>{ text::clock_in_seconds(micros) }</span>
                         }) }</>
                         if let Some(micros) = cursor {
@@ -89,9 +91,11 @@ pub fn MetricCharts(props: &MetricsProps) -> Html {
                     </div>
                     <p>{ format!("Values at {}", text::clock_in_seconds(charts.start_micros(point))) }</p>
                 </div>
-                <>{ for (0..charts.charts.len()).filter(|&index| guide.shows_chart(&charts.charts[index].name)).map(|index| html! { <ChartRow charts={charts.clone()} {index} {point} /> }) }</>
+                <>{ for shown_charts.map(|index| html! { <ChartRow charts={charts.clone()} {index} {point} /> }) }</>
                 <div class="chart-rules" ref={overlay} aria-hidden="true">
-                    <>{ for history.marks.iter().map(|mark| html! { <i class={format!("kind-{}", mark.kind)} style={at(mark.at_micros)}></i> }) }</>
+                    <>{ for history.marks.iter().map(|mark| html! {
+                        <i class={format!("kind-{}", mark.kind)} style={at(mark.at_micros)}></i>
+                    }) }</>
                     if let Some(micros) = cursor {
                         <i class="cursor" style={at(micros)}></i>
                     }
@@ -115,6 +119,7 @@ fn ChartRow(props: &ChartProps) -> Html {
     let axis = chart.axis();
     let style = |index: usize| format!("series-{}", index % STYLES);
     let value = |series: &Series| series.points.get(props.point).copied().flatten();
+    let format = |value: Option<f32>| value.map_or("none".into(), |value| chart.format(value));
     html! {
         <section class="chart" data-anchor={format!("chart:{}", chart.name)} aria-label={chart.title.to_string()}>
             <div><h3>{ chart.title.clone() }</h3><p class="small muted">{ chart.subtitle.clone() }</p></div>
@@ -123,15 +128,17 @@ fn ChartRow(props: &ChartProps) -> Html {
                 <small class="bottom">{ chart.format(axis.0) }</small>
                 <div>
                     <svg viewBox={format!("0 0 {} 100", props.charts.point_count().max(1))} preserveAspectRatio="none">
-                        { for chart.series.iter().enumerate().map(|(index, series)| html! { <path class={style(index)} d={line(chart, axis, series)} /> }) }
+                        { for chart.series.iter().enumerate().map(|(index, series)| html! {
+                            <path class={style(index)} d={line(chart, axis, series)} />
+                        }) }
                     </svg>
                 </div>
             </div>
             <ul class="chart-values">
                 { for chart.series.iter().enumerate().map(|(index, series)| html! {
                     <li class={style(index)}>
-                        <span>{ series.name.clone() }</span>{ " " }<b>{ value(series).map_or("none".into(), |value| chart.format(value)) }</b>
-                        <small>{ format!("peak {}", series.peak().map_or("none".into(), |peak| chart.format(peak))) }</small>
+                        <span>{ series.name.clone() }</span>{ " " }<b>{ format(value(series)) }</b>
+                        <small>{ format!("peak {}", format(series.peak())) }</small>
                     </li>
                 }) }
             </ul>

@@ -23,8 +23,9 @@ use self::metrics::MetricCharts;
 use self::records::SentList;
 use self::requests::RequestList;
 use self::terminal::TerminalPanes;
-use super::context::use_ui;
-use super::icons::icon;
+use super::context::{Ui, use_ui};
+use super::elements::tabindex;
+use super::icons::{self, icon};
 use super::measure::use_size;
 
 /// Older requests are not listed. The filter still finds them.
@@ -43,45 +44,52 @@ const TABS: [(Tab, &str); 6] = [
 ];
 
 pub fn drawer(app: &App, lesson: Option<AttrValue>, welcome: Html) -> Html {
+    let topics: Vec<_> =
+        app.screen.topics.iter().filter(|topic| !topic.internal).map(|topic| topic.name.clone()).collect();
+    let counts = app.sent.as_ref().filter(|_| app.tab == Tab::Records).map(|page| page.counts).unwrap_or_default();
+    let shows_code = app.tab == Tab::Code && !app.is_drawer_closed;
+    let class = classes!("drawer", shows_code.then_some("with-code"));
+    html! {
+        <section {class} aria-label="Records, events, metrics, requests, terminal and code">
+            <DrawerHead filter={app.filter.clone()} tab={app.tab} lesson={lesson.zip(app.lesson.clone())} {topics}
+                {counts} is_closed={app.is_drawer_closed} />
+            { tab_content(app) }
+            { welcome }
+        </section>
+    }
+}
+
+fn tab_content(app: &App) -> Html {
     let (selected_request, selected_record) = match app.selection {
         Some(Selection::Exchange { id }) => (Some(id), None),
         Some(Selection::Sent { id }) => (None, Some(id)),
         _ => (None, None),
     };
-    let topics: Vec<_> =
-        app.screen.topics.iter().filter(|topic| !topic.internal).map(|topic| topic.name.clone()).collect();
-    let counts = app.sent.as_ref().filter(|_| app.tab == Tab::Records).map(|page| page.counts).unwrap_or_default();
-    html! {
-        <section class={classes!("drawer", (app.tab == Tab::Code && !app.is_drawer_closed).then_some("with-code"))} aria-label="Records, events, metrics, requests, terminal and code">
-            <DrawerHead filter={app.filter.clone()} tab={app.tab} lesson={lesson.zip(app.lesson.clone())} {topics} {counts}
-                is_closed={app.is_drawer_closed} />
-            { match app.tab {
-                _ if app.is_drawer_closed => Html::default(),
-                Tab::Records => html! {
-                    <SentList page={app.sent.clone()} filter={app.filter.clone()} selected={selected_record}
-                        refresh={app.refresh_key(RECORDS_REFRESH_MILLIS)} />
-                },
-                Tab::Events => html! {
-                    <EventList events={app.filtered_events().cloned().collect::<Vec<_>>()} has_events={!app.events.is_empty()}
-                        linked={app.linked_event} />
-                },
-                Tab::Metrics => html! {
-                    <MetricCharts charts={app.charts.clone()} query={app.filter.metrics_query()}
-                        history={app.screen.history.clone()}
-                        shown_micros={(!app.screen.history.is_live).then_some(app.screen.clock.now_micros)}
-                        refresh={app.refresh_key(METRICS_REFRESH_MILLIS)} />
-                },
-                Tab::Requests => html! {
-                    <RequestList requests={app.filtered_log().take(MAX_REQUESTS).cloned().collect::<Vec<_>>()}
-                        has_requests={!app.log.is_empty()} selected={selected_request} />
-                },
-                Tab::Terminal => html! {
-                    <TerminalPanes terminals={app.terminals.clone()} views={app.screen.terminals.clone()} is_paused={app.screen.clock.paused} />
-                },
-                Tab::Code => Html::default(),
-            } }
-            { welcome }
-        </section>
+    match app.tab {
+        _ if app.is_drawer_closed => Html::default(),
+        Tab::Records => html! {
+            <SentList page={app.sent.clone()} filter={app.filter.clone()} selected={selected_record}
+                refresh={app.refresh_key(RECORDS_REFRESH_MILLIS)} />
+        },
+        Tab::Events => html! {
+            <EventList events={app.filtered_events().cloned().collect::<Vec<_>>()} has_events={!app.events.is_empty()}
+                linked={app.linked_event} />
+        },
+        Tab::Metrics => html! {
+            <MetricCharts charts={app.charts.clone()} query={app.filter.metrics_query()}
+                history={app.screen.history.clone()}
+                shown_micros={(!app.screen.history.is_live).then_some(app.screen.clock.now_micros)}
+                refresh={app.refresh_key(METRICS_REFRESH_MILLIS)} />
+        },
+        Tab::Requests => html! {
+            <RequestList requests={app.filtered_log().take(MAX_REQUESTS).cloned().collect::<Vec<_>>()}
+                has_requests={!app.log.is_empty()} selected={selected_request} />
+        },
+        Tab::Terminal => html! {
+            <TerminalPanes terminals={app.terminals.clone()} views={app.screen.terminals.clone()}
+                is_paused={app.screen.clock.paused} />
+        },
+        Tab::Code => Html::default(),
     }
 }
 
@@ -102,7 +110,9 @@ struct HeadProps {
 #[component]
 fn DrawerHead(props: &HeadProps) -> Html {
     let ui = use_ui();
-    let code = use_code_tab(props.tab == Tab::Code && !props.is_closed, props.lesson.clone());
+    let is_open = !props.is_closed;
+    let shows_code = is_open && props.tab == Tab::Code;
+    let code = use_code_tab(shows_code, props.lesson.clone());
     // As usual for tabs: the Tab key focuses the current tab, and the arrow keys switch.
     let on_arrow = {
         let ui = ui.clone();
@@ -123,35 +133,36 @@ fn DrawerHead(props: &HeadProps) -> Html {
             }
         })
     };
-    let toggle = {
-        let ui = ui.clone();
-        let message = if props.is_closed { Msg::ShowTab(props.tab) } else { Msg::CloseDrawer };
-        Callback::from(move |_| ui.send(message.clone()))
-    };
+    let toggle = ui.on_send(if is_open { Msg::CloseDrawer } else { Msg::ShowTab(props.tab) });
     html! {
         <div class="drawer-head">
             <div class="tabs" role="tablist" aria-label="Drawer" onkeydown={on_arrow}>
-                { for TABS.map(|(tab, label)| {
-                    let ui = ui.clone();
-                    html! {
-                        <button key={label} class="button slim" role="tab" aria-selected={(tab == props.tab && !props.is_closed).to_string()}
-                            aria-controls={(!props.is_closed).then_some("drawer-list")} data-anchor={format!("tab:{}", label.to_lowercase())}
-                            tabindex={if tab == props.tab { "0" } else { "-1" }}
-                            onclick={Callback::from(move |_| ui.send(Msg::ShowTab(tab)))}>{ label }</button>
-                    }
-                }) }
+                { for TABS.map(|(tab, label)| tab_button(&ui, props, tab, label)) }
             </div>
-            if props.tab == Tab::Code && !props.is_closed {
+            if shows_code {
                 <div class="code" id="drawer-list" role="tabpanel" aria-label="Code" ref={code}></div>
             } else {
-                if !props.is_closed {
+                if is_open {
                     { filters::of_tab(&ui, props) }
                 }
-                <button class="button plain slim icon toggle" aria-label="Drawer" aria-expanded={(!props.is_closed).to_string()} onclick={toggle}>
-                    { icon(if props.is_closed { "M6 15l6-6 6 6" } else { "M6 9l6 6 6-6" }) }
+                <button class="button plain slim icon toggle" aria-label="Drawer" aria-expanded={is_open.to_string()}
+                    onclick={toggle}>
+                    { icon(if is_open { icons::CHEVRON_DOWN } else { icons::CHEVRON_UP }) }
                 </button>
             }
         </div>
+    }
+}
+
+fn tab_button(ui: &Ui, props: &HeadProps, tab: Tab, label: &'static str) -> Html {
+    let is_open = !props.is_closed;
+    let is_current = tab == props.tab;
+    html! {
+        <button key={label} class="button slim" role="tab" aria-selected={(is_current && is_open).to_string()}
+            aria-controls={is_open.then_some("drawer-list")} data-anchor={format!("tab:{}", label.to_lowercase())}
+            tabindex={tabindex(is_current)} onclick={ui.on_send(Msg::ShowTab(tab))}>
+            { label }
+        </button>
     }
 }
 

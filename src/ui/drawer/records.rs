@@ -35,7 +35,8 @@ pub fn SentList(props: &SentListProps) -> Html {
         Some(_) => "No records match the filter",
     };
     html! {
-        <div class="drawer-list" id="drawer-list" ref={scroll} {onscroll} tabindex="0" role="tabpanel" aria-label="Sent records, newest first">
+        <div class="drawer-list" id="drawer-list" ref={scroll} {onscroll} tabindex="0" role="tabpanel"
+            aria-label="Sent records, newest first">
             <table class="log sent">
                 <thead>
                     <tr>
@@ -51,7 +52,8 @@ pub fn SentList(props: &SentListProps) -> Html {
                 </thead>
                 <tbody>
                     { for rows.iter().map(|record| html! {
-                        <SentRow key={record.id.0} record={record.clone()} selected={props.selected == Some(record.id)} />
+                        <SentRow key={record.id.0} record={record.clone()}
+                            selected={props.selected == Some(record.id)} />
                     }) }
                 </tbody>
             </table>
@@ -73,8 +75,9 @@ fn SentRow(props: &RowProps) -> Html {
     let ui = use_ui();
     let record = &props.record;
     let (outcome, tone) = outcomes::describe_record(record);
+    let select = ui.on_select(Selection::Sent { id: record.id });
     html! {
-        <tr class={classes!(props.selected.then_some("selected"))} onclick={ui.on_select(Selection::Sent { id: record.id })}>
+        <tr class={classes!(props.selected.then_some("selected"))} onclick={select}>
             <td class="mono muted">{ text::clock(record.sent_micros) }</td>
             <td class="wide">{ record.producer.clone() }</td>
             <td class="mono wide">{ record.partition_name() }</td>

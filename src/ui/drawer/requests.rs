@@ -23,8 +23,10 @@ pub struct RequestListProps {
 pub fn RequestList(props: &RequestListProps) -> Html {
     let scroll = use_node_ref();
     let (rows, onscroll) = use_row_count(&scroll);
+    let empty_text = if props.has_requests { "No requests match the filter" } else { "No requests yet" };
     html! {
-        <div class="drawer-list" id="drawer-list" ref={scroll} {onscroll} tabindex="0" role="tabpanel" aria-label="Requests, newest first">
+        <div class="drawer-list" id="drawer-list" ref={scroll} {onscroll} tabindex="0" role="tabpanel"
+            aria-label="Requests, newest first">
             <table class="log">
                 <thead>
                     <tr>
@@ -40,12 +42,13 @@ pub fn RequestList(props: &RequestListProps) -> Html {
                 </thead>
                 <tbody>
                     { for props.requests.iter().take(rows).map(|request| html! {
-                        <RequestRow key={request.id} request={request.clone()} selected={props.selected == Some(request.id)} />
+                        <RequestRow key={request.id} request={request.clone()}
+                            selected={props.selected == Some(request.id)} />
                     }) }
                 </tbody>
             </table>
             if props.requests.is_empty() {
-                <p class="empty-list">{ if props.has_requests { "No requests match the filter" } else { "No requests yet" } }</p>
+                <p class="empty-list">{ empty_text }</p>
             }
         </div>
     }
@@ -84,7 +87,9 @@ fn RequestRow(props: &RowProps) -> Html {
             </td>
             <td class="number size">{ text::size(u64::from(request.request_bytes)) }</td>
             <td class="number size">{ response_size }</td>
-            <td class={classes!("number", request.response.is_none().then_some("no-response"))}>{ request.latency_text() }</td>
+            <td class={classes!("number", request.response.is_none().then_some("no-response"))}>
+                { request.latency_text() }
+            </td>
         </tr>
     }
 }

@@ -12,7 +12,7 @@ use yew_router::components::Link;
 use self::storage::StorageMenu;
 use super::browser;
 use super::context::use_ui;
-use super::icons::{icon, logo};
+use super::icons::{self, icon, logo};
 use super::site::{Route, use_current_route};
 
 #[derive(PartialEq, Properties)]
@@ -34,19 +34,21 @@ pub fn Header(props: &HeaderProps) -> Html {
         WorkerState::Running | WorkerState::Starting => ("busy", "Starting"),
         _ => ("off", "Not running"),
     };
+    let is_running = props.worker_state == WorkerState::Running;
+    let storage = props.storage.clone().filter(|_| is_running && !browser::is_embedded());
     html! {
         <Bar>
             <p class="cluster-state group" role="status"><i class={classes!("dot", dot)}></i>{ state }</p>
             <div class="group push">
                 if browser::is_embedded() {
                     <FullPageLink />
-                } else if props.worker_state == WorkerState::Running {
+                } else if is_running {
                     if props.is_temporary {
                         <SaveToSandboxButton />
                     }
                     <ShareButton />
                 }
-                if let Some(storage) = props.storage.clone().filter(|_| props.worker_state == WorkerState::Running && !browser::is_embedded()) {
+                if let Some(storage) = storage {
                     <StorageMenu {storage} />
                 }
                 <ThemeButton />
@@ -97,14 +99,7 @@ pub fn ThemeButton() -> Html {
             dark.set(next);
         })
     };
-    let (label, path) = if *dark {
-        (
-            "Use light theme",
-            "M12 4V2M12 22v-2M4 12H2M22 12h-2M6.3 6.3L4.9 4.9M19.1 19.1l-1.4-1.4M6.3 17.7l-1.4 1.4M19.1 4.9l-1.4 1.4M16 12a4 4 0 1 1-8 0 4 4 0 0 1 8 0",
-        )
-    } else {
-        ("Use dark theme", "M20 14.5A8.5 8.5 0 0 1 9.5 4a8.5 8.5 0 1 0 10.5 10.5z")
-    };
+    let (label, path) = if *dark { ("Use light theme", icons::SUN) } else { ("Use dark theme", icons::MOON) };
     html! {
         <button class="button plain icon" {onclick} aria-label={label} title={label}>{ icon(path) }</button>
     }
@@ -120,8 +115,9 @@ fn FullPageLink() -> Html {
 fn SaveToSandboxButton() -> Html {
     let ui = use_ui();
     html! {
-        <button class="button plain with-label" onclick={ui.on_open(Dialog::SaveToSandbox)} aria-label="Open in the sandbox">
-            { icon("M12 3v12M7.5 10.5L12 15l4.5-4.5M5 12v8h14v-8") }<span>{ "Open in the sandbox" }</span>
+        <button class="button plain with-label" onclick={ui.on_open(Dialog::SaveToSandbox)}
+            aria-label="Open in the sandbox">
+            { icon(icons::IMPORT) }<span>{ "Open in the sandbox" }</span>
         </button>
     }
 }
@@ -130,8 +126,9 @@ fn SaveToSandboxButton() -> Html {
 fn ShareButton() -> Html {
     let ui = use_ui();
     html! {
-        <button class="button plain with-label" onclick={ui.on_open(Dialog::Share)} aria-label="Share" title="A link to this run, or to a cluster like this one">
-            { icon("M12 15V3M7.500 7.500L12 3l4.500 4.500M5 12v8h14v-8") }<span>{ "Share" }</span>
+        <button class="button plain with-label" onclick={ui.on_open(Dialog::Share)} aria-label="Share"
+            title="A link to this run, or to a cluster like this one">
+            { icon(icons::SHARE) }<span>{ "Share" }</span>
         </button>
     }
 }
@@ -141,7 +138,7 @@ fn HelpButton() -> Html {
     let ui = use_ui();
     html! {
         <button class="button plain icon" onclick={ui.on_open(Dialog::Help)} aria-label="Help" title="Help (?)">
-            { icon("M9.2 9a3 3 0 1 1 4.2 3.2c-.9.5-1.4 1-1.4 2M12 17.5v.01M21.5 12a9.5 9.5 0 1 1-19 0 9.5 9.5 0 0 1 19 0") }
+            { icon(icons::HELP) }
         </button>
     }
 }

@@ -10,8 +10,9 @@ use web_sys::Node;
 use yew::prelude::*;
 
 use crate::ui::browser;
-use crate::ui::context::use_ui;
-use crate::ui::icons::icon;
+use crate::ui::context::{Ui, use_ui};
+use crate::ui::elements::on_toggle;
+use crate::ui::icons::{self, icon};
 
 #[derive(PartialEq, Properties)]
 pub struct StorageProps {
@@ -32,44 +33,17 @@ pub fn StorageMenu(props: &StorageProps) -> Html {
             browser::focus(&button);
         }
     };
-    let toggle = {
-        let open = open.clone();
-        Callback::from(move |_| open.set(!*open))
-    };
-    let request_persistence = {
+    let close_and = |action: fn(&Ui)| {
         let ui = ui.clone();
         let close = close.clone();
         Callback::from(move |_| {
             close();
-            let ui = ui.clone();
-            wasm_bindgen_futures::spawn_local(async move {
-                if browser::persist().await {
-                    ui.notify("The browser will keep this cluster until you delete it.", false);
-                } else {
-                    ui.notify(
-                        "Persistent storage was denied. The browser may delete this cluster when disk space is low.",
-                        true,
-                    );
-                }
-            });
+            action(&ui);
         })
     };
-    let export = {
-        let ui = ui.clone();
-        let close = close.clone();
-        Callback::from(move |_| {
-            close();
-            ui.command(Command::Export);
-        })
-    };
-    let reset = {
-        let ui = ui.clone();
-        let close = close.clone();
-        Callback::from(move |_| {
-            close();
-            ui.open(Dialog::Reset);
-        })
-    };
+    let protect = close_and(request_persistence);
+    let export = close_and(|ui| ui.command(Command::Export));
+    let reset = close_and(|ui| ui.open(Dialog::Reset));
     let on_key = {
         let open = open.clone();
         Callback::from(move |event: KeyboardEvent| {
@@ -91,28 +65,26 @@ pub fn StorageMenu(props: &StorageProps) -> Html {
         })
     };
     let storage = &props.storage;
-    let percent_used = (storage.used * 100).checked_div(storage.quota).unwrap_or(0).clamp(1, 100);
     html! {
         <div class="menu" onkeydown={on_key} onfocusout={on_focus_out}>
-            <button class="button plain" ref={button} onclick={toggle} aria-expanded={open.to_string()}>
-                { icon("M4 7c0-4 16-4 16 0v10c0 4-16 4-16 0zM4 7c0 4 16 4 16 0M4 12c0 4 16 4 16 0") }
+            <button class="button plain" ref={button} onclick={on_toggle(&open)} aria-expanded={open.to_string()}>
+                { icon(icons::STORAGE) }
                 <span class="sr-only">{ "Storage: " }</span>{ text::size(storage.used) }
             </button>
             if *open {
                 <ul>
-                    <li class="note small">
-                        <p>{ format!("Stored in {}", storage.kind) }</p>
-                        if storage.quota > 0 {
-                            <p class="muted">{ format!("{} of {} used", text::size(storage.used), text::size(storage.quota)) }</p>
-                            <div class="meter"><i style={format!("width:{percent_used}%")}></i></div>
-                        }
-                    </li>
+                    { usage(storage) }
                     if storage.memory_only.is_some() {
                         <li class="note small muted">{ "Closing or reloading this tab deletes it" }</li>
                     } else if storage.persisted {
                         <li class="note small muted">{ "The browser keeps it until you delete it" }</li>
                     } else {
-                        <li><button class="button plain" onclick={request_persistence} title="Browsers may delete stored data when disk space is low">{ "Protect from deletion" }</button></li>
+                        <li>
+                            <button class="button plain" onclick={protect}
+                                title="Browsers may delete stored data when disk space is low">
+                                { "Protect from deletion" }
+                            </button>
+                        </li>
                     }
                     <li><button class="button plain" onclick={export}>{ "Save a copy" }</button></li>
                     <li><button class="button plain" onclick={reset}>{ "Reset cluster" }</button></li>
@@ -120,4 +92,31 @@ pub fn StorageMenu(props: &StorageProps) -> Html {
             }
         </div>
     }
+}
+
+fn usage(storage: &Storage) -> Html {
+    let percent_used = (storage.used * 100).checked_div(storage.quota).unwrap_or(0).clamp(1, 100);
+    html! {
+        <li class="note small">
+            <p>{ format!("Stored in {}", storage.kind) }</p>
+            if storage.quota > 0 {
+                <p class="muted">{ format!("{} of {} used", text::size(storage.used), text::size(storage.quota)) }</p>
+                <div class="meter"><i style={format!("width:{percent_used}%")}></i></div>
+            }
+        </li>
+    }
+}
+
+fn request_persistence(ui: &Ui) {
+    let ui = ui.clone();
+    wasm_bindgen_futures::spawn_local(async move {
+        if browser::persist().await {
+            ui.notify("The browser will keep this cluster until you delete it.", false);
+        } else {
+            ui.notify(
+                "Persistent storage was denied. The browser may delete this cluster when disk space is low.",
+                true,
+            );
+        }
+    });
 }

@@ -19,10 +19,9 @@ use super::saved;
 use crate::ui::browser;
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::drawer::code;
-use crate::ui::icons::icon;
+use crate::ui::elements::{on_toggle, table_head};
+use crate::ui::icons::{self, icon};
 use crate::ui::site::Route;
-
-pub const CHECK: &str = "M5 12.5l4.5 4.5L19 7.5";
 
 #[derive(PartialEq, Properties)]
 pub struct ColumnProps {
@@ -49,11 +48,15 @@ pub fn LessonColumn(props: &ColumnProps) -> Html {
         }
     });
     let (Some(lesson), Some(index)) = (app.lesson.clone(), app.page_index()) else {
-        return html! { <section class="lesson" aria-label="Lesson"><p class="lesson-body muted">{ "Starting the lesson" }</p></section> };
+        return html! {
+            <section class="lesson" aria-label="Lesson">
+                <p class="lesson-body muted">{ "Starting the lesson" }</p>
+            </section>
+        };
     };
     html! {
-        <Column name={props.name.clone()} start={props.start.clone()} {lesson} {index} progress={app.progress.clone()} notes={app.notes.clone()}
-            awaits_prediction={app.awaits_prediction()} is_pinned={app.selection.is_some()} />
+        <Column name={props.name.clone()} start={props.start.clone()} {lesson} {index} progress={app.progress.clone()}
+            notes={app.notes.clone()} awaits_prediction={app.awaits_prediction()} is_pinned={app.selection.is_some()} />
     }
 }
 
@@ -106,36 +109,19 @@ fn Column(props: &Props) -> Html {
             reveal(element);
         }
     });
-    let toggle = {
-        let is_folded = is_folded.clone();
-        Callback::from(move |_| is_folded.set(!*is_folded))
-    };
-    let position = if step.is_some() {
-        format!("Step {} of {}", index + 1, lesson.steps.len())
-    } else {
-        "Lesson complete".to_owned()
-    };
     let earlier = index.checked_sub(1).and_then(|earlier| {
         Some((lesson.steps[earlier].prediction.as_ref()?, props.notes.predictions.get(&earlier).copied()))
     });
+    let class = classes!("lesson", props.is_pinned.then_some("pinned"), is_folded.then_some("folded"));
     html! {
-        <section class={classes!("lesson", props.is_pinned.then_some("pinned"), is_folded.then_some("folded"))} aria-label="Lesson">
-            <header>
-                <p class="chapter-name">{ if lesson.header.chapter.is_empty() || props.name.starts_with(super::OWN_LESSON) { "A shared lesson" } else { &lesson.header.chapter } }</p>
-                <p class="small muted">{ position }</p>
-                <button class="button plain slim sheet-toggle" aria-expanded={(!*is_folded).to_string()} onclick={toggle}>
-                    { if *is_folded { "Show the text" } else { "Show the cluster" } }
-                </button>
-                <h2 tabindex="-1" ref={heading}>{ &lesson.header.title }</h2>
-                <p class="question muted">{ &lesson.header.question }</p>
-                <div class="steps" aria-hidden="true">
-                    { for (0..lesson.steps.len()).map(|step| html! { <i class={classes!((step < report.step).then_some("done"), (step == index).then_some("now"))}></i> }) }
-                </div>
-            </header>
+        <section {class} aria-label="Lesson">
+            { header(props, &is_folded, heading) }
             <div key={index} class="lesson-body" tabindex="0" role="group" aria-label="Text">
                 { earlier.map(|(prediction, chosen)| prediction_result(prediction, chosen)) }
                 if index < *furthest.borrow() {
-                    <p class="hint muted">{ "The cluster has moved on since this step. Its figures are from back then." }</p>
+                    <p class="hint muted">
+                        { "The cluster has moved on since this step. Its figures are from back then." }
+                    </p>
                 }
                 if step.is_none() {
                     <h3>{ "What happened" }</h3>
@@ -148,6 +134,36 @@ fn Column(props: &Props) -> Html {
             }
             <footer>{ buttons(&ui, props, course.as_deref()) }</footer>
         </section>
+    }
+}
+
+fn header(props: &Props, is_folded: &UseStateHandle<bool>, heading: NodeRef) -> Html {
+    let lesson = &props.lesson;
+    let is_shared = lesson.header.chapter.is_empty() || props.name.starts_with(super::OWN_LESSON);
+    let chapter = if is_shared { "A shared lesson" } else { &lesson.header.chapter };
+    let position = if props.index < lesson.steps.len() {
+        format!("Step {} of {}", props.index + 1, lesson.steps.len())
+    } else {
+        "Lesson complete".to_owned()
+    };
+    let step_mark = |step: usize| {
+        let is_done = step < props.progress.report.step;
+        let is_shown = step == props.index;
+        html! { <i class={classes!(is_done.then_some("done"), is_shown.then_some("now"))}></i> }
+    };
+    let is_expanded = !**is_folded;
+    let toggle = on_toggle(is_folded);
+    html! {
+        <header>
+            <p class="chapter-name">{ chapter }</p>
+            <p class="small muted">{ position }</p>
+            <button class="button plain slim sheet-toggle" aria-expanded={is_expanded.to_string()} onclick={toggle}>
+                { if is_expanded { "Show the cluster" } else { "Show the text" } }
+            </button>
+            <h2 tabindex="-1" ref={heading}>{ &lesson.header.title }</h2>
+            <p class="question muted">{ &lesson.header.question }</p>
+            <div class="steps" aria-hidden="true">{ for (0..lesson.steps.len()).map(step_mark) }</div>
+        </header>
     }
 }
 
@@ -170,7 +186,9 @@ fn prediction_form(ui: &Ui, props: &Props, step: &StepText) -> Html {
         let onchange = on_note(ui, &props.notes, move |notes| {
             notes.predictions.insert(index, number);
         });
-        html! { <label><input type="radio" name="prediction" {checked} {onchange} /><span>{ inline(text) }</span></label> }
+        html! {
+            <label><input type="radio" name="prediction" {checked} {onchange} /><span>{ inline(text) }</span></label>
+        }
     };
     let is_revealed = !props.awaits_prediction && props.progress.report.step > index;
     html! {
@@ -183,13 +201,15 @@ fn prediction_form(ui: &Ui, props: &Props, step: &StepText) -> Html {
 
 fn prediction_result(prediction: &Choice, chosen: Option<usize>) -> Html {
     let is_correct = chosen == Some(prediction.correct);
+    let wrong_answer = chosen.filter(|_| !is_correct).and_then(|chosen| prediction.answers.get(chosen));
+    let introduction = if is_correct { "As you predicted: " } else { "Result: " };
     html! {
         <div class="prediction result">
             <p class="small muted">{ inline(&prediction.question) }</p>
-            if let Some(answer) = chosen.filter(|_| !is_correct).and_then(|chosen| prediction.answers.get(chosen)) {
+            if let Some(answer) = wrong_answer {
                 <p><small>{ "You predicted: " }</small>{ inline(answer) }</p>
             }
-            <p><small>{ if is_correct { "As you predicted: " } else { "Result: " } }</small><b>{ inline(&prediction.answers[prediction.correct]) }</b></p>
+            <p><small>{ introduction }</small><b>{ inline(&prediction.answers[prediction.correct]) }</b></p>
         </div>
     }
 }
@@ -197,14 +217,17 @@ fn prediction_result(prediction: &Choice, chosen: Option<usize>) -> Html {
 fn tasks(ui: &Ui, props: &Props, step: &StepText) -> Html {
     let report = &props.progress.report;
     let done = if report.step > props.index { step.tasks.len() } else { report.task };
-    let hints = props.notes.hints.get(&props.index).copied().filter(|_| done < step.tasks.len()).unwrap_or(0);
+    let has_open_tasks = done < step.tasks.len();
+    let hints = props.notes.hints.get(&props.index).copied().filter(|_| has_open_tasks).unwrap_or(0);
+    let status = format!("{done} of {} done", step.tasks.len());
+    let solving = if props.progress.is_solving { ", showing the solution" } else { "" };
     html! {
         <div class="tasks" tabindex="0" role="group" aria-label="Tasks">
-            <h3>{ "Tasks " }<small role="status">{ format!("{done} of {} done", step.tasks.len()) }{ if props.progress.is_solving { ", showing the solution" } else { "" } }</small></h3>
+            <h3>{ "Tasks " }<small role="status">{ status }{ solving }</small></h3>
             <ol>
                 { for step.tasks.iter().enumerate().map(|(number, task)| html! {
                     <li class={classes!((number < done).then_some("met"), (number == done).then_some("current"))}>
-                        if number < done { { icon(CHECK) } } else { <i></i> }
+                        if number < done { { icon(icons::CHECK) } } else { <i></i> }
                         <span>
                             { inline(&task.text) }
                             if number < done {
@@ -219,13 +242,17 @@ fn tasks(ui: &Ui, props: &Props, step: &StepText) -> Html {
                     </li>
                 }) }
             </ol>
-            if let Some(reason) = report.failure.as_ref().filter(|_| done < step.tasks.len()) {
+            if let Some(reason) = report.failure.as_ref().filter(|_| has_open_tasks) {
                 <div class="verdict tone-warning" role="alert">
                     <p><b>{ "This task can no longer be done. " }</b>{ inline(reason) }</p>
-                    <button class="button" onclick={ui.on_command(Command::ResetStep)}>{ "Rewind to the start of this step" }</button>
+                    <button class="button" onclick={ui.on_command(Command::ResetStep)}>
+                        { "Rewind to the start of this step" }
+                    </button>
                 </div>
             }
-            <div aria-live="polite">{ for step.hints.iter().take(hints).map(|hint| html! { <p class="hint">{ inline(hint) }</p> }) }</div>
+            <div aria-live="polite">
+                { for step.hints.iter().take(hints).map(|hint| html! { <p class="hint">{ inline(hint) }</p> }) }
+            </div>
         </div>
     }
 }
@@ -234,26 +261,42 @@ fn buttons(ui: &Ui, props: &Props, course: Option<&Course>) -> Html {
     let index = props.index;
     let notes = &props.notes;
     let turn_to = |page: usize| on_note(ui, notes, move |notes| notes.page = page);
-    let back = html! { <button class="button" disabled={index == 0} onclick={turn_to(index.saturating_sub(1))}>{ "Back" }</button> };
+    let turn_back = turn_to(index.saturating_sub(1));
+    let back = html! { <button class="button" disabled={index == 0} onclick={turn_back}>{ "Back" }</button> };
     let Some(step) = props.lesson.steps.get(index) else {
         return html! {
-            <>{ back }<button class="button plain" onclick={start_over(ui, props)}>{ "Start over" }</button>{ course.map(|course| next_link(course, &props.name)) }</>
+            <>
+                { back }
+                <button class="button plain" onclick={start_over(ui, props)}>{ "Start over" }</button>
+                { course.map(|course| next_link(course, &props.name)) }
+            </>
         };
     };
     let is_done = props.progress.report.step > index;
     let has_hint = notes.hints.get(&index).copied().unwrap_or(0) < step.hints.len();
+    let show_hint = on_note(ui, notes, move |notes| *notes.hints.entry(index).or_default() += 1);
+    let solve = ui.on_command(Command::ShowSolution);
+    let reset = ui.on_command(Command::ResetStep);
+    let can_continue = is_done && !props.awaits_prediction;
+    let next_class = classes!("button", "next", can_continue.then_some("primary"));
     html! {
         <>
             { back }
             if props.awaits_prediction {
                 // The question may be below the visible part of the text.
-                <button class="button plain" onclick={Callback::from(|_| focus_prediction())}>{ "Predict first" }</button>
+                <button class="button plain" onclick={|_| focus_prediction()}>{ "Predict first" }</button>
             } else if !is_done {
-                <button class="button plain" disabled={!has_hint} onclick={on_note(ui, notes, move |notes| *notes.hints.entry(index).or_default() += 1)}>{ "Hint" }</button>
-                <button class="button plain" title="Rewinds this step, and plays its solution" onclick={ui.on_command(Command::ShowSolution)}>{ "Show me" }</button>
-                <button class="button plain" title="Rewinds to the start of this step" onclick={ui.on_command(Command::ResetStep)}>{ "Reset" }</button>
+                <button class="button plain" disabled={!has_hint} onclick={show_hint}>{ "Hint" }</button>
+                <button class="button plain" title="Rewinds this step, and plays its solution" onclick={solve}>
+                    { "Show me" }
+                </button>
+                <button class="button plain" title="Rewinds to the start of this step" onclick={reset}>
+                    { "Reset" }
+                </button>
             }
-            <button key="next" class={classes!("button", "next", (is_done && !props.awaits_prediction).then_some("primary"))} disabled={!is_done || props.awaits_prediction} onclick={turn_to(index + 1)}>{ "Next" }</button>
+            <button key="next" class={next_class} disabled={!can_continue} onclick={turn_to(index + 1)}>
+                { "Next" }
+            </button>
         </>
     }
 }
@@ -280,7 +323,8 @@ fn start_over(ui: &Ui, props: &Props) -> Callback<MouseEvent> {
 /// The next lesson of the chapter, or else the chapter's review.
 fn next_link(course: &Course, name: &str) -> Html {
     let found = course.chapters.iter().enumerate().find_map(|(number, chapter)| {
-        Some((number, chapter.lessons.get(chapter.lessons.iter().position(|entry| entry.name == name)? + 1)))
+        let index = chapter.lessons.iter().position(|entry| entry.name == name)?;
+        Some((number, chapter.lessons.get(index + 1)))
     });
     let (to, label) = match found {
         _ if browser::is_embedded() => return Html::default(),
@@ -298,7 +342,7 @@ fn in_production(lesson: &LessonText) -> Html {
             <div class="prose"><Markdown text={lesson.advice.clone()} /></div>
             if !lesson.configs.is_empty() {
                 <table class="table">
-                    <thead><tr><th>{ "Config" }</th><th>{ "Default (4.3)" }</th></tr></thead>
+                    { table_head(&["Config", "Default (4.3)"]) }
                     <tbody>{ for lesson.configs.iter().map(config_row) }</tbody>
                 </table>
             }
@@ -317,7 +361,9 @@ fn config_row(config: &ConfigNote) -> Html {
     let default = if default.is_empty() { "none".to_owned() } else { default.replace(',', ", ") };
     html! {
         <tr>
-            <td><a href={url} target="_blank" rel="noopener"><code>{ name }</code></a>{ " " }<small>{ owner }</small></td>
+            <td>
+                <a href={url} target="_blank" rel="noopener"><code>{ name }</code></a>{ " " }<small>{ owner }</small>
+            </td>
             <td>{ default }{ " " }<small>{ readable }</small></td>
         </tr>
     }
@@ -328,5 +374,5 @@ fn config_row(config: &ConfigNote) -> Html {
 pub fn ControlsSwitch() -> Html {
     let ui = use_ui();
     let label = if ui.guide.is_limited { "Show all controls" } else { "Show fewer controls" };
-    html! { <button class="button plain slim" onclick={Callback::from(move |_| ui.send(Msg::ToggleControls))}>{ label }</button> }
+    html! { <button class="button plain slim" onclick={ui.on_send(Msg::ToggleControls)}>{ label }</button> }
 }

@@ -63,40 +63,57 @@ pub fn Editor(props: &EditorProps) -> Html {
         _ => None,
     };
     let lines = text.split('\n').count();
+    let line_number = |line: usize| {
+        let is_wrong = wrong_line == Some(line);
+        html! { <li class={classes!(is_wrong.then_some("wrong"))}>{ line }</li> }
+    };
+    let facts = shore_lesson::goal::fact_docs().map(|doc| html! { <li>{ super::markdown::inline(doc) }</li> });
     let route = Route::Lesson { name: format!("{OWN_LESSON}{}", browser::to_base64(text.as_bytes())) };
     html! {
         <div class="lesson-editor">
             <header>
                 <div>
                     <h2>{ "Write your own lesson" }</h2>
-                    <p class="muted">{ "Change the example, or paste a file. The link contains the whole lesson, so nothing is uploaded." }</p>
+                    <p class="muted">
+                        { "Change the example, or paste a file. The link contains the whole lesson, so nothing is \
+                           uploaded." }
+                    </p>
                 </div>
             </header>
             <div class="editor-tools">
                 <div class="group">
                     <button class="button primary" onclick={run_check}>{ "Check" }</button>
-                    <label class="button">{ "Open a file" }<input class="sr-only" type="file" accept=".md,.txt" onchange={open_file} /></label>
+                    <label class="button">
+                        { "Open a file" }<input class="sr-only" type="file" accept=".md,.txt" onchange={open_file} />
+                    </label>
                     <button class="button" onclick={save}>{ "Save as a file" }</button>
                     if *check == Check::Passed {
                         <Link<Route> to={route.clone()} classes="button">{ "Open the lesson" }</Link<Route>>
                     }
                 </div>
-                { match &*check {
-                    Check::NotDone => Html::default(),
-                    Check::Running => html! { <p class="muted" role="status">{ "Starting its cluster" }</p> },
-                    Check::Passed => html! { <CopyField label="Link to your lesson" action="Copy link" text={route.url()} /> },
-                    Check::Failed(reason) => html! { <p class="form-error" role="alert">{ "There is a mistake: " }{ reason.clone() }</p> },
-                } }
+                { check_result(&check, &route) }
             </div>
             <div class="numbered">
-                <ol aria-hidden="true">{ for (1..=lines).map(|line| html! { <li class={classes!((wrong_line == Some(line)).then_some("wrong"))}>{ line }</li> }) }</ol>
-                <textarea aria-label="Lesson file" wrap="off" spellcheck="false" rows={(lines + 1).to_string()} value={text.to_string()} {oninput} />
+                <ol aria-hidden="true">{ for (1..=lines).map(line_number) }</ol>
+                <textarea aria-label="Lesson file" wrap="off" spellcheck="false" rows={(lines + 1).to_string()}
+                    value={text.to_string()} {oninput} />
             </div>
             <details class="more-settings">
                 <summary>{ "What conditions and figures can measure" }</summary>
-                <ul class="prose">{ for shore_lesson::goal::fact_docs().map(|doc| html! { <li>{ super::markdown::inline(doc) }</li> }) }</ul>
+                <ul class="prose">{ for facts }</ul>
             </details>
         </div>
+    }
+}
+
+fn check_result(check: &Check, route: &Route) -> Html {
+    match check {
+        Check::NotDone => Html::default(),
+        Check::Running => html! { <p class="muted" role="status">{ "Starting its cluster" }</p> },
+        Check::Passed => html! { <CopyField label="Link to your lesson" action="Copy link" text={route.url()} /> },
+        Check::Failed(reason) => html! {
+            <p class="form-error" role="alert">{ "There is a mistake: " }{ reason.clone() }</p>
+        },
     }
 }
 
@@ -122,7 +139,7 @@ fn use_check(file: Rc<str>, check: &UseStateHandle<Check>) {
             link
         });
         move || {
-            for link in &link {
+            if let Some(link) = &link {
                 link.leave();
             }
         }

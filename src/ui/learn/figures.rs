@@ -10,7 +10,10 @@ fn x(index: usize) -> f64 {
 /// A row of boxes.
 fn boxes(indexes: std::ops::Range<usize>, y: f64, height: f64, kind: &'static str) -> Html {
     let record_box = |index| {
-        html! { <rect class={kind} x={x(index).to_string()} y={y.to_string()} width="9" height={height.to_string()} rx="1.6" /> }
+        html! {
+            <rect class={kind} x={x(index).to_string()} y={y.to_string()} width="9" height={height.to_string()}
+                rx="1.6" />
+        }
     };
     html! { <>{ for indexes.map(record_box) }</> }
 }
@@ -38,11 +41,14 @@ pub fn figure(chapter: &str) -> Html {
         "Delivery guarantees" => html! {
             <>
                 { boxes(0..4, 15.0, 14.0, "") }{ boxes(4..6, 15.0, 14.0, "open") }
-                <rect class="done" x="67.5" y="15" width="19" height="14" rx="7" /><path class="line kind-good" d="M73 22l3 3 5-6" />
+                <rect class="done" x="67.5" y="15" width="19" height="14" rx="7" />
+                <path class="line kind-good" d="M73 22l3 3 5-6" />
             </>
         },
         "Retention and compaction" => {
-            html! { <>{ boxes(0..2, 15.0, 14.0, "old") }{ boxes(3..4, 15.0, 14.0, "") }{ boxes(5..8, 15.0, 14.0, "") }</> }
+            html! {
+                <>{ boxes(0..2, 15.0, 14.0, "old") }{ boxes(3..4, 15.0, 14.0, "") }{ boxes(5..8, 15.0, 14.0, "") }</>
+            }
         }
         "Replication" => html! {
             <>
@@ -52,13 +58,17 @@ pub fn figure(chapter: &str) -> Html {
         },
         "Designing with Kafka" => html! {
             <>
-                { boxes(0..3, 15.0, 14.0, "") }<path class="line" d="M37 22h12M45 18l4 4-4 4" />{ boxes(5..8, 15.0, 14.0, "") }
+                { boxes(0..3, 15.0, 14.0, "") }
+                <path class="line" d="M37 22h12M45 18l4 4-4 4" />
+                { boxes(5..8, 15.0, 14.0, "") }
             </>
         },
         _ => html! {
             <>
                 <path class="line" d="M44 10L17 34M44 10l27 24M17 34h54" />
-                <circle class="on" cx="44" cy="10" r="8" /><circle cx="17" cy="34" r="8" /><circle cx="71" cy="34" r="8" />
+                <circle class="on" cx="44" cy="10" r="8" />
+                <circle cx="17" cy="34" r="8" />
+                <circle cx="71" cy="34" r="8" />
             </>
         },
     };

@@ -23,7 +23,12 @@ pub fn Glossary(props: &GlossaryProps) -> Html {
     terms.sort_by_key(|term| term.name.to_lowercase());
     html! {
         <>
-            <header><div><h2>{ "Glossary" }</h2><p class="muted">{ format!("{} terms, each with the lesson that shows it", terms.len()) }</p></div></header>
+            <header>
+                <div>
+                    <h2>{ "Glossary" }</h2>
+                    <p class="muted">{ format!("{} terms, each with the lesson that shows it", terms.len()) }</p>
+                </div>
+            </header>
             { definitions(&props.course, &terms) }
         </>
     }
@@ -33,7 +38,9 @@ pub fn definitions(course: &Course, terms: &[&Term]) -> Html {
     html! {
         <dl class="glossary">
             { for terms.iter().map(|term| html! {
-                <div key={&*term.name}><dt>{ &term.name }</dt><dd>{ inline(&term.definition) }{ lesson_link(course, term) }</dd></div>
+                <div key={&*term.name}>
+                    <dt>{ &term.name }</dt><dd>{ inline(&term.definition) }{ lesson_link(course, term) }</dd>
+                </div>
             }) }
         </dl>
     }
@@ -41,7 +48,8 @@ pub fn definitions(course: &Course, terms: &[&Term]) -> Html {
 
 fn lesson_link(course: &Course, term: &Term) -> Html {
     let Some(entry) = course.lesson(&term.lesson).filter(|_| !browser::is_embedded()) else { return Html::default() };
-    html! { <Link<Route> classes="more" to={Route::Lesson { name: entry.name.clone() }}>{ "Lesson: " }{ &entry.header.title }</Link<Route>> }
+    let route = Route::Lesson { name: entry.name.clone() };
+    html! { <Link<Route> classes="more" to={route}>{ "Lesson: " }{ &entry.header.title }</Link<Route>> }
 }
 
 #[derive(PartialEq, Properties)]
@@ -69,8 +77,14 @@ pub fn TermButton(props: &TermProps) -> Html {
     let onclick = Callback::from(move |_| was_opened.set(true));
     html! {
         <>
-            <button type="button" class="term" popovertarget={id.to_string()} style={format!("anchor-name:--{id}")} {onclick}>{ props.label.clone() }</button>
-            <span class="definition" popover="auto" id={id.to_string()} role="note" style={format!("position-anchor:--{id}")}>{ content }</span>
+            <button type="button" class="term" popovertarget={id.to_string()} style={format!("anchor-name:--{id}")}
+                {onclick}>
+                { props.label.clone() }
+            </button>
+            <span class="definition" popover="auto" id={id.to_string()} role="note"
+                style={format!("position-anchor:--{id}")}>
+                { content }
+            </span>
         </>
     }
 }

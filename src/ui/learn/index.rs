@@ -8,12 +8,11 @@ use web_sys::HtmlInputElement;
 use yew::prelude::*;
 use yew_router::components::Link;
 
-use super::column::CHECK;
 use super::figures::figure;
 use super::review::review_name;
 use super::{glossary, saved};
 use crate::ui::browser;
-use crate::ui::icons::icon;
+use crate::ui::icons::{self, icon};
 use crate::ui::site::Route;
 
 /// The finished lessons, one per line.
@@ -51,26 +50,34 @@ pub fn Index(props: &IndexProps) -> Html {
         Callback::from(move |event: InputEvent| search.set(event.target_unchecked_into::<HtmlInputElement>().value()))
     };
     let count = course.lessons().filter(|entry| finished.contains(&entry.name)).count();
+    let first_unfinished = course.lessons().find(|entry| !finished.contains(&entry.name));
     html! {
         <>
             <header>
                 <div>
                     <h2>{ "Learn Kafka on a running cluster" }</h2>
-                    <p class="muted">{ "Each lesson runs its own cluster and checks the result. Your sandbox stays as it is." }</p>
+                    <p class="muted">
+                        { "Each lesson runs its own cluster and checks the result. Your sandbox stays as it is." }
+                    </p>
                 </div>
-                <input type="search" aria-label="Search" placeholder="Search lessons, terms and configs" value={(*search).clone()} {oninput} />
+                <input type="search" aria-label="Search" placeholder="Search lessons, terms and configs"
+                    value={(*search).clone()} {oninput} />
                 <Link<Route> to={Route::Glossary} classes="more">{ "Glossary" }</Link<Route>>
             </header>
             if search.trim().is_empty() {
-                { course.lessons().find(|entry| !finished.contains(&entry.name)).map(|entry| next_lesson(entry, count > 0)) }
+                { first_unfinished.map(|entry| next_lesson(entry, count > 0)) }
                 <div class="group progress small muted">
                     <p>{ format!("{count} of {} lessons done, saved in this browser", course.lessons().count()) }</p>
                     <span role="status">{ (*import_status).clone() }</span>
                     <button class="button plain slim" onclick={save}>{ "Save to a file" }</button>
-                    <label class="button plain slim">{ "Load from a file" }<input class="sr-only" type="file" accept=".txt" onchange={load} /></label>
+                    <label class="button plain slim">
+                        { "Load from a file" }<input class="sr-only" type="file" accept=".txt" onchange={load} />
+                    </label>
                     <Link<Route> to={Route::Write} classes="button plain slim">{ "Write your own lesson" }</Link<Route>>
                 </div>
-                <div class="chapters">{ for course.chapters.iter().enumerate().map(|(index, it)| chapter(index, it, &finished)) }</div>
+                <div class="chapters">
+                    { for course.chapters.iter().enumerate().map(|(index, it)| chapter(index, it, &finished)) }
+                </div>
             } else {
                 { results(course, &search, &finished) }
             }
@@ -87,7 +94,9 @@ fn next_lesson(entry: &Entry, has_finished_any: bool) -> Html {
                 <h3>{ &entry.header.title }</h3>
                 <p class="muted">{ &entry.header.question }</p>
             </div>
-            <Link<Route> to={Route::Lesson { name: entry.name.clone() }} classes="button primary">{ if has_begun { "Continue" } else { "Start" } }</Link<Route>>
+            <Link<Route> to={Route::Lesson { name: entry.name.clone() }} classes="button primary">
+                { if has_begun { "Continue" } else { "Start" } }
+            </Link<Route>>
         </section>
     }
 }
@@ -96,6 +105,7 @@ fn chapter(index: usize, chapter: &Chapter, finished: &[String]) -> Html {
     let total = chapter.lessons.len();
     let done = chapter.lessons.iter().filter(|it| finished.contains(&it.name)).count();
     let questions = text::count(chapter.review.len(), "question");
+    let is_reviewed = finished.contains(&review_name(index));
     html! {
         <section class="chapter">
             <header style={format!("--done:{}%", done * 100 / total.max(1))}>
@@ -105,7 +115,7 @@ fn chapter(index: usize, chapter: &Chapter, finished: &[String]) -> Html {
             </header>
             <ol>
                 <>{ for chapter.lessons.iter().map(|entry| lesson(entry, finished)) }</>
-                { item(Route::Review { chapter: index + 1 }, ["Review", "", &questions], finished.contains(&review_name(index))) }
+                { item(Route::Review { chapter: index + 1 }, ["Review", "", &questions], is_reviewed) }
             </ol>
         </section>
     }
@@ -121,7 +131,7 @@ fn item(route: Route, [title, subtitle, length]: [&str; 3], is_done: bool) -> Ht
     html! {
         <li>
             <Link<Route> to={route}>
-                if is_done { { icon(CHECK) } } else { <i></i> }
+                if is_done { { icon(icons::CHECK) } } else { <i></i> }
                 <span><b>{ title.to_owned() }</b>{ " " }<small>{ subtitle.to_owned() }</small></span>
                 <small>{ length.to_owned() }</small>
                 if is_done { <span class="sr-only">{ ", done" }</span> }

@@ -157,5 +157,9 @@ fn commands(text: &str) -> Html {
 
 fn callout(number: u8) -> Html {
     let onclick = Callback::from(move |_| super::callouts::reveal_callout(number));
-    html! { <span class={format!("callout callout-{number}")} {onclick} role="img" aria-label={format!("callout {number}")}>{ number }</span> }
+    html! {
+        <span class={format!("callout callout-{number}")} {onclick} role="img" aria-label={format!("callout {number}")}>
+            { number }
+        </span>
+    }
 }

@@ -57,7 +57,12 @@ pub fn Learn(props: &LearnProps) -> Html {
         (Some(Ok(course)), LearnView::Lesson(name, view)) => match lesson_file(&course, name) {
             Some(file) => return html! { <LessonPage key={&**name} {name} {file} view={view.clone()} /> },
             None => html! {
-                <><p class="form-error" role="alert">{ format!("There is no lesson \"{name}\". Choose one below.") }</p><index::Index {course} /></>
+                <>
+                    <p class="form-error" role="alert">
+                        { format!("There is no lesson \"{name}\". Choose one below.") }
+                    </p>
+                    <index::Index {course} />
+                </>
             },
         },
         (Some(Ok(course)), LearnView::Review(number)) if (1..=course.chapters.len()).contains(number) => {

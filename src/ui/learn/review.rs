@@ -42,7 +42,9 @@ pub fn Review(props: &ReviewProps) -> Html {
                 <p role="status">{ format!("{correct} of {} correct", chapter.review.len()) }</p>
                 <Link<Route> to={Route::Learn} classes="button">{ "All lessons" }</Link<Route>>
                 if let Some((title, first)) = next {
-                    <Link<Route> to={Route::Lesson { name: first.name.clone() }} classes="button primary">{ "Next: " }{ title }</Link<Route>>
+                    <Link<Route> to={Route::Lesson { name: first.name.clone() }} classes="button primary">
+                        { "Next: " }{ title }
+                    </Link<Route>>
                 }
             </footer>
         </div>
@@ -58,7 +60,8 @@ fn question(index: usize, question: &Question, chosen: &UseStateHandle<Vec<Optio
             all[index] = Some(number);
             chosen.set(all);
         });
-        html! { <label><input type="radio" name={format!("question-{index}")} {checked} {onchange} /><span>{ inline(text) }</span></label> }
+        let name = format!("question-{index}");
+        html! { <label><input type="radio" {name} {checked} {onchange} /><span>{ inline(text) }</span></label> }
     };
     html! {
         <fieldset class="prediction">
@@ -66,13 +69,15 @@ fn question(index: usize, question: &Question, chosen: &UseStateHandle<Vec<Optio
             <>{ for question.choice.answers.iter().enumerate().map(answer) }</>
             <div role="status">
                 if let Some(number) = chosen[index] {
-                    if number == question.choice.correct {
-                        <p class="verdict tone-safe"><b>{ "Correct. " }</b>{ inline(&question.explanations[number]) }</p>
-                    } else {
-                        <p class="verdict tone-warning"><b>{ "Not correct. " }</b>{ inline(&question.explanations[number]) }</p>
-                    }
+                    { verdict(question, number) }
                 }
             </div>
         </fieldset>
     }
+}
+
+fn verdict(question: &Question, answer: usize) -> Html {
+    let is_correct = answer == question.choice.correct;
+    let (tone, verdict) = if is_correct { ("tone-safe", "Correct. ") } else { ("tone-warning", "Not correct. ") };
+    html! { <p class={classes!("verdict", tone)}><b>{ verdict }</b>{ inline(&question.explanations[answer]) }</p> }
 }

@@ -12,8 +12,9 @@ use super::{Sheet, placeholder};
 use crate::ui::context::use_ui;
 
 pub fn batch(topic: &Rc<str>, partition: i32, offset: i64, details: Option<&Details>) -> Html {
+    let title = format!("Batch at offset {}", text::format_number(offset));
     html! {
-        <Sheet title={format!("Batch at offset {}", text::format_number(offset))} subtitle={text::partition(topic, partition)}>
+        <Sheet {title} subtitle={text::partition(topic, partition)}>
             <DeleteButton topic={topic.clone()} {partition} {offset} />
             { match details {
                 Some(Details::Batch(batch)) => content(batch),
@@ -56,7 +57,8 @@ fn content(batch: &BatchDetails) -> Html {
                     <p class="small muted">{ format!("and {} more", text::format_number(hidden as i64)) }</p>
                 }
             </section>
-            <Fields title="Header" fields={batch.fields.clone()} bytes={batch.bytes.clone()} total_bytes={batch.total_bytes} />
+            <Fields title="Header" fields={batch.fields.clone()} bytes={batch.bytes.clone()}
+                total_bytes={batch.total_bytes} />
         </>
     }
 }
@@ -72,7 +74,10 @@ fn record(record: &RecordDetails) -> Html {
                 <dt>{ "Key" }</dt>{ value(record.key.as_ref()) }
                 <dt>{ "Value" }</dt>{ value(record.value.as_ref()) }
                 { for record.headers.iter().map(|(name, content)| html! {
-                    <><dt>{ "Header" }</dt><dd>{ name.clone() }{ ": " }{ content.clone().unwrap_or_else(|| "null".into()) }</dd></>
+                    <>
+                        <dt>{ "Header" }</dt>
+                        <dd>{ name.clone() }{ ": " }{ content.clone().unwrap_or_else(|| "null".into()) }</dd>
+                    </>
                 }) }
             </dl>
         </li>

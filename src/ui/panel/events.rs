@@ -37,9 +37,10 @@ pub fn event_text(event: &EventEntry) -> Html {
     let text = event.text.clone();
     match &event.transition {
         Some((from, to)) if from == to => html! { <><b>{ to.clone() }</b>{ ": " }{ text }</> },
-        Some((from, to)) => html! {
-            <><b>{ from.clone() }{ " \u{2192} " }{ to.clone() }</b>{ if text.is_empty() { "" } else { ": " } }{ text }</>
-        },
+        Some((from, to)) => {
+            let separator = if text.is_empty() { "" } else { ": " };
+            html! { <><b>{ from.clone() }{ " \u{2192} " }{ to.clone() }</b>{ separator }{ text }</> }
+        }
         None => html! { { text } },
     }
 }

@@ -21,29 +21,33 @@ pub fn Fields(props: &FieldsProps) -> Html {
         let highlighted = highlighted.clone();
         Callback::from(move |_: MouseEvent| highlighted.set(range))
     };
+    let row = |(index, field): (usize, &Field)| {
+        let is_highlighted = field.bytes.is_some() && field.bytes == *highlighted;
+        let class = classes!(is_highlighted.then_some("highlighted"));
+        html! {
+            <tr key={index} {class} onmouseenter={highlight(field.bytes)}>
+                <td class={format!("depth-{}", field.depth.min(5))}>{ field.name.clone() }</td>
+                <td>
+                    <span class="value">{ field.value.clone() }</span>
+                    if !field.meaning.is_empty() {
+                        <small>{ field.meaning.clone() }</small>
+                    }
+                </td>
+            </tr>
+        }
+    };
     let shown_bytes = props.bytes.len() as u64;
     html! {
         <section>
             <h3>{ props.title.clone() }{ " " }<span class="muted small">{ text::size(props.total_bytes) }</span></h3>
             <table class="fields" onmouseleave={highlight(None)}>
-                <tbody>
-                    { for props.fields.iter().enumerate().map(|(index, field)| html! {
-                        <tr key={index} onmouseenter={highlight(field.bytes)}
-                            class={classes!((field.bytes.is_some() && field.bytes == *highlighted).then_some("highlighted"))}>
-                            <td class={format!("depth-{}", field.depth.min(5))}>{ field.name.clone() }</td>
-                            <td>
-                                <span class="value">{ field.value.clone() }</span>
-                                if !field.meaning.is_empty() {
-                                    <small>{ field.meaning.clone() }</small>
-                                }
-                            </td>
-                        </tr>
-                    }) }
-                </tbody>
+                <tbody>{ for props.fields.iter().enumerate().map(row) }</tbody>
             </table>
             { hex_dump(&props.bytes, *highlighted) }
             if shown_bytes < props.total_bytes {
-                <p class="small muted">{ format!("First {} of {}", text::size(shown_bytes), text::size(props.total_bytes)) }</p>
+                <p class="small muted">
+                    { format!("First {} of {}", text::size(shown_bytes), text::size(props.total_bytes)) }
+                </p>
             }
         </section>
     }
@@ -56,24 +60,29 @@ fn hex_dump(bytes: &[u8], highlighted: Option<(u32, u32)>) -> Html {
     let is_highlighted = |position: usize| {
         highlighted.is_some_and(|(start, len)| (start as usize..(start + len) as usize).contains(&position))
     };
-    html! {
-        <pre class="hex" tabindex="0" aria-label="Bytes">
-            { for bytes.chunks(BYTES_PER_LINE).enumerate().map(|(row, line)| {
-                let start = row * BYTES_PER_LINE;
-                let padding = " ".repeat(3 * (BYTES_PER_LINE - line.len()));
-                let ascii: String = line.iter().map(|&byte| if byte.is_ascii_graphic() || byte == b' ' { byte as char } else { '·' }).collect();
-                html! {
-                    <>
-                        <span class="offset">{ format!("{start:04x}  ") }</span>
-                        { for line.iter().enumerate().map(|(index, byte)| {
-                            let text = format!("{byte:02x}");
-                            if is_highlighted(start + index) { html! { <><mark>{ text }</mark>{ " " }</> } } else { html! { { format!("{text} ") } } }
-                        }) }
-                        { padding }
-                        <span class="offset">{ " " }</span>{ ascii }{ "\n" }
-                    </>
-                }
-            }) }
-        </pre>
-    }
+    let hex_byte = |(position, byte): (usize, &u8)| {
+        if is_highlighted(position) {
+            html! { <><mark>{ format!("{byte:02x}") }</mark>{ " " }</> }
+        } else {
+            html! { { format!("{byte:02x} ") } }
+        }
+    };
+    let lines = bytes.chunks(BYTES_PER_LINE).enumerate().map(|(row, line)| {
+        let start = row * BYTES_PER_LINE;
+        let padding = " ".repeat(3 * (BYTES_PER_LINE - line.len()));
+        let ascii: String = line.iter().copied().map(printable_char).collect();
+        html! {
+            <>
+                <span class="offset">{ format!("{start:04x}  ") }</span>
+                { for (start..).zip(line).map(hex_byte) }
+                { padding }
+                <span class="offset">{ " " }</span>{ ascii }{ "\n" }
+            </>
+        }
+    });
+    html! { <pre class="hex" tabindex="0" aria-label="Bytes">{ for lines }</pre> }
+}
+
+fn printable_char(byte: u8) -> char {
+    if byte.is_ascii_graphic() || byte == b' ' { char::from(byte) } else { '·' }
 }

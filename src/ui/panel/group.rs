@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_view::message::{AssignedPartition, Group, Member, NO_COORDINATOR, Ownership, Subject};
+use shore_view::message::{AssignedPartition, CommittedOffset, Group, Member, NO_COORDINATOR, Ownership, Subject};
 use shore_view::state::layout::state_diagram::GROUP;
 use shore_view::state::{App, Dialog};
 use shore_view::text;
@@ -10,6 +10,7 @@ use yew::prelude::*;
 
 use super::{Sheet, events, facts, state_diagram};
 use crate::ui::context::use_ui;
+use crate::ui::elements::{anchored_button, table_head};
 use crate::ui::stage::rebalance;
 
 pub fn group(app: &App, id: &Rc<str>) -> Html {
@@ -52,23 +53,25 @@ fn members(group: &Group) -> Html {
                 <p class="muted">{ "None" }</p>
             } else {
                 <table class="table members">
-                    <thead><tr><th>{ "Member" }</th><th>{ "State" }</th><th>{ "Partitions" }</th></tr></thead>
-                    <tbody>
-                        { for group.members.iter().map(|member| html! {
-                            <tr key={&**member.name()}>
-                                <td>
-                                    { member.client_id.clone() }
-                                    if member.leader { <small>{ " leader" }</small> }
-                                    if let Some(instance) = &member.instance { <small>{ format!(" static: {instance}") }</small> }
-                                </td>
-                                <td>{ member.state.clone() }</td>
-                                <td>{ partitions(member) }</td>
-                            </tr>
-                        }) }
-                    </tbody>
+                    { table_head(&["Member", "State", "Partitions"]) }
+                    <tbody>{ for group.members.iter().map(|member| member_row(member)) }</tbody>
                 </table>
             }
         </section>
+    }
+}
+
+fn member_row(member: &Member) -> Html {
+    html! {
+        <tr key={&**member.name()}>
+            <td>
+                { member.client_id.clone() }
+                if member.leader { <small>{ " leader" }</small> }
+                if let Some(instance) = &member.instance { <small>{ format!(" static: {instance}") }</small> }
+            </td>
+            <td>{ member.state.clone() }</td>
+            <td>{ partitions(member) }</td>
+        </tr>
     }
 }
 
@@ -93,11 +96,8 @@ struct ResetProps {
 #[component]
 fn ResetButton(props: &ResetProps) -> Html {
     let ui = use_ui();
-    html! {
-        <div class="actions">
-            <button data-anchor="control:reset-offsets" class="button" onclick={ui.on_open(Dialog::ResetOffsets { group: props.group.clone() })}>{ "Reset offsets" }</button>
-        </div>
-    }
+    let reset = ui.on_open(Dialog::ResetOffsets { group: props.group.clone() });
+    html! { <div class="actions">{ anchored_button("control:reset-offsets", "Reset offsets", reset) }</div> }
 }
 
 fn committed_offsets(app: &App, group: &Group) -> Html {
@@ -110,35 +110,35 @@ fn committed_offsets(app: &App, group: &Group) -> Html {
                 <p class="muted">{ "None yet" }</p>
             } else {
                 <table class="table">
-                    <thead><tr><th>{ "Partition" }</th><th>{ "Committed" }</th><th>{ "Position" }</th><th>{ "End" }</th><th>{ "Lag" }</th></tr></thead>
-                    <tbody>
-                        { for group.committed.iter().map(|committed| {
-                            let partition = app.screen.partition(&committed.topic, committed.partition);
-                            let end = partition.map(|partition| partition.high_watermark);
-                            let assigned = group.members.iter().flat_map(|member| &member.assignment);
-                            let assigned = assigned.filter(|it| it.topic == committed.topic && it.partition == committed.partition);
-                            let position = assigned.filter_map(|assigned| assigned.position).next();
-                            let start = partition.map_or(0, |partition| partition.log_start);
-                            let lag = end.map(|end| (end - position.unwrap_or(committed.offset).max(start)).max(0));
-                            let partition_name = text::partition(&committed.topic, committed.partition);
-                            html! {
-                                <tr key={partition_name.clone()}>
-                                    <td><code>{ partition_name }</code></td>
-                                    <td>{ text::format_number(committed.offset) }</td>
-                                    <td>{ position.map_or("–".into(), text::format_number) }</td>
-                                    <td>{ end.map_or("–".into(), text::format_number) }</td>
-                                    <td>{ lag.map_or("–".into(), text::format_number) }</td>
-                                </tr>
-                            }
-                        }) }
-                    </tbody>
+                    { table_head(&["Partition", "Committed", "Position", "End", "Lag"]) }
+                    <tbody>{ for group.committed.iter().map(|committed| offset_row(app, group, committed)) }</tbody>
                 </table>
                 <ResetButton group={group.id.clone()} />
                 <p class="small muted">
-                    { "The lag counts from the consumer's position, or from the committed offset if there is no consumer. \
-                        kafka-consumer-groups always counts from the committed offset." }
+                    { "The lag counts from the consumer's position, or from the committed offset if there is no \
+                       consumer. kafka-consumer-groups always counts from the committed offset." }
                 </p>
             }
         </section>
+    }
+}
+
+fn offset_row(app: &App, group: &Group, committed: &CommittedOffset) -> Html {
+    let partition = app.screen.partition(&committed.topic, committed.partition);
+    let end = partition.map(|partition| partition.high_watermark);
+    let assigned = group.members.iter().flat_map(|member| &member.assignment);
+    let assigned = assigned.filter(|it| it.topic == committed.topic && it.partition == committed.partition);
+    let position = assigned.filter_map(|assigned| assigned.position).next();
+    let start = partition.map_or(0, |partition| partition.log_start);
+    let lag = end.map(|end| (end - position.unwrap_or(committed.offset).max(start)).max(0));
+    let partition_name = text::partition(&committed.topic, committed.partition);
+    html! {
+        <tr key={partition_name.clone()}>
+            <td><code>{ partition_name }</code></td>
+            <td>{ text::format_number(committed.offset) }</td>
+            <td>{ position.map_or("–".into(), text::format_number) }</td>
+            <td>{ end.map_or("–".into(), text::format_number) }</td>
+            <td>{ lag.map_or("–".into(), text::format_number) }</td>
+        </tr>
     }
 }

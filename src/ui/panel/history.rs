@@ -55,16 +55,19 @@ fn HistorySection(props: &HistoryProps) -> Html {
             } else {
                 "has not been sent at this point in time"
             };
-            return html! { <p class="muted">{ format!("The history of this record is unknown. It {reason}, or is older than the last 10,000 records.") }</p> };
+            let text = format!(
+                "The history of this record is unknown. It {reason}, or is older than the last 10,000 records."
+            );
+            return html! { <p class="muted">{ text }</p> };
         }
         Some(Some(history)) => history,
     };
     let record = &history.record;
     let (outcome, tone) = describe_outcome(record.outcome);
-    let in_log = record
-        .partition
-        .zip(record.offset)
-        .filter(|_| !is_stored && !record.outcome.is_lost() && !record.stored_on.is_empty());
+    let is_in_log = !record.outcome.is_lost() && !record.stored_on.is_empty();
+    let position = record.partition.zip(record.offset).filter(|_| is_in_log && !is_stored);
+    let whole_record =
+        position.map(|(partition, offset)| Selection::Record { topic: record.topic.clone(), partition, offset });
     html! {
         <>
             <p class={classes!("outcome", tone.slug())}>{ outcome }</p>
@@ -90,11 +93,9 @@ fn HistorySection(props: &HistoryProps) -> Html {
                     }) }
                 </ol>
             </section>
-            if let Some((partition, offset)) = in_log {
+            if let Some(selection) = whole_record {
                 <div class="actions">
-                    <button class="button" onclick={ui.on_select(Selection::Record { topic: record.topic.clone(), partition, offset })}>
-                        { "Show its whole content" }
-                    </button>
+                    <button class="button" onclick={ui.on_select(selection)}>{ "Show its whole content" }</button>
                 </div>
             }
         </>

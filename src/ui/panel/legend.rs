@@ -25,21 +25,43 @@ pub fn Legend() -> Html {
     ];
     html! {
         <>
-            <p class="small">{ "New to Kafka? " }<Link<Route> to={Route::Learn}>{ "Start with a lesson" }</Link<Route>></p>
+            <p class="small">
+                { "New to Kafka? " }<Link<Route> to={Route::Learn}>{ "Start with a lesson" }</Link<Route>>
+            </p>
             <section>
                 <h3>{ "Partitions" }</h3>
                 <ul class="legend">
-                    <li><span class="batch">{ "42" }</span><span>{ "Record batch with its first offset, newest on the right" }</span></li>
+                    <li>
+                        <span class="batch">{ "42" }</span>
+                        <span>{ "Record batch with its first offset, newest on the right" }</span>
+                    </li>
                     <li>
                         <span class="batch keyed">{ "42" }</span>
                         <span>{ "A key has one colour everywhere, if its topic has at most 12 keys" }</span>
                     </li>
-                    <li><span class="batch uncommitted">{ "43" }</span><span>{ "Above the high watermark: consumers cannot read it yet" }</span></li>
-                    <li><span class="batch txn-open">{ "44" }</span><span>{ "In an open transaction: " }<code>{ "read_committed" }</code>{ " consumers wait" }</span></li>
-                    <li><span class="batch txn-aborted">{ "45" }</span><span>{ "Aborted: " }<code>{ "read_committed" }</code>{ " consumers skip it" }</span></li>
-                    <li><span class="batch commit-marker">{ "C" }</span><span>{ "End of a committed transaction; A if it was aborted" }</span></li>
+                    <li>
+                        <span class="batch uncommitted">{ "43" }</span>
+                        <span>{ "Above the high watermark: consumers cannot read it yet" }</span>
+                    </li>
+                    <li>
+                        <span class="batch txn-open">{ "44" }</span>
+                        <span>
+                            { "In an open transaction: " }<code>{ "read_committed" }</code>{ " consumers wait" }
+                        </span>
+                    </li>
+                    <li>
+                        <span class="batch txn-aborted">{ "45" }</span>
+                        <span>{ "Aborted: " }<code>{ "read_committed" }</code>{ " consumers skip it" }</span>
+                    </li>
+                    <li>
+                        <span class="batch commit-marker">{ "C" }</span>
+                        <span>{ "End of a committed transaction; A if it was aborted" }</span>
+                    </li>
                     <li><i class="replicated"></i><span>{ "A batch that a follower has replicated" }</span></li>
-                    <li><i class="mark mark-0"></i><span>{ "Next record that a consumer reads, in the colour of the consumer" }</span></li>
+                    <li>
+                        <i class="mark mark-0"></i>
+                        <span>{ "Next record that a consumer reads, in the colour of the consumer" }</span>
+                    </li>
                 </ul>
             </section>
             <section>
@@ -54,7 +76,10 @@ pub fn Legend() -> Html {
                 <h3>{ "Requests" }</h3>
                 <ul class="legend">
                     { for kinds.iter().map(|(kind, purpose)| html! {
-                        <li><i class={format!("swatch kind-{}", kind.slug())}></i><span><b>{ kind.label() }</b>{ ": " }{ *purpose }</span></li>
+                        <li>
+                            <i class={format!("swatch kind-{}", kind.slug())}></i>
+                            <span><b>{ kind.label() }</b>{ ": " }{ *purpose }</span>
+                        </li>
                     }) }
                 </ul>
                 <p class="small muted">

@@ -10,11 +10,86 @@ use yew::prelude::*;
 
 use super::{Sheet, facts, partition_button};
 use crate::ui::context::{Ui, use_ui};
+use crate::ui::elements::{anchored_button, table_head};
 
 pub fn member(app: &App, group: &str, name: &str) -> Html {
     let Some(member) = app.screen.member(group, name) else { return Html::default() };
     let client = member.actor.as_ref().and_then(|name| app.screen.client(name));
     html! { <MemberPanel member={member.clone()} group={Rc::<str>::from(group)} {client} /> }
+}
+
+#[derive(PartialEq, Properties)]
+struct MemberProps {
+    member: Rc<Member>,
+    group: Rc<str>,
+    client: Option<Rc<ClientSpec>>,
+}
+
+#[component]
+fn MemberPanel(props: &MemberProps) -> Html {
+    let ui = use_ui();
+    let member = &props.member;
+    let subtitle = if member.processing.is_some() { "Processor" } else { "Consumer" };
+    html! {
+        <Sheet title={member.client_id.to_string()} {subtitle}>
+            if let Some(actor) = &member.actor {
+                { actions(&ui, actor, member) }
+            }
+            { facts(&fact_rows(props)) }
+            <section>
+                <h3>{ "Assigned partitions" }</h3>
+                if member.assignment.is_empty() {
+                    <p class="muted">{ "None" }</p>
+                } else {
+                    <table class="table">
+                        { table_head(&["Partition", "Next offset", "Lag"]) }
+                        <tbody>
+                            { for member.assignment.iter().map(|assigned| html! {
+                                <tr key={text::partition(&assigned.topic, assigned.partition)}>
+                                    <td>{ partition_button(&ui, &assigned.topic, assigned.partition) }</td>
+                                    <td>{ assigned.position.map_or("–".into(), text::format_number) }</td>
+                                    <td>{ assigned.lag.map_or("–".into(), text::format_number) }</td>
+                                </tr>
+                            }) }
+                        </tbody>
+                    </table>
+                }
+            </section>
+        </Sheet>
+    }
+}
+
+fn actions(ui: &Ui, actor: &Rc<str>, member: &Member) -> Html {
+    // A consumer that a program has created is controlled only by that program.
+    let has_controls = member.processing.is_none() && !member.belongs_to_program();
+    let act = |action| ui.on_command(Action::Client(actor.to_string(), action));
+    let (pause_label, pause_action) = if member.running {
+        ("Pause fetching", ClientAction::Pause)
+    } else {
+        ("Resume fetching", ClientAction::Resume)
+    };
+    let open_settings = ui.on_open(Dialog::ClientSettings { name: actor.clone() });
+    html! {
+        <div class="actions">
+            if has_controls {
+                { anchored_button("control:pause-fetching", pause_label, act(pause_action)) }
+                { anchored_button("control:settings", "Settings", open_settings) }
+            }
+            if !member.belongs_to_program() {
+                <button data-anchor="control:remove" class="button" onclick={act(ClientAction::Stop)}
+                    title="The consumer leaves its group and stops">
+                    { "Remove" }
+                </button>
+            }
+            <button data-anchor="control:crash" class="button" onclick={act(ClientAction::Vanish)}
+                title="The process dies. Its group has to notice that">
+                { "Crash" }
+            </button>
+            if has_controls && !member.assignment.is_empty() {
+                { anchored_button("control:seek", "Read from offset 0", seek_to_start(ui, actor, member)) }
+            }
+        </div>
+    }
 }
 
 /// Sets the next offset of all assigned partitions to 0.
@@ -30,35 +105,7 @@ fn seek_to_start(ui: &Ui, actor: &str, member: &Member) -> Callback<MouseEvent> 
     })
 }
 
-#[derive(PartialEq, Properties)]
-struct MemberProps {
-    member: Rc<Member>,
-    group: Rc<str>,
-    client: Option<Rc<ClientSpec>>,
-}
-
-fn settings(spec: &ConsumerSpec) -> Vec<(&'static str, String)> {
-    let commits = match (spec.commit, spec.auto_commit) {
-        (Some(CommitTime::Before), _) => "before the work".to_owned(),
-        (Some(CommitTime::After), _) => "after the work".to_owned(),
-        (None, Some(interval)) => format!("every {} s", interval.as_secs_f64()),
-        (None, None) => "never".to_owned(),
-    };
-    let mut rows = vec![("Commits", commits), ("Isolation level", spec.isolation.to_string())];
-    if let Some(text) = &spec.fails_on {
-        let policy = match spec.on_error {
-            OnError::Retry => "then tries again",
-            OnError::Skip => "then skips the record",
-            OnError::DeadLetter => "then sends the record to a dead letter topic",
-        };
-        rows.push(("Fails on", format!("\u{201c}{text}\u{201d}, {policy}")));
-    }
-    rows
-}
-
-#[component]
-fn MemberPanel(props: &MemberProps) -> Html {
-    let ui = use_ui();
+fn fact_rows(props: &MemberProps) -> Vec<(&'static str, String)> {
     let member = &props.member;
     let member_id = if member.member_id.is_empty() { "none until it joins" } else { &*member.member_id };
     let mut rows = vec![
@@ -87,49 +134,24 @@ fn MemberPanel(props: &MemberProps) -> Html {
     if let Some(error) = &member.last_error {
         rows.push(("Last error", error.to_string()));
     }
-    // A consumer that a program has created is controlled only by that program.
-    let has_controls = member.processing.is_none() && !member.belongs_to_program();
-    html! {
-        <Sheet title={member.client_id.to_string()} subtitle={if member.processing.is_some() { "Processor" } else { "Consumer" }}>
-            if let Some(actor) = &member.actor {
-                <div class="actions">
-                    if has_controls {
-                        <button data-anchor="control:pause-fetching" class="button" onclick={ui.on_command(Action::Client(actor.to_string(), if member.running { ClientAction::Pause } else { ClientAction::Resume }))}>
-                            { if member.running { "Pause fetching" } else { "Resume fetching" } }
-                        </button>
-                        <button data-anchor="control:settings" class="button" onclick={ui.on_open(Dialog::ClientSettings { name: actor.clone() })}>{ "Settings" }</button>
-                    }
-                    if !member.belongs_to_program() {
-                        <button data-anchor="control:remove" class="button" onclick={ui.on_command(Action::Client(actor.to_string(), ClientAction::Stop))}
-                            title="The consumer leaves its group and stops">{ "Remove" }</button>
-                    }
-                    <button data-anchor="control:crash" class="button" onclick={ui.on_command(Action::Client(actor.to_string(), ClientAction::Vanish))}
-                        title="The process dies. Its group has to notice that">{ "Crash" }</button>
-                    if has_controls && !member.assignment.is_empty() {
-                        <button data-anchor="control:seek" class="button" onclick={seek_to_start(&ui, actor, member)}>{ "Read from offset 0" }</button>
-                    }
-                </div>
-            }
-            { facts(&rows) }
-            <section>
-                <h3>{ "Assigned partitions" }</h3>
-                if member.assignment.is_empty() {
-                    <p class="muted">{ "None" }</p>
-                } else {
-                    <table class="table">
-                        <thead><tr><th>{ "Partition" }</th><th>{ "Next offset" }</th><th>{ "Lag" }</th></tr></thead>
-                        <tbody>
-                            { for member.assignment.iter().map(|assigned| html! {
-                                <tr key={text::partition(&assigned.topic, assigned.partition)}>
-                                    <td>{ partition_button(&ui, &assigned.topic, assigned.partition) }</td>
-                                    <td>{ assigned.position.map_or("–".into(), text::format_number) }</td>
-                                    <td>{ assigned.lag.map_or("–".into(), text::format_number) }</td>
-                                </tr>
-                            }) }
-                        </tbody>
-                    </table>
-                }
-            </section>
-        </Sheet>
+    rows
+}
+
+fn settings(spec: &ConsumerSpec) -> Vec<(&'static str, String)> {
+    let commits = match (spec.commit, spec.auto_commit) {
+        (Some(CommitTime::Before), _) => "before the work".to_owned(),
+        (Some(CommitTime::After), _) => "after the work".to_owned(),
+        (None, Some(interval)) => format!("every {} s", interval.as_secs_f64()),
+        (None, None) => "never".to_owned(),
+    };
+    let mut rows = vec![("Commits", commits), ("Isolation level", spec.isolation.to_string())];
+    if let Some(text) = &spec.fails_on {
+        let policy = match spec.on_error {
+            OnError::Retry => "then tries again",
+            OnError::Skip => "then skips the record",
+            OnError::DeadLetter => "then sends the record to a dead letter topic",
+        };
+        rows.push(("Fails on", format!("\u{201c}{text}\u{201d}, {policy}")));
     }
+    rows
 }

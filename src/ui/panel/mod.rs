@@ -32,7 +32,7 @@ pub use self::record::FormatChoice;
 pub use self::topic::Configs;
 use super::browser;
 use super::context::{Ui, use_ui};
-use super::icons::icon;
+use super::icons::{self, icon};
 
 #[derive(PartialEq, Properties)]
 pub struct PanelProps {
@@ -137,7 +137,7 @@ struct SheetProps {
 #[component]
 fn Sheet(props: &SheetProps) -> Html {
     let ui = use_ui();
-    let close = Callback::from(move |_| ui.send(Msg::Select(None)));
+    let close = ui.on_send(Msg::Select(None));
     html! {
         <div class="panel">
             <header>
@@ -147,7 +147,9 @@ fn Sheet(props: &SheetProps) -> Html {
                         <p class="small muted">{ props.subtitle.clone() }</p>
                     }
                 </div>
-                <button class="button plain icon" onclick={close} aria-label="Close" title="Close (Esc)">{ icon("M6 6l12 12M18 6L6 18") }</button>
+                <button class="button plain icon" onclick={close} aria-label="Close" title="Close (Esc)">
+                    { icon(icons::CLOSE) }
+                </button>
             </header>
             { props.children.clone() }
         </div>
@@ -167,7 +169,9 @@ fn facts(rows: &[(&'static str, String)]) -> Html {
 pub fn partition_button(ui: &Ui, topic: &Rc<str>, index: i32) -> Html {
     let selection = Selection::Partition { topic: topic.clone(), partition: index };
     html! {
-        <button class="button plain slim" onclick={ui.on_select(selection)}><code>{ text::partition(topic, index) }</code></button>
+        <button class="button plain slim" onclick={ui.on_select(selection)}>
+            <code>{ text::partition(topic, index) }</code>
+        </button>
     }
 }
 

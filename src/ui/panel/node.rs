@@ -14,6 +14,7 @@ use yew::prelude::*;
 
 use super::{Sheet, events, facts};
 use crate::ui::context::{Ui, use_ui};
+use crate::ui::elements::anchored_button;
 use crate::ui::faults::{FaultMenus, FaultProps};
 use crate::ui::stage::rack::on_all;
 
@@ -73,10 +74,12 @@ fn NodePanel(props: &NodeProps) -> Html {
         <Sheet title={node.name()} {subtitle}>
             <div class="actions">
                 if node.state == NodeState::Down {
-                    <button data-anchor="control:start" class="button" onclick={act(NodeAction::Start)}>{ "Start" }</button>
+                    { anchored_button("control:start", "Start", act(NodeAction::Start)) }
                 } else {
-                    <button data-anchor="control:stop" class="button" disabled={node.state != NodeState::Running} onclick={act(NodeAction::Stop)}
-                        title="Moves its partitions to other brokers first">{ "Stop cleanly" }</button>
+                    <button data-anchor="control:stop" class="button" disabled={node.state != NodeState::Running}
+                        onclick={act(NodeAction::Stop)} title="Moves its partitions to other brokers first">
+                        { "Stop cleanly" }
+                    </button>
                     <button class="button danger" onclick={act(NodeAction::Kill)}>{ "Kill" }</button>
                 }
             </div>
@@ -114,12 +117,16 @@ fn rack(ui: &Ui, props: &NodeProps) -> Html {
                         <option key={rack} selected={current == Some(rack)}>{ rack }</option>
                     }) }</>
                 </select>
-                <small>{ "The broker restarts to read broker.rack. New topics spread their replicas over the racks." }</small>
+                <small>
+                    { "The broker restarts to read broker.rack. New topics spread their replicas over the racks." }
+                </small>
             </label>
             if let Some(rack) = current {
                 <div class="actions">
                     <button data-anchor="control:kill-rack" class="button danger" hidden={up.is_empty()}
-                        onclick={on_all(ui, &up, NodeAction::Kill)}>{ format!("Kill rack {rack}") }</button>
+                        onclick={on_all(ui, &up, NodeAction::Kill)}>
+                        { format!("Kill rack {rack}") }
+                    </button>
                     <button class="button" hidden={down.is_empty()} onclick={on_all(ui, &down, NodeAction::Start)}>
                         { format!("Start rack {rack}") }
                     </button>

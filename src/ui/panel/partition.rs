@@ -12,7 +12,8 @@ use shore_view::text;
 use yew::prelude::*;
 
 use super::{Sheet, events, facts, placeholder};
-use crate::ui::context::{use_query, use_ui};
+use crate::ui::context::{Ui, use_query, use_ui};
+use crate::ui::elements::table_head;
 
 pub fn partition(app: &App, topic: &Rc<str>, index: i32) -> Html {
     let Some(partition) = app.screen.partition(topic, index) else { return Html::default() };
@@ -56,17 +57,6 @@ fn PartitionPanel(props: &PartitionProps) -> Html {
         ("Records", text::format_number(partition.records)),
         ("Size", text::size(partition.bytes)),
     ];
-    let delete = Dialog::DeleteRecords { topic: topic.clone(), partition: index, offset: partition.high_watermark };
-    let elect = AdminAction::ElectLeader { topic: topic.to_string(), partition: index, unclean: partition.leader < 0 };
-    let election = match partition.replicas.first() {
-        _ if partition.leader < 0 => {
-            Some(("Elect an unclean leader", "Elects any running replica, which can lose records"))
-        }
-        Some(preferred) if preferred.broker != partition.leader => {
-            Some(("Elect the preferred leader", "Makes the first replica the leader, if it is in sync"))
-        }
-        _ => None,
-    };
     let log_details = match props.details.as_deref() {
         Some(Details::Partition(log_details)) => Some(log_details),
         _ => None,
@@ -77,15 +67,7 @@ fn PartitionPanel(props: &PartitionProps) -> Html {
                 { log(partition, log_details) }
             }
             if !props.internal {
-                <div class="actions">
-                    <button class="button" disabled={partition.high_watermark == partition.log_start} onclick={ui.on_open(delete)}>{ "Delete records" }</button>
-                    if props.has_other_brokers {
-                        <button class="button" onclick={ui.on_open(Dialog::Reassign { topic: topic.clone(), partition: index })}>{ "Reassign" }</button>
-                    }
-                    if let Some((label, title)) = election {
-                        <button data-anchor="control:elect" class="button" {title} onclick={ui.on_command(Action::Admin(elect))}>{ label }</button>
-                    }
-                </div>
+                { actions(&ui, props) }
             }
             { facts(&rows) }
             if let Some(cleaning) = &partition.cleaning {
@@ -99,6 +81,39 @@ fn PartitionPanel(props: &PartitionProps) -> Html {
                 { placeholder(props.details.as_deref()) }
             }
         </Sheet>
+    }
+}
+
+fn actions(ui: &Ui, props: &PartitionProps) -> Html {
+    let topic = &props.topic;
+    let partition = &props.partition;
+    let index = partition.index;
+    let is_empty = partition.high_watermark == partition.log_start;
+    let delete = Dialog::DeleteRecords { topic: topic.clone(), partition: index, offset: partition.high_watermark };
+    let reassign = Dialog::Reassign { topic: topic.clone(), partition: index };
+    let elect = AdminAction::ElectLeader { topic: topic.to_string(), partition: index, unclean: partition.leader < 0 };
+    let election = match partition.replicas.first() {
+        _ if partition.leader < 0 => {
+            Some(("Elect an unclean leader", "Elects any running replica, which can lose records"))
+        }
+        Some(preferred) if preferred.broker != partition.leader => {
+            Some(("Elect the preferred leader", "Makes the first replica the leader, if it is in sync"))
+        }
+        _ => None,
+    };
+    html! {
+        <div class="actions">
+            <button class="button" disabled={is_empty} onclick={ui.on_open(delete)}>{ "Delete records" }</button>
+            if props.has_other_brokers {
+                <button class="button" onclick={ui.on_open(reassign)}>{ "Reassign" }</button>
+            }
+            if let Some((label, title)) = election {
+                <button data-anchor="control:elect" class="button" {title}
+                    onclick={ui.on_command(Action::Admin(elect))}>
+                    { label }
+                </button>
+            }
+        </div>
     }
 }
 
@@ -136,22 +151,28 @@ fn log(partition: &Partition, log_details: &PartitionDetails) -> Html {
                 }) }</>
             </svg>
             <figcaption class="small">
-                { for bar.states().iter().map(|state| html! { <span key={state.slug()}><i class={format!("swatch segment-{}", state.slug())}></i>{ state.label() }</span> }) }
-                { for marks.iter().map(|(slug, name, _)| html! { <span key={*slug}><i class={format!("swatch at-{slug}")}></i>{ *name }</span> }) }
+                { for bar.states().iter().map(|state| legend_entry("segment", state.slug(), state.label())) }
+                { for marks.iter().map(|(slug, name, _)| legend_entry("at", slug, name)) }
             </figcaption>
         </figure>
     }
 }
 
+fn legend_entry(class_prefix: &str, slug: &str, label: &'static str) -> Html {
+    html! { <span key={slug}><i class={format!("swatch {class_prefix}-{slug}")}></i>{ label }</span> }
+}
+
 fn segment_bar(bar: &SegmentBar) -> Html {
-    html! {
-        { for bar.segments.iter().map(|segment| html! {
-            <rect key={segment.base_offset} class={format!("segment-{}", segment.state.slug())} x={format!("{:.1}", segment.x)} y="6"
-                width={format!("{:.1}", segment.width)} height="24" rx="2">
-                <title>{ format!("Segment {} to {}, {}", segment.base_offset, segment.end_offset, segment.state.label()) }</title>
+    let rectangles = bar.segments.iter().map(|segment| {
+        let title = format!("Segment {} to {}, {}", segment.base_offset, segment.end_offset, segment.state.label());
+        html! {
+            <rect key={segment.base_offset} class={format!("segment-{}", segment.state.slug())}
+                x={format!("{:.1}", segment.x)} y="6" width={format!("{:.1}", segment.width)} height="24" rx="2">
+                <title>{ title }</title>
             </rect>
-        }) }
-    }
+        }
+    });
+    html! { { for rectangles } }
 }
 
 fn compaction(cleaning: &Cleaning) -> Html {
@@ -173,7 +194,7 @@ fn producers(producers: &[ProducerState]) -> Html {
         <section>
             <h3>{ "Last batch of each producer" }</h3>
             <table class="table">
-                <thead><tr><th>{ "Producer" }</th><th>{ "Epoch" }</th><th>{ "Sequence" }</th><th>{ "Offset" }</th><th>{ "Open since" }</th></tr></thead>
+                { table_head(&["Producer", "Epoch", "Sequence", "Offset", "Open since"]) }
                 <tbody>
                     { for producers.iter().map(|producer| html! {
                         <tr key={producer.id}>
@@ -205,10 +226,12 @@ fn segments(log_details: &PartitionDetails) -> Html {
 }
 
 fn segment(segment: &SegmentDetails) -> Html {
+    let base_offset = text::format_number(segment.base_offset);
+    let end_offset = text::format_number(segment.end_offset);
     html! {
         <li class="record" key={segment.base_offset}>
             <header>
-                <b>{ format!("{} to {}", text::format_number(segment.base_offset), text::format_number(segment.end_offset)) }</b>
+                <b>{ format!("{base_offset} to {end_offset}") }</b>
                 <span>{ text::size(segment.bytes) }{ if segment.active { ", active" } else { "" } }</span>
             </header>
             if let Some(newest) = segment.newest_millis {

@@ -10,6 +10,7 @@ use yew::prelude::*;
 
 use super::{Sheet, facts};
 use crate::ui::context::use_ui;
+use crate::ui::elements::anchored_button;
 use crate::ui::stage::RateControl;
 
 pub fn producer(app: &App, name: &str) -> Html {
@@ -23,34 +24,6 @@ pub fn producer(app: &App, name: &str) -> Html {
 struct ProducerProps {
     producer: Rc<Producer>,
     client: Option<Rc<ClientSpec>>,
-}
-
-fn lose_response(client: &str) -> Action {
-    let from = LinkEnd::Client(client.to_owned());
-    Action::Link(LinkAction::DropConnections { from, to: None, responses: 1 })
-}
-
-fn settings(spec: &ProducerSpec) -> [(&'static str, String); 8] {
-    let keys = match spec.keys {
-        0 => "none".to_owned(),
-        keys => text::format_number(keys.into()),
-    };
-    let batches = match spec.linger.as_millis() {
-        0 => format!("up to {}, sent at once", text::size(spec.batch_bytes.into())),
-        millis => format!("up to {}, sent after {millis} ms", text::size(spec.batch_bytes.into())),
-    };
-    let is_unlimited = spec.retries >= ProducerSpec::new("", "").retries;
-    let retries = if is_unlimited { "until the delivery timeout".to_owned() } else { spec.retries.to_string() };
-    [
-        ("Keys", keys),
-        ("Acks", spec.acks.to_string()),
-        ("Idempotent", if spec.is_idempotent() { "yes" } else { "no" }.to_owned()),
-        ("Batches", batches),
-        ("Request timeout", text::duration(spec.request_timeout.as_micros() as u64)),
-        ("Delivery timeout", text::duration(spec.delivery_timeout.as_micros() as u64)),
-        ("Retries", retries),
-        ("Requests in flight", format!("up to {}", spec.max_in_flight)),
-    ]
 }
 
 #[component]
@@ -88,24 +61,55 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
         rows.push(("Transactions committed", text::format_number(transactions.committed as i64)));
         rows.push(("Transactions aborted", text::format_number(transactions.aborted as i64)));
     }
+    let open_settings = ui.on_open(Dialog::ClientSettings { name: producer.name.clone() });
+    let lose_title = "The broker handles the next request, but the connection breaks before the response arrives";
+    let remove = ui.on_command(Action::Client(producer.name.to_string(), ClientAction::Stop));
     html! {
         <Sheet title={producer.name.to_string()} subtitle="Producer">
             <RateControl producer={producer.clone()} />
             <div class="actions">
                 if spec.is_some() {
-                    <button data-anchor="control:settings" class="button" onclick={ui.on_open(Dialog::ClientSettings { name: producer.name.clone() })}>{ "Settings" }</button>
+                    { anchored_button("control:settings", "Settings", open_settings) }
                 }
                 if spec.is_some() || producer.belongs_to_program() {
-                    <button data-anchor="control:lose-response" class="button" onclick={ui.on_command(lose_response(&producer.name))}
-                        title="The broker handles the next request, but the connection breaks before the response arrives">
+                    <button data-anchor="control:lose-response" class="button"
+                        onclick={ui.on_command(lose_response(&producer.name))} title={lose_title}>
                         { "Lose the next response" }
                     </button>
                 }
                 if !producer.belongs_to_program() {
-                    <button class="button" onclick={ui.on_command(Action::Client(producer.name.to_string(), ClientAction::Stop))}>{ "Remove" }</button>
+                    <button class="button" onclick={remove}>{ "Remove" }</button>
                 }
             </div>
             { facts(&rows) }
         </Sheet>
     }
+}
+
+fn lose_response(client: &str) -> Action {
+    let from = LinkEnd::Client(client.to_owned());
+    Action::Link(LinkAction::DropConnections { from, to: None, responses: 1 })
+}
+
+fn settings(spec: &ProducerSpec) -> [(&'static str, String); 8] {
+    let keys = match spec.keys {
+        0 => "none".to_owned(),
+        keys => text::format_number(keys.into()),
+    };
+    let batches = match spec.linger.as_millis() {
+        0 => format!("up to {}, sent at once", text::size(spec.batch_bytes.into())),
+        millis => format!("up to {}, sent after {millis} ms", text::size(spec.batch_bytes.into())),
+    };
+    let is_unlimited = spec.retries >= ProducerSpec::new("", "").retries;
+    let retries = if is_unlimited { "until the delivery timeout".to_owned() } else { spec.retries.to_string() };
+    [
+        ("Keys", keys),
+        ("Acks", spec.acks.to_string()),
+        ("Idempotent", if spec.is_idempotent() { "yes" } else { "no" }.to_owned()),
+        ("Batches", batches),
+        ("Request timeout", text::duration(spec.request_timeout.as_micros() as u64)),
+        ("Delivery timeout", text::duration(spec.delivery_timeout.as_micros() as u64)),
+        ("Retries", retries),
+        ("Requests in flight", format!("up to {}", spec.max_in_flight)),
+    ]
 }

@@ -2,8 +2,6 @@
 
 use std::rc::Rc;
 
-use shore_base::NodeId;
-use shore_sim::{Action, NodeAction};
 use shore_view::message::{Node, NodeState};
 use shore_view::state::{App, Selection};
 use shore_view::text;
@@ -11,6 +9,8 @@ use yew::prelude::*;
 
 use super::{Sheet, facts};
 use crate::ui::context::use_ui;
+use crate::ui::elements::select_button;
+use crate::ui::faults::power_action;
 
 pub fn quorum(app: &App) -> Html {
     let controllers = app.screen.nodes.iter().filter(|node| node.is_controller).cloned().collect::<Vec<_>>();
@@ -34,7 +34,7 @@ fn QuorumPanel(props: &QuorumProps) -> Html {
         ("Needed for changes", format!("{majority} of {}", controllers.len())),
     ];
     let row = |node: &Rc<Node>| {
-        let act = |action: NodeAction| ui.on_command(Action::Node(NodeId(node.id), action));
+        let (verb, action) = power_action(node);
         let state = match node.state {
             NodeState::Running if node.is_active => "leads",
             NodeState::Running if active.is_none() => "waits",
@@ -45,15 +45,14 @@ fn QuorumPanel(props: &QuorumProps) -> Html {
         };
         html! {
             <tr key={node.id}>
-                <td><button class="button plain slim" onclick={ui.on_select(Selection::Node { id: node.id })}>{ node.name() }</button></td>
+                <td>{ select_button(&ui, node.name(), Selection::Node { id: node.id }) }</td>
                 <td>{ state }</td>
                 <td>{ text::format_number(node.metadata_end) }</td>
                 <td>
-                    if node.state == NodeState::Down {
-                        <button data-anchor={format!("power:{}", node.id)} class="button slim" onclick={act(NodeAction::Start)} aria-label={format!("Start controller {}", node.id)}>{ "Start" }</button>
-                    } else {
-                        <button data-anchor={format!("power:{}", node.id)} class="button slim" onclick={act(NodeAction::Kill)} aria-label={format!("Kill controller {}", node.id)}>{ "Kill" }</button>
-                    }
+                    <button data-anchor={format!("power:{}", node.id)} class="button slim"
+                        onclick={ui.on_command(action)} aria-label={format!("{verb} controller {}", node.id)}>
+                        { verb }
+                    </button>
                 </td>
             </tr>
         }
@@ -62,7 +61,14 @@ fn QuorumPanel(props: &QuorumProps) -> Html {
         <Sheet title="Controllers" subtitle="Keep the metadata and elect leaders">
             { facts(&rows) }
             <table class="table members">
-                <thead><tr><th>{ "Node" }</th><th>{ "State" }</th><th title="The end of its metadata log">{ "Records" }</th><th></th></tr></thead>
+                <thead>
+                    <tr>
+                        <th>{ "Node" }</th>
+                        <th>{ "State" }</th>
+                        <th title="The end of its metadata log">{ "Records" }</th>
+                        <th></th>
+                    </tr>
+                </thead>
                 <tbody>{ for controllers.iter().map(row) }</tbody>
             </table>
         </Sheet>

@@ -17,27 +17,23 @@ pub fn record(app: &App, topic: &Rc<str>, partition: i32, offset: i64) -> Html {
     let history = |is_hidden: bool| {
         (!is_hidden).then(|| history::section(app, RecordRef::Stored { topic: topic.clone(), partition, offset }))
     };
-    html! {
-        <Sheet title={format!("Record at offset {}", text::format_number(offset))} subtitle={text::partition(topic, partition)}>
-            { match details {
-                Some(Details::Record(record)) if (record.partition, record.offset) == (partition, offset) => html! {
-                    <>
-                        // Beside a lesson, the panel is low, and the stage already shows the key and the value.
-                        { history(record.is_marker() || app.lesson.is_none()) }
-                        <RecordView topic={topic.clone()} record={record.clone()} {format} />
-                        { history(record.is_marker() || app.lesson.is_some()) }
-                    </>
-                },
-                other => html! {
-                    <>
-                        { placeholder(other) }
-                        <Retry query={Query::Record { topic: topic.clone(), partition, offset }}
-                            high_watermark={app.screen.partition(topic, partition).map(|partition| partition.high_watermark)} />
-                    </>
-                },
-            } }
-        </Sheet>
-    }
+    let content = match details {
+        Some(Details::Record(record)) if (record.partition, record.offset) == (partition, offset) => html! {
+            <>
+                // Beside a lesson, the panel is low, and the stage already shows the key and the value.
+                { history(record.is_marker() || app.lesson.is_none()) }
+                <RecordView topic={topic.clone()} record={record.clone()} {format} />
+                { history(record.is_marker() || app.lesson.is_some()) }
+            </>
+        },
+        other => {
+            let query = Query::Record { topic: topic.clone(), partition, offset };
+            let high_watermark = app.screen.partition(topic, partition).map(|partition| partition.high_watermark);
+            html! { <>{ placeholder(other) }<Retry {query} {high_watermark} /></> }
+        }
+    };
+    let title = format!("Record at offset {}", text::format_number(offset));
+    html! { <Sheet {title} subtitle={text::partition(topic, partition)}>{ content }</Sheet> }
 }
 
 #[derive(PartialEq, Properties)]
@@ -67,6 +63,7 @@ fn RecordView(props: &RecordViewProps) -> Html {
     let batch = Selection::Batch { topic: topic.clone(), partition: record.partition, offset: record.offset };
     let mut rows = vec![("Timestamp", text::timestamp(record.timestamp))];
     rows.extend(transaction(record.state).map(|state| ("Transaction", state.into())));
+    let null_value = if record.key.is_some() { "null: a tombstone" } else { "null" };
     html! {
         <>
             { facts(&rows) }
@@ -78,7 +75,7 @@ fn RecordView(props: &RecordViewProps) -> Html {
                 <section><h3>{ "Key" }</h3>{ content(record.key.as_ref(), *format, "null") }</section>
                 <section>
                     <h3>{ "Value" }</h3>
-                    { content(record.value.as_ref(), *format, if record.key.is_some() { "null: a tombstone" } else { "null" }) }
+                    { content(record.value.as_ref(), *format, null_value) }
                 </section>
                 if !record.headers.is_empty() {
                     <section>
@@ -108,6 +105,7 @@ fn transaction(state: BatchState) -> Option<&'static str> {
 }
 
 fn content(content: Option<&Content>, format: Format, null: &'static str) -> Html {
+    let size = |bytes: usize| text::size(bytes as u64);
     match content {
         None => html! { <p class="muted">{ null }</p> },
         Some(content) if content.len == 0 => html! { <p class="muted">{ "empty" }</p> },
@@ -116,7 +114,7 @@ fn content(content: Option<&Content>, format: Format, null: &'static str) -> Htm
                 <pre class="content" tabindex="0" aria-label="Content">{ format::full(content, format) }</pre>
                 if content.is_truncated() {
                     <p class="small muted">
-                        { format!("The first {} of {}", text::size(content.bytes.len() as u64), text::size(content.len as u64)) }
+                        { format!("The first {} of {}", size(content.bytes.len()), size(content.len)) }
                     </p>
                 }
             </>
@@ -135,12 +133,11 @@ pub fn FormatChoice(props: &FormatProps) -> Html {
     let ui = use_ui();
     html! {
         <div class="tabs" role="group" aria-label="Show content as">
-            { for Format::ALL.map(|format| {
-                let ui = ui.clone();
-                html! {
-                    <button key={format.label()} class="button slim" aria-pressed={(format == props.format).to_string()}
-                        onclick={Callback::from(move |_| ui.send(Msg::Format(format)))}>{ format.label() }</button>
-                }
+            { for Format::ALL.map(|format| html! {
+                <button key={format.label()} class="button slim" aria-pressed={(format == props.format).to_string()}
+                    onclick={ui.on_send(Msg::Format(format))}>
+                    { format.label() }
+                </button>
             }) }
         </div>
     }

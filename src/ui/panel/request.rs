@@ -44,8 +44,9 @@ fn RequestPanel(props: &RequestProps) -> Html {
     rows.extend(
         exchange.response.iter().map(|response| ("Error", response.error.as_deref().unwrap_or("none").to_owned())),
     );
+    let title = format!("{} v{}", text::api_name(exchange.api_key), exchange.version);
     html! {
-        <Sheet title={format!("{} v{}", text::api_name(exchange.api_key), exchange.version)} subtitle={exchange.summary.to_string()}>
+        <Sheet {title} subtitle={exchange.summary.to_string()}>
             <p class={format!("group kind-{}", kind.slug())}><i class="swatch"></i>{ kind.label() }</p>
             { facts(&rows) }
             <MakeFail key={exchange.api_key} exchange={exchange.clone()} />
@@ -93,12 +94,16 @@ fn MakeFail(props: &MakeFailProps) -> Html {
     };
     html! {
         <div class="make-fail">
-            <label class="field"><span>{ format!("Fault for the {request}") }</span><select ref={select}>{ options }</select></label>
+            <label class="field">
+                <span>{ format!("Fault for the {request}") }</span><select ref={select}>{ options }</select>
+            </label>
             <button class="button" data-anchor="control:make-fail" {onclick}>{ "Make this fail" }</button>
         </div>
     }
 }
 
 fn frame(title: &'static str, frame: &FrameDetails) -> Html {
-    html! { <Fields {title} fields={frame.fields.clone()} bytes={frame.bytes.clone()} total_bytes={frame.total_bytes} /> }
+    html! {
+        <Fields {title} fields={frame.fields.clone()} bytes={frame.bytes.clone()} total_bytes={frame.total_bytes} />
+    }
 }

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_view::message::EventEntry;
-use shore_view::state::layout::state_diagram::{HALF_BOX, StateDiagram};
+use shore_view::state::layout::state_diagram::{HALF_BOX, StateBox, StateDiagram};
 use yew::prelude::*;
 
 /// `events` are those of the group or transaction, newest first.
@@ -16,35 +16,50 @@ pub fn state_diagram(diagram: &StateDiagram, state: &str, events: &[Rc<EventEntr
         Some((_, (from, to))) => format!("State {state}, last change from {from} to {to}"),
         None => format!("State {state}"),
     };
+    let arrows = diagram.transitions.iter().filter_map(|(from, to)| {
+        let line = diagram.line(from, to)?;
+        let is_last = is_last(from, to);
+        // A new key for each change restarts the animation.
+        let key = if is_last { last.map_or(0, |(id, _)| id) } else { 0 };
+        Some(html! {
+            <path key={format!("{from} {to} {key}")} class={classes!("transition", is_last.then_some("last"))}
+                d={format!("M{:.1} {:.1}L{:.1} {:.1}", line.from.0, line.from.1, line.to.0, line.to.1)}
+                marker-end={if is_last { "url(#arrow-last)" } else { "url(#arrow)" }} />
+        })
+    });
+    let view_box = format!("0 0 {} {}", diagram.width, diagram.height);
     html! {
-        <svg class="state-diagram" viewBox={format!("0 0 {} {}", diagram.width, diagram.height)} role="img" aria-label={label}>
-            <defs>
-                <marker id="arrow" viewBox="0 0 8 8" refX="7" refY="4" markerWidth="7" markerHeight="7" orient="auto"><path d="M1 1l6 3-6 3" /></marker>
-                <marker id="arrow-last" viewBox="0 0 8 8" refX="7" refY="4" markerWidth="6" markerHeight="6" orient="auto"><path d="M1 1l6 3-6 3" /></marker>
-            </defs>
-            <>{ for diagram.transitions.iter().filter_map(|(from, to)| {
-                let line = diagram.line(from, to)?;
-                let is_last = is_last(from, to);
-                // A new key for each change restarts the animation.
-                let key = if is_last { last.map_or(0, |(id, _)| id) } else { 0 };
-                Some(html! {
-                    <path key={format!("{from} {to} {key}")} class={classes!("transition", is_last.then_some("last"))}
-                        d={format!("M{:.1} {:.1}L{:.1} {:.1}", line.from.0, line.from.1, line.to.0, line.to.1)}
-                        marker-end={if is_last { "url(#arrow-last)" } else { "url(#arrow)" }} />
-                })
-            }) }</>
-            <>{ for diagram.boxes.iter().map(|state_box| {
-                let first_line = state_box.y + 4.0 - (state_box.lines.len() - 1) as f64 * 6.5;
-                html! {
-                    <g key={state_box.state} class={classes!((state_box.state == state).then_some("current"), (!state_box.note.is_empty()).then_some("rare"))}>
-                        <rect x={(state_box.x - HALF_BOX.0).to_string()} y={(state_box.y - HALF_BOX.1).to_string()} width={(HALF_BOX.0 * 2.0).to_string()} height={(HALF_BOX.1 * 2.0).to_string()} rx="7" />
-                        { for state_box.lines.iter().enumerate().map(|(row, line)| html! {
-                            <text x={state_box.x.to_string()} y={(first_line + row as f64 * 13.0).to_string()}>{ *line }</text>
-                        }) }
-                        <text class="note" x={state_box.x.to_string()} y={(state_box.y + HALF_BOX.1 + 13.0).to_string()}>{ state_box.note }</text>
-                    </g>
-                }
-            }) }</>
+        <svg class="state-diagram" viewBox={view_box} role="img" aria-label={label}>
+            <defs>{ arrowhead("arrow", "7") }{ arrowhead("arrow-last", "6") }</defs>
+            <>{ for arrows }</>
+            <>{ for diagram.boxes.iter().map(|state_box| draw_box(state_box, state_box.state == state)) }</>
         </svg>
+    }
+}
+
+fn arrowhead(id: &'static str, size: &'static str) -> Html {
+    html! {
+        <marker {id} viewBox="0 0 8 8" refX="7" refY="4" markerWidth={size} markerHeight={size} orient="auto">
+            <path d="M1 1l6 3-6 3" />
+        </marker>
+    }
+}
+
+const LINE_HEIGHT: f64 = 13.0;
+
+fn draw_box(state_box: &StateBox, is_current: bool) -> Html {
+    let StateBox { state, lines, x, y, note } = *state_box;
+    let (half_width, half_height) = HALF_BOX;
+    let first_line = y + 4.0 - (lines.len() - 1) as f64 * LINE_HEIGHT / 2.0;
+    let is_rare = !note.is_empty();
+    html! {
+        <g key={state} class={classes!(is_current.then_some("current"), is_rare.then_some("rare"))}>
+            <rect x={(x - half_width).to_string()} y={(y - half_height).to_string()}
+                width={(half_width * 2.0).to_string()} height={(half_height * 2.0).to_string()} rx="7" />
+            { for lines.iter().enumerate().map(|(row, line)| html! {
+                <text x={x.to_string()} y={(first_line + row as f64 * LINE_HEIGHT).to_string()}>{ *line }</text>
+            }) }
+            <text class="note" x={x.to_string()} y={(y + half_height + LINE_HEIGHT).to_string()}>{ note }</text>
+        </g>
     }
 }

@@ -2,13 +2,15 @@
 
 use std::rc::Rc;
 
-use shore_view::message::{Config, EventEntry, Query, Subject, Topic};
+use shore_view::message::{Config, EventEntry, Partition, Query, Subject, Topic};
+use shore_view::state::summary::topics::listed_partitions;
 use shore_view::state::{App, Dialog};
 use shore_view::text;
 use yew::prelude::*;
 
 use super::{Sheet, events, facts, partition_button};
-use crate::ui::context::{use_query, use_ui};
+use crate::ui::context::{Ui, use_query, use_ui};
+use crate::ui::elements::{anchored_button, on_toggle, table_head};
 
 pub fn topic(app: &App, name: &Rc<str>) -> Html {
     let Some(topic) = app.screen.topic(name) else { return Html::default() };
@@ -35,17 +37,11 @@ fn TopicPanel(props: &TopicProps) -> Html {
         ("Partitions", topic.partitions.len().to_string()),
         ("Size", text::size(bytes)),
     ];
-    let name = || topic.name.clone();
     html! {
         <Sheet title={topic.name.to_string()} subtitle={if topic.internal { "Internal topic" } else { "Topic" }}>
             { facts(&rows) }
             if !topic.internal {
-                <div class="actions">
-                    <button class="button" onclick={ui.on_open(Dialog::Send { topic: Some(name()) })}>{ "Send a record" }</button>
-                    <button data-anchor="control:edit-configs" class="button" onclick={ui.on_open(Dialog::AlterConfigs { topic: name() })}>{ "Edit configs" }</button>
-                    <button data-anchor="control:add-partitions" class="button" onclick={ui.on_open(Dialog::CreatePartitions { topic: name() })}>{ "Add partitions" }</button>
-                    <button class="button danger" onclick={ui.on_open(Dialog::DeleteTopic { topic: name() })}>{ "Delete topic" }</button>
-                </div>
+                { actions(&ui, &topic.name) }
             }
             <section>
                 <h3>{ "Configs" }</h3>
@@ -54,22 +50,44 @@ fn TopicPanel(props: &TopicProps) -> Html {
             <section>
                 <h3>{ "Partitions" }</h3>
                 <table class="table">
-                    <thead><tr><th>{ "Partition" }</th><th>{ "Leader" }</th><th>{ "ISR" }</th><th>{ "End" }</th><th>{ "Size" }</th></tr></thead>
+                    { table_head(&["Partition", "Leader", "ISR", "End", "Size"]) }
                     <tbody>
-                        { for topic.partitions.iter().filter(|partition| !topic.internal || partition.log_end > 0).map(|partition| html! {
-                            <tr key={partition.index}>
-                                <td>{ partition_button(&ui, &topic.name, partition.index) }</td>
-                                <td>{ if partition.leader < 0 { "none".into() } else { partition.leader.to_string() } }</td>
-                                <td>{ text::list(&partition.replicas.iter().filter(|it| it.is_in_sync).map(|it| it.broker).collect::<Vec<_>>()) }</td>
-                                <td>{ text::format_number(partition.log_end) }</td>
-                                <td>{ text::size(partition.bytes) }</td>
-                            </tr>
-                        }) }
+                        { for listed_partitions(topic).map(|partition| partition_row(&ui, topic, partition)) }
                     </tbody>
                 </table>
             </section>
             { events::list(&props.events) }
         </Sheet>
+    }
+}
+
+fn actions(ui: &Ui, topic: &Rc<str>) -> Html {
+    let send = ui.on_open(Dialog::Send { topic: Some(topic.clone()) });
+    let edit_configs = ui.on_open(Dialog::AlterConfigs { topic: topic.clone() });
+    let add_partitions = ui.on_open(Dialog::CreatePartitions { topic: topic.clone() });
+    let delete = ui.on_open(Dialog::DeleteTopic { topic: topic.clone() });
+    html! {
+        <div class="actions">
+            <button class="button" onclick={send}>{ "Send a record" }</button>
+            { anchored_button("control:edit-configs", "Edit configs", edit_configs) }
+            { anchored_button("control:add-partitions", "Add partitions", add_partitions) }
+            <button class="button danger" onclick={delete}>{ "Delete topic" }</button>
+        </div>
+    }
+}
+
+fn partition_row(ui: &Ui, topic: &Topic, partition: &Partition) -> Html {
+    let leader = if partition.leader < 0 { "none".into() } else { partition.leader.to_string() };
+    let in_sync = partition.replicas.iter().filter(|replica| replica.is_in_sync);
+    let isr: Vec<i32> = in_sync.map(|replica| replica.broker).collect();
+    html! {
+        <tr key={partition.index}>
+            <td>{ partition_button(ui, &topic.name, partition.index) }</td>
+            <td>{ leader }</td>
+            <td>{ text::list(&isr) }</td>
+            <td>{ text::format_number(partition.log_end) }</td>
+            <td>{ text::size(partition.bytes) }</td>
+        </tr>
     }
 }
 
@@ -84,10 +102,7 @@ pub struct ConfigsProps {
 #[component]
 pub fn Configs(props: &ConfigsProps) -> Html {
     let show_defaults = use_state(|| false);
-    let toggle = {
-        let show_defaults = show_defaults.clone();
-        Callback::from(move |_| show_defaults.set(!*show_defaults))
-    };
+    let toggle = on_toggle(&show_defaults);
     let overrides = || {
         props.topic.configs.iter().map(|(name, value)| Config {
             name: name.clone(),
@@ -100,7 +115,8 @@ pub fn Configs(props: &ConfigsProps) -> Html {
     html! {
         <>
             { configs(&shown, *show_defaults) }
-            <button class="button plain slim" onclick={toggle} aria-expanded={show_defaults.to_string()} disabled={props.configs.is_none()}>
+            <button class="button plain slim" onclick={toggle} aria-expanded={show_defaults.to_string()}
+                disabled={props.configs.is_none()}>
                 { if *show_defaults { "Show overrides only" } else { "Show defaults too" } }
             </button>
         </>
@@ -112,14 +128,15 @@ fn configs(configs: &[Config], show_defaults: bool) -> Html {
     if shown.is_empty() {
         return html! { <p class="muted">{ "No overrides. The broker\u{2019}s defaults apply." }</p> };
     }
-    html! {
-        <dl class="facts config-values">
-            { for shown.iter().map(|config| html! {
-                <key={&*config.name}>
-                    <dt class={classes!(config.is_override.then_some("override"))} title={config.documentation.to_string()}><code>{ config.name.clone() }</code></dt>
-                    <dd class="mono">{ if config.value.is_empty() { "\u{2013}".into() } else { config.value.clone() } }</dd>
-                </>
-            }) }
-        </dl>
-    }
+    let rows = shown.iter().map(|config| {
+        let class = classes!(config.is_override.then_some("override"));
+        let value = if config.value.is_empty() { "\u{2013}".into() } else { config.value.clone() };
+        html! {
+            <key={&*config.name}>
+                <dt {class} title={config.documentation.to_string()}><code>{ config.name.clone() }</code></dt>
+                <dd class="mono">{ value }</dd>
+            </>
+        }
+    });
+    html! { <dl class="facts config-values">{ for rows }</dl> }
 }

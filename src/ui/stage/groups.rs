@@ -2,14 +2,15 @@
 
 use std::rc::Rc;
 
-use shore_view::message::{AssignedPartition, Group, Member, OutcomeFilter, Ownership, Rebalance};
+use shore_view::message::{AssignedPartition, Group, Member, OutcomeFilter, Ownership, ProcessorState, Rebalance};
 use shore_view::state::{Msg, Selection};
 use shore_view::text;
 use yew::prelude::*;
 
 use super::{member_color, rebalance};
 use crate::ui::context::use_ui;
-use crate::ui::icons::icon;
+use crate::ui::elements::{counter, on_toggle};
+use crate::ui::icons::{self, icon};
 use crate::ui::record_text;
 
 #[derive(PartialEq, Properties)]
@@ -36,16 +37,14 @@ pub fn GroupCard(props: &GroupProps) -> Html {
     };
     let is_unfolded = use_state_eq(|| false);
     let members = if props.is_foldable && !*is_unfolded { &[][..] } else { &group.members };
-    let toggle = {
-        let is_unfolded = is_unfolded.clone();
-        Callback::from(move |_| is_unfolded.set(!*is_unfolded))
-    };
-    let show_repeated = {
-        let ui = ui.clone();
-        Callback::from(move |_| ui.send(Msg::ShowRecords { outcome: OutcomeFilter::HandledTwice, topic: None }))
+    let toggle = on_toggle(&is_unfolded);
+    let show_repeated = ui.on_send(Msg::ShowRecords { outcome: OutcomeFilter::HandledTwice, topic: None });
+    let is_selected = |member: &Member| {
+        props.selection == Some(Selection::Member { group: group.id.clone(), name: member.name().clone() })
     };
     html! {
-        <section class="group-card" data-anchor={format!("group:{}", group.id)} aria-label={format!("Group {}", group.id)}>
+        <section class="group-card" data-anchor={format!("group:{}", group.id)}
+            aria-label={format!("Group {}", group.id)}>
             <header>
                 <button class="button plain slim" onclick={ui.on_select(Selection::Group { id: group.id.clone() })}>
                     <b>{ group.id.clone() }</b>
@@ -59,18 +58,18 @@ pub fn GroupCard(props: &GroupProps) -> Html {
             }
             if props.is_foldable && !group.members.is_empty() {
                 <button class="button plain slim fold" aria-expanded={is_unfolded.to_string()} onclick={toggle}>
-                    { icon(CHEVRON) }{ text::count(group.members.len(), "member") }{ total_lag(&group.members) }
+                    { icon(icons::CHEVRON_RIGHT) }
+                    { text::count(group.members.len(), "member") }
+                    { total_lag(&group.members) }
                 </button>
             }
             <>{ for members.iter().enumerate().map(|(index, member)| html! {
                 <MemberCard key={&**member.name()} member={member.clone()} group={group.id.clone()} {index}
-                    selected={props.selection == Some(Selection::Member {
-                        group: group.id.clone(), name: member.name().clone()
-                    })} />
+                    selected={is_selected(member)} />
             }) }</>
             if group.members.is_empty() {
                 <p class="small muted">{ "No consumers. The committed offsets are kept." }</p>
-                <p class={classes!("small", (props.lag > 0).then_some("failing"))}>{ format!("lag {}", text::format_number(props.lag)) }</p>
+                <p class={classes!("small", (props.lag > 0).then_some("failing"))}>{ lag_text(props.lag) }</p>
             }
             if let Some((rebalance, now)) = props.rebalance.as_ref().filter(|_| !props.is_foldable) {
                 { rebalance::strip(rebalance, group, *now, &ui.guide) }
@@ -79,13 +78,15 @@ pub fn GroupCard(props: &GroupProps) -> Html {
     }
 }
 
-const CHEVRON: &str = "M9 6l6 6-6 6";
+fn lag_text(lag: i64) -> String {
+    format!("lag {}", text::format_number(lag))
+}
 
 fn total_lag(members: &[Rc<Member>]) -> Html {
     let lags = members.iter().flat_map(|member| &member.assignment).filter_map(|assigned| assigned.lag);
     // During a rebalance, no member has a position.
     let Some(lag) = lags.reduce(|sum, lag| sum + lag) else { return Html::default() };
-    html! { <span class={classes!("total-lag", (lag > 0).then_some("behind"))}>{ format!("lag {}", text::format_number(lag)) }</span> }
+    html! { <span class={classes!("total-lag", (lag > 0).then_some("behind"))}>{ lag_text(lag) }</span> }
 }
 
 #[derive(PartialEq, Properties)]
@@ -103,9 +104,12 @@ fn MemberCard(props: &MemberProps) -> Html {
     let member = &props.member;
     let selection = Selection::Member { group: props.group.clone(), name: member.name().clone() };
     let anchor = format!("client:{}", member.actor.as_ref().unwrap_or(&member.client_id));
+    let class = classes!("card", "client", props.selected.then_some("selected"), member.silence.map(|_| "gone"));
+    let shows_read_count = ui.guide.is_lesson && member.processing.is_none() && member.silence.is_none();
     html! {
-        <article class={classes!("card", "client", props.selected.then_some("selected"), member.silence.map(|_| "gone"))} data-anchor={anchor}>
-            <button class="card-button" aria-label={format!("Consumer {}", member.client_id)} onclick={ui.on_select(selection)}></button>
+        <article {class} data-anchor={anchor}>
+            <button class="card-button" aria-label={format!("Consumer {}", member.client_id)}
+                onclick={ui.on_select(selection)}></button>
             <p class="name">
                 <i class={classes!("mark", member_color(props.index))}></i>
                 <span>{ member.client_id.clone() }</span>
@@ -120,16 +124,10 @@ fn MemberCard(props: &MemberProps) -> Html {
                 <p class="small failing">{ silence.text() }</p>
             }
             if let Some(processing) = &member.processing {
-                <p class="small muted"><code>{ processing.from.clone() }</code>{ " \u{2192} " }<code>{ processing.to.clone() }</code></p>
-                <p class="figures">
-                    <span>{ text::count(processing.transactions.committed as i64, "transaction") }{ " committed" }</span>
-                    if processing.transactions.aborted > 0 {
-                        <span><b>{ text::format_number(processing.transactions.aborted as i64) }</b>{ " aborted" }</span>
-                    }
-                    if processing.is_open {
-                        <span class="open-transaction">{ format!("{} in an open one", text::count(processing.transactions.records as i64, "record")) }</span>
-                    }
+                <p class="small muted">
+                    <code>{ processing.from.clone() }</code>{ " \u{2192} " }<code>{ processing.to.clone() }</code>
                 </p>
+                { transaction_figures(processing) }
             }
             if member.settings.contains("isolation=read_committed") {
                 <p class="small muted target"><code>{ "read_committed" }</code></p>
@@ -148,30 +146,53 @@ fn MemberCard(props: &MemberProps) -> Html {
             } else {
                 <ul class="assigned">{ for member.assignment.iter().map(assigned) }</ul>
                 { total_lag(std::slice::from_ref(member)) }
-                if ui.guide.is_lesson && member.processing.is_none() && member.silence.is_none() {
-                    <p class="figures"><span><b>{ text::format_number(member.read as i64) }</b>{ " read" }</span></p>
+                if shows_read_count {
+                    <p class="figures">{ counter(member.read as i64, " read") }</p>
                 }
                 if !member.last_handled.is_empty() {
-                    <div class="last-handled" role="group" aria-label="Last records">
-                        { for member.last_handled.iter().map(|(offset, content)| html! {
-                            <p>
-                                <code class="muted">{ text::format_number(*offset) }</code>
-                                if let Some(content) = content {
-                                    { record_text::key(content) }{ record_text::value(content) }
-                                }
-                            </p>
-                        }) }
-                    </div>
+                    { last_records(member) }
                 }
             }
         </article>
     }
 }
 
+fn transaction_figures(processing: &ProcessorState) -> Html {
+    let transactions = &processing.transactions;
+    html! {
+        <p class="figures">
+            <span>{ text::count(transactions.committed, "transaction") }{ " committed" }</span>
+            if transactions.aborted > 0 {
+                { counter(transactions.aborted as i64, " aborted") }
+            }
+            if processing.is_open {
+                <span class="open-transaction">
+                    { format!("{} in an open one", text::count(transactions.records, "record")) }
+                </span>
+            }
+        </p>
+    }
+}
+
+fn last_records(member: &Member) -> Html {
+    html! {
+        <div class="last-handled" role="group" aria-label="Last records">
+            { for member.last_handled.iter().map(|(offset, content)| html! {
+                <p>
+                    <code class="muted">{ text::format_number(*offset) }</code>
+                    if let Some(content) = content {
+                        { record_text::key(content) }{ record_text::value(content) }
+                    }
+                </p>
+            }) }
+        </div>
+    }
+}
+
 fn assigned(assigned: &AssignedPartition) -> Html {
     let (class, lag_class, status_text) = match (&assigned.ownership, assigned.lag) {
         (Ownership::Owned, Some(0)) => (None, None, "lag 0".to_owned()),
-        (Ownership::Owned, Some(lag)) => (None, Some("behind"), format!("lag {}", text::format_number(lag))),
+        (Ownership::Owned, Some(lag)) => (None, Some("behind"), lag_text(lag)),
         (Ownership::Owned, None) => (None, None, String::new()),
         (Ownership::Revoking, _) => (Some("revoking"), None, "revoking".into()),
         (Ownership::Revoked { to: None }, _) => (Some("revoked"), None, "revoked".into()),

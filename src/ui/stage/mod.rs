@@ -10,8 +10,10 @@ pub mod rebalance;
 mod replica;
 mod send_form;
 
+use std::rc::Rc;
+
 use shore_lesson::Control;
-use shore_view::message::Screen;
+use shore_view::message::{Group, Producer, Screen, Transaction};
 use shore_view::state::{Dialog, Selection, Tapes};
 use yew::prelude::*;
 
@@ -20,7 +22,8 @@ use self::groups::GroupCard;
 pub use self::producers::RateControl;
 use self::producers::{ProducerCard, TransactionCard};
 use self::send_form::SendForm;
-use super::context::use_ui;
+use super::context::{Ui, use_ui};
+use super::elements::hideable_button;
 use super::learn::TermButton;
 use super::motion::Motion;
 
@@ -51,23 +54,22 @@ pub fn Stage(props: &StageProps) -> Html {
     }
     let screen = &props.screen;
     let has_rows = has_partition_rows(screen);
-    let topics = screen.topics.iter().filter(|topic| !topic.internal && has_rows && ui.guide.shows(Control::SendForm));
+    let has_send_form = has_rows && ui.guide.shows(Control::SendForm);
+    let topics = screen.topics.iter().filter(|topic| has_send_form && !topic.internal);
     let form_topics: Vec<_> = topics.map(|topic| (topic.name.clone(), topic.partitions.len())).collect();
     // The producer behind the form and the dialog has no topic.
-    let producers: Vec<_> = screen
-        .producers
-        .iter()
-        .filter(|it| !ui.guide.is_limited || !it.topic.is_empty() || it.belongs_to_program())
-        .collect();
+    let has_card =
+        |producer: &Producer| !ui.guide.is_limited || !producer.topic.is_empty() || producer.belongs_to_program();
+    let producers: Vec<_> = screen.producers.iter().filter(|producer| has_card(producer)).collect();
+    let last_sent = screen.producers.iter().find_map(|producer| producer.last_sent.as_ref());
+    let shows_transactions = !screen.transactions.is_empty() && !ui.guide.is_limited;
     let member_count: usize = screen.groups.iter().map(|group| group.members.len()).sum();
     // In a lesson, the cards of consumers are evidence, unless the rebalances need their room.
     let has_many_consumers =
         if ui.guide.is_limited { ui.guide.shows(Control::Rebalances) } else { screen.groups.len() >= 3 };
     let is_crowded = producers.len() >= 4 || has_many_consumers || screen.brokers().count() >= 5;
-    let has_no_producers = props.running
-        && producers.is_empty()
-        && (screen.transactions.is_empty() || ui.guide.is_limited)
-        && form_topics.is_empty();
+    let are_groups_foldable = is_crowded && member_count > MAX_UNFOLDED_MEMBERS;
+    let has_no_producers = props.running && producers.is_empty() && !shows_transactions && form_topics.is_empty();
     let expects_consumers = ui.guide.is_limited && ui.guide.shows(Control::AddConsumer);
     let has_no_consumers = props.running && screen.groups.is_empty() && !expects_consumers;
     let class = classes!(
@@ -82,47 +84,64 @@ pub fn Stage(props: &StageProps) -> Html {
             <div class="column clients producers">
                 <header>
                     <h2><TermButton term="Producer" label="Producers" /></h2>
-                    <button class="button slim" hidden={!ui.guide.shows(Control::AddProducer)} data-anchor="control:add-producer" onclick={ui.on_open(Dialog::NewProducer)} aria-label="Add producer">{ if has_no_producers { "Add producer" } else { "Add" } }</button>
+                    { add_button(&ui, Control::AddProducer, Dialog::NewProducer, "Add producer", has_no_producers) }
                 </header>
                 <div class="cards">
-                    <>{ for producers.iter().map(|&producer| html! {
-                        <ProducerCard key={&*producer.name} producer={producer.clone()}
-                            selected={props.selection == Some(Selection::Producer { name: producer.name.clone() })} />
-                    }) }</>
+                    <>{ for producers.iter().map(|producer| producer_card(props, producer)) }</>
                     if !form_topics.is_empty() {
-                        <SendForm topics={form_topics} last_sent={screen.producers.iter().find_map(|producer| producer.last_sent.clone())} />
+                        <SendForm topics={form_topics} last_sent={last_sent.cloned()} />
                     }
                 </div>
-                if !screen.transactions.is_empty() && !ui.guide.is_limited {
+                if shows_transactions {
                     <header><h2>{ "Transactional ids" }</h2></header>
                     <div class="cards">
-                        { for screen.transactions.iter().map(|transaction| html! {
-                            <TransactionCard key={&*transaction.id} transaction={transaction.clone()}
-                                selected={props.selection == Some(Selection::Transaction { id: transaction.id.clone() })} />
-                        }) }
+                        { for screen.transactions.iter().map(|transaction| transaction_card(props, transaction)) }
                     </div>
                 }
             </div>
-            <ClusterMatrix screen={screen.clone()} selection={props.selection.clone()} show_internal={props.show_internal}
-                running={props.running} tapes={props.tapes.clone()} jumps={props.jumps} />
+            <ClusterMatrix screen={screen.clone()} selection={props.selection.clone()}
+                show_internal={props.show_internal} running={props.running} tapes={props.tapes.clone()}
+                jumps={props.jumps} />
             <div class="column clients consumers">
                 <header>
                     <h2><TermButton term="Consumer" label="Consumers" /></h2>
-                    <button class="button slim" hidden={!ui.guide.shows(Control::AddConsumer)} data-anchor="control:add-consumer" onclick={ui.on_open(Dialog::NewConsumer)} aria-label="Add consumer">{ if has_no_consumers { "Add consumer" } else { "Add" } }</button>
+                    { add_button(&ui, Control::AddConsumer, Dialog::NewConsumer, "Add consumer", has_no_consumers) }
                 </header>
                 <div class="cards">
-                    <>{ for screen.groups.iter().map(|group| html! {
-                        <GroupCard key={&*group.id} group={group.clone()} selection={props.selection.clone()}
-                            rebalance={rebalance::recent(screen, &group.id, &ui.guide)} lag={if group.members.is_empty() { screen.committed_lag(group) } else { 0 }}
-                            is_foldable={is_crowded && member_count > MAX_UNFOLDED_MEMBERS} />
-                    }) }</>
+                    <>{ for screen.groups.iter().map(|group| group_card(&ui, props, group, are_groups_foldable)) }</>
                 </div>
-                <button class="button plain slim" hidden={!ui.guide.shows(Control::AddProcessor)} data-anchor="control:add-processor" onclick={ui.on_open(Dialog::NewProcessor)}
-                    title="A processor reads one topic and writes to another, in transactions">{ "Add processor" }</button>
+                <button class="button plain slim" hidden={!ui.guide.shows(Control::AddProcessor)}
+                    data-anchor="control:add-processor" onclick={ui.on_open(Dialog::NewProcessor)}
+                    title="A processor reads one topic and writes to another, in transactions">
+                    { "Add processor" }
+                </button>
             </div>
             <canvas class="motion" ref={canvas} aria-hidden="true"></canvas>
         </div>
     }
+}
+
+/// Only the button of an empty column shows its whole `label`.
+fn add_button(ui: &Ui, control: Control, dialog: Dialog, label: &'static str, is_column_empty: bool) -> Html {
+    let text = if is_column_empty { label } else { "Add" };
+    hideable_button(ui, control, dialog, text, Some(label))
+}
+
+fn producer_card(props: &StageProps, producer: &Rc<Producer>) -> Html {
+    let selected = props.selection == Some(Selection::Producer { name: producer.name.clone() });
+    html! { <ProducerCard key={&*producer.name} producer={producer.clone()} {selected} /> }
+}
+
+fn transaction_card(props: &StageProps, transaction: &Rc<Transaction>) -> Html {
+    let selected = props.selection == Some(Selection::Transaction { id: transaction.id.clone() });
+    html! { <TransactionCard key={&*transaction.id} transaction={transaction.clone()} {selected} /> }
+}
+
+fn group_card(ui: &Ui, props: &StageProps, group: &Rc<Group>, is_foldable: bool) -> Html {
+    let selection = props.selection.clone();
+    let rebalance = rebalance::recent(&props.screen, &group.id, &ui.guide);
+    let lag = if group.members.is_empty() { props.screen.committed_lag(group) } else { 0 };
+    html! { <GroupCard key={&*group.id} group={group.clone()} {selection} {rebalance} {lag} {is_foldable} /> }
 }
 
 /// The colour class of a group member. Its marks on the partitions have the same colour.

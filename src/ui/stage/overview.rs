@@ -33,10 +33,12 @@ pub fn LogOverview(props: &OverviewProps) -> Html {
     let cleaned_to = partition.cleaning.map_or(0, |cleaning| cleaning.first_dirty);
     let ends = tape.segments.iter().skip(1).copied().chain([partition.log_end]);
     let segment = |(&base, end): (&i64, i64)| {
-        let class = match () {
-            () if Some(&base) == tape.segments.last() => "active",
-            () if end <= cleaned_to => "compacted",
-            () => "closed",
+        let class = if Some(&base) == tape.segments.last() {
+            "active"
+        } else if end <= cleaned_to {
+            "compacted"
+        } else {
+            "closed"
         };
         span(class, base.max(partition.log_start), end)
     };
@@ -51,11 +53,8 @@ pub fn LogOverview(props: &OverviewProps) -> Html {
             Some(Side::Right) => "right",
             None => "crowded",
         };
-        html! {
-            <p class={classes!(kind, side, label.tone.slug())} style={format!("left:{:.2}%", overview.fraction(label.offset) * 100.0)}>
-                <span>{ &label.text }</span>
-            </p>
-        }
+        let style = format!("left:{:.2}%", overview.fraction(label.offset) * 100.0);
+        html! { <p class={classes!(kind, side, label.tone.slug())} {style}><span>{ &label.text }</span></p> }
     };
     let shown = tape.offsets();
     let last = partition.log_end - tape.cells.len() as i64;
@@ -66,7 +65,8 @@ pub fn LogOverview(props: &OverviewProps) -> Html {
     });
     let value = props.from.or(shown.map(|(first, _)| first)).unwrap_or(start);
     html! {
-        <div class="overview" data-anchor={format!("overview:{}", props.name)} role="group" aria-label={format!("Overview of {}", props.name)}>
+        <div class="overview" data-anchor={format!("overview:{}", props.name)} role="group"
+            aria-label={format!("Overview of {}", props.name)}>
             if start > 0 {
                 { span("deleted", overview.axis.0, start) }
             }
@@ -74,8 +74,8 @@ pub fn LogOverview(props: &OverviewProps) -> Html {
             <>{ for tape.kept.iter().map(|&(from, to)| span("kept", from, to)) }</>
             <>{ for overview.labels.iter().map(label) }</>
             // Stopping the press keeps the page updating during a drag.
-            <input type="range" aria-label={format!("First offset on the tape of {}", props.name)} min={overview.axis.0.to_string()}
-                max={overview.axis.1.to_string()} value={value.to_string()} {oninput}
+            <input type="range" aria-label={format!("First offset on the tape of {}", props.name)}
+                min={overview.axis.0.to_string()} max={overview.axis.1.to_string()} value={value.to_string()} {oninput}
                 onpointerdown={Callback::from(|event: PointerEvent| event.stop_propagation())} />
             { shown.map(|(first, end)| span("window", first, end)) }
         </div>

@@ -15,6 +15,7 @@ use super::member_color;
 use super::overview::LogOverview;
 use super::replica::{ConsumerPosition, move_focus};
 use crate::ui::context::{Ui, use_query, use_ui};
+use crate::ui::elements::tabindex;
 use crate::ui::learn::TermButton;
 use crate::ui::record_text;
 
@@ -81,42 +82,54 @@ pub fn PartitionRow(props: &PartitionRowProps) -> Html {
                     <button class="button slim" onclick={on_move.reform(|_| None)}>{ "Follow the end" }</button>
                 }
                 if ui.guide.shows(Control::Batching) {
-                    <span class="small">{ partition.batches.last().map(|batch| format!("{} bytes per record", batch.bytes / batch.records.max(1))) }</span>
+                    <span class="small">{ bytes_per_record(partition) }</span>
                 }
-                <span class="small muted"><TermButton term="High watermark" label="high watermark" />{ " " }{ text::format_number(partition.high_watermark) }</span>
+                <span class="small muted">
+                    <TermButton term="High watermark" label="high watermark" />
+                    { " " }
+                    { text::format_number(partition.high_watermark) }
+                </span>
             </header>
-            <div class="record-tape" role="toolbar" aria-label={format!("Records of {name}")} onkeydown={Callback::from(move_focus)}>
+            <div class="record-tape" role="toolbar" aria-label={format!("Records of {name}")} onkeydown={move_focus}>
                 <>{ for (0..tape.cells.len()).map(|index| cell(&ui, props, &tape.cells, index)) }</>
                 if props.tape.is_some() && tape.cells.is_empty() {
-                    <span class="small muted">{ if partition.log_end == 0 { "empty".into() } else { format!("empty, next offset {}", partition.log_end) } }</span>
+                    <span class="small muted">{ empty_text(partition) }</span>
                 }
             </div>
             <div class="positions">{ positions(&props.consumers, &tape) }</div>
             if !tape.lookup.is_empty() {
                 <ol class="lookup" data-anchor={format!("lookup:{name}")}>
-                    { for tape.lookup.iter().map(|(title, detail)| html! { <li><b>{ title }</b>{ " " }{ detail }</li> }) }
+                    { for tape.lookup.iter().map(|(title, detail)| html! {
+                        <li><b>{ title }</b>{ " " }{ detail }</li>
+                    }) }
                 </ol>
             }
             if has_overview {
-                <LogOverview {name} partition={partition.clone()} {tape} commits={props.commits.clone()} width={props.width - PADDING}
-                    from={*from} {on_move} />
+                <LogOverview {name} partition={partition.clone()} {tape} commits={props.commits.clone()}
+                    width={props.width - PADDING} from={*from} {on_move} />
             }
         </div>
     }
 }
 
+/// Of the newest batch.
+fn bytes_per_record(partition: &Partition) -> Option<String> {
+    let batch = partition.batches.last()?;
+    Some(format!("{} bytes per record", batch.bytes / batch.records.max(1)))
+}
+
+fn empty_text(partition: &Partition) -> String {
+    if partition.log_end == 0 { "empty".into() } else { format!("empty, next offset {}", partition.log_end) }
+}
+
 fn cell(ui: &Ui, props: &PartitionRowProps, cells: &[TapeCell], index: usize) -> Html {
     // The Tab key reaches one cell of a tape, and the arrow keys reach the others.
     let is_button = |cell: &TapeCell| matches!(cell, TapeCell::Record(_) | TapeCell::Lost { .. });
-    let tabindex = if cells.iter().rposition(is_button) == Some(index) { "0" } else { "-1" };
-    let range =
-        |first: i64, last: i64| if first == last { first.to_string() } else { format!("{first}\u{2013}{last}") };
+    let tabindex = tabindex(cells.iter().rposition(is_button) == Some(index));
     let (key, offset, content, mut class, note, selection) = match &cells[index] {
-        TapeCell::Gap { first, last } => {
-            return html! { <p key={format!("gap {first}")} class="cell gap"><span>{ range(*first, *last) }</span><span>{ "compacted" }</span></p> };
-        }
+        TapeCell::Gap { first, last } => return range_cell("gap", *first, *last, "compacted"),
         TapeCell::Break { first, last, count } => {
-            return html! { <p key={format!("break {first}")} class="cell break"><span>{ range(*first, *last) }</span><span>{ format!("{count} more lost") }</span></p> };
+            return range_cell("break", *first, *last, &format!("{count} more lost"));
         }
         TapeCell::Lost { id, offset, text, outcome } => {
             let note = describe_outcome(*outcome).0.to_lowercase();
@@ -142,21 +155,35 @@ fn cell(ui: &Ui, props: &PartitionRowProps, cells: &[TapeCell], index: usize) ->
     let is_lost = class.contains("lost");
     let shown_note = if is_lost { "lost" } else { &note };
     let label = label(offset, content, is_marker, &note);
+    let class = classes!("cell", record_text::hue(content), class);
+    let anchor = (!is_lost).then(|| format!("record:{}-{}/{offset}", props.topic, props.partition.index));
+    let null_class = |text: &Option<Rc<str>>| classes!(text.is_none().then_some("null"));
+    let key_text = text::shorten(content.key.as_deref().unwrap_or("no key"), KEY_CHARS);
+    let value_text = content.value.as_deref().unwrap_or("null");
     html! {
-        <button {key} class={classes!("cell", record_text::hue(content), class)} {tabindex} onclick={ui.on_select(selection)}
-            title={label.clone()} data-anchor={(!is_lost).then(|| format!("record:{}-{}/{offset}", props.topic, props.partition.index))}>
+        <button {key} {class} {tabindex} onclick={ui.on_select(selection)} title={label.clone()} data-anchor={anchor}>
             <small aria-hidden="true">{ offset }</small>
             if is_marker {
                 <b aria-hidden="true">{ shown_note }</b>
             } else {
-                <b aria-hidden="true" class={classes!(content.key.is_none().then_some("null"))}>{ text::shorten(content.key.as_deref().unwrap_or("no key"), KEY_CHARS) }</b>
-                <span aria-hidden="true" class={classes!(content.value.is_none().then_some("null"))}>{ content.value.as_deref().unwrap_or("null") }</span>
+                <b aria-hidden="true" class={null_class(&content.key)}>{ key_text }</b>
+                <span aria-hidden="true" class={null_class(&content.value)}>{ value_text }</span>
                 if !shown_note.is_empty() {
                     <em aria-hidden="true">{ shown_note }</em>
                 }
             }
             <i class="sr-only">{ label }</i>
         </button>
+    }
+}
+
+/// A cell that stands for offsets whose records are not shown.
+fn range_cell(class: &'static str, first: i64, last: i64, note: &str) -> Html {
+    let range = if first == last { first.to_string() } else { format!("{first}\u{2013}{last}") };
+    html! {
+        <p key={format!("{class} {first}")} class={classes!("cell", class)}>
+            <span>{ range }</span><span>{ note }</span>
+        </p>
     }
 }
 
@@ -174,7 +201,10 @@ fn state(record: &TapeRecord, props: &PartitionRowProps, cells: &[TapeCell], ind
         _ if record.is_deduplicated => ("deduplicated", "retried".to_owned()),
         _ => ("", String::new()),
     };
-    let is_same_batch = |cell: Option<&TapeCell>| matches!(cell, Some(TapeCell::Record(other)) if other.batch_offset == record.batch_offset);
+    let is_same_batch = |cell: Option<&TapeCell>| match cell {
+        Some(TapeCell::Record(other)) => other.batch_offset == record.batch_offset,
+        _ => false,
+    };
     let class = classes!(
         class,
         (record.offset >= props.partition.high_watermark).then_some("uncommitted"),

@@ -11,6 +11,7 @@ use shore_view::text;
 use yew::prelude::*;
 
 use crate::ui::context::{Ui, use_ui};
+use crate::ui::elements::counter;
 
 #[derive(PartialEq, Properties)]
 pub struct ProducerProps {
@@ -28,7 +29,8 @@ pub fn ProducerCard(props: &ProducerProps) -> Html {
         (None, false) => "off",
     };
     html! {
-        <article class={classes!("card", "client", props.selected.then_some("selected"))} data-anchor={format!("client:{}", producer.name)}>
+        <article class={classes!("card", "client", props.selected.then_some("selected"))}
+            data-anchor={format!("client:{}", producer.name)}>
             <button class="card-button" aria-label={format!("Producer {}", producer.name)}
                 onclick={ui.on_select(Selection::Producer { name: producer.name.clone() })}></button>
             <p class="name"><i class={classes!("dot", dot)}></i><span>{ producer.name.clone() }</span>
@@ -39,11 +41,11 @@ pub fn ProducerCard(props: &ProducerProps) -> Html {
             if !producer.topic.is_empty() {
                 <p class="small muted target">{ "to " }<code>{ producer.topic.clone() }</code></p>
             }
-            { outcomes(&ui, producer) }
+            { record_counts(&ui, producer) }
             if let Some(transactions) = &producer.transactions {
                 <p class="figures">
-                    <span><b>{ text::format_number(transactions.committed as i64) }</b>{ " committed" }</span>
-                    <span><b>{ text::format_number(transactions.aborted as i64) }</b>{ " aborted" }</span>
+                    { counter(transactions.committed as i64, " committed") }
+                    { counter(transactions.aborted as i64, " aborted") }
                 </p>
             }
             if let Some(error) = &producer.last_error {
@@ -61,35 +63,35 @@ pub fn ProducerCard(props: &ProducerProps) -> Html {
 }
 
 /// One figure while all is well. Otherwise what was sent, what is stored, and each exception.
-fn outcomes(ui: &Ui, producer: &Producer) -> Html {
+fn record_counts(ui: &Ui, producer: &Producer) -> Html {
     let counts = &producer.counts;
-    let number = text::format_number;
     let (count, label) =
         if producer.expects_acks() { (counts.acknowledged, " acknowledged") } else { (counts.sent, " sent") };
-    let mut outcomes = outcomes::exceptions(counts);
+    let mut exceptions = outcomes::exceptions(counts);
     if producer.is_stalled() {
-        outcomes.retain(|(_, tone, _)| *tone != Tone::Safe);
-        outcomes.push((format!("{} waiting", number(counts.pending)), Tone::Warning, OutcomeFilter::All));
+        exceptions.retain(|(_, tone, _)| *tone != Tone::Safe);
+        exceptions.push((
+            format!("{} waiting", text::format_number(counts.pending)),
+            Tone::Warning,
+            OutcomeFilter::All,
+        ));
     }
-    let outcome = |(label, tone, outcome): &(String, Tone, OutcomeFilter)| {
+    let exception_button = |(label, tone, outcome): &(String, Tone, OutcomeFilter)| {
         let topic = Some(producer.topic.clone()).filter(|topic| !topic.is_empty());
-        let ui = ui.clone();
-        let message = Msg::ShowRecords { outcome: *outcome, topic };
-        html! {
-            <button class={classes!("outcome", "above", tone.slug())} title="Show these records"
-                onclick={Callback::from(move |_| ui.send(message.clone()))}>{ label }</button>
-        }
+        let class = classes!("outcome", "above", tone.slug());
+        let onclick = ui.on_send(Msg::ShowRecords { outcome: *outcome, topic });
+        html! { <button {class} title="Show these records" {onclick}>{ label }</button> }
     };
     html! {
         <>
-            <>{ for outcomes.iter().map(outcome) }</>
+            <>{ for exceptions.iter().map(exception_button) }</>
             <p class="figures">
-                if !outcomes.is_empty() && producer.expects_acks() {
-                    <span><b>{ number(counts.sent) }</b>{ " sent" }</span>
+                if !exceptions.is_empty() && producer.expects_acks() {
+                    { counter(counts.sent, " sent") }
                 }
-                <span><b>{ number(count) }</b>{ label }</span>
-                if !outcomes.is_empty() {
-                    <span><b>{ number(counts.in_log) }</b>{ " in the leader's log" }</span>
+                { counter(count, label) }
+                if !exceptions.is_empty() {
+                    { counter(counts.in_log, " in the leader's log") }
                 }
             </p>
         </>
@@ -145,7 +147,9 @@ pub fn RateControl(props: &RateProps) -> Html {
     }
     if !ui.guide.shows(Control::Rate) {
         let is_sending = producer.rate_milli > 0 && !producer.settings.contains("limit=");
-        return html! { <p class="small muted" hidden={!is_sending}>{ text::rate(producer.rate_milli) }{ " per second" }</p> };
+        return html! {
+            <p class="small muted" hidden={!is_sending}>{ text::rate(producer.rate_milli) }{ " per second" }</p>
+        };
     }
     let set = |rate: Option<u32>| {
         let rate_milli = rate.unwrap_or(producer.rate_milli);
@@ -155,10 +159,15 @@ pub fn RateControl(props: &RateProps) -> Html {
     let slower = RATES.iter().rev().copied().find(|&rate| rate < producer.rate_milli);
     let faster = RATES.iter().copied().find(|&rate| rate > producer.rate_milli);
     html! {
-        <div class="rate above" data-anchor={format!("rate:{}", producer.name)} role="group" aria-label={format!("Records per second of {}", producer.name)}>
-            <button class="button slim icon" disabled={slower.is_none()} onclick={set(slower)} aria-label="Slower">{ "−" }</button>
+        <div class="rate above" data-anchor={format!("rate:{}", producer.name)} role="group"
+            aria-label={format!("Records per second of {}", producer.name)}>
+            <button class="button slim icon" disabled={slower.is_none()} onclick={set(slower)} aria-label="Slower">
+                { "−" }
+            </button>
             <output>{ text::rate(producer.rate_milli) }{ "/s" }</output>
-            <button class="button slim icon" disabled={faster.is_none()} onclick={set(faster)} aria-label="Faster">{ "+" }</button>
+            <button class="button slim icon" disabled={faster.is_none()} onclick={set(faster)} aria-label="Faster">
+                { "+" }
+            </button>
         </div>
     }
 }

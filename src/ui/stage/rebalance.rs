@@ -51,8 +51,11 @@ pub fn strip(rebalance: &Rebalance, group: &Group, now: u64, guide: &Guide) -> H
 
 fn small_figure(rebalance: &Rebalance, group: &Group, now: u64) -> Html {
     html! {
-        <figure class="rebalance strip" data-anchor={format!("rebalance:{}", group.id)} aria-label={label(rebalance, now)}>
-            <figcaption class="small"><b>{ kind(rebalance) }{ " rebalance" }</b>{ ": " }{ interruption(rebalance, now) }</figcaption>
+        <figure class="rebalance strip" data-anchor={format!("rebalance:{}", group.id)}
+            aria-label={label(rebalance, now)}>
+            <figcaption class="small">
+                <b>{ kind(rebalance) }{ " rebalance" }</b>{ ": " }{ interruption(rebalance, now) }
+            </figcaption>
             if rebalance.lanes.len() <= MAX_STRIP_LANES {
                 { lanes(rebalance, group, now) }
                 <p class="small muted">{ "Hatched: not read" }</p>
@@ -69,6 +72,9 @@ pub fn comparison(screen: &Screen, group: &Group) -> Html {
     let group_of = |rebalance: &Rebalance| screen.groups.iter().find(|group| group.id == rebalance.group);
     let (missing, assignor) =
         if latest.is_cooperative() { ("an eager", "range") } else { ("a cooperative", "cooperative-sticky") };
+    let suggestion = format!(
+        "To compare it with {missing} rebalance, add two consumers with the assignor {assignor} to another group."
+    );
     html! {
         <section class="rebalances">
             <h3>{ if latest.end_micros.is_none() { "Rebalance in progress" } else { "Last rebalance" } }</h3>
@@ -77,9 +83,7 @@ pub fn comparison(screen: &Screen, group: &Group) -> Html {
                 <h3>{ format!("For comparison: {}", group.id) }</h3>
                 { figure(other, group, screen.clock.now_micros) }
             } else {
-                <p class="small muted">
-                    { format!("To compare it with {missing} rebalance, add two consumers with the assignor {assignor} to another group.") }
-                </p>
+                <p class="small muted">{ suggestion }</p>
             }
         </section>
     }
@@ -87,12 +91,14 @@ pub fn comparison(screen: &Screen, group: &Group) -> Html {
 
 fn figure(rebalance: &Rebalance, group: &Group, now: u64) -> Html {
     let now = rebalance.end(now);
+    let duration = text::duration(now - rebalance.start_micros);
+    let generations = text::count(rebalance.generations.len(), "generation");
     html! {
         <figure class="rebalance" aria-label={label(rebalance, now)}>
             { lanes(rebalance, group, now) }
             <figcaption class="small">
                 <b>{ explanation(rebalance) }</b>
-                { format!(". {} in {}, {}.", interruption(rebalance, now), text::duration(now - rebalance.start_micros), text::count(rebalance.generations.len(), "generation")) }
+                { format!(". {} in {duration}, {generations}.", interruption(rebalance, now)) }
             </figcaption>
         </figure>
     }
@@ -120,7 +126,11 @@ impl Window {
         ((micros as f64 - self.from) * 100.0 / self.length).clamp(0.0, 100.0)
     }
 
-    fn span(&self, from: u64, until: u64) -> String {
+    fn point_style(&self, micros: u64) -> String {
+        format!("left:{:.2}%", self.x(micros))
+    }
+
+    fn span_style(&self, from: u64, until: u64) -> String {
         let left = self.x(from);
         let right = self.x(until);
         format!("left:{left:.2}%;width:{:.2}%", right - left)
@@ -129,39 +139,49 @@ impl Window {
 
 fn lanes(rebalance: &Rebalance, group: &Group, now: u64) -> Html {
     let window = Window::new(rebalance, now);
-    // Members keep consuming after a rebalance has ended.
-    let open_end = if rebalance.end_micros.is_some() { u64::MAX } else { now };
-    let lane = |lane: &Lane| {
-        let partition = text::partition(&lane.topic, lane.partition);
-        html! {
-            <li key={partition.clone()}>
-                <code>{ partition }</code>
-                <span class="lane">
-                    <>{ for lane.spans.iter().map(|span| html! {
-                        <i class={classes!("read", consumer_color(group, &span.consumer))} title={format!("Read by {}", span.consumer)}
-                            style={window.span(span.from_micros, span.until_micros.unwrap_or(open_end))}></i>
-                    }) }</>
-                    <>{ for rebalance.gaps(lane, now).iter().map(|(from, until)| html! {
-                        <i class="gap" title={format!("Not read for {}", text::duration(until - from))} style={window.span(*from, *until)}></i>
-                    }) }</>
-                    <>{ for rebalance.generations.iter().map(|(at, _)| html! { <i class="generation" style={format!("left:{:.2}%", window.x(*at))}></i> }) }</>
-                </span>
-            </li>
-        }
-    };
     let hidden = rebalance.lanes.len().saturating_sub(MAX_LANES);
     html! {
         <ul class="lanes" aria-hidden="true">
-            <>{ for rebalance.lanes.iter().take(MAX_LANES).map(lane) }</>
+            <>{ for rebalance.lanes.iter().take(MAX_LANES).map(|it| lane(it, rebalance, group, &window, now)) }</>
             <li class="small muted">
                 <span>{ if hidden > 0 { format!("and {hidden} more") } else { String::new() } }</span>
                 <span class="generations">
                     { for rebalance.generations.iter().map(|(at, number)| html! {
-                        <span key={*number} style={format!("left:{:.2}%", window.x(*at))}>{ format!("gen {number}") }</span>
+                        <span key={*number} style={window.point_style(*at)}>{ format!("gen {number}") }</span>
                     }) }
                 </span>
             </li>
         </ul>
+    }
+}
+
+fn lane(lane: &Lane, rebalance: &Rebalance, group: &Group, window: &Window, now: u64) -> Html {
+    // Members keep consuming after a rebalance has ended.
+    let open_end = if rebalance.end_micros.is_some() { u64::MAX } else { now };
+    let reads = lane.spans.iter().map(|span| {
+        let class = classes!("read", consumer_color(group, &span.consumer));
+        let style = window.span_style(span.from_micros, span.until_micros.unwrap_or(open_end));
+        html! { <i {class} title={format!("Read by {}", span.consumer)} {style}></i> }
+    });
+    let gaps = rebalance.gaps(lane, now).into_iter().map(|(from, until)| {
+        let title = format!("Not read for {}", text::duration(until - from));
+        html! { <i class="gap" {title} style={window.span_style(from, until)}></i> }
+    });
+    let generations = rebalance.generations.iter().map(|(at, _)| {
+        html! {
+            <i class="generation" style={window.point_style(*at)}></i>
+        }
+    });
+    let partition = text::partition(&lane.topic, lane.partition);
+    html! {
+        <li key={partition.clone()}>
+            <code>{ partition }</code>
+            <span class="lane">
+                <>{ for reads }</>
+                <>{ for gaps }</>
+                <>{ for generations }</>
+            </span>
+        </li>
     }
 }
 

@@ -15,6 +15,7 @@ use yew::prelude::*;
 use super::member_color;
 use crate::ui::browser;
 use crate::ui::context::{Ui, use_ui};
+use crate::ui::elements::tabindex;
 use crate::ui::motion::replica_anchor;
 
 /// The space between the batches and the edges of a tape, in pixels.
@@ -85,12 +86,16 @@ pub fn ReplicaCell(props: &ReplicaProps) -> Html {
     });
     let Some(tape) = &props.tape else {
         return html! {
-            <div {class} {style} data-anchor={anchor} title={format!("{name}: {status_text}")} role="group" aria-label={label}
-                tabindex="-1" {onkeydown} {onclick}><i></i></div>
+            <div {class} {style} data-anchor={anchor} title={format!("{name}: {status_text}")} role="group"
+                aria-label={label} tabindex="-1" {onkeydown} {onclick}>
+                <i></i>
+            </div>
         };
     };
     let is_leader = matches!(status, ReplicaStatus::Leader | ReplicaStatus::Lossy | ReplicaStatus::Silent);
     let is_abnormal = !matches!(status, ReplicaStatus::Leader | ReplicaStatus::Follower);
+    let is_detailed = props.detail == Detail::Full;
+    let shown_status = if is_abnormal || is_detailed { status_text.as_str() } else { "" };
     let end = replica.and_then(|replica| replica.log_end).unwrap_or_default();
     let diverges_at = replica.and_then(|replica| replica.diverges_at);
     let is_far_behind =
@@ -99,21 +104,22 @@ pub fn ReplicaCell(props: &ReplicaProps) -> Html {
         <div {class} {style} data-anchor={anchor} role="group" aria-label={label} tabindex="-1" {onkeydown} {onclick}>
             <p class="caption">
                 <code class="name"><span>{ props.topic.clone() }</span>{ format!("-{}", partition.index) }</code>
-                <span title={status_text.clone()}>{ if is_abnormal || props.detail == Detail::Full { status_text.clone() } else { String::new() } }</span>
-                if props.detail == Detail::Full {
+                <span title={status_text.clone()}>{ shown_status }</span>
+                if is_detailed {
                     <code class="end">{ text::format_number(end) }</code>
                 }
             </p>
             if is_leader {
-                <div class="tape" role="toolbar" aria-label={format!("Batches of {name}")} onkeydown={Callback::from(move_focus)}>
+                <div class="tape" role="toolbar" aria-label={format!("Batches of {name}")} onkeydown={move_focus}>
                     if partition.log_end == partition.log_start {
                         <span class="empty-log" title={format!("Next offset {}", partition.log_end)}>{ "empty" }</span>
                     } else if partition.batches.is_empty() {
                         // Every replica has restarted since the last batch.
                         <span class="empty-log">{ "on disk" }</span>
                     }
-                    <Batches tape={tape.clone()} topic={props.topic.clone()} partition={partition.clone()} consumers={props.consumers.clone()}
-                        selected={props.selected} with_offsets={props.detail == Detail::Full} is_busy={props.is_busy} />
+                    <Batches tape={tape.clone()} topic={props.topic.clone()} partition={partition.clone()}
+                        consumers={props.consumers.clone()} selected={props.selected} with_offsets={is_detailed}
+                        is_busy={props.is_busy} />
                 </div>
             } else {
                 <div class="tape" aria-hidden="true">
@@ -204,26 +210,40 @@ fn Batches(props: &BatchesProps) -> Html {
     let newest = newest_offset(tape);
     let is_lost = |block: &Block| partition.lost.is_some_and(|(_, end)| block.batch.base_offset < end);
     let is_shown = |offset: i64| tape.oldest_offset().is_some_and(|oldest| offset >= oldest);
+    let batches = tape.blocks.iter().filter(|block| !block.diverged).map(|block| {
+        let is_newest = newest == Some(block.batch.base_offset);
+        let is_new = block.batch.base_offset > last_seen_offset;
+        batch(&ui, props, block, is_newest, is_new)
+    });
+    let lost = tape.blocks.iter().filter(|block| block.diverged && is_lost(block));
+    let consumers = props.consumers.iter().filter(|consumer| is_shown(consumer.offset));
     html! {
         <div class="track" ref={track} style={track_style(tape)}>
-            <>{ for tape.blocks.iter().filter(|block| !block.diverged).map(|block| {
-                batch(&ui, props, block, newest == Some(block.batch.base_offset), block.batch.base_offset > last_seen_offset)
-            }) }</>
-            <>{ for tape.blocks.iter().filter(|block| block.diverged && is_lost(block)).map(|block| html! {
-                <i key={format!("lost {}", block.batch.base_offset)} class="lost" style={block_style(block)}
-                    title={format!("{}: committed, then lost in an unclean election", offsets(&block.batch))}></i>
-            }) }</>
-            <>{ for props.consumers.iter().filter(|consumer| is_shown(consumer.offset)).map(|consumer| html! {
-                <i key={format!("consumer {}", consumer.name)} class={classes!("mark", "position", member_color(consumer.index))}
-                    style={format!("left:{:.1}px", tape.x_of(consumer.offset))}
-                    title={format!("{} reads offset {} next", consumer.name, consumer.offset)}></i>
-            }) }</>
+            <>{ for batches }</>
+            <>{ for lost.map(lost_batch) }</>
+            <>{ for consumers.map(|consumer| consumer_mark(tape, consumer)) }</>
             if partition.last_stable < partition.high_watermark && is_shown(partition.last_stable) {
-                <i class="stable" style={format!("left:{:.1}px", tape.x_of(partition.last_stable))}
-                    title={format!("Last stable offset {}: read_committed consumers stop here", partition.last_stable)}></i>
+                { last_stable_mark(tape, partition.last_stable) }
             }
         </div>
     }
+}
+
+fn lost_batch(block: &Block) -> Html {
+    let title = format!("{}: committed, then lost in an unclean election", offsets(&block.batch));
+    html! { <i key={format!("lost {}", block.batch.base_offset)} class="lost" style={block_style(block)} {title}></i> }
+}
+
+fn consumer_mark(tape: &Tape, consumer: &ConsumerPosition) -> Html {
+    let class = classes!("mark", "position", member_color(consumer.index));
+    let style = format!("left:{:.1}px", tape.x_of(consumer.offset));
+    let title = format!("{} reads offset {} next", consumer.name, consumer.offset);
+    html! { <i key={format!("consumer {}", consumer.name)} {class} {style} {title}></i> }
+}
+
+fn last_stable_mark(tape: &Tape, offset: i64) -> Html {
+    let title = format!("Last stable offset {offset}: read_committed consumers stop here");
+    html! { <i class="stable" style={format!("left:{:.1}px", tape.x_of(offset))} {title}></i> }
 }
 
 fn batch(ui: &Ui, props: &BatchesProps, block: &Block, is_newest: bool, is_new: bool) -> Html {
@@ -241,11 +261,16 @@ fn batch(ui: &Ui, props: &BatchesProps, block: &Block, is_newest: bool, is_new: 
     };
     let records = text::count(batch.records, "record");
     let label = format!("{}, {records}, {}{transaction}", offsets(batch), text::size(u64::from(batch.bytes)));
+    let class = classes!(
+        "batch",
+        keyed(block),
+        class,
+        is_new.then_some("fresh"),
+        (!block.is_readable).then_some("uncommitted"),
+        is_selected.then_some("selected")
+    );
     html! {
-        <button key={batch.base_offset} tabindex={if is_newest { "0" } else { "-1" }}
-            class={classes!("batch", keyed(block), class, is_new.then_some("fresh"),
-                (!block.is_readable).then_some("uncommitted"), is_selected.then_some("selected"))}
-            style={block_style(block)}
+        <button key={batch.base_offset} tabindex={tabindex(is_newest)} {class} style={block_style(block)}
             title={label.clone()} aria-label={label} onclick={ui.on_select(selection)}>
             { match batch.state {
                 BatchState::CommitMarker => html! { "C" },

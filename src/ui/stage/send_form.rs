@@ -54,12 +54,19 @@ pub fn SendForm(props: &SendFormProps) -> Html {
             if props.topics.len() > 1 {
                 <label class="field"><span>{ "Topic" }</span>
                     <select ref={topic}>
-                        { for props.topics.iter().enumerate().map(|(index, (name, _))| html! { <option key={&**name} selected={index == 0}>{ name.clone() }</option> }) }
+                        { for props.topics.iter().enumerate().map(|(index, (name, _))| html! {
+                            <option key={&**name} selected={index == 0}>{ name.clone() }</option>
+                        }) }
                     </select>
                 </label>
             }
-            <label class="field"><span>{ "Key" }</span><input type="text" ref={key} autocomplete="off" spellcheck="false" placeholder="none" /></label>
-            <label class="field"><span>{ "Value" }</span><input type="text" ref={value} autocomplete="off" spellcheck="false" /></label>
+            <label class="field">
+                <span>{ "Key" }</span>
+                <input type="text" ref={key} autocomplete="off" spellcheck="false" placeholder="none" />
+            </label>
+            <label class="field">
+                <span>{ "Value" }</span><input type="text" ref={value} autocomplete="off" spellcheck="false" />
+            </label>
             <button class="button primary">{ "Send" }</button>
             if let Some((record, hash)) = &props.last_sent {
                 { receipt(record, *hash, &props.topics) }

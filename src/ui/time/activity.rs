@@ -7,7 +7,7 @@ use shore_view::message::{Command, EventMark, History};
 use shore_view::text;
 use yew::prelude::*;
 
-use crate::ui::context::use_ui;
+use crate::ui::context::{Ui, use_ui};
 use crate::ui::measure::use_size;
 
 #[derive(PartialEq, Properties)]
@@ -28,33 +28,46 @@ pub fn ActivityChart(props: &ActivityChartProps) -> Html {
     let percent =
         |micros: u64| micros.saturating_sub(history.begin_micros) as f64 * 100.0 / props.duration_micros as f64;
     let labels = place_labels(&history.marks, |mark| percent(mark.at_micros) * width / 100.0, width);
+    let marks = history
+        .marks
+        .iter()
+        .zip(labels)
+        .map(|(mark, side)| mark_button(&ui, mark, percent(mark.at_micros), side, props.shown_micros));
+    let span_style = |from, to| format!("left:{:.2}%;width:{:.2}%", percent(from), percent(to) - percent(from));
     html! {
         <div class="activity" ref={node}>
-            <svg class="throughput" viewBox={format!("0 0 {} 10", history.throughput.len().max(1))} preserveAspectRatio="none" aria-hidden="true"
+            <svg class="throughput" viewBox={format!("0 0 {} 10", history.throughput.len().max(1))}
+                preserveAspectRatio="none" aria-hidden="true"
                 style={format!("width:{:.2}%", percent(history.end_micros))}>
                 <path d={throughput(&history.throughput)} />
             </svg>
             if let Some((parent, at_micros)) = history.parent_branch().filter(|_| ui.guide.shows(Control::Time)) {
-                <div class="parent-branch" style={format!("left:{:.2}%;width:{:.2}%", percent(at_micros), percent(parent.end_micros) - percent(at_micros))}>
+                <div class="parent-branch" style={span_style(at_micros, parent.end_micros)}>
                     <span>{ format!("Run {}", parent.number) }</span>
                 </div>
             }
-            { for history.marks.iter().zip(labels).map(|(mark, label)| {
-                let at_micros = mark.at_micros;
-                let order = props.shown_micros.map_or("behind", |shown| match at_micros.cmp(&shown) {
-                    std::cmp::Ordering::Less => "behind",
-                    std::cmp::Ordering::Equal => "here",
-                    std::cmp::Ordering::Greater => "ahead",
-                });
-                let time = text::clock_in_seconds(at_micros);
-                html! {
-                    <button key={format!("{at_micros} {}", mark.text)} class={format!("event kind-{} {label} {order}", mark.kind)}
-                        style={format!("left:{:.2}%", percent(at_micros))} title={format!("{} at {time}", mark.text)} tabindex="-1"
-                        onpointerdown={Callback::from(|event: PointerEvent| event.stop_propagation())}
-                        onclick={ui.on_command(Command::GoTo { micros: at_micros })}><span>{ mark.text.to_string() }</span></button>
-                }
-            }) }
+            { for marks }
         </div>
+    }
+}
+
+fn mark_button(ui: &Ui, mark: &EventMark, left_percent: f64, label_side: &str, shown_micros: Option<u64>) -> Html {
+    let at_micros = mark.at_micros;
+    let order = match shown_micros {
+        Some(shown) if at_micros > shown => "ahead",
+        Some(shown) if at_micros == shown => "here",
+        _ => "behind",
+    };
+    let class = format!("event kind-{} {label_side} {order}", mark.kind);
+    let title = format!("{} at {}", mark.text, text::clock_in_seconds(at_micros));
+    // A press on the bar below would start a drag.
+    let onpointerdown = Callback::from(|event: PointerEvent| event.stop_propagation());
+    let onclick = ui.on_command(Command::GoTo { micros: at_micros });
+    html! {
+        <button key={format!("{at_micros} {}", mark.text)} {class} style={format!("left:{left_percent:.2}%")} {title}
+            tabindex="-1" {onpointerdown} {onclick}>
+            <span>{ mark.text.to_string() }</span>
+        </button>
     }
 }
 

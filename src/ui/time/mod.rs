@@ -14,8 +14,8 @@ use yew::prelude::*;
 
 use self::activity::ActivityChart;
 use super::browser;
-use super::context::use_ui;
-use super::icons::icon;
+use super::context::{Ui, use_ui};
+use super::icons::{self, icon};
 
 /// Speeds in percent of real time. The fastest are upper limits.
 const SPEEDS: [(u32, &str); 11] = [
@@ -58,39 +58,31 @@ pub fn TimeBar(props: &TimeProps) -> Html {
     // Once the visitor has chosen an option, a `<select>` ignores the attribute `selected`.
     let speed_menu = use_node_ref();
     use_effect_with((percent, speed_menu.clone()), |(percent, menu)| {
-        menu.cast::<HtmlSelectElement>().inspect(|menu| menu.set_value(&percent.to_string()));
+        if let Some(menu) = menu.cast::<HtmlSelectElement>() {
+            menu.set_value(&percent.to_string());
+        }
     });
     let set_speed = on_select(|percent| Action::Clock(ClockAction::SetSpeed { speed: Speed(percent) }).into());
     let show_branch = on_select(Command::ShowBranch);
-    let (label, path, action) = if paused {
-        ("Play", "M7 5l11 7-11 7z", ClockAction::Resume)
-    } else {
-        ("Pause", "M8 5v14M16 5v14", ClockAction::Pause)
-    };
     html! {
         <section class="time" aria-label="Time">
             <div class="time-controls">
-                <div class="transport" role="group" aria-label="Clock">
-                    <button class="button icon" hidden={is_basic} onclick={ui.on_command(Command::StepBack)} aria-label="Step back"
-                        title="Back to the last event (,)">{ icon("M18 5l-8 7 8 7zM6 5v14") }</button>
-                    <button class="button play" data-anchor="control:play" onclick={ui.on_command(Action::Clock(action))} title={format!("{label} (space)")}>
-                        { icon(path) }<span>{ label }</span>
-                    </button>
-                    <button class="button icon" hidden={is_basic} disabled={!paused} onclick={ui.on_command(Command::Step)} aria-label="Step"
-                        title="Run to the next event (.)">{ icon("M6 5l8 7-8 7zM18 5v14") }</button>
-                    <button class="button icon" hidden={is_basic} onclick={ui.on_open(Dialog::RunUntil)} aria-label="Run until"
-                        title="Run until a condition holds (u)">{ icon("M4 5l7 7-7 7zM12 5l7 7-7 7zM21 5v14") }</button>
-                </div>
+                { clock_buttons(&ui, paused, is_basic) }
                 <p class="clock">
-                    <time title="Time since the cluster started">{ text::clock_in_tenths(props.clock.now_micros) }</time>
+                    <time title="Time since the cluster started">
+                        { text::clock_in_tenths(props.clock.now_micros) }
+                    </time>
                     if !history.is_live {
-                        <button class="button plain to-end" onclick={ui.on_command(Command::GoToEnd)} title="Go to the end (End)">
+                        <button class="button plain to-end" onclick={ui.on_command(Command::GoToEnd)}
+                            title="Go to the end (End)">
                             { "/ " }{ text::clock_in_seconds(history.end_micros) }
                         </button>
                     }
                 </p>
                 if props.is_paused_by_lesson {
-                    <span class="tag lesson-pause" title="Your next action resumes the clock">{ "Paused by the lesson" }</span>
+                    <span class="tag lesson-pause" title="Your next action resumes the clock">
+                        { "Paused by the lesson" }
+                    </span>
                 }
             </div>
             <Scrubber clock={props.clock} history={history.clone()} />
@@ -98,7 +90,9 @@ pub fn TimeBar(props: &TimeProps) -> Html {
                 if history.branches.len() > 1 && !is_basic {
                     <select aria-label="Run" onchange={show_branch} title="A change to the history starts a new run">
                         { for history.branches.iter().map(|branch| html! {
-                            <option value={branch.number.to_string()} selected={branch.number == history.branch}>{ format!("Run {}", branch.number) }</option>
+                            <option value={branch.number.to_string()} selected={branch.number == history.branch}>
+                                { format!("Run {}", branch.number) }
+                            </option>
                         }) }
                     </select>
                 }
@@ -108,14 +102,43 @@ pub fn TimeBar(props: &TimeProps) -> Html {
                     }) }
                 </select>
                 if let Some(speed) = actual_speed {
-                    <span class="small actual-speed" title="This device cannot simulate the cluster faster">{ format!("runs at {speed:.0}\u{d7}") }</span>
+                    <span class="small actual-speed" title="This device cannot simulate the cluster faster">
+                        { format!("runs at {speed:.0}\u{d7}") }
+                    </span>
                 }
-                <button class="button slim fork" hidden={is_basic} disabled={history.is_live} onclick={ui.on_command(Command::Fork)}
+                <button class="button slim fork" hidden={is_basic} disabled={history.is_live}
+                    onclick={ui.on_command(Command::Fork)}
                     title="Start a new run at this point in time. The current run is kept." aria-label="Fork from here">
-                    { icon("M6 4v16M6 14c0-5 12-3 12-10M15 7l3-3 3 3") }<span>{ "Fork from here" }</span>
+                    { icon(icons::FORK) }<span>{ "Fork from here" }</span>
                 </button>
             </div>
         </section>
+    }
+}
+
+/// A basic time bar has only Play and Pause.
+fn clock_buttons(ui: &Ui, paused: bool, is_basic: bool) -> Html {
+    let (label, path, action) =
+        if paused { ("Play", icons::PLAY, ClockAction::Resume) } else { ("Pause", icons::PAUSE, ClockAction::Pause) };
+    html! {
+        <div class="transport" role="group" aria-label="Clock">
+            <button class="button icon" hidden={is_basic} onclick={ui.on_command(Command::StepBack)}
+                aria-label="Step back" title="Back to the last event (,)">
+                { icon(icons::STEP_BACK) }
+            </button>
+            <button class="button play" data-anchor="control:play" onclick={ui.on_command(Action::Clock(action))}
+                title={format!("{label} (space)")}>
+                { icon(path) }<span>{ label }</span>
+            </button>
+            <button class="button icon" hidden={is_basic} disabled={!paused} onclick={ui.on_command(Command::Step)}
+                aria-label="Step" title="Run to the next event (.)">
+                { icon(icons::STEP) }
+            </button>
+            <button class="button icon" hidden={is_basic} onclick={ui.on_open(Dialog::RunUntil)} aria-label="Run until"
+                title="Run until a condition holds (u)">
+                { icon(icons::RUN_UNTIL) }
+            </button>
+        </div>
     }
 }
 
@@ -123,22 +146,23 @@ pub fn TimeBar(props: &TimeProps) -> Html {
 #[hook]
 fn use_actual_speed(clock: Clock) -> Option<f64> {
     const MEASURED_MILLIS: f64 = 1_500.0;
-    // The real time and the clock at the start of the measurement, and the result of the last one.
-    let state = use_mut_ref(|| (browser::now_millis(), clock, None));
     let now = browser::now_millis();
-    let mut state = state.borrow_mut();
-    let (since, old, _) = *state;
-    if clock.paused || old.paused || clock.percent != old.percent || clock.now_micros < old.now_micros {
-        *state = (now, clock, None);
+    // The real time and the clock at the start of the measurement.
+    let start = use_mut_ref(|| (now, clock));
+    let result = use_mut_ref(|| None);
+    let (since, old) = *start.borrow();
+    let was_interrupted =
+        clock.paused || old.paused || clock.percent != old.percent || clock.now_micros < old.now_micros;
+    if was_interrupted {
+        start.replace((now, clock));
+        result.replace(None);
     } else if now - since >= MEASURED_MILLIS {
         let speed = (clock.now_micros - old.now_micros) as f64 / 1_000.0 / (now - since);
-        *state = (
-            now,
-            clock,
-            Some(speed).filter(|speed| clock.percent > 100 && speed * 100.0 < 0.7 * f64::from(clock.percent)),
-        );
+        let is_too_slow = clock.percent > 100 && speed * 100.0 < 0.7 * f64::from(clock.percent);
+        start.replace((now, clock));
+        result.replace(is_too_slow.then_some(speed));
     }
-    state.2
+    *result.borrow()
 }
 
 /// A pointer this close to a mark chooses the mark's time.
@@ -220,29 +244,37 @@ fn Scrubber(props: &TimeProps) -> Html {
     };
     let shown = pending_seek.map_or(now_micros, |seek| seek.micros).min(end);
     let on_key = Callback::from(move |event: KeyboardEvent| {
-        let step = |seconds: i64| shown.saturating_add_signed(seconds * 1_000_000).clamp(begin, end);
-        let micros = match event.key().as_str() {
-            "ArrowLeft" | "ArrowDown" => step(-1),
-            "ArrowRight" | "ArrowUp" => step(1),
-            "PageDown" => step(-10),
-            "PageUp" => step(10),
-            "Home" => begin,
-            "End" => end,
-            _ => return,
-        };
+        let Some(micros) = key_target(&event.key(), shown, begin, end) else { return };
         event.prevent_default();
         event.stop_propagation();
         go_to(micros, false);
     });
     let percent = fraction(shown) * 100.0;
     html! {
-        <div class="scrubber" ref={node} onpointerdown={on_down} onpointermove={on_move} onpointerup={on_up.clone()} onpointercancel={on_up}>
-            <ActivityChart history={history.clone()} duration_micros={bar_end - begin} shown_micros={(!history.is_live).then_some(now_micros)} />
+        <div class="scrubber" ref={node} onpointerdown={on_down} onpointermove={on_move} onpointerup={on_up.clone()}
+            onpointercancel={on_up}>
+            <ActivityChart history={history.clone()} duration_micros={bar_end - begin}
+                shown_micros={(!history.is_live).then_some(now_micros)} />
             <div class="rail" style={format!("right:{:.2}%", 100.0 - fraction(end) * 100.0)}></div>
             <div class="rail elapsed" style={format!("width:{percent:.2}%")}></div>
-            <i class="knob" role="slider" tabindex="0" aria-label="Time" style={format!("left:{percent:.2}%")} onkeydown={on_key}
-                aria-valuemin={(begin / 1_000_000).to_string()} aria-valuemax={(end / 1_000_000).to_string()}
-                aria-valuenow={(shown / 1_000_000).to_string()} aria-valuetext={text::clock_in_seconds(shown)}></i>
+            <i class="knob" role="slider" tabindex="0" aria-label="Time" style={format!("left:{percent:.2}%")}
+                onkeydown={on_key} aria-valuemin={(begin / 1_000_000).to_string()}
+                aria-valuemax={(end / 1_000_000).to_string()} aria-valuenow={(shown / 1_000_000).to_string()}
+                aria-valuetext={text::clock_in_seconds(shown)}></i>
         </div>
     }
+}
+
+/// The point in time to which a key moves the knob from `shown`. `None` for other keys.
+fn key_target(key: &str, shown: u64, begin: u64, end: u64) -> Option<u64> {
+    let step = |seconds: i64| shown.saturating_add_signed(seconds * 1_000_000).clamp(begin, end);
+    Some(match key {
+        "ArrowLeft" | "ArrowDown" => step(-1),
+        "ArrowRight" | "ArrowUp" => step(1),
+        "PageDown" => step(-10),
+        "PageUp" => step(10),
+        "Home" => begin,
+        "End" => end,
+        _ => return None,
+    })
 }

@@ -26,11 +26,8 @@ pub fn TopicList(props: &ListProps) -> Html {
     let ui = use_ui();
     let ListProps { screen, show_internal, defaults } = props;
     use_query(Query::Configs { topic: None }, screen.is_ready());
-    let toggle = {
-        let ui = ui.clone();
-        let shown = *show_internal;
-        Callback::from(move |_| ui.send(Msg::ShowInternal(!shown)))
-    };
+    let toggle = ui.on_send(Msg::ShowInternal(!show_internal));
+    let defaults = defaults.as_deref().map_or(&[][..], Vec::as_slice);
     let route = use_current_route();
     let shown: Vec<_> = screen.topics.iter().filter(|topic| *show_internal || !topic.internal).collect();
     html! {
@@ -38,7 +35,9 @@ pub fn TopicList(props: &ListProps) -> Html {
             <Breadcrumbs />
             <header>
                 <h2>{ "Topics" }</h2>
-                <label class="group small"><input type="checkbox" checked={*show_internal} onchange={toggle} />{ "Internal topics" }</label>
+                <label class="group small">
+                    <input type="checkbox" checked={*show_internal} onchange={toggle} />{ "Internal topics" }
+                </label>
                 <button class="button push" onclick={ui.on_open(Dialog::NewTopic)}>{ "New topic" }</button>
             </header>
             if shown.is_empty() {
@@ -57,7 +56,7 @@ pub fn TopicList(props: &ListProps) -> Html {
                         </tr>
                     </thead>
                     <tbody>
-                        { for shown.into_iter().map(|topic| row(&route, screen, topic, defaults.as_deref().map_or(&[], Vec::as_slice))) }
+                        { for shown.into_iter().map(|topic| row(&route, screen, topic, defaults)) }
                     </tbody>
                 </table>
             }
@@ -93,15 +92,17 @@ pub fn Breadcrumbs() -> Html {
 fn row(route: &Route, screen: &Screen, topic: &Rc<Topic>, defaults: &[Config]) -> Html {
     let bytes = topic.partitions.iter().map(|partition| partition.bytes).sum();
     let (health, problems) = health_summary([topic]);
+    let health_text = if problems.is_empty() { "all in sync" } else { &problems };
+    let records = topics::record_count(&topic.partitions);
     html! {
         <tr key={&*topic.name}>
             <td class="name">
                 <Link<Route> to={route.clone().topic(&topic.name)}>{ topic.name.clone() }</Link<Route>>
             </td>
             <td class="number" data-label="Partitions">{ topic.partitions.len() }</td>
-            <td class="number" data-label="Records">{ text::format_number(topics::record_count(&topic.partitions)) }</td>
+            <td class="number" data-label="Records">{ text::format_number(records) }</td>
             <td class="number" data-label="Size">{ text::size(bytes) }</td>
-            <td data-label="Health" class={health.slug()}>{ if problems.is_empty() { "all in sync" } else { &problems } }</td>
+            <td data-label="Health" class={health.slug()}>{ health_text }</td>
             <td data-label="Retention">{ topics::retention(topic, defaults).unwrap_or_default() }</td>
             <td data-label="Read by"><ConsumerGroups groups={topics::consumer_groups(screen, &topic.name)} /></td>
         </tr>
@@ -122,7 +123,9 @@ pub fn ConsumerGroups(props: &ConsumerGroupsProps) -> Html {
     }
     html! {
         { for props.groups.iter().map(|id| html! {
-            <button key={&**id} class="button plain slim" onclick={ui.on_select(Selection::Group { id: id.clone() })}>{ id.clone() }</button>
+            <button key={&**id} class="button plain slim" onclick={ui.on_select(Selection::Group { id: id.clone() })}>
+                { id.clone() }
+            </button>
         }) }
     }
 }

@@ -9,6 +9,7 @@ use shore_view::text;
 use yew::prelude::*;
 
 use crate::ui::context::use_ui;
+use crate::ui::elements::tabindex;
 
 #[derive(PartialEq, Properties)]
 pub struct RowProps {
@@ -45,14 +46,15 @@ pub fn RecordRow(props: &RowProps) -> Html {
     );
     let time = text::timestamp(record.timestamp);
     let (date, time_of_day) = time.trim_end_matches(" UTC").split_once(' ').unwrap_or_default();
+    let offset = text::format_number(record.offset);
+    let label = format!("Record {offset} of partition {}", record.partition);
+    let onfocus = props.onfocus.reform(move |_| record_id);
+    let null_value = if record.key.is_some() { "null (tombstone)" } else { "null" };
     html! {
         <tr {class} onclick={select}>
             <td class="number partition">{ record.partition }</td>
             <td class="number offset">
-                <button tabindex={if *is_tab_stop { "0" } else { "-1" }} onfocus={props.onfocus.reform(move |_| record_id)}
-                    aria-label={format!("Record {} of partition {}", text::format_number(record.offset), record.partition)}>
-                    { text::format_number(record.offset) }
-                </button>
+                <button tabindex={tabindex(*is_tab_stop)} {onfocus} aria-label={label}>{ offset }</button>
             </td>
             <td class="mono muted time-of-day"><span class="wide">{ date }{ " " }</span>{ time_of_day }</td>
             if let Some(marker) = marker {
@@ -63,7 +65,7 @@ pub fn RecordRow(props: &RowProps) -> Html {
                     if let Some((label, title)) = state {
                         <span class="transaction-state" {title}>{ label }</span>
                     }
-                    { content(record.value.as_ref(), *format, if record.key.is_some() { "null (tombstone)" } else { "null" }) }
+                    { content(record.value.as_ref(), *format, null_value) }
                 </td>
                 <td class="mono headers wide">{ headers(record) }</td>
             }

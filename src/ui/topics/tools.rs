@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_view::message::format::Format;
-use shore_view::message::{RecordFilter, RecordPart, SeekTarget, Topic};
+use shore_view::message::{RecordPart, SeekTarget, Topic};
 use shore_view::text;
 use wasm_bindgen::JsCast;
 use web_sys::{Element, HtmlInputElement, HtmlSelectElement};
@@ -33,17 +33,6 @@ pub const PARTS: [(RecordPart, &str); 4] = [
 pub fn Tools(props: &ToolsProps) -> Html {
     let ToolsProps { topic, view, show, format } = props;
     let error = use_state_eq(|| None::<String>);
-    let change = |change: fn(&mut View, String)| {
-        let show = show.clone();
-        let view = view.clone();
-        Callback::from(move |value: String| {
-            let mut next = view.clone();
-            change(&mut next, value);
-            show.emit(next);
-        })
-    };
-    let select_value = |event: Event| event.target_unchecked_into::<HtmlSelectElement>().value();
-    let input_value = |event: InputEvent| event.target_unchecked_into::<HtmlInputElement>().value();
     let seek_to = |target: SeekTarget| {
         let show = show.clone();
         let view = view.clone();
@@ -79,41 +68,77 @@ pub fn Tools(props: &ToolsProps) -> Html {
     html! {
         <div class="tools">
             if topic.partitions.len() > 1 {
-                <select aria-label="Partition" onchange={change(|view, value| view.partition = value.parse().ok()).reform(select_value)}>
-                    <option value="" selected={view.partition.is_none()}>{ "All partitions" }</option>
-                    { for topic.partitions.iter().map(|partition| html! {
-                        <option key={partition.index} value={partition.index.to_string()} selected={view.partition == Some(partition.index)}>
-                            { format!("Partition {}", partition.index) }
-                        </option>
-                    }) }
-                </select>
+                { partition_choice(props) }
             }
             <div class="group">
                 <button class="button slim" onclick={seek_to(SeekTarget::Start)}>{ "Start" }</button>
                 <button class="button slim" onclick={seek_to(SeekTarget::End)}>{ "End" }</button>
                 <form onsubmit={on_seek_submit}>
-                    <input type="text" name="position" aria-label="Go to offset or time" placeholder="Offset or time" autocomplete="off"
-                        title="An offset, or a time in UTC such as 2026-01-01 12:30. Press Enter" />
+                    <input type="text" name="position" aria-label="Go to offset or time" placeholder="Offset or time"
+                        autocomplete="off" title="An offset, or a time in UTC such as 2026-01-01 12:30. Press Enter" />
                 </form>
             </div>
-            <button class="chip" aria-pressed={view.follow.to_string()} onclick={follow} title="Show new records as they arrive">{ "Follow" }</button>
-            <div class="group filter">
-                <select aria-label="Search in" onchange={change(|view, value| {
-                    view.filter.part = PARTS.iter().find(|(_, name)| *name == value).map(|(part, _)| *part).unwrap_or_default();
-                }).reform(select_value)}>
-                    { for PARTS.iter().map(|(part, name)| html! {
-                        <option key={*name} value={*name} selected={view.filter.part == *part}>{ *name }</option>
-                    }) }
-                </select>
-                <input type="search" aria-label="Filter records" placeholder="Filter" value={view.filter.text.to_string()}
-                    oninput={change(|view, value| view.filter = RecordFilter { text: value.into(), ..view.filter.clone() }).reform(input_value)} />
-            </div>
+            <button class="chip" aria-pressed={view.follow.to_string()} onclick={follow}
+                title="Show new records as they arrive">
+                { "Follow" }
+            </button>
+            { filter(props) }
             <FormatChoice format={*format} />
             if let Some(error) = &*error {
                 <p class="form-error" role="alert">{ error }</p>
             }
         </div>
     }
+}
+
+fn partition_choice(props: &ToolsProps) -> Html {
+    let ToolsProps { topic, view, .. } = props;
+    let onchange = on_change(props, |view, value| view.partition = value.parse().ok()).reform(select_value);
+    html! {
+        <select aria-label="Partition" {onchange}>
+            <option value="" selected={view.partition.is_none()}>{ "All partitions" }</option>
+            { for topic.partitions.iter().map(|partition| html! {
+                <option key={partition.index} value={partition.index.to_string()}
+                    selected={view.partition == Some(partition.index)}>
+                    { format!("Partition {}", partition.index) }
+                </option>
+            }) }
+        </select>
+    }
+}
+
+fn filter(props: &ToolsProps) -> Html {
+    let view = &props.view;
+    let set_part = on_change(props, |view, value| {
+        view.filter.part = PARTS.iter().find(|(_, name)| *name == value).map(|(part, _)| *part).unwrap_or_default();
+    });
+    let set_text = on_change(props, |view, value| view.filter.text = value.into());
+    let oninput = set_text.reform(|event: InputEvent| event.target_unchecked_into::<HtmlInputElement>().value());
+    html! {
+        <div class="group filter">
+            <select aria-label="Search in" onchange={set_part.reform(select_value)}>
+                { for PARTS.iter().map(|(part, name)| html! {
+                    <option key={*name} value={*name} selected={view.filter.part == *part}>{ *name }</option>
+                }) }
+            </select>
+            <input type="search" aria-label="Filter records" placeholder="Filter" value={view.filter.text.to_string()}
+                {oninput} />
+        </div>
+    }
+}
+
+/// A callback that applies the value of a control to the view, and shows the result.
+fn on_change(props: &ToolsProps, change: fn(&mut View, String)) -> Callback<String> {
+    let view = props.view.clone();
+    props.show.reform(move |value| {
+        let mut next = view.clone();
+        change(&mut next, value);
+        next
+    })
+}
+
+fn select_value(event: Event) -> String {
+    event.target_unchecked_into::<HtmlSelectElement>().value()
 }
 
 /// Parses an offset or a time. For an offset that is out of range, the error names the valid range.

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use shore_view::message::format::Format;
 use shore_view::message::{Config, Partition, Query, RecordPage, Screen, Topic};
-use shore_view::state::summary::topics;
+use shore_view::state::summary::topics::{self, listed_partitions};
 use shore_view::state::{Dialog, Selection};
 use shore_view::text;
 use yew::prelude::*;
@@ -12,7 +12,8 @@ use yew::prelude::*;
 use super::browser::RecordBrowser;
 use super::list::{Breadcrumbs, ConsumerGroups};
 use super::use_internal_partitions;
-use crate::ui::context::{use_query, use_ui};
+use crate::ui::context::{Ui, use_query, use_ui};
+use crate::ui::elements::table_head;
 use crate::ui::panel::{Configs, partition_button};
 
 #[derive(PartialEq, Properties)]
@@ -71,8 +72,11 @@ fn Head(props: &HeadProps) -> Html {
     let topic = &props.topic;
     use_query(Query::Configs { topic: None }, props.is_ready);
     let retention = topics::retention(topic, props.defaults.as_deref().map_or(&[], Vec::as_slice));
+    let retention = retention.map(|text| if text.starts_with("compacted") { text } else { format!("kept {text}") });
     let bytes = topic.partitions.iter().map(|partition| partition.bytes).sum();
     let name = || topic.name.clone();
+    let send = ui.on_open(Dialog::Send { topic: Some(name()) });
+    let delete = ui.on_open(Dialog::DeleteTopic { topic: name() });
     html! {
         <header>
             <h2>{ name() }</h2>
@@ -80,14 +84,14 @@ fn Head(props: &HeadProps) -> Html {
                 <span>{ text::count(topics::record_count(&topic.partitions), "record") }</span>
                 <span>{ text::size(bytes) }</span>
                 if let Some(retention) = retention {
-                    <span>{ if retention.starts_with("compacted") { retention } else { format!("kept {retention}") } }</span>
+                    <span>{ retention }</span>
                 }
                 <span>{ "read by " }<ConsumerGroups groups={props.groups.clone()} /></span>
             </p>
             if !topic.internal {
                 <div class="group push">
-                    <button class="button" onclick={ui.on_open(Dialog::Send { topic: Some(name()) })}>{ "Send a record" }</button>
-                    <button class="button plain" onclick={ui.on_open(Dialog::DeleteTopic { topic: name() })}>{ "Delete topic" }</button>
+                    <button class="button" onclick={send}>{ "Send a record" }</button>
+                    <button class="button plain" onclick={delete}>{ "Delete topic" }</button>
                 </div>
             }
         </header>
@@ -108,27 +112,21 @@ fn TopicSidebar(props: &SidebarProps) -> Html {
     let ui = use_ui();
     let topic = &props.topic;
     use_query(Query::Configs { topic: Some(topic.name.clone()) }, (topic.configs.clone(), props.is_ready));
-    let name = || topic.name.clone();
+    let add_partitions = ui.on_open(Dialog::CreatePartitions { topic: topic.name.clone() });
+    let edit_configs = ui.on_open(Dialog::AlterConfigs { topic: topic.name.clone() });
     html! {
         <div class="about">
             <section aria-label="Partitions">
                 <header>
                     <h3>{ "Partitions" }</h3>
                     if !topic.internal {
-                        <button class="button slim push" onclick={ui.on_open(Dialog::CreatePartitions { topic: name() })}>{ "Add partitions" }</button>
+                        <button class="button slim push" onclick={add_partitions}>{ "Add partitions" }</button>
                     }
                 </header>
                 <table class="table">
-                    <thead><tr><th>{ "Partition" }</th><th>{ "Leader" }</th><th>{ "Offsets" }</th><th>{ "Size" }</th></tr></thead>
+                    { table_head(&["Partition", "Leader", "Offsets", "Size"]) }
                     <tbody>
-                        { for topic.partitions.iter().filter(|partition| !topic.internal || partition.log_end > 0).map(|partition| html! {
-                            <tr key={partition.index}>
-                                <td>{ partition_button(&ui, &topic.name, partition.index) }</td>
-                                <td>{ leader(partition) }</td>
-                                <td>{ format!("{} to {}", text::format_number(partition.log_start), text::format_number(partition.high_watermark)) }</td>
-                                <td>{ text::size(partition.bytes) }</td>
-                            </tr>
-                        }) }
+                        { for listed_partitions(topic).map(|partition| partition_row(&ui, topic, partition)) }
                     </tbody>
                 </table>
             </section>
@@ -136,7 +134,7 @@ fn TopicSidebar(props: &SidebarProps) -> Html {
                 <header>
                     <h3>{ "Configs" }</h3>
                     if !topic.internal {
-                        <button class="button slim push" onclick={ui.on_open(Dialog::AlterConfigs { topic: name() })}>{ "Edit configs" }</button>
+                        <button class="button slim push" onclick={edit_configs}>{ "Edit configs" }</button>
                     }
                 </header>
                 <Configs topic={topic.clone()} configs={props.configs.clone()} />
@@ -145,6 +143,16 @@ fn TopicSidebar(props: &SidebarProps) -> Html {
     }
 }
 
-fn leader(partition: &Partition) -> String {
-    if partition.leader < 0 { "none".into() } else { format!("Broker {}", partition.leader) }
+fn partition_row(ui: &Ui, topic: &Topic, partition: &Partition) -> Html {
+    let leader = if partition.leader < 0 { "none".into() } else { format!("Broker {}", partition.leader) };
+    let start = text::format_number(partition.log_start);
+    let end = text::format_number(partition.high_watermark);
+    html! {
+        <tr key={partition.index}>
+            <td>{ partition_button(ui, &topic.name, partition.index) }</td>
+            <td>{ leader }</td>
+            <td>{ format!("{start} to {end}") }</td>
+            <td>{ text::size(partition.bytes) }</td>
+        </tr>
+    }
 }

@@ -11,7 +11,7 @@ use yew::prelude::*;
 
 use self::prompt::Prompt;
 use crate::ui::context::{Ui, use_ui};
-use crate::ui::icons::icon;
+use crate::ui::icons::{self, icon};
 
 const FIRST_COMMAND: &str = "kafka-topics.sh --bootstrap-server localhost:9092 --list";
 
@@ -34,21 +34,69 @@ pub fn TerminalPanes(props: &PanesProps) -> Html {
     }
 }
 
+impl PanesProps {
+    /// The world knows a terminal only after its first command. Until then, the view is empty.
+    fn view(&self, number: u32) -> Rc<TerminalView> {
+        let new = || Rc::new(TerminalView { number, prompt: "$ ".to_owned(), ..TerminalView::default() });
+        self.views.iter().find(|view| view.number == number).cloned().unwrap_or_else(new)
+    }
+}
+
+/// The pane with the terminals `numbers`, or `None` if there are none. `all` has the terminals of both panes.
 fn pane(ui: &Ui, props: &PanesProps, numbers: &[u32], all: &[u32]) -> Option<Html> {
     let terminals = &props.terminals;
     let shown = props.terminals.current(numbers)?;
-    let view_of = |number| {
-        let new = || Rc::new(TerminalView { number, prompt: "$ ".to_owned(), ..TerminalView::default() });
-        props.views.iter().find(|view| view.number == number).cloned().unwrap_or_else(new)
-    };
-    let view = view_of(shown);
+    let view = props.view(shown);
     let is_current = terminals.current(all) == Some(shown);
+    let shows_introduction = view.history.is_empty() && all.len() == 1 && !ui.guide.is_lesson;
+    let menu = terminals.menu.clone().filter(|_| is_current);
+    let focus_requests = is_current.then_some(terminals.focus_requests);
+    let play = ui.on_command(Action::Clock(ClockAction::Resume));
+    // A click that selects text must leave the selection alone.
+    let focus = {
+        let ui = ui.clone();
+        Callback::from(move |_| {
+            if gloo::utils::window().get_selection().ok().flatten().is_none_or(|selection| selection.is_collapsed()) {
+                ui.send(Msg::Terminal(TerminalMsg::Select(shown)));
+            }
+        })
+    };
+    Some(html! {
+        <div key={shown % 2} class={classes!("pane", is_current.then_some("focused"))}>
+            { pane_header(ui, props, &view, numbers, all) }
+            <div class="terminal" onclick={focus}>
+                <div key={shown}>
+                    if shows_introduction {
+                        <p class="terminal-note">
+                            { "Kafka's tools work here, with the cluster above. Type " }
+                            <code>{ "help" }</code>
+                            { ", or try " }
+                            <CommandButton command={FIRST_COMMAND} />
+                        </p>
+                    }
+                    <Lines view={view.clone()} is_announced={is_current} />
+                    <Prompt view={view.clone()} draft={terminals.draft(shown)} {menu} {focus_requests}
+                        insertions={terminals.insertions} />
+                    if props.is_paused && view.running.is_some() {
+                        <p class="terminal-note" role="status">
+                            { "The cluster is paused, and so is this command. " }
+                            <button class="button slim" onclick={play}>{ "Play" }</button>
+                        </p>
+                    }
+                </div>
+            </div>
+        </div>
+    })
+}
+
+fn pane_header(ui: &Ui, props: &PanesProps, view: &TerminalView, numbers: &[u32], all: &[u32]) -> Html {
+    let shown = view.number;
     let tab = |&number: &u32| {
-        let running = view_of(number).running.clone();
+        let running = props.view(number).running.clone();
         let name = running.as_deref().map_or("shell", |name| name.trim_start_matches("kafka-").trim_end_matches(".sh"));
         html! {
-            <button key={number} aria-pressed={(number == shown).to_string()} aria-label={format!("Terminal {number}: {name}")}
-                onclick={on_message(ui, TerminalMsg::Select(number))}>
+            <button key={number} aria-pressed={(number == shown).to_string()}
+                aria-label={format!("Terminal {number}: {name}")} onclick={on_message(ui, TerminalMsg::Select(number))}>
                 if running.is_some() { <i class="dot on"></i> }
                 { name }
             </button>
@@ -58,7 +106,9 @@ fn pane(ui: &Ui, props: &PanesProps, numbers: &[u32], all: &[u32]) -> Option<Htm
         let number = Terminals::unused_number(all, neighbor);
         html! {
             <button class="button plain slim icon" aria-label={label} title={label} disabled={number.is_none()}
-                onclick={on_message(ui, TerminalMsg::Select(number.unwrap_or(shown)))}>{ icon(path) }</button>
+                onclick={on_message(ui, TerminalMsg::Select(number.unwrap_or(shown)))}>
+                { icon(path) }
+            </button>
         }
     };
     let close = {
@@ -71,52 +121,27 @@ fn pane(ui: &Ui, props: &PanesProps, numbers: &[u32], all: &[u32]) -> Option<Htm
             ui.send(Msg::Terminal(TerminalMsg::Close(shown)));
         })
     };
-    // A click that selects text must leave the selection alone.
-    let focus = {
-        let ui = ui.clone();
-        Callback::from(move |_| {
-            if gloo::utils::window().get_selection().ok().flatten().is_none_or(|selection| selection.is_collapsed()) {
-                ui.send(Msg::Terminal(TerminalMsg::Select(shown)));
+    let interrupt = ui.on_command(Action::Terminal(TerminalAction::Interrupt { terminal: shown }));
+    let is_only_pane = numbers.len() == all.len();
+    html! {
+        <header>
+            <div class="pane-tabs" role="group" aria-label="Terminals">{ for numbers.iter().map(tab) }</div>
+            { open(shown, "New terminal", icons::PLUS) }
+            <span class="push"></span>
+            if view.running.is_some() {
+                <button class="button slim" title="Ctrl-C" onclick={interrupt}>{ "Stop" }</button>
             }
-        })
-    };
-    Some(html! {
-        <div key={shown % 2} class={classes!("pane", is_current.then_some("focused"))}>
-            <header>
-                <div class="pane-tabs" role="group" aria-label="Terminals">{ for numbers.iter().map(tab) }</div>
-                { open(shown, "New terminal", "M12 5v14M5 12h14") }
-                <span class="push"></span>
-                if view.running.is_some() {
-                    <button class="button slim" title="Ctrl-C" onclick={ui.on_command(Action::Terminal(TerminalAction::Interrupt { terminal: shown }))}>{ "Stop" }</button>
-                }
-                if numbers.len() == all.len() {
-                    { open(shown + 1, "Open a terminal beside this one", "M4 5h16v14H4zM12 5v14") }
-                }
-                if all.len() > 1 {
-                    <button class="button plain slim icon" aria-label="Close this terminal" title="Close this terminal" onclick={close}>{ icon("M6 6l12 12M18 6L6 18") }</button>
-                }
-            </header>
-            <div class="terminal" onclick={focus}>
-                <div key={shown}>
-                    if view.history.is_empty() && all.len() == 1 && !ui.guide.is_lesson {
-                        <p class="terminal-note">
-                            { "Kafka's tools work here, with the cluster above. Type " }<code>{ "help" }</code>{ ", or try " }
-                            <CommandButton command={FIRST_COMMAND} />
-                        </p>
-                    }
-                    <Lines view={view.clone()} is_announced={is_current} />
-                    <Prompt view={view.clone()} draft={terminals.draft(shown)} menu={terminals.menu.clone().filter(|_| is_current)}
-                        focus_requests={is_current.then_some(terminals.focus_requests)} insertions={terminals.insertions} />
-                    if props.is_paused && view.running.is_some() {
-                        <p class="terminal-note" role="status">
-                            { "The cluster is paused, and so is this command. " }
-                            <button class="button slim" onclick={ui.on_command(Action::Clock(ClockAction::Resume))}>{ "Play" }</button>
-                        </p>
-                    }
-                </div>
-            </div>
-        </div>
-    })
+            if is_only_pane {
+                { open(shown + 1, "Open a terminal beside this one", icons::SPLIT) }
+            }
+            if all.len() > 1 {
+                <button class="button plain slim icon" aria-label="Close this terminal" title="Close this terminal"
+                    onclick={close}>
+                    { icon(icons::CLOSE) }
+                </button>
+            }
+        </header>
+    }
 }
 
 #[derive(PartialEq, Properties)]
@@ -157,7 +182,9 @@ pub fn CommandButton(props: &CommandProps) -> Html {
     let text = html! { <code>{ for props.command.split_inclusive(char::is_whitespace).map(word) }</code> };
     let Some(ui) = use_context::<Ui>() else { return text };
     let onclick = on_message(&ui, TerminalMsg::Type(props.command.as_str().into()));
-    html! { <button type="button" class="command" title="Type this command in the terminal" {onclick}>{ text }</button> }
+    html! {
+        <button type="button" class="command" title="Type this command in the terminal" {onclick}>{ text }</button>
+    }
 }
 
 fn on_message(ui: &Ui, message: TerminalMsg) -> Callback<MouseEvent> {

@@ -68,7 +68,7 @@ pub fn Prompt(props: &PromptProps) -> Html {
     use_effect_with((props.menu.clone(), chosen.clone()), |(_, chosen)| {
         let options = ScrollIntoViewOptions::new();
         options.set_block(ScrollLogicalPosition::Nearest);
-        for item in &chosen.cast::<HtmlElement>() {
+        if let Some(item) = chosen.cast::<HtmlElement>() {
             item.scroll_into_view_with_scroll_into_view_options(&options);
         }
     });
@@ -86,10 +86,8 @@ pub fn Prompt(props: &PromptProps) -> Html {
             keyboard.edit(event.target_unchecked_into::<HtmlTextAreaElement>().value().into())
         })
     };
-    let send = |message: TerminalMsg| {
-        let ui = ui.clone();
-        Callback::from(move |_: FocusEvent| ui.send(Msg::Terminal(message.clone())))
-    };
+    let onfocus = ui.on_send(Msg::Terminal(TerminalMsg::Focused(number)));
+    let onblur = ui.on_send(Msg::Terminal(TerminalMsg::CloseMenu));
     let button = |(key, label): (Key, &'static str)| {
         let keyboard = keyboard.clone();
         let onclick = Callback::from(move |event: MouseEvent| {
@@ -114,26 +112,33 @@ pub fn Prompt(props: &PromptProps) -> Html {
                         aria-controls={props.menu.as_ref().map(|_| "completions")}
                         aria-activedescendant={props.menu.as_ref().map(|menu| format!("completion-{}", menu.chosen))}
                         autocapitalize="off" autocomplete="off" autocorrect="off" spellcheck="false" enterkeyhint="send"
-                        {onkeydown} {oninput} onfocus={send(TerminalMsg::Focused(number))} onblur={send(TerminalMsg::CloseMenu)} />
+                        {onkeydown} {oninput} {onfocus} {onblur} />
                 </div>
             </div>
             if let Some(menu) = &props.menu {
                 <div class="completion" onmousedown={keep_focus.clone()}>
-                    <ul id="completions" role="listbox" aria-label="Completions">
-                        { for menu.completion.candidates.iter().enumerate().map(|(index, candidate)| html! {
-                            <li key={index} id={format!("completion-{index}")} role="option" aria-selected={(index == menu.chosen).to_string()}
-                                ref={if index == menu.chosen { chosen.clone() } else { NodeRef::default() }}
-                                onclick={on_message(ui, TerminalMsg::InsertCompletion(index))}>
-                                <code>{ &candidate.word }</code><span>{ &candidate.about }</span>
-                            </li>
-                        }) }
-                    </ul>
+                    { completions(ui, menu, &chosen) }
                     <p>{ "Arrow keys choose, Tab inserts, Esc closes." }</p>
                 </div>
             }
             <div class="terminal-keys" onmousedown={keep_focus}>{ for BUTTONS.map(button) }</div>
         </>
     }
+}
+
+/// Sets `chosen` to the element of the chosen candidate.
+fn completions(ui: &Ui, menu: &Menu, chosen: &NodeRef) -> Html {
+    let options = menu.completion.candidates.iter().enumerate().map(|(index, candidate)| {
+        let is_chosen = index == menu.chosen;
+        let node = if is_chosen { chosen.clone() } else { NodeRef::default() };
+        html! {
+            <li key={index} id={format!("completion-{index}")} role="option" aria-selected={is_chosen.to_string()}
+                ref={node} onclick={on_message(ui, TerminalMsg::InsertCompletion(index))}>
+                <code>{ &candidate.word }</code><span>{ &candidate.about }</span>
+            </li>
+        }
+    });
+    html! { <ul id="completions" role="listbox" aria-label="Completions">{ for options }</ul> }
 }
 
 /// `None` for a key that keeps its usual meaning.
@@ -195,7 +200,9 @@ impl Keyboard {
             }
             // Tab is the console producer's default separator between key and value.
             (Key::Tab, None) if view.running.is_some() => self.edit(format!("{draft}\t").into()),
-            (Key::Tab, None) => drop(self.ui.link.query(Query::Complete { terminal, line: draft.clone() })),
+            (Key::Tab, None) => {
+                self.ui.link.query(Query::Complete { terminal, line: draft.clone() });
+            }
             (Key::Up, None) if view.running.is_none() => self.recall(1),
             (Key::Down, None) if view.running.is_none() => self.recall(-1),
             (Key::Up | Key::Down | Key::Escape, None) => return false,

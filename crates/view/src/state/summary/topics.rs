@@ -44,6 +44,12 @@ pub fn consumer_groups(screen: &Screen, topic: &str) -> Vec<Rc<str>> {
     screen.groups.iter().filter(reads).map(|group| group.id.clone()).collect()
 }
 
+/// The partitions that a table lists. Most partitions of internal topics stay empty, so these are left out.
+pub fn listed_partitions(topic: &Topic) -> impl Iterator<Item = &Rc<Partition>> {
+    topic.partitions.iter().filter(|partition| !topic.internal || partition.log_end > 0)
+}
+
+/// The records that consumers can read.
 pub fn record_count(partitions: &[Rc<Partition>]) -> i64 {
     partitions.iter().map(|partition| partition.records).sum()
 }

@@ -1,0 +1,68 @@
+//! Small pieces of markup that several components share. They are plain functions, because each Yew component adds
+//! kilobytes to the wasm.
+
+use std::rc::Rc;
+
+use shore_lesson::Control;
+use shore_view::state::{Dialog, Selection};
+use shore_view::text;
+use yew::prelude::*;
+
+use super::context::Ui;
+
+/// A button that opens a dialog. A lesson hides it unless the lesson lists its `control`.
+pub fn hideable_button(
+    ui: &Ui,
+    control: Control,
+    dialog: Dialog,
+    label: &'static str,
+    aria_label: Option<&'static str>,
+) -> Html {
+    let hidden = !ui.guide.shows(control);
+    let anchor = format!("control:{}", control.name());
+    html! {
+        <button class="button slim" {hidden} data-anchor={anchor} onclick={ui.on_open(dialog)} aria-label={aria_label}>
+            { label }
+        </button>
+    }
+}
+
+/// A button that a lesson can highlight by its `anchor`.
+pub fn anchored_button(anchor: &'static str, label: &'static str, onclick: Callback<MouseEvent>) -> Html {
+    html! { <button data-anchor={anchor} class="button" {onclick}>{ label }</button> }
+}
+
+/// The name of an item, as a button that shows the item in the panel.
+pub fn select_button(ui: &Ui, name: impl Into<AttrValue>, selection: Selection) -> Html {
+    let name: AttrValue = name.into();
+    html! { <button class="button plain slim" onclick={ui.on_select(selection)}>{ name }</button> }
+}
+
+/// A bold number on a card. The `suffix` begins with a space.
+pub fn counter(number: i64, suffix: &'static str) -> Html {
+    html! { <span><b>{ text::format_number(number) }</b>{ suffix }</span> }
+}
+
+pub fn table_head(titles: &[&'static str]) -> Html {
+    html! { <thead><tr>{ for titles.iter().map(|title| html! { <th>{ *title }</th> }) }</tr></thead> }
+}
+
+/// An option of a `<select>` whose label is also its value.
+pub fn name_option(name: &Rc<str>, selected: bool) -> Html {
+    html! { <option key={&**name} value={name.to_string()} {selected}>{ name.clone() }</option> }
+}
+
+/// An option of a `<datalist>`.
+pub fn suggestion(value: &Rc<str>) -> Html {
+    html! { <option key={&**value} value={value.to_string()} /> }
+}
+
+/// For a roving tabindex: the Tab key reaches one element of a group, and the arrow keys reach the others.
+pub fn tabindex(is_tab_stop: bool) -> &'static str {
+    if is_tab_stop { "0" } else { "-1" }
+}
+
+pub fn on_toggle<E>(state: &UseStateHandle<bool>) -> Callback<E> {
+    let state = state.clone();
+    Callback::from(move |_| state.set(!*state))
+}

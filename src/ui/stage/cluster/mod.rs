@@ -1,0 +1,203 @@
+//! The brokers as rows, and the partitions as columns. All replicas of a partition share one axis of offsets, so a
+//! replica that is behind is shorter.
+
+mod brokers;
+mod footer;
+mod heads;
+mod internal;
+mod layout;
+mod records;
+
+use std::rc::Rc;
+
+use shore_lesson::Control;
+use shore_sim::{Action, AdminAction, RestartAction};
+use shore_view::message::{Command, NodeState, Screen, Topic};
+use shore_view::state::summary::racks;
+use shore_view::state::summary::replica::health_summary;
+use shore_view::state::{Dialog, Selection, Tapes};
+use yew::prelude::*;
+
+use self::brokers::rack_rows;
+use self::footer::{high_watermarks, lag_bars};
+use self::heads::heads;
+use self::internal::InternalTopics;
+use self::layout::MatrixLayout;
+pub use self::records::has_partition_rows;
+use self::records::{partition_row, single_broker};
+use crate::ui::browser;
+use crate::ui::context::{Ui, use_ui};
+use crate::ui::elements::hideable_button;
+use crate::ui::learn::{ControlsSwitch, TermButton};
+use crate::ui::measure::use_size;
+
+#[derive(PartialEq, Properties)]
+pub struct ClusterProps {
+    pub screen: Screen,
+    pub selection: Option<Selection>,
+    pub show_internal: bool,
+    pub running: bool,
+    pub tapes: Tapes,
+    /// Changes when the clock jumps.
+    pub jumps: u32,
+}
+
+#[component]
+pub fn ClusterMatrix(props: &ClusterProps) -> Html {
+    let ui = use_ui();
+    let container = use_node_ref();
+    let (width, _) = use_size(&container);
+    let screen = &props.screen;
+    let (internal, topics): (Vec<_>, Vec<_>) = screen.topics.iter().cloned().partition(|topic| topic.internal);
+    let layout = MatrixLayout::new(&ui, props, &topics, width);
+    let is_busy = use_is_busy(screen);
+    let has_rows = has_partition_rows(screen);
+    let selected = props.selection.as_ref().and_then(Selection::partition);
+    let selected = selected.and_then(|(topic, index)| Some((screen.topic(topic)?, screen.partition(topic, index)?)));
+    let is_too_wide = !has_rows && !layout.is_stacked && layout.width() > width;
+    let has_health_summary = !has_rows && !layout.has_room_for_health();
+    html! {
+        <section class="cluster" aria-label="Brokers">
+            { header(&ui, props, &topics, has_health_summary) }
+            if let Some(status) = &screen.tasks.rolling_restart {
+                { rolling_restart(&ui, status) }
+            }
+            <div ref={container} class={classes!(is_too_wide.then_some("scrolls"))}>
+                if has_rows {
+                    <>{ for screen.brokers().map(|node| single_broker(&ui, props, node, &topics, width)) }</>
+                } else {
+                    { matrix(&ui, props, &layout, is_busy) }
+                    if let Some((topic, partition)) = selected.filter(|(topic, _)| !topic.internal) {
+                        <div class="card selected-partition">
+                            { partition_row(props, topic, partition, width, true) }
+                        </div>
+                    }
+                }
+            </div>
+            if !props.running {
+                <p class="empty-state" role="status">{ not_running_message(screen) }</p>
+            } else if topics.is_empty() {
+                <p class="empty-state">{ "No topics yet. Create one to see its partitions here." }</p>
+            }
+            if !ui.guide.is_lesson && screen.brokers().count() > 1 {
+                { actions_for_all_brokers(&ui) }
+            }
+            if !internal.is_empty() && ui.guide.shows(Control::InternalTopics) {
+                <InternalTopics topics={internal} shown={props.show_internal} />
+            }
+        </section>
+    }
+}
+
+fn header(ui: &Ui, props: &ClusterProps, topics: &[Rc<Topic>], has_health_summary: bool) -> Html {
+    let brokers = props.screen.brokers().count();
+    let running = props.screen.brokers().filter(|node| node.state == NodeState::Running).count();
+    let (worst, problems) = health_summary(topics);
+    html! {
+        <header>
+            <h2><TermButton term="Broker" label="Brokers" /></h2>
+            if props.running {
+                <span class="small muted">{ format!("{running} of {brokers} running") }</span>
+            }
+            if has_health_summary && !problems.is_empty() {
+                <span class={classes!("small", "problems", worst.slug())}
+                    title="Without the partitions of internal topics">
+                    { problems }
+                </span>
+            }
+            <div class="group push">
+                <button class="button slim" hidden={ui.guide.is_lesson} onclick={ui.on_command(Command::AddBroker)}
+                    aria-label="Add broker">
+                    { "Add" }
+                </button>
+                { hideable_button(ui, Control::NewTopic, Dialog::NewTopic, "New topic", None) }
+                { hideable_button(ui, Control::SendDialog, Dialog::Send { topic: None }, "Send a record", None) }
+                if ui.guide.is_lesson {
+                    <ControlsSwitch />
+                }
+            </div>
+        </header>
+    }
+}
+
+fn rolling_restart(ui: &Ui, status: &Rc<str>) -> Html {
+    html! {
+        <p class="rolling-restart small" role="status">
+            <span><b>{ "Rolling restart: " }</b>{ status.clone() }</span>
+            <button class="button plain slim" onclick={ui.on_command(Action::RollingRestart(RestartAction::Cancel))}>
+                { "Cancel" }
+            </button>
+        </p>
+    }
+}
+
+fn actions_for_all_brokers(ui: &Ui) -> Html {
+    html! {
+        <div class="group all-brokers">
+            <button class="button slim" onclick={ui.on_open(Dialog::AssignRacks)}>{ "Assign racks" }</button>
+            <button class="button slim" title="Moves replicas until the racks and the brokers have even shares"
+                onclick={ui.on_command(Action::Admin(AdminAction::SpreadPartitions))}>
+                { "Spread replicas" }
+            </button>
+            <button class="button slim" onclick={ui.on_open(Dialog::RollingRestart)}>
+                { "Rolling restart" }
+            </button>
+        </div>
+    }
+}
+
+/// While the cluster `is_busy`, batches do not slide.
+fn matrix(ui: &Ui, props: &ClusterProps, layout: &MatrixLayout<'_>, is_busy: bool) -> Html {
+    let MatrixLayout { is_stacked, has_many_brokers, .. } = *layout;
+    let class = classes!(
+        "matrix",
+        is_stacked.then_some("stacked"),
+        is_busy.then_some("busy"),
+        has_many_brokers.then_some("dense")
+    );
+    let racks = racks::of(&props.screen);
+    html! {
+        <div {class} style={(!is_stacked).then(|| layout.grid_style())}>
+            { heads(ui, props, &layout.topics) }
+            <>{ for racks.iter().map(|rack| rack_rows(ui, props, rack, &layout.topics, is_busy)) }</>
+            if !is_stacked {
+                <div class="watermarks" aria-hidden="true">{ for layout.topics.iter().flat_map(high_watermarks) }</div>
+            }
+            if !is_stacked && has_many_brokers {
+                { lag_bars(props, &layout.topics) }
+            }
+        </div>
+    }
+}
+
+/// With more new records than this in a second, batches do not slide.
+const MAX_SLIDING_RECORDS: f64 = 12.0;
+
+/// Whether records arrive too fast to animate.
+#[hook]
+fn use_is_busy(screen: &Screen) -> bool {
+    struct Sample {
+        at_millis: f64,
+        records: i64,
+        is_busy: bool,
+    }
+    let last = use_mut_ref(|| Sample { at_millis: 0.0, records: i64::MAX, is_busy: false });
+    let mut last = last.borrow_mut();
+    let elapsed = browser::now_millis() - last.at_millis;
+    if elapsed > 1_000.0 {
+        let partitions = screen.topics.iter().flat_map(|topic| &topic.partitions);
+        let records: i64 = partitions.map(|partition| partition.log_end).sum();
+        let arrived = records.saturating_sub(last.records) as f64;
+        let is_busy = arrived > MAX_SLIDING_RECORDS * elapsed / 1_000.0;
+        *last = Sample { at_millis: browser::now_millis(), records, is_busy };
+    }
+    last.is_busy
+}
+
+fn not_running_message(screen: &Screen) -> &'static str {
+    if screen.brokers().count() > 0 && screen.brokers().all(|node| node.state == NodeState::Down) {
+        "No broker is running. Start one."
+    } else {
+        "Starting. The brokers are reading their logs."
+    }
+}

@@ -1,0 +1,98 @@
+//! Partitions as rows of records: all those of a single broker, or the selected one below the matrix.
+
+use std::rc::Rc;
+
+use shore_view::message::{Node, Partition, Screen, TapeCell, Topic};
+use shore_view::state::Selection;
+use shore_view::state::layout::overview;
+use shore_view::state::summary::replica::health;
+use shore_view::state::summary::topics::record_count;
+use shore_view::text;
+use yew::prelude::*;
+
+use super::ClusterProps;
+use super::brokers::broker_card;
+use super::heads::cleanup_policy;
+use super::layout::consumers;
+use crate::ui::context::Ui;
+use crate::ui::elements::select_button;
+use crate::ui::stage::partition_row::PartitionRow;
+
+/// With more partitions, rows of records would not fit.
+const MAX_PARTITION_ROWS: usize = 8;
+
+/// Whether partitions are rows of records, instead of columns of batches.
+pub fn has_partition_rows(screen: &Screen) -> bool {
+    let partitions: usize =
+        screen.topics.iter().filter(|topic| !topic.internal).map(|topic| topic.partitions.len()).sum();
+    screen.brokers().count() == 1 && partitions <= MAX_PARTITION_ROWS
+}
+
+/// The only broker, with a row for each partition.
+pub fn single_broker(ui: &Ui, props: &ClusterProps, node: &Node, topics: &[Rc<Topic>], width: f64) -> Html {
+    let rows: usize = topics.iter().map(|topic| topic.partitions.len()).sum();
+    let size = match rows {
+        ..=2 => "tall",
+        3 | 4 if ui.guide.is_lesson => "large",
+        3 => "large",
+        4..=5 => "medium",
+        _ => "compact",
+    };
+    let topic_rows = |topic: &Rc<Topic>| {
+        let summary = format!(
+            "{}, {}",
+            text::count(topic.partitions.len(), "partition"),
+            text::count(record_count(&topic.partitions), "record")
+        );
+        let rows = topic.partitions.iter().map(|partition| partition_row(props, topic, partition, width, false));
+        html! {
+            <section key={&*topic.name} class="topic-rows" aria-label={format!("Topic {}", topic.name)}>
+                <header>
+                    <h3 data-anchor={format!("topic:{}", topic.name)}>
+                        { select_button(ui, topic.name.clone(), Selection::Topic { name: topic.name.clone() }) }
+                    </h3>
+                    <span class="small muted">{ summary }</span>
+                    if let Some(policy) = cleanup_policy(topic) {
+                        <span class="tag">{ policy }</span>
+                    }
+                </header>
+                <>{ for rows }</>
+            </section>
+        }
+    };
+    broker_card(ui, props, node, classes!("only-broker", size), html! { { for topics.iter().map(topic_rows) } })
+}
+
+pub fn partition_row(
+    props: &ClusterProps,
+    topic: &Rc<Topic>,
+    partition: &Rc<Partition>,
+    width: f64,
+    with_topic: bool,
+) -> Html {
+    let screen = &props.screen;
+    let name = &topic.name;
+    let index = partition.index;
+    let mut consumers = consumers(name, &screen.groups);
+    consumers.retain(|consumer| consumer.partition == index);
+    let selection =
+        props.selection.clone().filter(|selection| selection.partition().is_none_or(|at| at == (name, index)));
+    let tape = props.tapes.get(&(name.clone(), index)).cloned();
+    let commits = overview::commits(screen, name, index);
+    let (_, status) = health(topic, partition);
+    let selected_key = selected_key(props, name);
+    html! {
+        <PartitionRow key={format!("{}-{index}", topic.id)} topic={name.clone()} partition={partition.clone()} {width}
+            {with_topic} {tape} {consumers} {commits} {status} {selection} {selected_key} jumps={props.jumps} />
+    }
+}
+
+/// The key of the selected record, if it is on a tape of this topic.
+fn selected_key(props: &ClusterProps, name: &Rc<str>) -> Option<Rc<str>> {
+    let Some(Selection::Record { topic, partition, offset }) = &props.selection else { return None };
+    let tape = props.tapes.get(&(topic.clone(), *partition)).filter(|_| topic == name)?;
+    tape.cells.iter().find_map(|cell| match cell {
+        TapeCell::Record(record) if record.offset == *offset => record.text.key.clone(),
+        _ => None,
+    })
+}
