@@ -10,6 +10,14 @@
 //!
 //! The arrows are the only dependencies between these parts, which `cargo xtask layers` checks. All of them may use
 //! [`text`] and [`demo`].
+//!
+//! The parts of the page have these names:
+//!
+//! - The *stage* shows the producers, the brokers and the consumers. A *tape* on it is a row of batches or records.
+//! - The *time bar* and the *drawer* with its tabs are below the stage.
+//! - The *panel* is beside the stage, and shows the details of the selection.
+
+#![warn(missing_docs)]
 
 pub mod capture;
 pub mod demo;

@@ -246,7 +246,7 @@ fn records_that_are_handled_twice_have_a_counter_a_filter_and_an_event() {
     let page = sent::page(&query, ledger(cluster.0.world()), &cluster.0.watcher().nodes(cluster.0.world()));
     assert_eq!(query.filter.count(&page.counts), 3);
     assert_eq!(
-        Vec::from_iter(page.rows.iter().map(|row| outcomes::describe_record(&row).0)),
+        Vec::from_iter(page.rows.iter().map(|row| outcomes::describe_record(row).0)),
         ["Handled twice by billing"; 3]
     );
     assert_eq!(cluster.events("twice"), ["billing: Handled 2 records twice", "billing: Handled 1 record twice"]);

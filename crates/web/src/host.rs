@@ -132,6 +132,7 @@ impl Host {
         self.sealed.as_ref().map_or(&self.world, SealedCluster::world)
     }
 
+    /// `None` unless [`Host::seal`] has started the cluster.
     pub fn sealed(&self) -> Option<&SealedCluster> {
         self.sealed.as_ref()
     }
@@ -141,6 +142,7 @@ impl Host {
         self.sealed.as_mut()?.name_of_client(&mut self.world, client)
     }
 
+    /// Begins an action in the world of the nodes. Does not wait for its result.
     pub fn act(&mut self, action: Action) -> Result<(), String> {
         match &mut self.sealed {
             Some(sealed) => sealed.act(action),
@@ -148,6 +150,7 @@ impl Host {
         }
     }
 
+    /// Begins an action whose result [`Host::take_action_result`] returns.
     pub fn act_and_track(&mut self, action: Action) -> Ticket {
         match &mut self.sealed {
             Some(sealed) => sealed.act_and_track(action),
@@ -155,6 +158,7 @@ impl Host {
         }
     }
 
+    /// `None` until the action is done or has failed.
     pub fn take_action_result(&mut self, ticket: Ticket) -> Option<Result<(), String>> {
         match &mut self.sealed {
             Some(sealed) => sealed.take_action_result(ticket),
@@ -182,6 +186,7 @@ impl Host {
         self.since_jump = Some(Duration::ZERO);
     }
 
+    /// Stops or resumes the clock and the delivery of messages.
     pub fn pause(&mut self, is_paused: bool) {
         self.catch_up();
         self.is_paused = is_paused;
@@ -196,6 +201,7 @@ impl Host {
         )
     }
 
+    /// False while the cluster is paused or fast-forwards, and if it is deterministic.
     pub fn follows_real_time(&self) -> bool {
         !(self.is_paused || self.world.is_paused() || self.is_fast_forwarding() || self.since_jump.is_some())
     }
@@ -206,6 +212,7 @@ impl Host {
         self.fast_forward_to = Some(self.world.now() + by);
     }
 
+    /// Whether a [`Host::fast_forward`] has not reached its end yet.
     pub fn is_fast_forwarding(&self) -> bool {
         self.fast_forward_to.is_some()
     }

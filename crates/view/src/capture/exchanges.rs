@@ -20,6 +20,7 @@ use crate::text;
 const MAX_FRAME_BYTES: usize = 8 * 1024 * 1024;
 const METADATA_TOPIC_ID: [u8; 16] = 1_u128.to_be_bytes();
 
+/// The frames of the newest requests and responses, limited by their number and by their total size.
 #[derive(Clone, Default)]
 pub struct Exchanges {
     connections: BTreeMap<ConnId, Connection>,
@@ -62,7 +63,7 @@ struct Recorded {
 }
 
 impl Exchanges {
-    pub fn handle_event(&mut self, event: &Event, world: &World) {
+    pub(super) fn handle_event(&mut self, event: &Event, world: &World) {
         match &event.kind {
             EventKind::Connected { conn, node, from } => {
                 self.connections.insert(*conn, Connection { to: *node, from: *from });
@@ -86,13 +87,13 @@ impl Exchanges {
     }
 
     /// The number of connections and of requests that a node has from clients.
-    pub fn client_load(&self, node: NodeId) -> (u32, u64) {
+    pub(super) fn client_load(&self, node: NodeId) -> (u32, u64) {
         let connections =
             self.connections.values().filter(|connection| connection.to == node && connection.from.is_none());
         (connections.count() as u32, self.requests.get(&node).copied().unwrap_or_default())
     }
 
-    pub fn details(&self, id: u64) -> Details {
+    pub(super) fn details(&self, id: u64) -> Details {
         let recorded =
             self.of_clients.recorded.iter().chain(&self.of_nodes.recorded).find(|recorded| recorded.id == id);
         let Some((recorded, Ok((head, _)))) =
@@ -215,7 +216,7 @@ impl Exchanges {
     }
 
     /// Adds a topic that no client may have asked for.
-    pub fn add_topic_name(&mut self, id: Uuid, name: &str) {
+    pub(super) fn add_topic_name(&mut self, id: Uuid, name: &str) {
         self.topic_names.entry(id.0).or_insert_with(|| name.into());
     }
 }
@@ -276,7 +277,7 @@ mod tests {
     use shore_sim::timeline::Watcher;
 
     use super::*;
-    use crate::capture::Observer;
+    use crate::capture::{Observer, ledger};
     use crate::test_node;
 
     fn act(world: &mut World, action: &str) {

@@ -256,7 +256,6 @@ fn kafka_name(name: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::message::Topic;
 
     fn lines(debug: &str) -> Vec<(u8, String, String)> {
         message(debug).into_iter().map(|field| (field.depth, field.name.to_string(), field.value.to_string())).collect()

@@ -37,6 +37,7 @@ impl EventMarks {
         self.marks.retain(|(event, _)| *event <= self.last_event_id);
     }
 
+    /// The marks that the time bar shows, oldest first.
     pub fn newest(&self) -> Vec<Rc<EventMark>> {
         let newest = &self.marks[self.marks.len().saturating_sub(MAX_MARKS)..];
         newest.iter().map(|(_, mark)| mark.clone()).collect()

@@ -22,7 +22,9 @@ use crate::message::{EventEntry, EventType, Screen, Subject};
 /// world, so rewinding restores these lists too.
 #[derive(Clone, Default)]
 pub struct Observer {
+    /// The recent requests of all connections, not yet decoded.
     pub exchanges: Exchanges,
+    /// The recent events, with their causes.
     pub events: EventLog,
     /// Truncations wait for the next check, which finds the elections that have caused them.
     truncations: Vec<EventEntry>,

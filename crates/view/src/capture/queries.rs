@@ -11,8 +11,8 @@ use super::records::{self, RecoveredLogs};
 use super::screen::topics::cleaning;
 use super::{Nodes, Observer, decode, ledger, metrics, record_history, record_tape, sent, share, stored_batches};
 use crate::message::{
-    Charts, Config, Details, FromWorker, MetricsQuery, PartitionDetails, ProducerState, Query, RecordRef,
-    SegmentDetails, Share,
+    Charts, Config, Details, FromWorker, MetricsQuery, PartitionDetails, ProducerState, Query, RecordHistory,
+    RecordRef, SegmentDetails, Share,
 };
 use crate::text;
 
@@ -25,53 +25,29 @@ pub struct Sources<'a> {
     pub world: &'a World,
     /// The world at the end of the branch.
     pub last_world: &'a World,
+    /// The observer of `world`.
     pub observer: &'a Observer,
+    /// A cache that the host keeps from one query to the next.
     pub recovered: &'a mut RecoveredLogs,
     /// Records the run, unless it has begun from stored data.
     pub record: &'a dyn Fn() -> Option<Recording>,
 }
 
-pub fn respond(
-    id: u32,
-    query: &Query,
-    Sources { world, last_world, observer, recovered, record }: Sources<'_>,
-) -> FromWorker {
+/// The response to the query with this `id`. A query never changes the world.
+pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromWorker {
+    let Sources { world, last_world, observer, recovered, record } = sources;
     let nodes = || observer.capture(world, true).0;
-    let charts = |query: &MetricsQuery, max_points| {
-        let end = last_world.now().as_micros() / 1_000_000;
-        let window =
-            query.range_seconds.map(|length| metrics::window(length, world.now().as_micros() / 1_000_000, end));
-        let seconds = window.as_ref().map_or(0..end, |window| window.start..window.end.min(end));
-        let charts = metrics::charts(ledger(last_world).metrics(), seconds, query.topic.as_deref(), max_points);
-        Charts { window, ..charts }
-    };
     let details = match query {
         Query::Sent(query) => Details::Sent(sent::page(query, ledger(world), &observer.nodes(world))),
-        Query::History(record) => {
-            let id = match record {
-                RecordRef::Sent(id) => Some(*id),
-                RecordRef::Stored { topic, partition, offset } => {
-                    ledger(world).record_at(topic, *partition, *offset).map(|(id, _)| id)
-                }
-            };
-            Details::History(
-                record.clone(),
-                id.and_then(|id| record_history::history(id, ledger(world), &observer.nodes(world))),
-            )
-        }
+        Query::History(record) => Details::History(record.clone(), history(record, world, observer)),
         Query::Tape(query) => Details::Tape(record_tape::read(query, world, &observer.nodes(world), recovered)),
-        Query::Metrics(query) => Details::Metrics(charts(query, CHART_POINTS)),
+        Query::Metrics(query) => Details::Metrics(charts(query, world, last_world, CHART_POINTS)),
         Query::MetricsFile(query) => {
             let name = format!("metrics-{}.csv", query.topic.as_deref().unwrap_or("all-topics"));
-            return FromWorker::Exported { name: name.into(), bytes: charts(query, u64::MAX).to_csv().into() };
+            let csv = charts(query, world, last_world, u64::MAX).to_csv();
+            return FromWorker::Exported { name: name.into(), bytes: csv.into() };
         }
-        Query::Share => {
-            let screen = observer.capture(world, true).1;
-            let brokers = screen.brokers().count() as i32;
-            let script = share::script(world, &screen);
-            let run = record().ok_or("it began from stored data".to_owned()).and_then(|recording| recording.encode());
-            Details::Share(Share { run: run.map(Into::into).map_err(Into::into), brokers, script: script.into() })
-        }
+        Query::Share => Details::Share(shareable(world, observer, record())),
         Query::Complete { terminal, line } => {
             Details::Completion { terminal: *terminal, line: line.clone(), completion: world.complete(*terminal, line) }
         }
@@ -107,6 +83,31 @@ pub fn respond(
         }
     };
     FromWorker::Details { id, details: Box::new(details) }
+}
+
+fn history(record: &RecordRef, world: &World, observer: &Observer) -> Option<RecordHistory> {
+    let id = match record {
+        RecordRef::Sent(id) => *id,
+        RecordRef::Stored { topic, partition, offset } => ledger(world).record_at(topic, *partition, *offset)?.0,
+    };
+    record_history::history(id, ledger(world), &observer.nodes(world))
+}
+
+/// The figures are those of `last_world`, so that the charts stay complete after a rewind.
+fn charts(query: &MetricsQuery, world: &World, last_world: &World, max_points: u64) -> Charts {
+    let end = last_world.now().as_micros() / 1_000_000;
+    let window = query.range_seconds.map(|length| metrics::window(length, world.now().as_micros() / 1_000_000, end));
+    let seconds = window.as_ref().map_or(0..end, |window| window.start..window.end.min(end));
+    let charts = metrics::charts(ledger(last_world).metrics(), seconds, query.topic.as_deref(), max_points);
+    Charts { window, ..charts }
+}
+
+fn shareable(world: &World, observer: &Observer, recording: Option<Recording>) -> Share {
+    let screen = observer.capture(world, true).1;
+    let brokers = screen.brokers().count() as i32;
+    let script = share::script(world, &screen);
+    let run = recording.ok_or("it began from stored data".to_owned()).and_then(|recording| recording.encode());
+    Share { run: run.map(Into::into).map_err(Into::into), brokers, script: script.into() }
 }
 
 fn unavailable(reason: &str) -> Details {

@@ -9,6 +9,7 @@ use super::Nodes;
 use crate::message::format::{self, Format};
 use crate::message::{Content, OutcomeFilter, RecordText, SentPage, SentQuery, SentRecord};
 
+/// The newest records that match the query, among those whose details the ledger still has.
 pub fn page(query: &SentQuery, ledger: &Ledger, nodes: &Nodes) -> SentPage {
     let records = ledger.records();
     let is_topic = |topic: &Rc<str>| query.topic.as_ref().is_none_or(|selected| selected == topic);

@@ -13,6 +13,7 @@ const FAULT_DELAY: Duration = Duration::from_secs(5);
 /// Brokers restart when they get a rack.
 const RESTART_TIME: Duration = Duration::from_secs(10);
 
+/// Writes the script for a world. Its first line states its length, for [`is_truncated`].
 pub fn script(world: &World, screen: &Screen) -> String {
     let topics = screen.topics.iter().filter(|topic| !topic.internal).flat_map(|topic| topic_actions(topic));
     let racks = world.rack_actions().into_iter().map(|action| ScriptLine { at: Duration::ZERO, action });

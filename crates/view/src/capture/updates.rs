@@ -20,7 +20,9 @@ pub struct ScreenUpdates {
     pub is_scheduled: bool,
     /// The page shows the partitions of internal topics.
     pub show_internal: bool,
+    /// The host keeps this up to date.
     pub storage: Storage,
+    /// The host keeps this up to date.
     pub tasks: BackgroundTasks,
     /// The screen that was last sent to the page.
     sent: Screen,
@@ -32,6 +34,7 @@ pub struct ScreenUpdates {
 }
 
 impl ScreenUpdates {
+    /// Starts with a page that knows nothing, so the first delta contains the whole screen.
     pub fn new(storage: Storage) -> Self {
         Self {
             is_requested: false,
@@ -56,6 +59,7 @@ impl ScreenUpdates {
         self.sent_at_micros = 0;
     }
 
+    /// Includes or excludes the requests between nodes. After a change, the page gets a new list.
     pub fn show_node_requests(&mut self, shown: bool) {
         if std::mem::replace(&mut self.shows_node_requests, shown) != shown {
             self.jump();
@@ -97,5 +101,21 @@ impl ScreenUpdates {
     pub fn mark_sent(&mut self, now_micros: u64) {
         self.sent_at_micros = now_micros;
         self.is_requested = false;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_update_waits_for_a_request_and_for_the_minimum_interval() {
+        let mut updates = ScreenUpdates::new(Storage::default());
+        updates.mark_sent(1_000_000);
+        assert_eq!(updates.next_update(2_000_000), None);
+        updates.is_requested = true;
+        assert_eq!(updates.next_update(1_000_000), Some(MIN_INTERVAL));
+        updates.jump();
+        assert_eq!(updates.next_update(1_000_000), Some(Duration::ZERO), "a jump is sent at once");
     }
 }

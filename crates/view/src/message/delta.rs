@@ -10,8 +10,9 @@ use super::{
     Storage, Topic, Transaction,
 };
 
-/// The changes from one [`Screen`] to the next.
+/// The changes from one [`Screen`] to the next. A part that has not changed is `None`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Delta {
     pub clock: Clock,
     pub cluster_id: Option<Rc<str>>,
@@ -34,6 +35,7 @@ pub struct Delta {
 }
 
 impl Screen {
+    /// The delta that turns this screen into `next`. It has no requests and no events yet.
     pub fn delta_to(&self, next: &Self) -> Delta {
         Delta {
             clock: next.clock,
@@ -54,6 +56,7 @@ impl Screen {
         }
     }
 
+    /// This screen must be the one from which the delta was computed.
     pub fn apply(&mut self, delta: Delta) {
         self.clock = delta.clock;
         if let Some(id) = delta.cluster_id {
@@ -99,6 +102,7 @@ pub enum TopicChange {
     Unchanged(u32),
     /// The topic with this name, in which only these partitions have changed.
     Partitions(Rc<str>, Vec<PartitionChange>),
+    /// A whole topic: it is new, or its configs or its partition count have changed.
     New(Rc<Topic>),
 }
 

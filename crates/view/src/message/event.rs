@@ -7,15 +7,20 @@ use shore_sim::ledger::Outcome;
 
 use crate::text;
 
+/// A row of the Events tab.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct EventEntry {
+    /// Later events have larger ids. An event keeps its id when its text changes.
     pub id: u64,
     pub at_micros: u64,
     pub kind: EventType,
     pub subject: Subject,
+    /// What happened, without the subject.
     pub text: Rc<str>,
     /// The old and the new state, if the event is a change of state.
     pub transition: Option<(Rc<str>, Rc<str>)>,
+    /// `None` if no rule explains the event.
     pub cause: Option<Cause>,
 }
 
@@ -66,7 +71,9 @@ impl EventEntry {
     }
 }
 
+/// What happened, in a form that the rules for causes, the filters and the time bar can match on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum EventType {
     /// `other` is the node at the other end of a link.
     FaultSet {
@@ -128,6 +135,7 @@ pub enum EventType {
 
 /// The subject of an event.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum Subject {
     /// A broker or controller, with its name.
     Node(i32, Rc<str>),
@@ -139,6 +147,7 @@ pub enum Subject {
 }
 
 impl Subject {
+    /// The name in the column "Subject": `Broker 1`, `orders-0`.
     pub fn label(&self) -> String {
         match self {
             Self::Partition(topic, partition) => text::partition(topic, *partition),
@@ -154,6 +163,7 @@ impl Subject {
 /// Why an event happened.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cause {
+    /// A whole sentence, or its beginning if there is a link.
     pub text: Rc<str>,
     /// The end of the sentence, and the id of the earlier event that it refers to.
     pub link: Option<(Rc<str>, u64)>,

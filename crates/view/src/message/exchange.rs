@@ -10,16 +10,20 @@ use crate::text;
 
 /// A request and its response.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Exchange {
+    /// Increases in the order in which the requests were sent.
     pub id: u64,
     pub sent_micros: u64,
     /// The broker that receives the request.
     pub broker: i32,
     /// The client id of the sender.
     pub client: Rc<str>,
+    /// The sender is a broker or a controller, not a client.
     pub is_from_node: bool,
     pub api_key: i16,
     pub version: i16,
+    /// The correlation id.
     pub correlation: i32,
     pub request_bytes: u32,
     pub response: Option<Response>,
@@ -29,6 +33,7 @@ pub struct Exchange {
     pub summary: Rc<str>,
     /// The size of the records in the request or the response.
     pub record_bytes: u32,
+    /// The colours of those records.
     pub hues: KeyHues,
 }
 
@@ -56,19 +61,25 @@ impl Exchange {
     }
 }
 
+/// Why a request has no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum NoResponse {
+    /// A broker does not respond to a Produce request with `acks=0`.
     NoAcks,
     /// The connection ended before the request arrived.
     RequestLost,
     /// The connection broke after that.
     ResponseLost,
+    /// One side closed the connection after the request had arrived.
     ConnectionClosed,
 }
 
+/// A response that has reached its client.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Response {
+    /// The latency, as the client sees it.
     pub micros: u64,
+    /// The size of the frame.
     pub bytes: u32,
     /// The name of the first error code.
     pub error: Option<Rc<str>>,

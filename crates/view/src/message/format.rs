@@ -3,18 +3,23 @@
 use super::Content;
 use crate::text;
 
+/// How the visitor wants to see keys, values and headers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Format {
+    /// UTF-8, with escapes for invisible characters and invalid bytes.
     Text,
     /// Indents JSON in an opened record. Other content is shown as text.
     #[default]
     Json,
+    /// Two digits per byte. An opened record is a hex dump.
     Hex,
 }
 
 impl Format {
+    /// In the order of their buttons.
     pub const ALL: [Self; 3] = [Self::Text, Self::Json, Self::Hex];
 
+    /// The text of its button.
     pub fn label(self) -> &'static str {
         match self {
             Self::Text => "Text",

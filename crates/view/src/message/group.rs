@@ -6,23 +6,30 @@ use serde::{Deserialize, Serialize};
 
 use super::{RecordText, TransactionStats};
 
+/// A consumer group as its coordinator knows it, plus the clients that have not joined yet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Group {
     pub id: Rc<str>,
+    /// Kafka's name of the state, such as `Stable`, or [`NO_COORDINATOR`].
     pub state: Rc<str>,
+    /// The name of the assignor. Empty until the group has chosen one.
     pub protocol: Rc<str>,
     /// All members keep their partitions during a rebalance.
     pub cooperative: bool,
     pub generation: i32,
     /// The time of the last change of state, in milliseconds since 1970.
     pub since_millis: Option<i64>,
+    /// Sorted by client id.
     pub members: Vec<Rc<Member>>,
     pub committed: Vec<CommittedOffset>,
     /// The number of records that the group has handled more than once.
     pub handled_twice: u64,
 }
 
+/// A consumer or a processor in a group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Member {
     /// The name of the client, if it is one of the cluster's simulated clients.
     pub actor: Option<Rc<str>>,
@@ -32,9 +39,13 @@ pub struct Member {
     /// `group.instance.id` of a static member.
     pub instance: Option<Rc<str>>,
     pub state: Rc<str>,
+    /// The member computes the assignment for its group.
     pub leader: bool,
+    /// The member fetches: it is neither paused nor gone.
     pub running: bool,
+    /// Cleared by the member's next success.
     pub last_error: Option<Rc<str>>,
+    /// The number of records that it has consumed or processed.
     pub read: u64,
     /// `None` for a plain consumer.
     pub processing: Option<ProcessorState>,
@@ -48,6 +59,7 @@ pub struct Member {
 }
 
 impl Member {
+    /// Whether a program has created the client. The page cannot change its settings then.
     pub fn belongs_to_program(&self) -> bool {
         self.actor.is_some() && self.settings.is_empty()
     }
@@ -59,14 +71,17 @@ impl Member {
     }
 }
 
+/// A member that sends no heartbeats any more, because its process is gone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Silence {
     /// The time since the crash. `None` if the process has ended in another way.
     pub seconds: Option<u64>,
+    /// The coordinator removes the member this long after its last heartbeat.
     pub session_timeout_seconds: u64,
 }
 
 impl Silence {
+    /// The warning on the member's card.
     pub fn text(self) -> String {
         let cause = self.seconds.map_or("Process ended".to_owned(), |seconds| format!("Crashed {seconds} s ago"));
         format!("{cause}. Stays a member until its session timeout of {} s", self.session_timeout_seconds)
@@ -75,8 +90,11 @@ impl Silence {
 
 /// The topics and counters of a processor.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct ProcessorState {
+    /// The topic that it reads.
     pub from: Rc<str>,
+    /// The topic that it writes.
     pub to: Rc<str>,
     /// The number of records in committed transactions.
     pub processed: u64,
@@ -85,7 +103,9 @@ pub struct ProcessorState {
     pub transactions: TransactionStats,
 }
 
+/// A partition that a member reads, or gains or loses in a rebalance.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct AssignedPartition {
     pub topic: Rc<str>,
     pub partition: i32,
@@ -98,6 +118,7 @@ pub struct AssignedPartition {
 
 /// A member's ownership of a partition, during and after rebalances.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum Ownership {
     #[default]
     Owned,
@@ -109,7 +130,9 @@ pub enum Ownership {
     Pending,
 }
 
+/// The offset at which a group continues in a partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct CommittedOffset {
     pub topic: Rc<str>,
     pub partition: i32,

@@ -9,11 +9,13 @@ use serde::{Deserialize, Serialize};
 pub struct History {
     /// The earliest point in time to which the page can rewind.
     pub begin_micros: u64,
+    /// The live end of the branch that is shown.
     pub end_micros: u64,
     /// The page shows the live end, not a replay.
     pub is_live: bool,
     /// The number of the branch that is shown.
     pub branch: u32,
+    /// All branches, including the shown one.
     pub branches: Vec<Branch>,
     /// Appended records per second, in buckets of equal duration.
     pub throughput: Vec<u32>,
@@ -44,16 +46,20 @@ impl History {
 /// A branch of the timeline. A change to the history forks a new one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Branch {
+    /// The first branch is 1. The page labels it "Run 1".
     pub number: u32,
     /// The number of the parent branch, and the time of the fork in microseconds.
     pub parent: Option<(u32, u64)>,
+    /// How far the branch has run.
     pub end_micros: u64,
 }
 
 /// An event on the time bar.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EventMark {
+    /// Just after the event, so that a seek to this time shows it.
     pub at_micros: u64,
+    /// The subject and a short label: `Broker 1 killed`.
     pub text: Rc<str>,
     /// The name that CSS classes use.
     pub kind: Rc<str>,

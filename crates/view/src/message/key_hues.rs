@@ -8,10 +8,12 @@ use shore_sim::ledger::KeyHue;
 pub struct KeyHues([Option<u8>; MAX_HUES]);
 
 impl KeyHues {
+    /// The numbers of the colours, in the order of the records. The style sheet defines them as `--hue-N`.
     pub fn iter(self) -> impl Iterator<Item = u8> {
         self.0.into_iter().flatten()
     }
 
+    /// Whether no record has a colour: the records have no keys, or their topic has too many.
     pub fn is_empty(self) -> bool {
         self == Self::default()
     }

@@ -6,6 +6,7 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 
+/// The topic and the time range of the charts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MetricsQuery {
     /// `None` for all topics.
@@ -14,7 +15,9 @@ pub struct MetricsQuery {
     pub range_seconds: Option<u64>,
 }
 
+/// Charts with a common time axis. All their series have the same number of points.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Charts {
     /// The second at which the first point begins.
     pub first_second: u64,
@@ -25,6 +28,7 @@ pub struct Charts {
 }
 
 impl Charts {
+    /// The length of every series.
     pub fn point_count(&self) -> usize {
         self.charts.iter().flat_map(|chart| &chart.series).map(|series| series.points.len()).next().unwrap_or(0)
     }
@@ -35,10 +39,12 @@ impl Charts {
         (index as usize).min(self.point_count().saturating_sub(1))
     }
 
+    /// The time at which a point begins. The index may be one past the last point.
     pub fn start_micros(&self, point: usize) -> u64 {
         (self.first_second + point as u64 * self.seconds_per_point) * 1_000_000
     }
 
+    /// One row for each point, and one column for each series.
     pub fn to_csv(&self) -> String {
         let all = || self.charts.iter().flat_map(|chart| &chart.series);
         let mut csv = "second".to_owned();
@@ -58,7 +64,9 @@ impl Charts {
     }
 }
 
+/// Series that share a vertical axis.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Chart {
     /// The name that lessons use.
     pub name: Rc<str>,
@@ -68,15 +76,19 @@ pub struct Chart {
     pub series: Vec<Series>,
 }
 
+/// Decides the scale of the vertical axis and the format of the values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ChartUnit {
+    /// Drawn on a linear axis that starts at 0.
     Count,
     /// Drawn on a logarithmic axis.
     Millis,
 }
 
+/// One line of a chart.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Series {
+    /// Its label beside the chart.
     pub name: Rc<str>,
     /// The name of its column in a CSV file.
     pub column: Rc<str>,
@@ -85,6 +97,7 @@ pub struct Series {
 }
 
 impl Series {
+    /// The largest value. `None` without samples.
     pub fn peak(&self) -> Option<f32> {
         self.points.iter().flatten().copied().reduce(f32::max)
     }

@@ -58,13 +58,12 @@ pub use self::screen::{BackgroundTasks, Clock, Screen, Storage};
 pub use self::sent::{OutcomeFilter, RecordHistory, RecordText, SentPage, SentQuery, SentRecord};
 pub use self::topic::{Batch, BatchState, Cleaning, Partition, Replica, Topic};
 
+/// What the page sends. The page chooses the `id` of a command or a query, and the response repeats it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum ToWorker {
     /// Opens a store. The first message, sent after [`FromWorker::Ready`].
-    Start {
-        store: Rc<str>,
-        start: Start,
-    },
+    Start { store: Rc<str>, start: Start },
     /// The page is ready to draw, so the worker may send one delta.
     RequestFrame,
     /// The page shows the partitions of internal topics, or hides them. At first they are hidden.
@@ -75,24 +74,17 @@ pub enum ToWorker {
     Suspend,
     /// The visitor is back. The worker replies as it does to [`ToWorker::Start`].
     Resume,
-    Command {
-        id: u32,
-        command: Command,
-    },
-    Query {
-        id: u32,
-        query: Query,
-    },
-    /// The browser's storage limits for this site.
-    StorageEstimate {
-        used: u64,
-        quota: u64,
-        persisted: bool,
-    },
+    /// The response is [`FromWorker::CommandResult`].
+    Command { id: u32, command: Command },
+    /// The response is [`FromWorker::Details`].
+    Query { id: u32, query: Query },
+    /// The browser's storage limits for this site, as in [`Storage`].
+    StorageEstimate { used: u64, quota: u64, persisted: bool },
 }
 
 /// Which cluster a worker runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum Start {
     /// Runs the stored cluster, or an in-memory one if browser storage is unavailable.
     Stored,
@@ -108,12 +100,16 @@ pub enum Start {
     WithoutCluster,
 }
 
+/// What the worker sends.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum FromWorker {
     /// The worker accepts messages.
     Ready,
+    /// The cluster runs. The next delta applies to an empty screen.
     Opened,
     StartFailed(StartError),
+    /// The response to [`ToWorker::RequestFrame`].
     Delta(Box<Delta>),
     /// A lesson begins.
     Lesson(Rc<LessonText>),
@@ -123,7 +119,7 @@ pub enum FromWorker {
     LessonRun(Vec<u8>),
     /// The cluster has been saved as the sandbox. Its files are as they would be after a crash.
     SavedToSandbox,
-    /// The outcome of a command.
+    /// The result of a command, as text for the visitor. The `id` 0 marks a notice that no command has caused.
     CommandResult {
         id: u32,
         result: Result<Rc<str>, Rc<str>>,
@@ -150,8 +146,10 @@ pub enum FromWorker {
     },
 }
 
+/// The state of a running lesson at the point in time that is shown.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LessonProgress {
+    /// The current step and task, and the pages that have been reached.
     pub report: Report,
     /// The lesson has paused the clock. The learner's next action resumes it.
     pub is_pausing: bool,
@@ -161,6 +159,7 @@ pub struct LessonProgress {
 
 /// Why no cluster runs in this tab.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum StartError {
     /// Another tab holds the store's lock. `since_millis` is the Unix time at which it took the lock.
     Locked {
@@ -177,6 +176,7 @@ pub enum StartError {
 
 /// A command from a button or a dialog.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum Command {
     /// Executes an action, given in its text form ([`Action`]).
     Act(Rc<str>),
@@ -214,6 +214,7 @@ impl From<Action> for Command {
     }
 }
 
+/// Encodes a message with postcard. Each message is sent as one transferred buffer.
 pub fn encode<T: Serialize>(message: &T) -> Vec<u8> {
     postcard::to_allocvec(message).expect("plain data can always be encoded")
 }

@@ -8,26 +8,31 @@ use crate::text;
 
 /// A broker or a controller, or both.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Node {
     pub id: i32,
     pub is_broker: bool,
     pub is_controller: bool,
     pub state: NodeState,
     pub rack: Option<Rc<str>>,
-    /// Whether this controller leads the quorum, in which epoch, and the end of its metadata log.
+    /// This controller leads the quorum.
     pub is_active: bool,
+    /// The quorum epoch that this controller knows. 0 for other nodes.
     pub epoch: i32,
+    /// The end offset of this controller's metadata log. 0 for other nodes.
     pub metadata_end: i64,
     /// The controller has fenced the broker: it has missed its heartbeats, or it has just started.
     pub is_fenced: bool,
     pub down_since_micros: Option<u64>,
-    /// Connections and requests of clients.
+    /// The open connections of clients.
     pub connections: u32,
+    /// The number of requests that it has received from clients.
     pub requests: u64,
     pub faults: Faults,
 }
 
 impl Node {
+    /// `Broker 1`, or `Controller 1` for a node that is not a broker.
     pub fn name(&self) -> String {
         format!("{} {}", if self.is_broker { "Broker" } else { "Controller" }, self.id)
     }
@@ -40,6 +45,7 @@ impl Node {
 
 /// The faults that were injected into a node's disk and links.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Faults {
     pub disk: DiskState,
     /// The nodes that it cannot reach.
@@ -69,17 +75,22 @@ impl Faults {
     }
 }
 
+/// The fault that was injected into a disk, if any.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum DiskState {
     #[default]
     Normal,
     Slow,
     Full,
+    /// Reads and writes fail.
     Failing,
+    /// The disk is read-only.
     Locked,
 }
 
 impl DiskState {
+    /// An adjective that fits before "disk".
     pub fn text(self) -> &'static str {
         match self {
             Self::Normal => "normal",
@@ -91,7 +102,9 @@ impl DiskState {
     }
 }
 
+/// The state of a node's process. A running broker can still be fenced.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum NodeState {
     #[default]
     Down,

@@ -6,12 +6,16 @@ use serde::{Deserialize, Serialize};
 
 use super::{Counts, SentRecord};
 
+/// A simulated producer, or that of a program.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Producer {
     pub name: Rc<str>,
+    /// Empty for the producer that sends the visitor's own records.
     pub topic: Rc<str>,
     /// The rate, in thousandths of a record per second.
     pub rate_milli: u32,
+    /// Its rate is above 0, or it belongs to a program.
     pub running: bool,
     /// `0`, `1` or `all`. `None` for a program that has not sent a request yet.
     pub acks: Option<Rc<str>>,
@@ -21,6 +25,7 @@ pub struct Producer {
     pub batching: (u32, u32),
     /// For a producer that only sends the records of actions: its newest record, and the hash of its key.
     pub last_sent: Option<(SentRecord, Option<i32>)>,
+    /// Cleared by the producer's next success.
     pub last_error: Option<Rc<str>>,
     /// `None` if the producer does not use transactions.
     pub transactions: Option<TransactionStats>,
@@ -29,6 +34,7 @@ pub struct Producer {
 }
 
 impl Producer {
+    /// Whether a program has created the client. The page cannot change its settings then.
     pub fn belongs_to_program(&self) -> bool {
         self.settings.is_empty()
     }
@@ -47,17 +53,22 @@ impl Producer {
 /// The transactions of a producer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TransactionStats {
+    /// The transactional id.
     pub id: Rc<str>,
     /// Records in the open transaction, or else in the last one.
     pub records: u64,
+    /// Counts transactions, not records.
     pub committed: u64,
+    /// Counts transactions, not records.
     pub aborted: u64,
 }
 
 /// The coordinator's state of a transactional id.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Transaction {
     pub id: Rc<str>,
+    /// Kafka's name of the state, such as `Ongoing`.
     pub state: Rc<str>,
     /// The next state, while it is being stored.
     pub pending: Option<Rc<str>>,

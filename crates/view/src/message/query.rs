@@ -10,13 +10,17 @@ use super::{
     SentQuery, TapeQuery,
 };
 
+/// Asks for [`Details`] at the point in time that is shown.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum Query {
+    /// The batch that contains this offset.
     Batch {
         topic: Rc<str>,
         partition: i32,
         offset: i64,
     },
+    /// The decoded frames of a request and its response.
     Exchange {
         id: u64,
     },
@@ -28,6 +32,7 @@ pub enum Query {
         partition: i32,
         offset: i64,
     },
+    /// The segments, files and producer states of a partition.
     Partition {
         topic: Rc<str>,
         partition: i32,
@@ -44,25 +49,27 @@ pub enum Query {
     },
     /// The records that producers have sent.
     Sent(SentQuery),
+    /// What has happened to one record.
     History(RecordRef),
     Tape(TapeQuery),
     Metrics(MetricsQuery),
-    /// The same at the full resolution. The reply is [`FromWorker::Exported`].
+    /// The same at the full resolution. The reply is [`FromWorker::Exported`](super::FromWorker::Exported).
     MetricsFile(MetricsQuery),
 }
 
+/// The two ways to identify a record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum RecordRef {
+    /// A record of the ledger, which may be in no log.
     Sent(RecordId),
     /// A record in the leader's log.
-    Stored {
-        topic: Rc<str>,
-        partition: i32,
-        offset: i64,
-    },
+    Stored { topic: Rc<str>, partition: i32, offset: i64 },
 }
 
+/// The result of a [`Query`], in the variant that corresponds to it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum Details {
     Batch(BatchDetails),
     Exchange(ExchangeDetails),
@@ -95,50 +102,65 @@ pub enum Details {
 pub struct Share {
     /// The recording of the run, or why there is none.
     pub run: Result<Rc<[u8]>, Rc<str>>,
-    /// The number of brokers of a cluster like this one, and the script that starts it.
+    /// The number of brokers of a new cluster like this one.
     pub brokers: i32,
+    /// The script that sets up that cluster.
     pub script: Rc<str>,
 }
 
+/// A decoded record batch.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct BatchDetails {
     /// A prefix of the bytes. `total_bytes` is the full length.
     pub bytes: Vec<u8>,
     pub total_bytes: u64,
     /// The fields of the header.
     pub fields: Vec<Field>,
+    /// The first records. `total_records` counts all.
     pub records: Vec<RecordDetails>,
     pub total_records: u32,
     /// Why the records cannot be shown.
     pub decode_error: Option<Rc<str>>,
 }
 
+/// A record of a decoded batch. Its texts are escaped and may be truncated, and `None` is null.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct RecordDetails {
     pub offset: i64,
+    /// In milliseconds since 1970.
     pub timestamp: i64,
     pub key: Option<Rc<str>>,
     pub value: Option<Rc<str>>,
     pub headers: Vec<(Rc<str>, Option<Rc<str>>)>,
 }
 
+/// A decoded request, and its response if that has arrived.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct ExchangeDetails {
     pub request: FrameDetails,
     pub response: Option<FrameDetails>,
 }
 
+/// A decoded request or response.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct FrameDetails {
     /// A prefix of the bytes. `total_bytes` is the full length.
     pub bytes: Vec<u8>,
     pub total_bytes: u64,
+    /// Only the header if the page cannot decode the body, and empty if the header is malformed.
     pub fields: Vec<Field>,
 }
 
+/// The log of a partition's leader, or the longest log if there is no leader.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct PartitionDetails {
     pub directory: Rc<str>,
+    /// Oldest first.
     pub segments: Vec<SegmentDetails>,
     /// `None` for a log that is not compacted.
     pub cleaning: Option<Cleaning>,
@@ -147,6 +169,7 @@ pub struct PartitionDetails {
 
 /// The state of an idempotent producer in a partition.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct ProducerState {
     pub id: i64,
     pub epoch: i16,
@@ -158,6 +181,7 @@ pub struct ProducerState {
 
 /// A config of a topic.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Config {
     pub name: Rc<str>,
     pub value: Rc<str>,
@@ -168,20 +192,26 @@ pub struct Config {
     pub documentation: Rc<str>,
 }
 
+/// A log segment with the offsets `base_offset..end_offset`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct SegmentDetails {
     pub base_offset: i64,
     pub end_offset: i64,
     pub bytes: u64,
     /// The largest timestamp of a record.
     pub newest_millis: Option<i64>,
+    /// New records are appended to this segment.
     pub active: bool,
+    /// The name and the size of each file, as text.
     pub files: Vec<Rc<str>>,
 }
 
 /// One line of a decoded message.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Field {
+    /// The nesting level. Top-level fields have 0.
     pub depth: u8,
     pub name: Rc<str>,
     pub value: Rc<str>,

@@ -6,7 +6,9 @@ use serde::{Deserialize, Serialize};
 
 /// A rebalance of a group. A cooperative one takes several generations.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Rebalance {
+    /// Later rebalances have larger ids, across all groups.
     pub id: u64,
     pub group: Rc<str>,
     pub assignor: Rc<str>,
@@ -20,10 +22,12 @@ pub struct Rebalance {
 }
 
 impl Rebalance {
+    /// Whether the members keep the partitions that do not move.
     pub fn is_cooperative(&self) -> bool {
         &*self.assignor == "cooperative-sticky"
     }
 
+    /// The end time, which is `now_micros` while the rebalance is in progress.
     pub fn end(&self, now_micros: u64) -> u64 {
         self.end_micros.unwrap_or(now_micros).max(self.start_micros)
     }
@@ -60,6 +64,7 @@ impl Rebalance {
 
 /// The consumers of one partition over time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Lane {
     pub topic: Rc<str>,
     pub partition: i32,
@@ -67,11 +72,14 @@ pub struct Lane {
     pub spans: Vec<Span>,
 }
 
+/// The time during which one consumer has owned a partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Span {
     /// The client's name.
     pub consumer: Rc<str>,
     pub from_micros: u64,
+    /// `None` while the consumer still owns it.
     pub until_micros: Option<u64>,
 }
 

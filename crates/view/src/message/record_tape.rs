@@ -7,7 +7,9 @@ use shore_sim::ledger::{Handling, Outcome, RecordId};
 
 use super::{BatchState, RecordText};
 
+/// Which part of a partition's log a tape shows.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct TapeQuery {
     pub topic: Rc<str>,
     pub partition: i32,
@@ -19,7 +21,9 @@ pub struct TapeQuery {
     pub lookup: Option<i64>,
 }
 
+/// The cells of a tape, and what the overview below it needs to know about the whole log.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct RecordTape {
     pub topic: Rc<str>,
     pub partition: i32,
@@ -51,7 +55,9 @@ impl RecordTape {
     }
 }
 
+/// One box on a tape.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum TapeCell {
     Record(TapeRecord),
     /// Compaction has removed the offsets from `first` to `last`.
@@ -85,9 +91,12 @@ impl TapeCell {
     }
 }
 
+/// A record in the leader's log. It may be above the high watermark.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct TapeRecord {
     pub offset: i64,
+    /// The base offset of the record's batch.
     pub batch_offset: i64,
     pub text: RecordText,
     pub state: BatchState,
@@ -95,5 +104,6 @@ pub struct TapeRecord {
     pub duplicate_of: Option<i64>,
     /// The broker has recognized a retry of this record, and has not stored it again.
     pub is_deduplicated: bool,
+    /// What consumers have done with the record, according to the ledger.
     pub handling: Option<Handling>,
 }

@@ -12,6 +12,7 @@ pub type Offsets = BTreeMap<i32, i64>;
 
 /// A query for the records after or before a position.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct RecordQuery {
     pub topic: Rc<str>,
     /// `None` reads all partitions, merged by timestamp.
@@ -23,23 +24,30 @@ pub struct RecordQuery {
     pub filter: RecordFilter,
 }
 
+/// Which side of a position a query reads.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum Direction {
     #[default]
     Newer,
     Older,
 }
 
+/// Where a query begins in each partition. Offsets outside a log are clamped to it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SeekTarget {
+    /// The log start offsets.
     Start,
+    /// The high watermarks.
     #[default]
     End,
+    /// The same offset in every partition.
     Offset(i64),
     /// The first record with at least this timestamp, in milliseconds since 1970.
     Time(i64),
     /// The position with this many offsets before it, summed over all partitions.
     Position(i64),
+    /// Where an earlier page begins or ends.
     Offsets(Offsets),
 }
 
@@ -66,13 +74,16 @@ impl SeekTarget {
 
 /// Which records to show. An empty string matches all.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct RecordFilter {
     pub part: RecordPart,
+    /// A substring. The case of ASCII letters is ignored.
     pub text: Rc<str>,
 }
 
 /// The part of a record that a filter searches.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum RecordPart {
     #[default]
     Any,
@@ -83,20 +94,24 @@ pub enum RecordPart {
 
 /// Consecutive records, oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct RecordPage {
     pub records: Vec<Rc<Record>>,
     /// The position before the first record. Everything between `from` and `to` was searched.
     pub from: Offsets,
     /// The position after the last record.
     pub to: Offsets,
-    /// Where the partitions begin and end for consumers.
+    /// The log start offsets.
     pub starts: Offsets,
+    /// The high watermarks.
     pub ends: Offsets,
     /// Why some records could not be read.
     pub error: Option<Rc<str>>,
 }
 
+/// A record or a transaction marker that was read from a log. `None` is null.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Record {
     pub partition: i32,
     pub offset: i64,
@@ -112,6 +127,7 @@ pub struct Record {
 
 /// The first bytes of a key, a value or a header.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Content {
     pub bytes: Vec<u8>,
     /// The full length, before truncation.
@@ -123,6 +139,7 @@ impl Content {
         Self { bytes: bytes[..bytes.len().min(max_len)].to_vec(), len: bytes.len() }
     }
 
+    /// Whether the log has more bytes than these.
     pub fn is_truncated(&self) -> bool {
         self.bytes.len() < self.len
     }

@@ -13,6 +13,7 @@ use super::{
 
 /// Everything that is always drawn. The page asks for details with a [`Query`](super::Query).
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Screen {
     pub clock: Clock,
     pub cluster_id: Rc<str>,
@@ -30,46 +31,18 @@ pub struct Screen {
     pub tasks: Rc<BackgroundTasks>,
 }
 
-/// What is being done for the visitor, if it takes a while.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct BackgroundTasks {
-    /// The time at which a shared run ends, while it is being replayed.
-    pub replay_end_micros: Option<u64>,
-    /// What a rolling restart is waiting for.
-    pub rolling_restart: Option<Rc<str>>,
-}
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Clock {
-    pub now_micros: u64,
-    pub wall_millis: i64,
-    pub paused: bool,
-    pub percent: u32,
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Storage {
-    /// "IndexedDB" or "memory".
-    pub kind: Rc<str>,
-    /// Why the cluster runs in memory only. Closing the tab deletes it.
-    pub memory_only: Option<Rc<str>>,
-    pub used: u64,
-    /// The browser's limit for this site; 0 if unknown.
-    pub quota: u64,
-    pub persisted: bool,
-    /// Why the last write failed. `None` after a successful one.
-    pub full: Option<Rc<str>>,
-}
-
 impl Screen {
+    /// Also finds nodes that are down.
     pub fn node(&self, id: i32) -> Option<&Rc<Node>> {
         self.nodes.iter().find(|node| node.id == id)
     }
 
+    /// A node as the subject of an event. The node may be newer than this screen.
     pub fn node_subject(&self, id: i32) -> Subject {
         Subject::Node(id, self.node(id).map_or_else(|| format!("Node {id}"), |node| node.name()).into())
     }
 
+    /// All nodes except for the dedicated controllers, sorted by id.
     pub fn brokers(&self) -> impl Iterator<Item = &Rc<Node>> {
         self.nodes.iter().filter(|node| node.is_broker)
     }
@@ -79,10 +52,12 @@ impl Screen {
         self.brokers().any(|broker| broker.state == NodeState::Running)
     }
 
+    /// Also finds internal topics.
     pub fn topic(&self, name: &str) -> Option<&Rc<Topic>> {
         self.topics.iter().find(|topic| &*topic.name == name)
     }
 
+    /// Finds a member by its [`Member::name`].
     pub fn member(&self, group: &str, name: &str) -> Option<&Rc<Member>> {
         let group = self.groups.iter().find(|candidate| &*candidate.id == group)?;
         group.members.iter().find(|member| &**member.name() == name)
@@ -109,7 +84,47 @@ impl Screen {
         }
     }
 
+    /// The partitions of internal topics are missing, unless the page has asked for them.
     pub fn partition(&self, topic: &str, index: i32) -> Option<&Rc<Partition>> {
         self.topic(topic)?.partitions.iter().find(|partition| partition.index == index)
     }
+}
+
+/// What is being done for the visitor, if it takes a while.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BackgroundTasks {
+    /// The time at which a shared run ends, while it is being replayed.
+    pub replay_end_micros: Option<u64>,
+    /// What a rolling restart is waiting for.
+    pub rolling_restart: Option<Rc<str>>,
+}
+
+/// The cluster's clock at the point in time that is shown.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Clock {
+    /// Virtual time since the start of the cluster.
+    pub now_micros: u64,
+    /// The Unix time that new records get as their timestamp.
+    pub wall_millis: i64,
+    /// No virtual time passes, except by single steps.
+    pub paused: bool,
+    /// The chosen speed. 100 is real time.
+    pub percent: u32,
+}
+
+/// Where the cluster's files are, and how much room they have.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Storage {
+    /// "IndexedDB" or "memory".
+    pub kind: Rc<str>,
+    /// Why the cluster runs in memory only. Closing the tab deletes it.
+    pub memory_only: Option<Rc<str>>,
+    /// In bytes, like `quota`.
+    pub used: u64,
+    /// The browser's limit for this site; 0 if unknown.
+    pub quota: u64,
+    /// The browser has granted persistent storage, so it does not evict the data.
+    pub persisted: bool,
+    /// Why the last write failed. `None` after a successful one.
+    pub full: Option<Rc<str>>,
 }

@@ -9,16 +9,20 @@ use crate::text;
 
 /// Which records the Records tab lists.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct SentQuery {
     pub filter: OutcomeFilter,
     /// `None` for all topics.
     pub topic: Option<Rc<str>>,
     /// A part of the key, the value or the producer's name.
     pub text: Rc<str>,
+    /// The maximum number of rows.
     pub limit: usize,
 }
 
+/// Selects records by what has happened to them. A record can match several filters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum OutcomeFilter {
     #[default]
     All,
@@ -30,9 +34,11 @@ pub enum OutcomeFilter {
 }
 
 impl OutcomeFilter {
+    /// In the order of their buttons.
     pub const ALL: [Self; 6] =
         [Self::All, Self::Lost, Self::Duplicated, Self::HandledTwice, Self::Retried, Self::Failed];
 
+    /// The text of its button.
     pub const fn label(self) -> &'static str {
         match self {
             Self::All => "All",
@@ -44,6 +50,7 @@ impl OutcomeFilter {
         }
     }
 
+    /// How many records match, including those that are too old to be listed.
     pub fn count(self, counts: &Counts) -> i64 {
         match self {
             Self::All => counts.sent,
@@ -56,6 +63,7 @@ impl OutcomeFilter {
     }
 }
 
+/// The result of a [`SentQuery`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SentPage {
     /// The counts for the query's topic. The query's filters do not apply to them.
@@ -64,12 +72,15 @@ pub struct SentPage {
     pub rows: Vec<Rc<SentRecord>>,
 }
 
+/// A record that a producer has sent, whether or not a log has it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct SentRecord {
     pub id: RecordId,
     pub sent_micros: u64,
     pub producer: Rc<str>,
     pub topic: Rc<str>,
+    /// `None` until the producer has chosen one.
     pub partition: Option<i32>,
     /// Of the last append.
     pub offset: Option<i64>,
@@ -88,6 +99,7 @@ impl SentRecord {
         self.partition.map_or(self.topic.to_string(), |partition| text::partition(&self.topic, partition))
     }
 
+    /// `No broker`, `Broker 1 only` or `Brokers 1, 2`.
     pub fn stored_on_text(&self) -> String {
         match &self.stored_on[..] {
             [] => "No broker".to_owned(),
@@ -99,6 +111,7 @@ impl SentRecord {
 
 /// The beginnings of a record's key and value. `None` is null.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct RecordText {
     pub key: Option<Rc<str>>,
     pub value: Option<Rc<str>>,
@@ -106,7 +119,9 @@ pub struct RecordText {
     pub hue: Option<u8>,
 }
 
+/// What has happened to a record, in one sentence for each step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct RecordHistory {
     pub record: SentRecord,
     /// `None` until the record was in a request.

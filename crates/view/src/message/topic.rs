@@ -6,7 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use super::KeyHues;
 
+/// A topic, according to the broker with the newest metadata.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Topic {
     pub name: Rc<str>,
     pub id: Rc<str>,
@@ -15,20 +17,24 @@ pub struct Topic {
     pub min_isr: usize,
     /// The topic's overrides, by name.
     pub configs: Vec<(Rc<str>, Rc<str>)>,
+    /// Empty for an internal topic, unless the page has asked for these partitions.
     pub partitions: Vec<Rc<Partition>>,
 }
 
 /// A partition. Its offsets and batches are those of the leader.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Partition {
     pub index: i32,
     /// -1 if there is no leader. The offsets are then those of the longest log.
     pub leader: i32,
+    /// The preferred leader first.
     pub replicas: Vec<Replica>,
     pub log_start: i64,
     /// The last stable offset: all earlier transactions have ended.
     pub last_stable: i64,
     pub high_watermark: i64,
+    /// The store has confirmed the records before this offset.
     pub durable_end: i64,
     pub log_end: i64,
     pub bytes: u64,
@@ -49,6 +55,7 @@ pub struct Partition {
 }
 
 impl Partition {
+    /// The tooltip of the partition.
     pub fn offsets_text(&self) -> String {
         format!(
             "Log start offset {}, last stable offset {}, high watermark {}, log end offset {}",
@@ -59,6 +66,7 @@ impl Partition {
 
 /// The state of one replica of a partition.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Replica {
     pub broker: i32,
     /// `None` while the broker reads its logs after a start.
@@ -72,6 +80,7 @@ pub struct Replica {
 
 /// The progress of the log cleaner in a compacted log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Cleaning {
     /// Earlier offsets are clean.
     pub first_dirty: i64,
@@ -89,10 +98,13 @@ impl Cleaning {
     }
 }
 
+/// The header of a record batch. It covers the offsets `base_offset..=last_offset`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Batch {
     pub base_offset: i64,
     pub last_offset: i64,
+    /// After compaction, there can be fewer records than offsets.
     pub records: u32,
     pub bytes: u32,
     /// -1 if the producer is not idempotent.
@@ -103,6 +115,7 @@ pub struct Batch {
 
 /// The state of a batch's transaction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum BatchState {
     /// Not transactional.
     #[default]

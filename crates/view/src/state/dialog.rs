@@ -2,7 +2,9 @@
 
 use std::rc::Rc;
 
+/// Which dialog is open, and for what. The dialog's component keeps the content of its form.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum Dialog {
     NewTopic,
     DeleteTopic {
@@ -60,8 +62,10 @@ impl Dialog {
     }
 }
 
+/// A dialog's command that is pending or has failed.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SentCommand {
+    /// The id that its result will have.
     pub id: u32,
     /// Why the command failed.
     pub error: Option<Rc<str>>,

@@ -9,11 +9,13 @@ use crate::text;
 /// The filters of the drawer's tabs.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Filter {
+    /// The content of the search field. Switching the tab clears it.
     pub text: Rc<str>,
     /// The list does not change, so that it can be read.
     pub is_frozen: bool,
     /// For records and metrics. `None` is all topics.
     pub topic: Option<Rc<str>>,
+    /// For records.
     pub outcome: OutcomeFilter,
     /// For metrics. `None` is the whole run.
     pub range_seconds: Option<u64>,
@@ -23,35 +25,36 @@ pub struct Filter {
     pub hidden_kinds: Vec<RequestKind>,
     /// Lists empty fetches and heartbeats.
     pub shows_routine: bool,
+    /// Lists the requests between nodes. The worker sends them only while this is set.
     pub shows_node_requests: bool,
 }
 
 impl Filter {
+    /// The query for the chosen topic and time range.
     pub fn metrics_query(&self) -> MetricsQuery {
         MetricsQuery { topic: self.topic.clone(), range_seconds: self.range_seconds }
     }
 
+    /// Whether the Requests tab lists this kind.
     pub fn shows(&self, kind: RequestKind) -> bool {
         !self.hidden_kinds.contains(&kind)
     }
 
+    /// This filter with one kind of requests switched on or off.
     pub fn toggled(&self, kind: RequestKind) -> Self {
         let hidden_kinds = RequestKind::ALL.into_iter().filter(|&other| self.shows(other) == (other == kind)).collect();
         Self { hidden_kinds, ..self.clone() }
     }
 
     pub(super) fn matches(&self, exchange: &Exchange) -> bool {
-        let error = exchange.response.as_ref().and_then(|response| response.error.as_deref()).unwrap_or_default();
+        let has_text = || {
+            let error = exchange.response.as_ref().and_then(|response| response.error.as_deref()).unwrap_or_default();
+            let api = text::api_name(exchange.api_key);
+            self.is_in(&[&api, &exchange.client, &exchange.summary, error, &exchange.latency_text()])
+        };
         self.shows(RequestKind::of(exchange.api_key))
             && (self.shows_routine || !exchange.is_routine())
-            && (self.text.is_empty()
-                || self.is_in(&[
-                    &text::api_name(exchange.api_key),
-                    &exchange.client,
-                    &exchange.summary,
-                    error,
-                    &exchange.latency_text(),
-                ]))
+            && (self.text.is_empty() || has_text())
     }
 
     pub(super) fn matches_event(&self, event: &EventEntry) -> bool {
@@ -77,6 +80,7 @@ pub const RANGES: [(Option<u64>, &str); 5] = [
 
 /// The filters of the Events tab.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum EventCategory {
     Faults,
     DataLoss,
@@ -86,6 +90,7 @@ pub enum EventCategory {
 }
 
 impl EventCategory {
+    /// In the order of their buttons.
     pub const ALL: [Self; 5] = [Self::Faults, Self::DataLoss, Self::Brokers, Self::Partitions, Self::Groups];
 
     /// Each event is in exactly one category.
@@ -105,6 +110,7 @@ impl EventCategory {
         }
     }
 
+    /// The text of its button.
     pub const fn label(self) -> &'static str {
         match self {
             Self::Faults => "Faults",

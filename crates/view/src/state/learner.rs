@@ -18,12 +18,14 @@ pub struct Notes {
     pub predictions: BTreeMap<usize, usize>,
     /// The number of hints that are shown, by step.
     pub hints: BTreeMap<usize, usize>,
+    /// The learner has also asked for the controls that the lesson does not list.
     pub shows_all_controls: bool,
 }
 
 /// How a lesson changes the stage and the drawer. The default changes nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Guide {
+    /// Stays set when the learner shows all controls.
     pub is_lesson: bool,
     /// Only the listed controls are shown.
     pub is_limited: bool,
@@ -35,11 +37,13 @@ pub struct Guide {
 }
 
 impl Guide {
+    /// Whether the page has this control. Some controls appear only in the lessons that list them.
     pub fn shows(&self, control: Control) -> bool {
         let is_only_for_lessons = matches!(control, Control::Batching | Control::Lookup);
         self.listed.contains(&control) || !(self.is_limited || is_only_for_lessons)
     }
 
+    /// Whether the Metrics tab has the chart with this name.
     pub fn shows_chart(&self, name: &str) -> bool {
         !self.is_limited || self.charts.is_empty() || self.charts.iter().any(|chart| chart == name)
     }
@@ -57,6 +61,7 @@ impl App {
         Some(self.notes.page.min(self.progress.report.pages.len().checked_sub(1)?))
     }
 
+    /// The lesson's page that is shown. `None` until the worker has sent the first one.
     pub fn page(&self) -> Option<&Page> {
         Some(&self.progress.report.pages[self.page_index()?])
     }
@@ -109,6 +114,7 @@ impl App {
         tasks.flat_map(|task| &task.solution).filter_map(|action| action.parse().ok())
     }
 
+    /// The caller passes `is_lesson`, because the route tells that before the worker has sent the lesson.
     pub fn guide(&self, is_lesson: bool) -> Guide {
         let drawer = self.lesson.as_ref().zip(self.page_index()).and_then(|(lesson, index)| lesson.drawers.get(index));
         let record = |target: &String| {

@@ -33,7 +33,9 @@ use crate::message::{
     RecordHistory, RecordPage, RecordRef, RecordTape, Screen, SentPage, Share, StartError, Subject,
 };
 
+/// Everything that the page knows. Each change clones it, so its large parts are in an `Rc`.
 #[derive(Clone, Debug, Default, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct App {
     pub worker_state: WorkerState,
     pub screen: Screen,
@@ -76,6 +78,7 @@ pub struct App {
     /// The command of the open dialog. The dialog stays open until it succeeds.
     pub command: Option<SentCommand>,
     pub notice: Option<Notice>,
+    /// The visitor wants to see the partitions of internal topics.
     pub show_internal: bool,
     /// The current lesson, and the learner's progress in it.
     pub lesson: Option<Rc<LessonText>>,
@@ -85,10 +88,13 @@ pub struct App {
     pub crash: Option<Crash>,
 }
 
+/// The last tape that the worker has sent, by topic and partition.
 pub type Tapes = BTreeMap<(Rc<str>, i32), Rc<RecordTape>>;
 
+/// A panic of the worker.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Crash {
+    /// The text under "Error details".
     pub trace: Rc<str>,
     /// The cluster was in memory only, so it is lost.
     pub lost: bool,
@@ -96,6 +102,7 @@ pub struct Crash {
 
 /// The content of the drawer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum Tab {
     #[default]
     Records,
@@ -108,6 +115,7 @@ pub enum Tab {
 
 /// The state of the worker.
 #[derive(Clone, Debug, Default, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum WorkerState {
     #[default]
     Starting,
@@ -121,7 +129,9 @@ pub enum WorkerState {
     TakenOver,
 }
 
+/// The content of a toast.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Notice {
     pub text: Rc<str>,
     pub is_error: bool,
@@ -129,7 +139,9 @@ pub struct Notice {
     pub number: u32,
 }
 
+/// A change of the page's state, from the visitor or from the worker.
 #[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum Msg {
     FromWorker(FromWorker),
     /// New requests, and earlier ones that have received their response.
@@ -164,6 +176,7 @@ pub enum Msg {
 }
 
 impl App {
+    /// The state after a message. This has no side effects: the components send the commands and queries.
     pub fn reduce(&self, msg: Msg) -> Self {
         let mut next = self.clone();
         match msg {
@@ -191,8 +204,7 @@ impl App {
             Msg::Terminal(message) => {
                 if matches!(message, TerminalMsg::Type(_)) {
                     next.show_tab(Tab::Terminal);
-                    next.dialog = None;
-                    next.command = None;
+                    next.close_dialog();
                 }
                 Rc::make_mut(&mut next.terminals).update(message, &self.screen.terminals);
             }
@@ -229,13 +241,17 @@ impl App {
         }
     }
 
+    fn close_dialog(&mut self) {
+        self.dialog = None;
+        self.command = None;
+    }
+
     fn handle_message(&mut self, message: FromWorker) {
         match message {
             FromWorker::Ready | FromWorker::Exported { .. } | FromWorker::Program { .. } | FromWorker::LessonRun(_) => {
             }
             FromWorker::SavedToSandbox | FromWorker::StoreDeleted => {
-                self.dialog = None;
-                self.command = None;
+                self.close_dialog();
             }
             FromWorker::Opened => {
                 self.worker_state = WorkerState::Running;
@@ -268,8 +284,7 @@ impl App {
             FromWorker::Progress(progress) => {
                 // A dialog that waits for its command would cover the next task.
                 if self.command.is_some() && progress.report.task != self.progress.report.task {
-                    self.dialog = None;
-                    self.command = None;
+                    self.close_dialog();
                 }
                 self.progress = progress;
             }
@@ -317,8 +332,7 @@ impl App {
             (None, Err(reason)) => self.notify(reason, true),
             (command, Ok(text)) => {
                 if command.is_some() {
-                    self.dialog = None;
-                    self.command = None;
+                    self.close_dialog();
                 }
                 // In a lesson, the tasks report each success.
                 if !text.is_empty() && self.lesson.is_none() {
@@ -403,8 +417,7 @@ impl App {
         // A starting broker does not know its topics yet.
         let topic = self.dialog.as_ref().and_then(Dialog::topic).filter(|_| self.screen.is_ready());
         if topic.is_some_and(|topic| self.screen.topic(topic).is_none()) {
-            self.dialog = None;
-            self.command = None;
+            self.close_dialog();
         }
     }
 

@@ -1,8 +1,11 @@
 //! Kinds of requests. Each has a colour and a filter on the page.
 
+/// A family of Kafka's APIs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RequestKind {
+    /// Only the Produce API.
     Produce,
+    /// Fetch and ListOffsets.
     Fetch,
     /// Group membership.
     Group,
@@ -15,8 +18,10 @@ pub enum RequestKind {
 }
 
 impl RequestKind {
+    /// In the order of their buttons.
     pub const ALL: [Self; 6] = [Self::Produce, Self::Fetch, Self::Group, Self::Offsets, Self::Metadata, Self::Admin];
 
+    /// Unknown APIs count as [`Self::Admin`].
     pub const fn of(api_key: i16) -> Self {
         match api_key {
             0 => Self::Produce,
@@ -40,6 +45,7 @@ impl RequestKind {
         }
     }
 
+    /// The text of its button, and its entry in the legend.
     pub const fn label(self) -> &'static str {
         match self {
             Self::Produce => "Produce",

@@ -6,6 +6,7 @@ use crate::message::RecordId;
 
 /// The content of the panel.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum Selection {
     /// The controllers.
     Quorum,

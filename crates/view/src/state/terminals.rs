@@ -8,12 +8,14 @@ use std::rc::Rc;
 
 use shore_sim::shell::{Completion, MAX_TERMINALS, TerminalView};
 
+/// The state of the Terminal tab that does not rewind with the clock. A terminal is identified by its number.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Terminals {
     /// The input line of each terminal that the page has opened. The world opens it with the first entered line.
     drafts: BTreeMap<u32, Rc<str>>,
     /// The terminals in the order of their last use, newest last.
     used: Vec<u32>,
+    /// The open completion menu.
     pub menu: Option<Menu>,
     /// Increases when the current terminal has to take the keyboard focus.
     pub focus_requests: u32,
@@ -23,24 +25,31 @@ pub struct Terminals {
 
 /// The completions of the current terminal's input line.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Menu {
     pub completion: Rc<Completion>,
+    /// The index of the highlighted candidate.
     pub chosen: usize,
 }
 
+/// A change of [`Terminals`].
 #[derive(Clone, Debug)]
 pub enum TerminalMsg {
     /// Shows a terminal, which may be new, and gives it the focus.
     Select(u32),
     /// A terminal has got the focus.
     Focused(u32),
+    /// Forgets the input line of a terminal. A separate action closes the terminal in the world.
     Close(u32),
     /// The text of an input line has changed.
     Edit(u32, Rc<str>),
     /// Puts a command into the input line of a terminal that is not busy.
     Type(Rc<str>),
+    /// Highlights the candidate with this index.
     ChooseCompletion(usize),
+    /// Puts the candidate with this index into the input line.
     InsertCompletion(usize),
+    /// Discards the completions.
     CloseMenu,
 }
 
@@ -66,10 +75,12 @@ impl Terminals {
             .filter(|_| numbers.len() < MAX_TERMINALS)
     }
 
+    /// What the visitor has typed in a terminal and not yet entered.
     pub fn draft(&self, number: u32) -> Rc<str> {
         self.drafts.get(&number).cloned().unwrap_or_default()
     }
 
+    /// Applies a message. All but [`TerminalMsg::ChooseCompletion`] close the completion menu.
     pub fn update(&mut self, message: TerminalMsg, views: &[Rc<TerminalView>]) {
         let numbers = self.numbers(views);
         let current = self.current(&numbers).unwrap_or(1);
@@ -87,7 +98,9 @@ impl Terminals {
                 self.used.retain(|used| *used != number);
                 self.focus_requests += 1;
             }
-            TerminalMsg::Edit(number, text) => drop(self.drafts.insert(number, text)),
+            TerminalMsg::Edit(number, text) => {
+                self.drafts.insert(number, text);
+            }
             TerminalMsg::Type(command) => {
                 let is_idle = |number: &u32| !views.iter().any(|view| view.number == *number && view.running.is_some());
                 let idle = [current].iter().chain(&numbers).copied().find(is_idle);

@@ -32,9 +32,9 @@ extern "C" {
     #[wasm_bindgen(method, catch)]
     async fn list(this: &Files, directory: &str) -> Result<JsValue, JsValue>;
     #[wasm_bindgen(method, catch, js_name = clusterId)]
-    pub async fn cluster_id(this: &Files, fresh: &str) -> Result<JsValue, JsValue>;
+    pub(super) async fn cluster_id(this: &Files, fresh: &str) -> Result<JsValue, JsValue>;
     #[wasm_bindgen(method, catch)]
-    pub async fn close(this: &Files) -> Result<JsValue, JsValue>;
+    pub(super) async fn close(this: &Files) -> Result<JsValue, JsValue>;
 }
 
 /// Consecutive `Store` calls are committed together up to this many operations.

@@ -43,16 +43,19 @@ struct Connections {
     writer: Connection,
 }
 
+/// Why a store in IndexedDB could not be opened.
 #[derive(Clone, Debug, PartialEq)]
 pub enum OpenError {
     /// Another tab has the store open.
     Held(Holder),
     /// A newer release wrote this store.
     Newer {
+        /// The format version of the store.
         found: u32,
     },
     /// The browser has no IndexedDB, or denies it to this page.
     Missing(String),
+    /// Any other error, with its message.
     Failed(String),
 }
 
@@ -148,6 +151,7 @@ impl IndexedStore {
         Ok((id.and_then(|id| Uuid::parse(str::from_utf8(&id).ok()?)), files?))
     }
 
+    /// Chosen when the store was created.
     pub fn cluster_id(&self) -> Uuid {
         self.cluster_id
     }
@@ -213,6 +217,7 @@ impl IndexedStore {
         get_note(&self.connections()?.reader, key).await
     }
 
+    /// Writes a key-value entry next to the files, in a transaction of its own.
     pub async fn put_note(&self, key: &str, bytes: &[u8]) -> Result<(), StoreError> {
         self.open_connections().await?.writer.put_meta(&[(&note_key(key), Uint8Array::from(bytes).into())]).await
     }

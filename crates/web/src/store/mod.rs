@@ -42,6 +42,7 @@ impl Store {
         Self::in_memory_with(random_cluster_id(), BTreeMap::new())
     }
 
+    /// An in-memory store that starts with these files, by their paths.
     pub fn in_memory_with(cluster_id: Uuid, files: BTreeMap<String, Bytes>) -> Self {
         let mut memory = MemoryStore::new();
         for (name, bytes) in files {
@@ -56,6 +57,7 @@ impl Store {
         Ok(Self::new(store.cluster_id(), Backend::Indexed(store)))
     }
 
+    /// A store in a directory that JavaScript manages. A new directory gets a random cluster id.
     pub async fn open_files(files: Files) -> Result<Self, JsValue> {
         let id = files.cluster_id(&random_cluster_id().to_string()).await?.as_string().unwrap_or_default();
         let cluster_id = Uuid::parse(&id).ok_or_else(|| js_sys::Error::new(&format!("`{id}` is not a cluster id")))?;
@@ -66,6 +68,7 @@ impl Store {
         Self { cluster_id, backend, work: RefCell::default() }
     }
 
+    /// Chosen when the store was created.
     pub fn cluster_id(&self) -> Uuid {
         self.cluster_id
     }
@@ -91,6 +94,7 @@ impl Store {
         self.work.replace(Some(work));
     }
 
+    /// Whether the files are lost when the process ends.
     pub fn is_in_memory(&self) -> bool {
         matches!(self.backend, Backend::Memory(_))
     }
@@ -132,6 +136,7 @@ impl Store {
         }
     }
 
+    /// Writes a note for [`Store::get_note`]. Does nothing unless the store is in IndexedDB.
     pub async fn put_note(&self, key: &str, bytes: &[u8]) -> Result<(), StoreError> {
         match &self.backend {
             Backend::Indexed(store) => store.put_note(key, bytes).await,
@@ -144,6 +149,7 @@ impl Store {
         Ok(!self.files_of(node).await?.is_empty())
     }
 
+    /// Lists the directory of a node. Unlike [`Store::list`], this works for every kind of store.
     pub async fn files_of(&self, node: NodeId) -> Result<Vec<FileEntry>, String> {
         let call = StoreCall::List { token: Token(0), directory: node_directory(node) };
         match self.execute(vec![call]).await.pop() {
@@ -187,6 +193,7 @@ impl Store {
         }
     }
 
+    /// Returns one reply for each call, in the same order.
     pub async fn execute(&self, calls: Vec<StoreCall>) -> Vec<StoreReply> {
         match &self.backend {
             Backend::Memory(memory) => calls.into_iter().map(|call| memory.borrow_mut().execute(call)).collect(),
@@ -213,6 +220,7 @@ fn random_cluster_id() -> Uuid {
     cluster_id_of(browser::entropy())
 }
 
+/// The same seed always gives the same id.
 pub fn cluster_id_of(seed: u64) -> Uuid {
     Uuid::random(&mut Random::stream(seed, "cluster id"))
 }

@@ -25,6 +25,7 @@ impl Chart {
         }
     }
 
+    /// A value as text, with the chart's unit.
     pub fn format(&self, value: f32) -> String {
         match self.unit {
             ChartUnit::Count if value < 10.0 && value.fract() != 0.0 => format!("{value:.1}"),

@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 
 use crate::message::{Screen, Topic};
 
+/// How much the stage shows of a topic. Later variants need more width.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Detail {
     /// One column for the whole topic, with counts.
@@ -30,6 +31,7 @@ impl Detail {
 
 /// What the layout needs to know about a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Demand {
     pub partitions: usize,
     pub name_chars: usize,
@@ -39,10 +41,13 @@ pub struct Demand {
 /// The order in which topics get their width.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Priority {
+    /// The panel shows the topic or a part of it.
     Selected,
     /// A producer sends to the topic.
     Active,
+    /// The topic has records, but no running producer.
     Idle,
+    /// The topic has neither records nor a running producer.
     Empty,
 }
 
@@ -71,10 +76,12 @@ const MAX_WIDTH: f64 = 460.0;
 
 /// The columns of one topic.
 #[derive(Clone, Copy, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Columns {
     pub detail: Detail,
     /// The number of columns: one per partition, or one in total for a collapsed topic.
     pub count: usize,
+    /// The width of each column.
     pub width: f64,
 }
 
@@ -217,7 +224,6 @@ mod tests {
     use shore_base::Random;
 
     use super::*;
-    use crate::text;
 
     const PRIORITIES: [(char, Priority); 4] =
         [('s', Priority::Selected), ('a', Priority::Active), ('i', Priority::Idle), ('e', Priority::Empty)];

@@ -4,14 +4,18 @@ use crate::message::{Partition, RecordTape, Screen};
 use crate::state::summary::outcomes::Tone;
 use crate::text::{count, format_number};
 
+/// The axis and the labels of the bar below a tape.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Overview {
     /// The offsets at the left and at the right end.
     pub axis: (i64, i64),
+    /// The most important first.
     pub labels: Vec<Label>,
 }
 
+/// A text that points at an offset.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Label {
     pub text: String,
     pub offset: i64,
@@ -21,6 +25,7 @@ pub struct Label {
     pub side: Option<Side>,
 }
 
+/// Where and how a label is drawn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LabelKind {
     /// A committed offset, above the bar.
@@ -31,7 +36,9 @@ pub enum LabelKind {
     Note,
 }
 
+/// The side of its offset on which a label has its text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum Side {
     Left,
     Right,
@@ -48,6 +55,7 @@ pub fn commits(screen: &Screen, topic: &str, partition: i32) -> Vec<(String, i64
 }
 
 impl Overview {
+    /// Lays out an overview that is `width` pixels wide. `commits` is the result of [`commits`].
     pub fn new(partition: &Partition, tape: &RecordTape, commits: &[(String, i64)], width: f64) -> Self {
         let start = partition.log_start;
         let end = partition.log_end;

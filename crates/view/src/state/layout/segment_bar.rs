@@ -4,19 +4,24 @@ use crate::message::{Cleaning, SegmentDetails};
 
 /// A segment on the bar.
 #[derive(Clone, Copy, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Segment {
     pub base_offset: i64,
     pub end_offset: i64,
+    /// The left edge.
     pub x: f64,
     pub width: f64,
     pub state: SegmentState,
 }
 
+/// Decides the colour of a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SegmentState {
     /// Closed, in a log that is not compacted.
     Closed,
+    /// The cleaner has compacted it.
     Clean,
+    /// The cleaner's next run compacts it.
     Dirty,
     /// The cleaner must not clean it yet: the segment is too new or contains an open transaction.
     Waiting,
@@ -36,6 +41,7 @@ impl SegmentState {
         }
     }
 
+    /// Its entry in the legend.
     pub const fn label(self) -> &'static str {
         match self {
             Self::Closed => "closed segment",
@@ -47,7 +53,9 @@ impl SegmentState {
     }
 }
 
+/// The segments of a log from left to right, oldest first.
 #[derive(Clone, Debug, Default, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct SegmentBar {
     pub segments: Vec<Segment>,
     pub width: f64,
@@ -57,6 +65,7 @@ const GAP: f64 = 2.0;
 /// The minimum width of a segment, if there is enough room.
 const MIN_WIDTH: f64 = 7.0;
 
+/// Fits the segments into `width`. Each gets a minimum width, and a share of the rest by its size.
 pub fn lay_out(segments: &[SegmentDetails], cleaning: Option<&Cleaning>, width: f64) -> SegmentBar {
     let count = segments.len().max(1) as f64;
     let gap = if count * (MIN_WIDTH + GAP) > width { 0.0 } else { GAP };
@@ -81,6 +90,7 @@ pub fn lay_out(segments: &[SegmentDetails], cleaning: Option<&Cleaning>, width: 
 }
 
 impl SegmentBar {
+    /// The position of an offset, interpolated within its segment.
     pub fn x_of(&self, offset: i64) -> f64 {
         let Some(segment) = self.segments.iter().rev().find(|segment| segment.base_offset <= offset) else {
             return 0.0;

@@ -2,6 +2,7 @@
 
 /// A state in a diagram. `x` and `y` are the centre of its box.
 #[derive(Clone, Copy, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct StateBox {
     pub state: &'static str,
     /// The lines of text in its box.
@@ -12,7 +13,9 @@ pub struct StateBox {
     pub note: &'static str,
 }
 
+/// A state machine of the broker, laid out by hand.
 #[derive(Clone, Copy, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct StateDiagram {
     pub boxes: &'static [StateBox],
     /// The transitions that are drawn.
@@ -84,12 +87,14 @@ pub const TRANSACTION: StateDiagram = StateDiagram {
 
 /// The line of a transition, from the edge of one box to the edge of another.
 #[derive(Clone, Copy, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Line {
     pub from: (f64, f64),
     pub to: (f64, f64),
 }
 
 impl StateDiagram {
+    /// Finds a box by Kafka's name of its state.
     pub fn state_box(&self, state: &str) -> Option<&'static StateBox> {
         self.boxes.iter().find(|state_box| state_box.state == state)
     }

@@ -2,7 +2,9 @@
 
 use crate::message::{Batch, Partition};
 
+/// A batch with its position on a tape.
 #[derive(Clone, Copy, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Block {
     pub batch: Batch,
     /// The left edge, in pixels from the left end of the tape.
@@ -14,9 +16,12 @@ pub struct Block {
     pub diverged: bool,
 }
 
+/// The batches of a partition that fit into its column.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Tape {
+    /// Oldest first.
     pub blocks: Vec<Block>,
+    /// The width that the blocks take, including the gaps between them.
     pub width: f64,
 }
 
@@ -73,6 +78,7 @@ impl Tape {
         self.width
     }
 
+    /// The offset at the left end. `None` for an empty tape.
     pub fn oldest_offset(&self) -> Option<i64> {
         self.blocks.first().map(|block| block.batch.base_offset)
     }

@@ -15,6 +15,7 @@ pub fn describe_record(record: &SentRecord) -> (String, Tone) {
     }
 }
 
+/// The label of an outcome, and how much attention it needs.
 pub const fn describe_outcome(outcome: Outcome) -> (&'static str, Tone) {
     match outcome {
         Outcome::Sending => ("Sending", Tone::Normal),
@@ -54,9 +55,13 @@ pub fn exceptions(counts: &Counts) -> Vec<(String, Tone, OutcomeFilter)> {
 /// How much attention something needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Tone {
+    /// Nothing unusual has happened.
     Normal,
+    /// Something went wrong, but did no harm.
     Safe,
+    /// The application has to deal with it, as with a duplicate or a failed send.
     Warning,
+    /// Records are lost.
     Bad,
 }
 

@@ -4,10 +4,12 @@ use std::rc::Rc;
 
 use crate::message::{Node, NodeState, Screen};
 
+/// The brokers with the same `broker.rack`.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Rack {
     /// `None` for the brokers without a rack.
     pub name: Option<Rc<str>>,
+    /// Sorted by id, and never empty.
     pub brokers: Vec<Rc<Node>>,
 }
 

@@ -5,8 +5,10 @@ use std::rc::Rc;
 use crate::message::{Node, NodeState, Partition, Replica, Topic};
 use crate::text::{count, format_number};
 
+/// Decides how the stage draws a replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReplicaStatus {
+    /// Leads, and its broker runs.
     Leader,
     /// Leads after an unclean election that has lost records.
     Lossy,
@@ -66,8 +68,10 @@ pub fn describe(partition: &Partition, replica: &Replica, node: &Node, now_micro
     }
 }
 
+/// The state of a partition, as a producer with `acks=all` experiences it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Health {
+    /// All replicas are in sync.
     Good,
     /// Accepts records, but some replicas are out of sync.
     UnderReplicated,
@@ -91,11 +95,14 @@ pub fn health(topic: &Topic, partition: &Partition) -> (Health, String) {
     let in_sync = partition.replicas.iter().filter(|replica| replica.is_in_sync).count();
     let total = partition.replicas.len();
     let required = topic.min_isr.min(total);
-    match () {
-        () if partition.leader < 0 => (Health::Failing, "no leader".into()),
-        () if in_sync < required => (Health::Failing, format!("{in_sync} in sync, needs {required}")),
-        () if in_sync < total => (Health::UnderReplicated, format!("{in_sync} of {total} in sync")),
-        () => (Health::Good, String::new()),
+    if partition.leader < 0 {
+        (Health::Failing, "no leader".into())
+    } else if in_sync < required {
+        (Health::Failing, format!("{in_sync} in sync, needs {required}"))
+    } else if in_sync < total {
+        (Health::UnderReplicated, format!("{in_sync} of {total} in sync"))
+    } else {
+        (Health::Good, String::new())
     }
 }
 

@@ -27,6 +27,7 @@ pub fn retention(topic: &Topic, defaults: &[Config]) -> Option<String> {
     })
 }
 
+/// A duration in the largest unit that divides it: `7 days`, `90 minutes`, `1,500 ms`.
 pub fn format_period(millis: u64) -> String {
     const UNITS: [(u64, &str); 4] = [(86_400_000, "day"), (3_600_000, "hour"), (60_000, "minute"), (1_000, "second")];
     match UNITS.iter().find(|(unit, _)| millis >= *unit && millis.is_multiple_of(*unit)) {
