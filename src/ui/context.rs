@@ -2,9 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_view::learner::Guide;
 use shore_view::message::{Command, Query};
-use shore_view::state::{App, Dialog, Msg, Selection};
+use shore_view::state::{App, Dialog, Guide, Msg, Selection};
 use yew::prelude::*;
 
 use super::worker_link::WorkerLink;
@@ -82,6 +81,11 @@ impl Ui {
         if let Some(query) = query {
             self.link.query(query);
         }
+    }
+
+    pub fn on_send<E>(&self, message: Msg) -> Callback<E> {
+        let ui = self.clone();
+        Callback::from(move |_| ui.send(message.clone()))
     }
 
     pub fn on_select(&self, selection: Selection) -> Callback<MouseEvent> {

@@ -1,7 +1,6 @@
 //! The dialog that runs the cluster until a condition holds.
 
-use shore_view::message::Command;
-use shore_view::model::Screen;
+use shore_view::message::{Command, Screen};
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 
@@ -36,7 +35,8 @@ pub fn RunUntil(props: &UntilProps) -> Html {
                 </select>
             </label>
             <label class="field"><span>{ "Condition" }</span>
-                <input type="text" class="mono" name="condition" required=true autocomplete="off" value={(*condition).clone()} {oninput} />
+                <input type="text" class="mono" name="condition" required=true autocomplete="off"
+                    value={(*condition).clone()} {oninput} />
                 <small>{ "You can change the numbers, and join several conditions with commas." }</small>
             </label>
         </Frame>

@@ -2,9 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_view::event::{Cause, EventEntry, Kind, Subject};
-use shore_view::sent::FateFilter;
-use shore_view::state::{Msg, Selection};
+use shore_view::message::{Cause, EventEntry, EventType, OutcomeFilter, Subject};
+use shore_view::state::{EventCategory, Msg, Selection};
 use shore_view::text;
 use yew::prelude::*;
 
@@ -28,8 +27,10 @@ pub fn EventList(props: &EventListProps) -> Html {
     let (rows, onscroll) = use_row_count(&scroll);
     let linked = props.events.iter().position(|event| Some(event.id) == props.linked);
     let rows = rows.max(linked.map_or(0, |index| index + 1));
+    let empty_text = if props.has_events { "No events match the filter" } else { "No events yet" };
     html! {
-        <div class="drawer-list" id="drawer-list" ref={scroll} {onscroll} tabindex="0" role="tabpanel" aria-label="Events, newest first">
+        <div class="drawer-list" id="drawer-list" ref={scroll} {onscroll} tabindex="0" role="tabpanel"
+            aria-label="Events, newest first">
             <table class="log events">
                 <thead>
                     <tr>
@@ -46,7 +47,7 @@ pub fn EventList(props: &EventListProps) -> Html {
                 </tbody>
             </table>
             if props.events.is_empty() {
-                <p class="empty-list">{ if props.has_events { "No events match the filter" } else { "No events yet" } }</p>
+                <p class="empty-list">{ empty_text }</p>
             }
         </div>
     }
@@ -80,19 +81,20 @@ fn EventRow(props: &EventRowProps) -> Html {
         Subject::Group(id) => Selection::Group { id: id.clone() },
         Subject::Transaction(id) => Selection::Transaction { id: id.clone() },
     };
-    let is_loss = matches!(event.kind, Kind::RecordsLost { .. });
-    let fate = match event.kind {
-        Kind::RecordsLost { .. } => Some(FateFilter::Lost),
-        Kind::HandledTwice { .. } => Some(FateFilter::HandledTwice),
+    let is_loss = matches!(event.kind, EventType::RecordsLost { .. });
+    let outcome = match event.kind {
+        EventType::RecordsLost { .. } => Some(OutcomeFilter::Lost),
+        EventType::HandledTwice { .. } => Some(OutcomeFilter::HandledTwice),
         _ => None,
     };
-    let show_records = fate.map(|fate| Msg::ShowRecords { fate, topic: selection.topic().cloned() });
+    let show_records = outcome.map(|outcome| Msg::ShowRecords { outcome, topic: selection.topic().cloned() });
+    let class = classes!(is_loss.then_some("loss"), props.is_linked.then_some("selected"));
     html! {
-        <tr class={classes!(is_loss.then_some("loss"), props.is_linked.then_some("selected"))} onclick={ui.on_select(selection)}>
+        <tr {class} onclick={ui.on_select(selection)}>
             <td class="mono muted">{ text::clock(event.at_micros) }</td>
             <td>
                 <button ref={button}>
-                    <i class={format!("swatch kind-{}", event.category().slug())}></i>
+                    <i class={format!("swatch kind-{}", EventCategory::of(event).slug())}></i>
                     <span class="name">{ event.subject.label() }</span>
                 </button>
             </td>

@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_view::message::{Query, RecordRef};
-use shore_view::sent::{RecordHistory, RecordId, describe_fate};
+use shore_view::message::{Query, RecordHistory, RecordId, RecordRef};
+use shore_view::state::summary::outcomes::describe_outcome;
 use shore_view::state::{App, Selection};
 use shore_view::text;
 use yew::prelude::*;
@@ -55,19 +55,22 @@ fn HistorySection(props: &HistoryProps) -> Html {
             } else {
                 "has not been sent at this point in time"
             };
-            return html! { <p class="muted">{ format!("The history of this record is unknown. It {reason}, or is older than the last 10,000 records.") }</p> };
+            let text = format!(
+                "The history of this record is unknown. It {reason}, or is older than the last 10,000 records."
+            );
+            return html! { <p class="muted">{ text }</p> };
         }
         Some(Some(history)) => history,
     };
     let record = &history.record;
-    let (outcome, tone) = describe_fate(record.fate);
-    let in_log = record
-        .partition
-        .zip(record.offset)
-        .filter(|_| !is_stored && !record.fate.is_lost() && !record.stored_on.is_empty());
+    let (outcome, tone) = describe_outcome(record.outcome);
+    let is_in_log = !record.outcome.is_lost() && !record.stored_on.is_empty();
+    let position = record.partition.zip(record.offset).filter(|_| is_in_log && !is_stored);
+    let whole_record =
+        position.map(|(partition, offset)| Selection::Record { topic: record.topic.clone(), partition, offset });
     html! {
         <>
-            <p class={classes!("fate", tone.slug())}>{ outcome }</p>
+            <p class={classes!("outcome", tone.slug())}>{ outcome }</p>
             <dl class="facts">
                 if let Some(content) = record.content.as_ref().filter(|_| !is_stored) {
                     <dt>{ "Key" }</dt><dd>{ record_text::key(content) }</dd>
@@ -90,11 +93,9 @@ fn HistorySection(props: &HistoryProps) -> Html {
                     }) }
                 </ol>
             </section>
-            if let Some((partition, offset)) = in_log {
+            if let Some(selection) = whole_record {
                 <div class="actions">
-                    <button class="button" onclick={ui.on_select(Selection::Record { topic: record.topic.clone(), partition, offset })}>
-                        { "Show its whole content" }
-                    </button>
+                    <button class="button" onclick={ui.on_select(selection)}>{ "Show its whole content" }</button>
                 </div>
             }
         </>

@@ -38,7 +38,7 @@ pub use self::keys::{HUES, KeyHue};
 pub use self::metrics::{Histogram, Metrics, Traffic};
 pub use self::offset_set::OffsetSet;
 pub use self::partitions::{Loss, PartitionLedger};
-pub use self::records::{Counts, Details, Fate, Handling, Preview, RecordEntry, RecordId, Records, Step, Stream};
+pub use self::records::{Counts, Details, Handling, Outcome, Preview, RecordEntry, RecordId, Records, Step, Stream};
 
 /// The error of a record whose producer is gone.
 pub(crate) const ABANDONED: &str = "its process ended before it had a result";

@@ -1,0 +1,143 @@
+//! Consumer groups and their members.
+
+use std::rc::Rc;
+
+use serde::{Deserialize, Serialize};
+
+use super::{RecordText, TransactionStats};
+
+/// A consumer group as its coordinator knows it, plus the clients that have not joined yet.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
+pub struct Group {
+    pub id: Rc<str>,
+    /// Kafka's name of the state, such as `Stable`, or [`NO_COORDINATOR`].
+    pub state: Rc<str>,
+    /// The name of the assignor. Empty until the group has chosen one.
+    pub protocol: Rc<str>,
+    /// All members keep their partitions during a rebalance.
+    pub cooperative: bool,
+    pub generation: i32,
+    /// The time of the last change of state, in milliseconds since 1970.
+    pub since_millis: Option<i64>,
+    /// Sorted by client id.
+    pub members: Vec<Rc<Member>>,
+    pub committed: Vec<CommittedOffset>,
+    /// The number of records that the group has handled more than once.
+    pub handled_twice: u64,
+}
+
+/// A consumer or a processor in a group.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
+pub struct Member {
+    /// The name of the client, if it is one of the cluster's simulated clients.
+    pub actor: Option<Rc<str>>,
+    /// Empty until the coordinator has assigned one.
+    pub member_id: Rc<str>,
+    pub client_id: Rc<str>,
+    /// `group.instance.id` of a static member.
+    pub instance: Option<Rc<str>>,
+    pub state: Rc<str>,
+    /// The member computes the assignment for its group.
+    pub leader: bool,
+    /// The member fetches: it is neither paused nor gone.
+    pub running: bool,
+    /// Cleared by the member's next success.
+    pub last_error: Option<Rc<str>>,
+    /// The number of records that it has consumed or processed.
+    pub read: u64,
+    /// `None` for a plain consumer.
+    pub processing: Option<ProcessorState>,
+    /// The action that adds this client, as text. Empty if it is not a simulated client.
+    pub settings: Rc<str>,
+    pub assignment: Vec<AssignedPartition>,
+    /// The offsets and contents of the records that the member has received last, oldest first.
+    pub last_handled: Vec<(i64, Option<RecordText>)>,
+    /// Set if the member's process is gone, and the coordinator has not noticed yet.
+    pub silence: Option<Silence>,
+}
+
+impl Member {
+    /// Whether a program has created the client. The page cannot change its settings then.
+    pub fn belongs_to_program(&self) -> bool {
+        self.actor.is_some() && self.settings.is_empty()
+    }
+
+    /// A name that never changes. The member id is different: the coordinator assigns it, and assigns a new one to a
+    /// member that it had removed.
+    pub fn name(&self) -> &Rc<str> {
+        self.actor.as_ref().unwrap_or(&self.member_id)
+    }
+}
+
+/// A member that sends no heartbeats any more, because its process is gone.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Silence {
+    /// The time since the crash. `None` if the process has ended in another way.
+    pub seconds: Option<u64>,
+    /// The coordinator removes the member this long after its last heartbeat.
+    pub session_timeout_seconds: u64,
+}
+
+impl Silence {
+    /// The warning on the member's card.
+    pub fn text(self) -> String {
+        let cause = self.seconds.map_or("Process ended".to_owned(), |seconds| format!("Crashed {seconds} s ago"));
+        format!("{cause}. Stays a member until its session timeout of {} s", self.session_timeout_seconds)
+    }
+}
+
+/// The topics and counters of a processor.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
+pub struct ProcessorState {
+    /// The topic that it reads.
+    pub from: Rc<str>,
+    /// The topic that it writes.
+    pub to: Rc<str>,
+    /// The number of records in committed transactions.
+    pub processed: u64,
+    /// A transaction is open.
+    pub is_open: bool,
+    pub transactions: TransactionStats,
+}
+
+/// A partition that a member reads, or gains or loses in a rebalance.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
+pub struct AssignedPartition {
+    pub topic: Rc<str>,
+    pub partition: i32,
+    /// The next offset that the member reads, if known.
+    pub position: Option<i64>,
+    /// The offsets from the position to the high watermark.
+    pub lag: Option<i64>,
+    pub ownership: Ownership,
+}
+
+/// A member's ownership of a partition, during and after rebalances.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
+pub enum Ownership {
+    #[default]
+    Owned,
+    /// The member still reads the partition, but has to revoke it.
+    Revoking,
+    /// The member read the partition until this rebalance. `to` is the new owner.
+    Revoked { to: Option<Rc<str>> },
+    /// The partition is assigned to the member, which does not know yet.
+    Pending,
+}
+
+/// The offset at which a group continues in a partition.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
+pub struct CommittedOffset {
+    pub topic: Rc<str>,
+    pub partition: i32,
+    pub offset: i64,
+}
+
+/// The state of a group between two coordinators.
+pub const NO_COORDINATOR: &str = "Waiting for a coordinator";
