@@ -1,4 +1,4 @@
-// The `fetch` of a program. The sandbox has no network, so every URL leads to the cluster's REST proxy.
+// The `fetch` of a program. The sandbox has no network, so every URL leads to an HTTP service of the cluster.
 import * as upstash from '@upstash/kafka';
 
 import type { ClusterHost } from '../../../js/src/host.js';
@@ -13,7 +13,7 @@ export function fetchOf(host: ClusterHost): typeof fetch {
       throw new TypeError('In the Code tab, fetch takes a URL and a string as its body.');
     }
     const bytes = new TextEncoder().encode(body ?? '');
-    const namesAndValues = [...new Headers(headers)].flat();
+    const namesAndValues = [['host', url.host], ...new Headers(headers)].flat();
     const response = await host.requestHttp(method.toUpperCase(), url.pathname + url.search, namesAndValues, bytes);
     const native = new Response(response.body, {
       status: response.status,

@@ -81,7 +81,8 @@ const MAX_BYTES_IN_TRANSIT: usize = 32 << 20;
 
 /// Sender and receiver of messages.
 pub(crate) type Route = (Endpoint, Endpoint);
-type HeldMessage = (Direction, Pending, Option<EventId>);
+/// The direction is that within the connection, if the message has one.
+type HeldMessage = (Option<Direction>, Pending, Option<EventId>);
 
 #[derive(Clone)]
 pub(crate) struct Links {
@@ -202,25 +203,46 @@ impl Links {
         pending: Pending,
         cause: Option<EventId>,
     ) {
-        let Some(connection) = self.conns.get_mut(&conn) else { return };
-        let Some((client, node)) = connection.endpoints() else { return };
-        let (route, last) = match direction {
-            Direction::ToNode => ((client, node), &mut connection.last_arrival_at_node),
-            Direction::ToClient => ((node, client), &mut connection.last_arrival_at_client),
+        let Some((client, node)) = self.conns.get(&conn).and_then(Connection::endpoints) else { return };
+        let route = match direction {
+            Direction::ToNode => (client, node),
+            Direction::ToClient => (node, client),
         };
-        let (mut latency, mut jitter) = self.default;
-        if let Some(link) = self.links.get(&route) {
-            if link.cut {
-                self.held.entry(route).or_default().push((direction, pending, cause));
-                return;
-            }
-            latency = link.latency;
-            jitter = link.jitter;
+        let Some(delay) = self.next_delay(route) else {
+            return self.held.entry(route).or_default().push((Some(direction), pending, cause));
+        };
+        let Some(connection) = self.conns.get_mut(&conn) else { return };
+        let last_arrival = match direction {
+            Direction::ToNode => &mut connection.last_arrival_at_node,
+            Direction::ToClient => &mut connection.last_arrival_at_client,
+        };
+        *last_arrival = (now + delay).max(*last_arrival);
+        queue.push(*last_arrival, pending, cause);
+    }
+
+    /// Like [`Self::send`], for a message that shares its connection with no other.
+    pub fn send_unordered(
+        &mut self,
+        queue: &mut Queue,
+        now: Instant,
+        route: Route,
+        pending: Pending,
+        cause: Option<EventId>,
+    ) {
+        match self.next_delay(route) {
+            Some(delay) => queue.push(now + delay, pending, cause),
+            None => self.held.entry(route).or_default().push((None, pending, cause)),
         }
-        let extra = Duration::from_micros(self.random.below(jitter.as_micros() as u64 + 1));
-        let due = (now + latency + extra).max(*last);
-        *last = due;
-        queue.push(due, pending, cause);
+    }
+
+    /// How long the next message takes, or `None` if the link is cut.
+    fn next_delay(&mut self, route: Route) -> Option<Duration> {
+        let (latency, jitter) = match self.links.get(&route) {
+            Some(link) if link.cut => return None,
+            Some(link) => (link.latency, link.jitter),
+            None => self.default,
+        };
+        Some(latency + Duration::from_micros(self.random.below(jitter.as_micros() as u64 + 1)))
     }
 
     /// Sets the latency of all links that do not override it.
@@ -245,8 +267,9 @@ impl Links {
     pub fn heal(&mut self, queue: &mut Queue, now: Instant, route: Route) {
         self.link(route).cut = false;
         for (direction, pending, cause) in self.held.remove(&route).unwrap_or_default() {
-            if let Some(conn) = pending.conn() {
-                self.send(queue, now, conn, direction, pending, cause);
+            match pending.conn().zip(direction) {
+                Some((conn, direction)) => self.send(queue, now, conn, direction, pending, cause),
+                None => self.send_unordered(queue, now, route, pending, cause),
             }
         }
     }
@@ -266,16 +289,18 @@ impl Links {
     /// Counts a response. Returns whether its connection breaks now.
     pub fn breaks_with_response(&mut self, conn: ConnId) -> bool {
         let Some((client, node)) = self.conns.get(&conn).and_then(Connection::endpoints) else { return false };
-        let mut breaks = false;
-        for key in [(client, Some(node)), (client, None)] {
-            let Some(remaining) = self.responses_left.get_mut(&key) else { continue };
-            *remaining = remaining.saturating_sub(1);
-            if *remaining == 0 {
-                self.responses_left.remove(&key);
-                breaks = true;
-            }
+        let breaks_for_node = self.count_response(client, Some(node));
+        let breaks_for_all = self.count_response(client, None);
+        breaks_for_node || breaks_for_all
+    }
+
+    /// Returns whether this is the response that [`Self::drop_at_response`] has named.
+    pub fn count_response(&mut self, client: Endpoint, server: Option<Endpoint>) -> bool {
+        let Some(remaining) = self.responses_left.remove(&(client, server)) else { return false };
+        if remaining > 1 {
+            self.responses_left.insert((client, server), remaining - 1);
         }
-        breaks
+        remaining <= 1
     }
 
     /// The link over which a node sends messages to another.

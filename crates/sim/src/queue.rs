@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use shore_app::RequestId;
 use shore_base::{ConnId, Instant, NodeId};
 
 use crate::action::Action;
@@ -26,6 +27,8 @@ pub(crate) enum Pending {
     ClosedForClient { conn: ConnId },
     /// The node learns that the connection is closed.
     ClosedForNode { conn: ConnId },
+    /// An HTTP request or its response arrives.
+    Http(RequestId),
     /// A disk completes its oldest store call. Ignored if `incarnation` is no longer the node's current one.
     Disk { node: NodeId, incarnation: u32 },
     /// A scheduled action.
@@ -137,7 +140,7 @@ impl Pending {
             | Self::Response { conn, .. }
             | Self::ClosedForClient { conn }
             | Self::ClosedForNode { conn } => Some(conn),
-            Self::Disk { .. } | Self::Act(_) => None,
+            Self::Http(_) | Self::Disk { .. } | Self::Act(_) => None,
         }
     }
 
@@ -147,6 +150,7 @@ impl Pending {
             Self::Request { .. } | Self::Released { .. } => "a request arrives",
             Self::Response { .. } => "a response arrives",
             Self::ClosedForClient { .. } | Self::ClosedForNode { .. } => "a connection closes",
+            Self::Http(_) => "an HTTP message arrives",
             Self::Disk { .. } => "a disk completes a store call",
             Self::Act(_) => "a scheduled action",
         }

@@ -4,11 +4,13 @@ use core::time::Duration;
 use shore_base::NodeId;
 
 use super::verbs::actions;
-use crate::links::Endpoint;
+use crate::actor::ActorId;
+use crate::links::{Endpoint, Route};
 use crate::world::World;
 
 /// One end of a link. In text, a number is a node and a name is a client. `client:7` is the client with the name 7.
-/// `outside` stands for all clients outside the world, unless a client has that name.
+/// `outside` stands for all clients outside the world, `rest` for the HTTP port of the REST proxy, and `terminal` for
+/// `curl`, unless a client has that name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LinkEnd {
     Node(NodeId),
@@ -43,28 +45,30 @@ impl World {
             !matches!(action, LinkAction::SetLatency { latency: Duration::ZERO, jitter: Duration::ZERO, .. });
         match action {
             LinkAction::Cut { from, to, oneway } => {
-                let from = self.endpoint(&from)?;
-                let to = self.endpoint(&to)?;
+                let (from, to) = self.route(&from, &to)?;
                 self.links.cut((from, to));
                 if !oneway {
                     self.links.cut((to, from));
                 }
             }
             LinkAction::Heal { from, to } => {
-                let from = self.endpoint(&from)?;
-                let to = self.endpoint(&to)?;
+                let (from, to) = self.route(&from, &to)?;
                 for route in [(from, to), (to, from)] {
                     self.links.heal(&mut self.queue, self.now, route);
                 }
             }
             LinkAction::Isolate { of } => {
-                for to in self.other_nodes(&of)? {
-                    self.act_on_link(LinkAction::Cut { from: of.clone(), to, oneway: false })?;
+                let end = self.endpoint(&of)?;
+                for other in self.isolated_from(end) {
+                    self.links.cut((end, other));
+                    self.links.cut((other, end));
                 }
             }
             LinkAction::Reconnect { of } => {
-                for to in self.other_nodes(&of)? {
-                    self.act_on_link(LinkAction::Heal { from: of.clone(), to })?;
+                let end = self.endpoint(&of)?;
+                for other in self.isolated_from(end) {
+                    self.links.heal(&mut self.queue, self.now, (end, other));
+                    self.links.heal(&mut self.queue, self.now, (other, end));
                 }
             }
             LinkAction::DropConnections { from, to, responses: 0 } => {
@@ -73,6 +77,7 @@ impl World {
                 for conn in self.links.between(from, to) {
                     self.drop_connection(conn);
                 }
+                self.break_http_connections(from, to);
             }
             LinkAction::DropConnections { from, to, responses } => {
                 let from = self.endpoint(&from)?;
@@ -82,16 +87,7 @@ impl World {
             LinkAction::SetLatency { of: None, latency, jitter } => self.links.set_default_latency(latency, jitter),
             LinkAction::SetLatency { of: Some(end), latency, jitter } => {
                 let end = self.endpoint(&end)?;
-                let clients = self
-                    .actors
-                    .iter()
-                    .map(|(id, _)| id)
-                    .chain(self.actors.link_owners.values().copied())
-                    .map(Endpoint::Actor)
-                    .chain([Endpoint::External])
-                    .filter(|_| matches!(end, Endpoint::Node(_)));
-                let others: Vec<Endpoint> =
-                    self.nodes.keys().map(|&node| Endpoint::Node(node)).chain(clients).collect();
+                let others: Vec<Endpoint> = self.node_endpoints().chain(self.client_endpoints()).collect();
                 for other in others {
                     self.links.set_latency(end, other, latency, jitter);
                 }
@@ -100,22 +96,51 @@ impl World {
         Ok(())
     }
 
-    fn other_nodes(&self, end: &LinkEnd) -> Result<Vec<LinkEnd>, String> {
-        self.endpoint(end)?;
-        Ok(self.nodes.keys().map(|&node| LinkEnd::Node(node)).filter(|other| other != end).collect())
+    /// The ends from which `isolate` cuts off this one: the nodes, or for a built-in actor those that it can use HTTP with.
+    fn isolated_from(&self, end: Endpoint) -> Vec<Endpoint> {
+        let mut others: Vec<Endpoint> =
+            if is_built_in(end) { self.client_endpoints().collect() } else { self.node_endpoints().collect() };
+        others.retain(|other| *other != end);
+        others
+    }
+
+    fn node_endpoints(&self) -> impl Iterator<Item = Endpoint> {
+        self.nodes.keys().copied().map(Endpoint::Node)
+    }
+
+    fn client_endpoints(&self) -> impl Iterator<Item = Endpoint> {
+        let actors = self.actors.iter().chain(self.actors.built_in()).map(|(id, _)| id);
+        let link_owners = self.actors.link_owners.values().copied();
+        actors.chain(link_owners).map(Endpoint::Actor).chain([Endpoint::External])
+    }
+
+    fn route(&self, from: &LinkEnd, to: &LinkEnd) -> Result<Route, String> {
+        match (self.endpoint(from)?, self.endpoint(to)?) {
+            (Endpoint::Node(_), end) | (end, Endpoint::Node(_)) if is_built_in(end) => {
+                Err("rest and terminal only have links for HTTP; name one of their Kafka clients instead".to_owned())
+            }
+            route => Ok(route),
+        }
     }
 
     fn endpoint(&self, end: &LinkEnd) -> Result<Endpoint, String> {
         match end {
-            LinkEnd::Client(name) => match self.actors.link_owners.get(name) {
-                Some(owner) => Ok(Endpoint::Actor(*owner)),
-                None => match self.find_actor(name) {
-                    Err(_) if name == "outside" => Ok(Endpoint::External),
-                    found => found.map(Endpoint::Actor),
-                },
-            },
+            LinkEnd::Client(name) => {
+                self.client_endpoint(name).ok_or_else(|| format!("there is no client called {name}"))
+            }
             LinkEnd::Node(node) if self.nodes.contains_key(node) => Ok(Endpoint::Node(*node)),
             LinkEnd::Node(node) => Err(format!("there is no node {node}")),
         }
     }
+
+    fn client_endpoint(&self, name: &str) -> Option<Endpoint> {
+        let client = self.actors.link_owners.get(name).copied().or_else(|| self.actors.find(name));
+        let built_in = self.actors.built_in().find(|(_, actor)| actor.name == name).map(|(id, _)| id);
+        let outside = (name == "outside").then_some(Endpoint::External);
+        client.or(built_in).map(Endpoint::Actor).or(outside)
+    }
+}
+
+fn is_built_in(end: Endpoint) -> bool {
+    matches!(end, Endpoint::Actor(id) if id >= ActorId::FIRST_BUILT_IN)
 }

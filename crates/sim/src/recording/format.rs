@@ -13,7 +13,7 @@ use shore_wire::compress::{Codec, MAX_DECOMPRESSED};
 use super::{Recording, Setup, VERSION, empty_disk};
 use crate::action::ParseActionError;
 use crate::disk::Disk;
-use crate::remote::{Message, ProgramId, Reports};
+use crate::remote::{Message, ProgramId, Report, Reports};
 use crate::script::{format_script, parse_script};
 use crate::timeline::{Input, Position};
 
@@ -91,9 +91,13 @@ impl Recording {
     /// fit the original run.
     pub fn decode(bytes: &[u8]) -> Result<Self, String> {
         let bytes = Codec::Gzip.decompress(bytes, MAX_DECOMPRESSED).map_err(|_| DAMAGED)?;
-        let stored: Stored = postcard::from_bytes(&bytes).map_err(|_| DAMAGED)?;
+        let mut stored: Stored = postcard::from_bytes(&bytes).map_err(|_| DAMAGED)?;
         if !stored.is_valid() {
             return Err(DAMAGED.to_owned());
+        }
+        // Version 5 has changed only the timing of HTTP requests.
+        if stored.version == 4 && !stored.may_use_http() {
+            stored.version = 5;
         }
         let is_exact = stored.version == VERSION;
         let position = |(steps, micros)| Position {
@@ -118,6 +122,16 @@ impl Recording {
 }
 
 impl Stored {
+    fn may_use_http(&self) -> bool {
+        let has_request = |reports: Reports| reports.iter().any(|(_, report)| matches!(report, Report::Http { .. }));
+        let may_send = |(_, input): &(_, StoredInput)| match input {
+            StoredInput::Act(action) => action.contains("curl"),
+            StoredInput::Reports(_, bytes) => Reports::decode(bytes).into_iter().any(has_request),
+            _ => false,
+        };
+        self.script.contains("curl") || self.inputs.iter().any(may_send)
+    }
+
     fn is_valid(&self) -> bool {
         let added = self.inputs.iter().filter_map(|(_, input)| match input {
             StoredInput::Boot(node, _) => Some(node),

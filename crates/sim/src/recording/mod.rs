@@ -17,7 +17,7 @@ use crate::timeline::{Input, Position, Timeline, Watcher};
 use crate::world::World;
 
 /// Increases whenever the same inputs give another run. A test compares it with the hash of a fixed run.
-pub const VERSION: u32 = 4;
+pub const VERSION: u32 = 5;
 
 /// A run that can be replayed.
 #[derive(Clone, Debug)]

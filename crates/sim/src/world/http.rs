@@ -1,4 +1,5 @@
-//! Carries HTTP requests to the applications that have an endpoint, and their responses back.
+//! Carries HTTP requests to the applications that have an endpoint, and their responses back. Each request has its
+//! own connection, over the link between its sender and the service.
 
 use std::collections::BTreeMap;
 
@@ -9,6 +10,7 @@ use crate::action::Ticket;
 use crate::actor::ActorId;
 use crate::event::EventKind;
 use crate::links::{Endpoint, Route, connects};
+use crate::queue::Pending;
 use crate::remote::ProgramId;
 
 #[derive(Clone, Default)]
@@ -27,6 +29,8 @@ struct Exchange {
     number: u32,
     service: ActorId,
     phase: Phase,
+    /// The sender has given up. A request that is already on the link still arrives.
+    is_cancelled: bool,
 }
 
 #[derive(Clone)]
@@ -63,8 +67,10 @@ impl World {
         self.http.last_id += 1;
         let id = RequestId(self.http.last_id);
         let service = self.find_service(&request);
-        self.http.exchanges.insert(id, Exchange { sender, number, service, phase: Phase::Requesting(request) });
-        self.deliver_http(id);
+        self.http
+            .exchanges
+            .insert(id, Exchange { sender, number, service, phase: Phase::Requesting(request), is_cancelled: false });
+        self.transmit(id);
     }
 
     /// The service with the request's host name, or else with its port. All other addresses lead to the REST proxy,
@@ -87,17 +93,38 @@ impl World {
     pub(super) fn send_http_response(&mut self, id: RequestId, response: HttpResponse) {
         let Some(exchange) = self.http.exchanges.get_mut(&id) else { return };
         exchange.phase = Phase::Responding(response);
-        self.deliver_http(id);
+        let (sender, service) = exchange.route();
+        if self.links.count_response(sender, Some(service)) {
+            self.break_exchange(id);
+        } else {
+            self.transmit(id);
+        }
+    }
+
+    /// Sends the request or the response of an exchange over its link.
+    fn transmit(&mut self, id: RequestId) {
+        let exchange = &self.http.exchanges[&id];
+        // Like Kafka requests from outside, these have no link until there is a link fault.
+        if exchange.sender == Sender::Host && !self.links.has_had_faults {
+            return self.deliver_http(id);
+        }
+        let (sender, service) = exchange.route();
+        let route = if matches!(exchange.phase, Phase::Requesting(_)) { (sender, service) } else { (service, sender) };
+        self.links.send_unordered(&mut self.queue, self.now, route, Pending::Http(id), self.recorder.cause);
     }
 
     /// Delivers the request or the response of an exchange, unless its connection has broken.
     pub(super) fn deliver_http(&mut self, id: RequestId) {
         let Some(exchange) = self.http.exchanges.get_mut(&id) else { return };
-        let service = exchange.service;
+        let Exchange { service, is_cancelled, .. } = *exchange;
         match core::mem::replace(&mut exchange.phase, Phase::Serving) {
             Phase::Requesting(request) => {
                 self.with_context(service, |app, context| app.serve_http(context, id, &request));
-                self.drive_actor(service);
+                if is_cancelled {
+                    self.cancel_in_service(service, id);
+                } else {
+                    self.drive_actor(service);
+                }
             }
             Phase::Serving => {}
             Phase::Responding(response) => self.finish_exchange(id, response),
@@ -126,12 +153,14 @@ impl World {
         let is_cancelled =
             |exchange: &Exchange| exchange.sender == sender && number.is_none_or(|number| number == exchange.number);
         for id in self.http.find(is_cancelled) {
-            self.cancel_in_service(id);
+            let Some(exchange) = self.http.exchanges.get_mut(&id) else { continue };
+            exchange.is_cancelled = true;
+            let service = exchange.service;
+            self.cancel_in_service(service, id);
         }
     }
 
-    fn cancel_in_service(&mut self, id: RequestId) {
-        let Some(service) = self.http.exchanges.get(&id).map(|exchange| exchange.service) else { return };
+    fn cancel_in_service(&mut self, service: ActorId, id: RequestId) {
         if let Some(running) = self.actors.running_mut(service) {
             running.app.cancel_http(id);
         }
@@ -148,10 +177,7 @@ impl World {
     fn break_exchange(&mut self, id: RequestId) {
         let Some(service) = self.http.exchanges.get(&id).map(|exchange| exchange.service) else { return };
         self.finish_exchange(id, HttpResponse::error(503, "The connection broke. The request may have been executed."));
-        if let Some(running) = self.actors.running_mut(service) {
-            running.app.cancel_http(id);
-        }
-        self.drive_actor(service);
+        self.cancel_in_service(service, id);
     }
 }
 

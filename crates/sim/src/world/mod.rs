@@ -9,6 +9,8 @@ mod http;
 mod logs;
 mod nodes;
 mod programs;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -358,6 +360,7 @@ impl World {
             Pending::Response { conn, frame } => self.deliver_response(conn, frame),
             Pending::ClosedForClient { conn } => self.notify_client_of_close(conn),
             Pending::ClosedForNode { conn } => self.notify_node_of_close(conn),
+            Pending::Http(id) => self.deliver_http(id),
             Pending::Disk { node, incarnation } => self.complete_store_call(node, incarnation),
             Pending::Act(action) => {
                 if let Err(reason) = self.act(action) {
