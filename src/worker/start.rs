@@ -4,10 +4,11 @@ use std::rc::Rc;
 
 use shore_base::{Instant, WallTime};
 use shore_broker::NodeConfig;
+use shore_history::recording::Setup;
+use shore_history::timeline::{CHECK_INTERVAL, Watcher};
+use shore_ledger::WithLedger;
 use shore_lesson::{Lesson, Play, Progress};
 use shore_sim::layout::{Layout, base_config, on_localhost};
-use shore_sim::recording::Setup;
-use shore_sim::timeline::{CHECK_INTERVAL, Watcher};
 use shore_sim::{Action, Disk, DiskFault, DiskModel, Event, NodeAction, RACK_CONFIG, ScriptLine, World, parse_script};
 use shore_view::capture::{Observer, restore, share};
 use shore_view::demo;

@@ -5,9 +5,12 @@ use std::fs;
 use crate::crates::{Kind, Package, normal_tree, packages};
 use crate::runner::{Outcome, Run, root};
 
-/// The crates that all hosts may use.
+/// A world, and everything that it runs.
 const CORE: &[&str] =
     &["shore-base", "shore-wire", "shore-log", "shore-broker", "shore-client", "shore-app", "shore-tools", "shore-sim"];
+
+/// The crates that observe and drive a world.
+const AROUND_WORLD: &[&str] = &["shore-ledger", "shore-history", "shore-explore"];
 
 /// The crates of the workspace, each with lists of crates that it may use.
 const MAY_USE: &[(&str, &[&[&str]])] = &[
@@ -22,17 +25,20 @@ const MAY_USE: &[(&str, &[&[&str]])] = &[
         "shore-sim",
         &[&["shore-base", "shore-wire", "shore-log", "shore-broker", "shore-client", "shore-app", "shore-tools"]],
     ),
-    ("shore-check", &[CORE]),
+    ("shore-ledger", &[CORE]),
+    ("shore-history", &[CORE, &["shore-ledger"]]),
+    ("shore-explore", &[CORE, AROUND_WORLD]),
+    ("shore-check", &[CORE, AROUND_WORLD]),
     ("shore-cli", &[CORE]),
-    ("shore-lesson", &[CORE]),
-    ("shore-view", &[CORE, &["shore-lesson"]]),
-    ("shore-web", &[CORE]),
+    ("shore-lesson", &[CORE, AROUND_WORLD]),
+    ("shore-view", &[CORE, AROUND_WORLD, &["shore-lesson"]]),
+    ("shore-web", &[CORE, AROUND_WORLD]),
     ("shore", &[CORE, &["shore-cli"]]),
     ("shore-fuzz", &[CORE]),
     ("bench-wasm", &[CORE, &["shore-web"]]),
     ("xtask", &[]),
-    ("shore-js", &[CORE, &["shore-cli", "shore-web"]]),
-    ("kafka-shore", &[CORE, &["shore-lesson", "shore-view", "shore-web"]]),
+    ("shore-js", &[CORE, AROUND_WORLD, &["shore-cli", "shore-web"]]),
+    ("kafka-shore", &[CORE, AROUND_WORLD, &["shore-lesson", "shore-view", "shore-web"]]),
 ];
 
 /// Crates that do no I/O, on any target.
@@ -45,6 +51,9 @@ const SANS_IO: &[&str] = &[
     "shore-app",
     "shore-tools",
     "shore-sim",
+    "shore-ledger",
+    "shore-history",
+    "shore-explore",
     "shore-check",
     "shore-cli",
     "shore-lesson",
@@ -104,7 +113,8 @@ pub fn run(_: &[String]) -> Outcome {
     Err(format!("forbidden dependencies:\n  {}", wrong.join("\n  ")))
 }
 
-/// Returns all dependencies between our crates that [`MAY_USE`] does not allow. Tests may also use `shore-check`.
+/// Returns all dependencies between our crates that [`MAY_USE`] does not allow. Tests may also use `shore-check`
+/// and [`AROUND_WORLD`].
 fn forbidden_dependencies(packages: &[Package]) -> Vec<String> {
     let ours = |name: &str| packages.iter().any(|package| package.is_ours() && package.name == name);
     let mut wrong = Vec::new();
@@ -114,7 +124,8 @@ fn forbidden_dependencies(packages: &[Package]) -> Vec<String> {
             continue;
         };
         for (used, kind) in package.dependencies.iter().filter(|(used, _)| ours(used)) {
-            let for_tests = *kind == Kind::Dev && (used == "shore-check" || used == &package.name);
+            let is_test_tool = used == "shore-check" || AROUND_WORLD.contains(&used.as_str());
+            let for_tests = *kind == Kind::Dev && (is_test_tool || used == &package.name);
             if !allowed.iter().any(|list| list.contains(&used.as_str())) && !for_tests {
                 wrong.push(format!("{} uses {used}", package.name));
             }

@@ -1,5 +1,7 @@
 //! What an application reports to observers.
 
+use std::fmt;
+
 use bytes::Bytes;
 use shore_client::{ClientError, ConsumerEvent, ProducerEvent, SendId, SendProgress, TopicPartition, TransactionCall};
 
@@ -27,7 +29,7 @@ pub enum ActorEvent {
     Failed {
         topic: String,
         partition: i32,
-        error: String,
+        error: SendFailure,
         numbers: Vec<u64>,
     },
     /// The application received records, in this order.
@@ -72,6 +74,27 @@ pub enum ActorEvent {
     Problem(String),
     /// The client was removed, after it stopped or was killed.
     Gone,
+}
+
+/// Why a producer has given up on records.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum SendFailure {
+    /// The error of a client in this process.
+    Client(ClientError),
+    /// The message of a program that runs elsewhere.
+    Reported(String),
+    /// The producer has ended without a result.
+    Abandoned,
+}
+
+impl fmt::Display for SendFailure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Client(error) => error.fmt(f),
+            Self::Reported(message) => f.write_str(message),
+            Self::Abandoned => f.write_str("its process ended before it had a result"),
+        }
+    }
 }
 
 /// A step of a transactional producer.
@@ -122,7 +145,7 @@ pub fn producer_event(
             ActorEvent::Acknowledged { topic, partition, base_offset, numbers: numbers(records) }
         }
         ProducerEvent::Failed { topic, partition, error, records } => {
-            ActorEvent::Failed { topic, partition, error: error.to_string(), numbers: numbers(records) }
+            ActorEvent::Failed { topic, partition, error: SendFailure::Client(error), numbers: numbers(records) }
         }
         ProducerEvent::Transaction { call, result } => handle_result(call, result),
         ProducerEvent::Progress(progress) => ActorEvent::Sending(progress),

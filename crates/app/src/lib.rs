@@ -6,6 +6,8 @@
 //! Observers see an application as one *actor*, with [`ActorEvent`]s and an [`ActorState`]. A client that it opens
 //! through [`Clients`] is an actor of its own.
 
+#![warn(missing_docs)]
+
 mod application;
 mod clients;
 mod event;
@@ -16,7 +18,7 @@ mod state;
 
 pub use application::{Application, Output, Signal};
 pub use clients::{ClientId, ClientOutput, Clients};
-pub use event::{ActionId, ActorEvent, TransactionStep, consumer_event, producer_event};
+pub use event::{ActionId, ActorEvent, SendFailure, TransactionStep, consumer_event, producer_event};
 pub use files::LocalFiles;
 pub use host::{Clock, Context, Environment, Host, LogDirectories};
 pub use http::{HttpRequest, HttpResponse, RequestId};

@@ -1,5 +1,7 @@
 //! A node of the cluster. It consists of a controller and a broker, both state machines.
 
+#![warn(missing_docs)]
+
 mod api;
 mod boot;
 mod broker;

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use shore_base::Instant;
-use shore_sim::search::shrink;
+use shore_explore::search::shrink;
 
 use crate::cluster::Cluster;
 use crate::report::RunReport;

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use js_sys::Uint8Array;
 use shore_base::{ConnId, Duration, NodeId, Random, WallTime};
 use shore_broker::Role;
-use shore_sim::recording::Setup;
+use shore_history::recording::Setup;
 use shore_sim::rest::{HttpRequest, HttpResponse};
 use shore_sim::snapshot::NodeState;
 use shore_sim::{Action, LinkAction, ParseActionError, Ticket, World, WorldOutput};

@@ -1,7 +1,7 @@
 //! The parts of `explore` that are in the core. `js/src/explore` has the rest.
 
 use serde::Serialize;
-use shore_sim::search;
+use shore_explore::search;
 use tsify::{Ts, Tsify};
 use wasm_bindgen::prelude::*;
 

@@ -4,9 +4,9 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 use shore_base::{Duration, Instant, Uuid, WallTime};
+use shore_history::recording::Setup;
+use shore_history::timeline::Watcher;
 use shore_sim::layout::{Layout, base_config, fixed_node_configs, on_localhost};
-use shore_sim::recording::Setup;
-use shore_sim::timeline::Watcher;
 use shore_sim::{Action, Event, EventKind, World};
 
 use crate::goal::{ClusterState, Goal, History, all_hold};

@@ -161,8 +161,8 @@ pub enum EventKind {
 pub(crate) struct EventRecorder {
     events: Option<Vec<Event>>,
     next: u64,
-    /// The number of `events` that the ledger has entered.
-    entered: usize,
+    /// The number of `events` that the observer has seen.
+    observed: usize,
     /// The event that is being handled.
     pub cause: Option<EventId>,
 }
@@ -174,7 +174,7 @@ impl EventRecorder {
 
     pub fn unsubscribe(&mut self) {
         self.events = None;
-        self.entered = 0;
+        self.observed = 0;
         self.cause = None;
     }
 
@@ -191,9 +191,9 @@ impl EventRecorder {
         Some(id)
     }
 
-    /// Marks all events as entered in the ledger. Returns the index of the first one that was not.
-    pub fn mark_entered(&mut self) -> usize {
-        core::mem::replace(&mut self.entered, self.events.as_ref().map_or(0, Vec::len))
+    /// Marks all events as observed. Returns the index of the first one that was not.
+    pub fn mark_observed(&mut self) -> usize {
+        core::mem::replace(&mut self.observed, self.events.as_ref().map_or(0, Vec::len))
     }
 
     pub fn since(&self, index: usize) -> &[Event] {
@@ -201,7 +201,7 @@ impl EventRecorder {
     }
 
     pub fn take(&mut self) -> Vec<Event> {
-        self.entered = 0;
+        self.observed = 0;
         self.events.as_mut().map(core::mem::take).unwrap_or_default()
     }
 }

@@ -3,6 +3,8 @@
 //! Every host drives a world: tests run it as fast as possible, the page at the speed that the visitor chose, and
 //! `shore serve` and the npm package in real time with real connections.
 
+#![warn(missing_docs)]
+
 mod action;
 mod actor;
 mod apps;
@@ -11,22 +13,18 @@ pub mod disk;
 mod drift;
 pub mod event;
 pub mod layout;
-pub mod ledger;
 mod links;
 mod node;
+mod observer;
 pub mod pace;
 mod queue;
-pub mod recording;
 pub mod remote;
 mod rules;
 mod script;
-mod sealed;
-pub mod search;
 pub mod snapshot;
 mod spread;
 mod start;
 pub mod testing;
-pub mod timeline;
 mod trace;
 mod world;
 
@@ -46,10 +44,10 @@ pub use disk::{Disk, DiskFault, DiskModel};
 pub use drift::NodeClock;
 pub use event::{Event, EventId, EventKind};
 pub use node::RACK_CONFIG;
+pub use observer::Observer;
 pub use rules::{HOST_CLIENT_ID, RuleState};
 pub use script::{ScriptError, ScriptLine, format_script, parse_script};
-pub use sealed::SealedCluster;
-pub use shore_app::{ActionId, ActorEvent, Clock, Rate, TransactionStep};
+pub use shore_app::{ActionId, ActorEvent, Clock, Rate, SendFailure, TransactionStep};
 pub use shore_client::{Acks, AnyClient, Assignor, Isolation, key_hash};
 pub use shore_tools::{rest, shell};
 pub use shore_wire::compress::Codec;

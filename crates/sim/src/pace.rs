@@ -20,7 +20,7 @@ pub struct Pace {
 
 /// The real time since the last step.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Step {
+pub struct Elapsed {
     /// The part by which the virtual clock advances.
     pub passed: Duration,
     /// The part that is skipped, because the host was frozen.
@@ -32,7 +32,7 @@ impl Pace {
         Self { last_micros: now_micros, planned_sleep: Duration::ZERO }
     }
 
-    pub fn step(&mut self, now_micros: u64) -> Step {
+    pub fn step(&mut self, now_micros: u64) -> Elapsed {
         let step = self.peek(now_micros);
         self.last_micros = now_micros;
         self.planned_sleep = Duration::ZERO;
@@ -40,10 +40,10 @@ impl Pace {
     }
 
     /// Returns what [`Pace::step`] would return.
-    pub fn peek(&self, now_micros: u64) -> Step {
+    pub fn peek(&self, now_micros: u64) -> Elapsed {
         let elapsed = Duration::from_micros(now_micros.saturating_sub(self.last_micros));
         let passed = elapsed.min(self.planned_sleep + MAX_DELAY);
-        Step { passed, skipped: elapsed - passed }
+        Elapsed { passed, skipped: elapsed - passed }
     }
 
     /// Plans a sleep until something is due in `wait`. Returns how long to sleep.
@@ -57,8 +57,8 @@ impl Pace {
 mod tests {
     use super::*;
 
-    const fn millis(passed: u64, skipped: u64) -> Step {
-        Step { passed: Duration::from_millis(passed), skipped: Duration::from_millis(skipped) }
+    const fn millis(passed: u64, skipped: u64) -> Elapsed {
+        Elapsed { passed: Duration::from_millis(passed), skipped: Duration::from_millis(skipped) }
     }
 
     #[test]

@@ -5,8 +5,10 @@
 //! - [`shell`] is the shell of the page's terminals.
 //! - [`rest`] is a REST proxy with the API that `@upstash/kafka` calls.
 //!
-//! The shell and the proxy implement [`shore_app::Application`]. A process runs in the shell, or directly in a host that
-//! opens its connections: see [`ClientOutput`].
+//! The shell and the proxy implement [`shore_app::Application`]. A process runs in the shell, or directly in a host
+//! that opens its connections: see [`ClientOutput`].
+
+#![warn(missing_docs)]
 
 mod admin;
 mod failure;

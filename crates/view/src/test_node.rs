@@ -2,6 +2,7 @@
 
 use shore_base::{NodeId, Uuid};
 use shore_broker::{Durability, NodeConfig};
+use shore_ledger::WithLedger;
 use shore_sim::{Disk, DiskModel, World};
 
 pub const NODE: NodeId = NodeId(1);

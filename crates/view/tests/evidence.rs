@@ -1,9 +1,10 @@
 //! What the page says about lost, duplicated and compacted records, for clusters that are driven by scripts.
 
 use shore_base::{Duration, NodeId, Uuid};
+use shore_history::timeline::{Input, Timeline};
+use shore_ledger::WithLedger;
 use shore_sim::layout::{Layout, base_config, fixed_node_configs, on_localhost};
 use shore_sim::shell::LineKind;
-use shore_sim::timeline::{Input, Timeline};
 use shore_sim::{Action, Disk, DiskModel, TerminalAction, World};
 use shore_view::capture::exchanges::SentExchanges;
 use shore_view::capture::records::RecoveredLogs;

@@ -12,11 +12,12 @@ use std::rc::Rc;
 
 use shore_base::{Duration, Instant, NodeId, WallTime};
 use shore_broker::{CONTROLLERS, Durability, NodeConfig};
+use shore_explore::SealedCluster;
+use shore_history::recording::Setup;
 use shore_log::storage::{StoreCall, StoreReply};
 use shore_sim::layout::{Layout, StoredNode, base_config, first_metadata_range, quorum_state_file};
 use shore_sim::pace::Pace;
-use shore_sim::recording::Setup;
-use shore_sim::{Action, Disk, SealedCluster, Ticket, World, WorldOutput};
+use shore_sim::{Action, Disk, Ticket, World, WorldOutput};
 
 use crate::browser::{entropy, now_micros};
 use crate::store::Store;

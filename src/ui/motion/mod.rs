@@ -11,7 +11,7 @@ use std::rc::Rc;
 use gloo::events::{EventListener, EventListenerOptions};
 use gloo::render::{AnimationFrame, request_animation_frame};
 use gloo::utils::window;
-use shore_sim::ledger::HUES;
+use shore_ledger::HUES;
 use shore_view::message::{Clock, Delta, Exchange, KeyHues, Partition, TopicChange};
 use shore_view::state::RequestKind;
 use shore_view::text;

@@ -1,8 +1,8 @@
 //! Executes the page's commands.
 
 use shore_base::Instant;
+use shore_history::timeline::{Input, Timeline};
 use shore_lesson::goal::Condition;
-use shore_sim::timeline::{Input, Timeline};
 use shore_sim::{Action, ActionId, ClockAction, Disk, ParseActionError, TerminalAction};
 use shore_view::message::Command;
 use shore_view::text;

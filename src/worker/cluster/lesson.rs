@@ -3,10 +3,10 @@
 use std::rc::Rc;
 
 use shore_base::Duration;
+use shore_history::recording::{Recording, VERSION};
+use shore_history::timeline::Input;
 use shore_lesson::{Lesson, Play, Solver};
 use shore_sim::Speed;
-use shore_sim::recording::{Recording, VERSION};
-use shore_sim::timeline::Input;
 use shore_view::message::{FromWorker, LessonProgress};
 use shore_web::browser::entropy;
 

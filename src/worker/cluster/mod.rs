@@ -20,11 +20,11 @@ use std::rc::Rc;
 use cap::Cap;
 use gloo::timers::future::TimeoutFuture;
 use shore_base::{Duration, Instant, WallTime};
+use shore_history::recording::{Recording, Setup};
+use shore_history::timeline::{Input, Position, Timeline};
 use shore_lesson::goal::Condition;
 use shore_sim::layout::Layout;
 use shore_sim::pace::Pace;
-use shore_sim::recording::{Recording, Setup};
-use shore_sim::timeline::{Input, Position, Timeline};
 use shore_sim::{Action, ActionId, ActorEvent, ClockAction, Event, EventKind, Speed, World};
 use shore_view::capture::history::{EventMarks, throughput};
 use shore_view::capture::records::RecoveredLogs;
@@ -460,7 +460,7 @@ impl Inner {
         let branch = self.timeline.branch_number();
         let begin = timeline.beginning();
         let end = timeline.end().at;
-        let summary = |branch: shore_sim::timeline::BranchSummary| Branch {
+        let summary = |branch: shore_history::timeline::BranchSummary| Branch {
             number: branch.number,
             parent: branch.forked_from.map(|(branch, at)| (branch, at.as_micros())),
             end_micros: branch.end.as_micros(),

@@ -6,9 +6,9 @@
 
 use js_sys::Uint8Array;
 use shore_base::{Duration, Instant};
+use shore_history::timeline::Input;
 use shore_sim::remote::{Arrival, Message, ProgramId, Reports};
-use shore_sim::timeline::Input;
-use shore_sim::{Action, ActorEvent, Event, EventKind};
+use shore_sim::{Action, Event, EventKind};
 use shore_web::browser::now_micros;
 use wasm_bindgen::prelude::*;
 use web_sys::{MessageEvent, MessagePort};

@@ -1,6 +1,6 @@
 //! Replays a shared run as fast as possible, while the page shows its progress.
 
-use shore_sim::recording::{Recording, VERSION};
+use shore_history::recording::{Recording, VERSION};
 use shore_sim::{Action, ClockAction};
 use shore_view::message::Command;
 use shore_view::text;

@@ -1,7 +1,7 @@
 //! Handles a full store.
 
+use shore_history::timeline::Input;
 use shore_log::storage::StoreError;
-use shore_sim::timeline::Input;
 use shore_sim::{Action, DiskFault, NodeAction};
 use shore_view::message::FromWorker;
 use shore_web::browser::now_micros;

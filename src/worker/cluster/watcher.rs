@@ -1,7 +1,7 @@
 //! The page's timeline watcher.
 
+use shore_history::timeline::{Input, Watcher};
 use shore_lesson::Progress;
-use shore_sim::timeline::{Input, Watcher};
 use shore_sim::{Event, World};
 use shore_view::capture::Observer;
 

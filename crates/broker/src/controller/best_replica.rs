@@ -14,11 +14,11 @@ pub(super) struct Candidate<'a> {
     pub is_live: bool,
     /// The broker has a new disk, so the replica has no records.
     pub is_replaced: bool,
-    pub report: Report<'a>,
+    pub report: LogEndReport<'a>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Report<'a> {
+pub(super) enum LogEndReport<'a> {
     Known(&'a LogEnd),
     /// The broker runs, and will report when it has opened the log.
     Pending,
@@ -30,17 +30,17 @@ pub(super) enum Report<'a> {
 /// unclean election does not wait for better replicas, so it passes `can_wait = false`.
 pub(super) fn best_replica(candidates: &[Candidate<'_>], last_leader: i32, can_wait: bool) -> Option<i32> {
     let baseline = baseline(candidates, last_leader)?;
-    if candidates.len() == 1 || baseline.report == Report::Unavailable {
+    if candidates.len() == 1 || baseline.report == LogEndReport::Unavailable {
         return Some(baseline.broker);
     }
     // The last leader cannot show that the running replicas are complete if it has lost records itself.
     let has_lost_records =
-        baseline.broker != last_leader || matches!(baseline.report, Report::Known(end) if end.is_incomplete);
-    let is_down = |candidate: &Candidate<'_>| !candidate.is_live && candidate.report == Report::Unavailable;
+        baseline.broker != last_leader || matches!(baseline.report, LogEndReport::Known(end) if end.is_incomplete);
+    let is_down = |candidate: &Candidate<'_>| !candidate.is_live && candidate.report == LogEndReport::Unavailable;
     if can_wait && has_lost_records && candidates.iter().any(|candidate| is_down(candidate) && !candidate.is_replaced) {
         return None;
     }
-    let is_pending = |candidate: &Candidate<'_>| candidate.report == Report::Pending;
+    let is_pending = |candidate: &Candidate<'_>| candidate.report == LogEndReport::Pending;
     let best = longest_log(candidates, last_leader).filter(|best| best.is_live && !candidates.iter().any(is_pending));
     best.or((!can_wait).then_some(baseline)).map(|candidate| candidate.broker)
 }
@@ -61,8 +61,8 @@ fn baseline<'a>(candidates: &'a [Candidate<'a>], last_leader: i32) -> Option<&'a
 /// not count.
 fn longest_log<'a>(candidates: &'a [Candidate<'a>], last_leader: i32) -> Option<&'a Candidate<'a>> {
     let reported = candidates.iter().enumerate().filter_map(|(index, candidate)| match candidate.report {
-        Report::Known(end) => Some((index, end)),
-        Report::Pending | Report::Unavailable => None,
+        LogEndReport::Known(end) => Some((index, end)),
+        LogEndReport::Pending | LogEndReport::Unavailable => None,
     });
     let last_leader_end = reported.clone().find(|&(index, _)| candidates[index].broker == last_leader);
     let reported = reported.filter(|(_, end)| last_leader_end.is_none_or(|(_, last)| !end.diverges_from(last)));
@@ -98,9 +98,9 @@ mod tests {
     /// Parses a log end, `pending`, `kafka` or `down`, followed by any of `fenced` and `replaced`.
     fn candidate<'a>(broker: i32, text: &str, end: Option<&'a LogEnd>) -> Candidate<'a> {
         let report = match end {
-            Some(end) => Report::Known(end),
-            None if text.starts_with("pending") => Report::Pending,
-            None => Report::Unavailable,
+            Some(end) => LogEndReport::Known(end),
+            None if text.starts_with("pending") => LogEndReport::Pending,
+            None => LogEndReport::Unavailable,
         };
         let is_live = !text.starts_with("down") && !text.contains("fenced");
         Candidate { broker, is_live, is_replaced: text.contains("replaced"), report }

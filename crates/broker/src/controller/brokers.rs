@@ -14,7 +14,7 @@ use shore_wire::records::metadata::{
 };
 
 use super::batches::check_size;
-use super::best_replica::{Candidate, Report, best_replica};
+use super::best_replica::{Candidate, LogEndReport, best_replica};
 use super::partition_change::{Election, PartitionChange};
 use super::{Controller, STORAGE_ERROR};
 use crate::features::METADATA_VERSION;
@@ -359,12 +359,14 @@ impl Controller {
     }
 
     /// Returns a broker's report on its replica of a leaderless partition.
-    fn report_of(&self, broker: i32, partition: &PartitionRecord) -> Report<'_> {
+    fn report_of(&self, broker: i32, partition: &PartitionRecord) -> LogEndReport<'_> {
         let session =
             self.sessions.get(&broker).filter(|session| self.now < session.last_contact + self.session_timeout);
-        let Some(ends) = session.and_then(|session| session.log_ends.as_ref()) else { return Report::Unavailable };
+        let Some(ends) = session.and_then(|session| session.log_ends.as_ref()) else {
+            return LogEndReport::Unavailable;
+        };
         let end = ends.get(&PartitionId { topic: partition.topic_id, partition: partition.partition });
-        end.filter(|end| end.leader_epoch == partition.leader_epoch).map_or(Report::Pending, Report::Known)
+        end.filter(|end| end.leader_epoch == partition.leader_epoch).map_or(LogEndReport::Pending, LogEndReport::Known)
     }
 
     pub(super) fn next_expiry(&self) -> Option<Instant> {

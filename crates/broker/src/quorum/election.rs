@@ -124,7 +124,7 @@ impl Quorum {
         if self.is_voter() { self.now + self.election_timeout() } else { Instant::MAX }
     }
 
-    fn enter(&mut self, election: Election, state: State) {
+    fn transition_to(&mut self, election: Election, state: State) {
         let was_leader = self.is_leader();
         self.election = election;
         self.state = state;
@@ -149,19 +149,22 @@ impl Quorum {
             _ => self.next_election(),
         };
         let voted = self.election.voted.filter(|_| epoch == self.election.epoch);
-        self.enter(Election { epoch, leader: None, voted }, State::Unattached { until });
+        self.transition_to(Election { epoch, leader: None, voted }, State::Unattached { until });
     }
 
     fn become_follower(&mut self, epoch: i32, leader: i32) {
         let voted = self.election.voted.filter(|_| epoch == self.election.epoch);
         let until = self.fetch_deadline();
-        self.enter(Election { epoch, leader: Some(leader), voted }, State::Follower { until, has_fetched: false });
+        self.transition_to(
+            Election { epoch, leader: Some(leader), voted },
+            State::Follower { until, has_fetched: false },
+        );
     }
 
     /// Starts a pre-vote.
     pub(super) fn become_prospective(&mut self) {
         let votes = self.initial_votes();
-        self.enter(self.election, State::Prospective(votes));
+        self.transition_to(self.election, State::Prospective(votes));
         self.count_votes();
     }
 
@@ -169,14 +172,14 @@ impl Quorum {
         let Some(epoch) = self.election.epoch.checked_add(1) else { return };
         let election = Election { epoch, leader: None, voted: Some(self.id()) };
         let votes = self.initial_votes();
-        self.enter(election, State::Candidate(votes));
+        self.transition_to(election, State::Candidate(votes));
         self.count_votes();
     }
 
     fn become_leader(&mut self, granted: &[i32]) {
         let leader = Leader::new(self.log.end_offset(), self.now + self.check_quorum_interval());
         self.replicas.clear();
-        self.enter(Election { leader: Some(self.id()), voted: None, ..self.election }, State::Leader(leader));
+        self.transition_to(Election { leader: Some(self.id()), voted: None, ..self.election }, State::Leader(leader));
         self.begin_epoch(granted);
     }
 
@@ -184,7 +187,7 @@ impl Quorum {
     pub fn resign(&mut self) {
         if self.is_leader() && self.other_voters().next().is_some() {
             let until = self.next_election();
-            self.enter(self.election, State::Resigned { until });
+            self.transition_to(self.election, State::Resigned { until });
         }
     }
 

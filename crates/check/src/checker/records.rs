@@ -1,8 +1,11 @@
 //! Invariants about records, from what producers and consumers observe.
 
 use bytes::Bytes;
+use shore_client::ClientError;
 use shore_client::{Isolation, OffsetReset};
+use shore_sim::SendFailure;
 use shore_sim::{ActorEvent, ActorId, ClientSpec};
+use shore_wire::error::ErrorCode;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::BrokenInvariant;
@@ -52,6 +55,8 @@ struct Member {
     assigned: BTreeSet<TopicAndPartition>,
 }
 
+const DELIVERY_TIMEOUT: ClientError = ClientError::Timeout("delivery.timeout.ms");
+
 impl RecordChecker {
     pub fn add_spec(&mut self, spec: &ClientSpec) {
         match spec {
@@ -85,13 +90,14 @@ impl RecordChecker {
                 return self.check_acknowledged(topics, actor, &(topic.clone(), *partition), *base_offset, numbers);
             }
             ActorEvent::Failed { topic, partition, error, numbers } => {
+                let SendFailure::Client(error) = error else { unreachable!("the workloads have no programs") };
                 self.on_failed(actor, numbers);
                 // A transactional producer cannot send the batch again with a new epoch. It aborts, and its unsent
                 // batches for other partitions fail with the same error.
                 let at = (topic.clone(), *partition);
                 let has_lost_sequence = self.lost_sequences.iter().any(|(lost, _)| lost == topic);
-                let is_lost = has_lost_sequence && error.contains("OUT_OF_ORDER_SEQUENCE_NUMBER");
-                if is_lost || (self.overtaken_first_batches.contains(&at) && error.contains("delivery.timeout.ms")) {
+                let is_lost = has_lost_sequence && error.code() == Some(ErrorCode::OutOfOrderSequenceNumber);
+                if is_lost || (self.overtaken_first_batches.contains(&at) && *error == DELIVERY_TIMEOUT) {
                     return Vec::new();
                 }
                 return self.check_failure(topics, actor, topic, error).into_iter().collect();
@@ -148,26 +154,31 @@ impl RecordChecker {
     }
 
     /// Producers retry their requests until they succeed, unless that is impossible.
-    fn check_failure(&self, topics: &Topics, actor: ActorId, topic: &str, error: &str) -> Option<BrokenInvariant> {
-        const NON_RETRIABLE: [&str; 9] = [
-            "UNSUPPORTED_COMPRESSION_TYPE",
-            "MESSAGE_TOO_LARGE",
-            "INVALID_PRODUCER_EPOCH",
-            "PRODUCER_FENCED",
-            "the transaction was aborted",
-            "UNKNOWN_MEMBER_ID",
-            "ILLEGAL_GENERATION",
-            "INVALID_TXN_STATE",
-            // An old client's request version lacks a required field.
-            "is not representable in version",
+    fn check_failure(
+        &self,
+        topics: &Topics,
+        actor: ActorId,
+        topic: &str,
+        error: &ClientError,
+    ) -> Option<BrokenInvariant> {
+        const NON_RETRIABLE: [ClientError; 8] = [
+            ClientError::Broker(ErrorCode::UnsupportedCompressionType),
+            ClientError::Broker(ErrorCode::MessageTooLarge),
+            ClientError::Broker(ErrorCode::InvalidProducerEpoch),
+            ClientError::Broker(ErrorCode::ProducerFenced),
+            ClientError::Aborted,
+            ClientError::Broker(ErrorCode::UnknownMemberId),
+            ClientError::Broker(ErrorCode::IllegalGeneration),
+            ClientError::Broker(ErrorCode::InvalidTxnState),
         ];
+        // An old client's request version can lack a required field.
+        let lacks_field = matches!(error, ClientError::BadRequest(reason) if reason.contains("is not representable"));
         let changes = topics.changes(topic);
         let is_non_retriable =
-            changes.deleted || changes.has_size_limit || NON_RETRIABLE.iter().any(|pattern| error.contains(pattern));
+            changes.deleted || changes.has_size_limit || lacks_field || NON_RETRIABLE.contains(error);
         // Like Java's producer, ours retries a rejected sequence number until its timeout if a later batch was
         // acknowledged.
-        let is_stuck =
-            error.contains("delivery.timeout.ms") && self.lost_sequences.iter().any(|(lost, _)| lost == topic);
+        let is_stuck = *error == DELIVERY_TIMEOUT && self.lost_sequences.iter().any(|(lost, _)| lost == topic);
         (!is_non_retriable && !is_stuck).then(|| {
             let details = format!("{} gave up on records for {topic}: {error}", self.name(actor));
             ("producers give up only if they must", details)

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
+use shore_ledger::WithLedger;
+use shore_ledger::{Ledger, Outcome, Preview, RecordId};
 use shore_sim::World;
-use shore_sim::ledger::{Ledger, Outcome, Preview, RecordId};
 use shore_wire::compress::MAX_DECOMPRESSED;
 
 use crate::counts::Counts;
@@ -38,8 +39,8 @@ pub(super) fn compare(world: &World, topics: &[&str], checker: &Counts) -> Resul
         let entries = copies.iter().filter_map(|(&id, count)| Some((ledger.records().get(id)?, count)));
         let mut wrong =
             entries.filter(|(entry, count)| (entry.outcome() == Outcome::Duplicated) != is_duplicated(count));
-        let steps = wrong.find_map(|(entry, _)| Some(&entry.details.as_ref()?.steps));
-        return Err(format!("the ledger has {} duplicates instead of {duplicated}: {steps:?}", in_topics.duplicated));
+        let events = wrong.find_map(|(entry, _)| Some(&entry.details.as_ref()?.events));
+        return Err(format!("the ledger has {} duplicates instead of {duplicated}: {events:?}", in_topics.duplicated));
     }
     match copies.keys().find(|&&id| ledger.records().get(id).is_some_and(|entry| entry.outcome().is_lost())) {
         Some(id) => Err(format!("the ledger calls {id:?} lost, but a log has it")),

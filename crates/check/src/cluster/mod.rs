@@ -16,6 +16,7 @@ use core::time::Duration;
 use shore_base::{Instant, NodeId, Uuid};
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::view::{LogView, NodeView, PartitionView, TopicView};
+use shore_ledger::WithLedger;
 use shore_sim::snapshot::NodeState;
 use shore_sim::{Action, Disk, DiskModel, Event, EventKind, FaultAction, World};
 use shore_sim::{LinkAction, LinkEnd, NodeAction, Speed};

@@ -8,7 +8,7 @@ use std::ops::Range;
 use core::time::Duration;
 use shore_base::{NodeId, Random};
 use shore_broker::Durability;
-use shore_sim::search::draw_faults;
+use shore_explore::search::draw_faults;
 use shore_sim::{Action, AdminAction, LinkAction, LinkEnd, NodeAction, Speed};
 
 use super::requests::Request;

@@ -16,7 +16,7 @@ use std::cmp::Ordering;
 use std::fmt;
 
 use shore_base::{Duration, Instant};
-use shore_sim::timeline::CHECK_INTERVAL;
+use shore_history::timeline::CHECK_INTERVAL;
 use shore_sim::{Event, World};
 
 pub use self::facts::{FACTS, Fact, fact_docs};

@@ -8,8 +8,9 @@ use shore_base::NodeId;
 use shore_broker::NodeView;
 use shore_broker::group::GroupView;
 use shore_broker::view::{LogView, PartitionView, TopicView};
+use shore_ledger::WithLedger;
+use shore_ledger::{Ledger, RecordEntry};
 use shore_sim::World;
-use shore_sim::ledger::{Ledger, RecordEntry};
 use shore_sim::snapshot::{ActorSnapshot, NodeSnapshot};
 use shore_wire::compress::MAX_DECOMPRESSED;
 

@@ -3,8 +3,8 @@
 use std::rc::Rc;
 
 use shore_base::Duration;
+use shore_history::timeline::Input;
 use shore_lesson::{Lesson, ProgressReport};
-use shore_sim::timeline::Input;
 
 use crate::player::{solve, start};
 

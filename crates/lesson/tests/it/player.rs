@@ -6,8 +6,8 @@ use std::path::Path;
 use std::rc::Rc;
 
 use shore_base::{Duration, WallTime};
+use shore_history::timeline::{CHECK_INTERVAL, Input, Timeline};
 use shore_lesson::{Course, Lesson, Play, Progress, ProgressReport, Solver};
-use shore_sim::timeline::{CHECK_INTERVAL, Input, Timeline};
 use shore_sim::{Action, ClockAction};
 
 /// The longest real time between the last action of a task and its end.

@@ -9,9 +9,9 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use shore_base::{Duration, Random};
+use shore_history::timeline::{CHECK_INTERVAL, Input, Timeline};
 use shore_lesson::{Control, Entry, Lesson, Progress, TaskText};
 use shore_sim::snapshot::{ActorState, NodeState};
-use shore_sim::timeline::{CHECK_INTERVAL, Input, Timeline};
 use shore_sim::{Action, ClientSpec};
 
 use crate::course::check_all;

@@ -117,7 +117,7 @@ impl World {
 
     /// The node with the newest metadata.
     pub(crate) fn newest_view(&self) -> Option<NodeView> {
-        let views = self.nodes.values().filter_map(NodeSlot::node).map(|node| node.view());
+        let views = self.running_nodes().map(|node| node.view());
         let ready = views.filter(|view| view.is_ready);
         ready.max_by_key(|view| (!view.topics.is_empty(), view.controller.high_watermark))
     }

@@ -96,7 +96,8 @@ impl World {
         Ok(())
     }
 
-    /// The ends from which `isolate` cuts off this one: the nodes, or for a built-in actor those that it can use HTTP with.
+    /// The ends from which `isolate` cuts off this one: the nodes, or for a built-in actor those that it can use HTTP
+    /// with.
     fn isolated_from(&self, end: Endpoint) -> Vec<Endpoint> {
         let mut others: Vec<Endpoint> =
             if is_built_in(end) { self.client_endpoints().collect() } else { self.node_endpoints().collect() };

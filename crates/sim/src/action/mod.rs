@@ -191,7 +191,7 @@ impl World {
         self.recorder.cause = cause.or(outer_cause);
         let result = self.perform(action);
         self.recorder.cause = outer_cause;
-        self.update_ledger();
+        self.update_observer();
         result
     }
 

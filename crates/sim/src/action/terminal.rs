@@ -43,7 +43,7 @@ impl World {
     /// Returns the completions for the last word of `line`.
     pub fn complete(&self, terminal: u32, line: &str) -> Completion {
         let topics = self.newest_view().into_iter().flat_map(|view| view.topics).map(|topic| topic.name.to_string());
-        let groups = self.nodes.keys().filter_map(|&id| self.node(id)).flat_map(|node| node.groups());
+        let groups = self.running_nodes().flat_map(|node| node.groups());
         let names = Names { topics: topics.collect(), groups: groups.map(|group| group.group.to_string()).collect() };
         self.shell().complete(terminal, line, &names, &self.app_host())
     }

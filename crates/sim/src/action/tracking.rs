@@ -12,7 +12,7 @@ use shore_client::TopicPartition;
 use super::{Action, AdminAction, ClientAction, NodeAction};
 use crate::actor::ActorId;
 use crate::apps::consumer::ConsumerApp;
-use crate::node::{Lifecycle, NodeSlot};
+use crate::node::Lifecycle;
 use crate::world::World;
 
 /// After this time an action counts as failed, so that the next one can remove the cause.
@@ -124,9 +124,7 @@ impl World {
 
     /// A client would wait until its timeout for a partition that does not exist.
     fn check_partition(&self, action: &Action) -> Result<(), String> {
-        let knows = |topic: &str, partition| {
-            self.nodes.values().filter_map(NodeSlot::node).any(|node| node.knows_partition(topic, partition))
-        };
+        let knows = |topic: &str, partition| self.running_nodes().any(|node| node.knows_partition(topic, partition));
         let (topic, partition) = match action {
             Action::Admin(AdminAction::DeleteRecords { topic, partition, .. }) => (topic, *partition),
             // A record can create its topic.
@@ -141,7 +139,7 @@ impl World {
         match condition {
             Condition::Reported(_) => Some("the cluster has not responded".to_owned()),
             Condition::Moved(at, replicas) => {
-                let nodes = self.nodes.values().filter_map(NodeSlot::node);
+                let nodes = self.running_nodes();
                 let records = nodes.filter_map(|node| node.partition(&at.topic, at.partition));
                 let newest = records.max_by_key(|record| record.partition_epoch);
                 let has_moved =

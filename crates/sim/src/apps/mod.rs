@@ -9,7 +9,7 @@ pub(crate) mod producer;
 pub(crate) mod program;
 mod spec;
 #[cfg(test)]
-pub(crate) mod tests;
+mod tests;
 pub(crate) mod transactions;
 
 use std::any::Any;

@@ -8,7 +8,7 @@ use crate::disk::{Disk, DiskModel};
 use crate::event::EventKind;
 use crate::{Action, AdminAction, ClientAction, World};
 
-pub(crate) fn orders() -> World {
+fn orders() -> World {
     let mut world = World::new(7);
     let config = NodeConfig {
         node_id: NodeId(1),

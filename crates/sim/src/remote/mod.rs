@@ -9,8 +9,6 @@
 
 mod codec;
 mod proxy;
-#[cfg(test)]
-mod tests;
 mod uplink;
 
 use bytes::Bytes;
@@ -60,7 +58,7 @@ pub enum Arrival {
 pub type Reports = Vec<(u32, Report)>;
 
 /// The maximum number of reports in one reply. It limits the cluster's work per tick.
-const MAX_REPORTS: usize = 256;
+pub const MAX_REPORTS: usize = 256;
 /// The maximum number of offsets in a [`Report::Consumed`].
 const MAX_RECORDS: usize = 1_000;
 

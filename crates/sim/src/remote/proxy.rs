@@ -1,7 +1,7 @@
 //! The cluster's side: proxies, which are actors that replay the reports of a program's clients.
 
 use bytes::{BufMut, Bytes};
-use shore_app::{ActorEvent, ActorState, PartitionSnapshot, Rate};
+use shore_app::{ActorEvent, ActorState, PartitionSnapshot, Rate, SendFailure};
 use shore_base::{ConnId, NodeId};
 use shore_client::{Acks, Input, SendId, SendProgress, TopicPartition};
 use shore_tools::rest::HttpRequest;
@@ -12,8 +12,7 @@ use super::{
 };
 use crate::actor::{ActorId, Body};
 use crate::event::EventKind;
-use crate::links::{Client, Endpoint};
-use crate::node::NodeSlot;
+use crate::links::Endpoint;
 use crate::world::{Sender, World};
 
 /// Limits for one program, and for each of its clients. They keep the stage small enough to draw.
@@ -76,7 +75,7 @@ impl World {
                 }
                 (None, _) => return Err("a client of the program has crashed".into()),
             }
-            self.update_ledger();
+            self.update_observer();
         }
         Ok(())
     }
@@ -84,9 +83,7 @@ impl World {
     /// Removes unknown partitions from a report. The page draws every reported partition, and a program could forge
     /// them.
     fn without_unknown_partitions(&self, mut report: Report) -> Option<Report> {
-        let exists = |topic: &str, partition| {
-            self.nodes.values().filter_map(NodeSlot::node).any(|node| node.knows_partition(topic, partition))
-        };
+        let exists = |topic: &str, partition| self.running_nodes().any(|node| node.knows_partition(topic, partition));
         match &mut report {
             Report::Opened { status: Status::Consumer { partitions, .. }, .. }
             | Report::Changed { status: Status::Consumer { partitions, .. } } => {
@@ -154,16 +151,9 @@ impl World {
     }
 
     /// The name by which actions find a client of a program.
-    pub(crate) fn name_of_client(&self, program: ProgramId, client: u32) -> Option<&str> {
+    pub fn name_of_client(&self, program: ProgramId, client: u32) -> Option<&str> {
         let (id, _) = self.proxies().find(|(_, proxy)| (proxy.program, proxy.client) == (program, client))?;
         Some(&self.actors.get(id)?.name)
-    }
-
-    pub(crate) fn actor_of_connection(&self, conn: ConnId) -> Option<ActorId> {
-        match self.links.get(conn)?.client {
-            Client::Inside { endpoint: Endpoint::Actor(id), .. } => Some(id),
-            _ => None,
-        }
     }
 
     fn proxies(&self) -> impl Iterator<Item = (ActorId, &Proxy)> {
@@ -243,7 +233,12 @@ impl World {
             }
             Report::Failed { topic, partition, error, numbers } => {
                 proxy.failed += numbers.len() as u64;
-                emit(ActorEvent::Failed { topic, partition, error, numbers: unwrap_numbers(numbers) });
+                emit(ActorEvent::Failed {
+                    topic,
+                    partition,
+                    error: SendFailure::Reported(error),
+                    numbers: unwrap_numbers(numbers),
+                });
             }
             Report::Consumed { topic, partition, offsets } => {
                 proxy.finished += offsets.len() as u64;

@@ -29,7 +29,7 @@ impl World {
         AppHost {
             clock: self.clock(),
             seed: self.seed,
-            tracks_records: self.ledger.is_some() || self.uplink.is_some(),
+            tracks_records: self.observer.is_some() || self.uplink.is_some(),
             nodes: &self.nodes,
             uplink: self.uplink.as_ref(),
         }

@@ -6,6 +6,7 @@ use shore_broker::{Input, Role};
 use shore_wire::frame::Frame;
 
 use super::{World, WorldOutput};
+use crate::actor::ActorId;
 use crate::event::{Direction, EventKind};
 use crate::links::{Client, Connection, Endpoint};
 use crate::node::NodeSlot;
@@ -60,6 +61,24 @@ impl World {
             self.recorder.add(self.now, || EventKind::Closed { conn, reason: "closed by the client".into() });
             self.drive_node(connection.node, Input::Disconnected { conn });
         }
+    }
+
+    /// The actor that has opened a connection.
+    pub fn actor_of_connection(&self, conn: ConnId) -> Option<ActorId> {
+        match self.links.get(conn)?.client {
+            Client::Inside { endpoint: Endpoint::Actor(id), .. } => Some(id),
+            _ => None,
+        }
+    }
+
+    /// The node that a connection leads to.
+    pub fn node_of_connection(&self, conn: ConnId) -> Option<NodeId> {
+        Some(self.links.get(conn)?.node)
+    }
+
+    /// Whether requests on a connection still reach its node.
+    pub fn reaches_node(&self, conn: ConnId) -> bool {
+        self.links.get(conn).is_some_and(|connection| !connection.is_node_closed && !connection.dropped)
     }
 
     fn is_direct(&self, conn: ConnId) -> bool {

@@ -29,9 +29,9 @@ use crate::actor::{ActorId, Actors};
 use crate::apps::program::ProgramEvent;
 use crate::disk::Disk;
 use crate::event::{Event, EventKind, EventRecorder};
-use crate::ledger::Ledger;
 use crate::links::Links;
 use crate::node::{NodeDisk, NodeSlot};
+use crate::observer::Observer;
 use crate::queue::{Due, Pending, Queue, WakeTarget};
 use crate::remote::Uplink;
 use crate::rules::Rules;
@@ -108,7 +108,7 @@ pub struct World {
     steps: u64,
     pub(crate) outputs: VecDeque<WorldOutput>,
     pub(crate) recorder: EventRecorder,
-    pub(crate) ledger: Option<Box<Ledger>>,
+    pub(crate) observer: Option<Box<dyn Observer>>,
     pub(crate) trace: Trace,
     /// Decides which writes survive a crash.
     crashes: Random,
@@ -139,7 +139,7 @@ impl World {
             steps: 0,
             outputs: VecDeque::new(),
             recorder: EventRecorder::default(),
-            ledger: None,
+            observer: None,
             trace: Trace::new(seed),
             crashes: Random::stream(seed, "crashes"),
         };
@@ -218,7 +218,7 @@ impl World {
     }
 
     /// Advances the clock without handling the items that are due.
-    pub(crate) fn wait(&mut self, until: Instant) {
+    pub fn wait(&mut self, until: Instant) {
         self.now = self.now.max(until);
     }
 
@@ -237,6 +237,11 @@ impl World {
         }
     }
 
+    /// Whether [`Self::poll`] has something to do.
+    pub fn has_outputs(&self) -> bool {
+        !self.outputs.is_empty()
+    }
+
     /// Schedules an action.
     pub fn act_at(&mut self, at: Instant, action: Action) {
         self.queue.push(at.max(self.now), Pending::Act(action), self.recorder.cause);
@@ -248,16 +253,16 @@ impl World {
         self.observe(true);
     }
 
-    /// Also ends the ledger, which needs the events.
+    /// Also removes the observer, which needs the events.
     pub fn unsubscribe(&mut self) {
-        self.ledger = None;
+        self.observer = None;
         self.recorder.unsubscribe();
         self.observe(false);
     }
 
     /// Takes the events since the last call. Empty without a subscription.
     pub fn events(&mut self) -> Vec<Event> {
-        self.update_ledger();
+        self.update_observer();
         self.recorder.take()
     }
 
@@ -285,6 +290,11 @@ impl World {
         self.nodes.get(&node)?.node()
     }
 
+    /// All nodes that are not down.
+    pub fn running_nodes(&self) -> impl Iterator<Item = &Node> {
+        self.nodes.values().filter_map(NodeSlot::node)
+    }
+
     /// The files of all modelled disks.
     pub fn files(&self) -> impl Iterator<Item = (NodeId, &MemoryStore)> {
         self.nodes.keys().filter_map(|&node| Some((node, self.files_of(node)?)))
@@ -302,7 +312,7 @@ impl World {
     }
 
     /// The size of all files on modelled disks.
-    pub(crate) fn file_bytes(&self) -> u64 {
+    pub fn file_bytes(&self) -> u64 {
         self.files().map(|(_, files)| files.size_bytes()).sum()
     }
 
@@ -347,8 +357,7 @@ impl World {
             }
         }
         self.recorder.cause = None;
-        self.update_ledger();
-        self.sample_metrics();
+        self.finish_observed_step();
     }
 
     fn handle_pending(&mut self, pending: Pending) {

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use shore_base::NodeId;
 use shore_broker::{CONTROLLERS, Durability};
-use shore_sim::ledger::Preview;
+use shore_ledger::Preview;
+use shore_ledger::WithLedger;
 use shore_sim::testing::cluster_config;
 use shore_sim::{Disk, DiskModel, World};
 

@@ -1,10 +1,10 @@
 //! Recordings replay their runs.
 
 use shore_base::{Duration, Instant, Uuid, WallTime};
+use shore_history::recording::{Recording, Setup, VERSION};
+use shore_history::timeline::{Input, Timeline};
 use shore_sim::layout::{Layout, base_config, on_localhost};
 use shore_sim::parse_script;
-use shore_sim::recording::{Recording, Setup, VERSION};
-use shore_sim::timeline::{Input, Timeline};
 
 const SCRIPT: &str = "shore-script 1
 create-topic name=orders partitions=3 replication=3 config.min.insync.replicas=2
@@ -51,6 +51,17 @@ fn a_recording_of_another_version_plays_its_actions() {
     let states =
         |timeline: &Timeline<()>| timeline.world().snapshot().nodes.iter().map(|node| node.state).collect::<Vec<_>>();
     assert_eq!((replayed.world().now(), states(&replayed)), (original.world().now(), states(&original)));
+}
+
+#[test]
+fn a_recording_of_version_4_is_exact_unless_it_uses_http() {
+    for (line, version) in [("ls", 5), ("curl rest/topics", 4)] {
+        let mut timeline = start(&setup());
+        timeline.input(Input::Act(format!("type line=\"{line}\"").parse().unwrap())).unwrap();
+        let mut recording = Recording::new(setup(), &timeline);
+        recording.version = 4;
+        assert_eq!(Recording::decode(&recording.encode().unwrap()).unwrap().version, version, "{line}");
+    }
 }
 
 #[test]

@@ -6,6 +6,7 @@ use std::time::Duration;
 use shore_base::NodeId;
 use shore_broker::view::PartitionView;
 use shore_broker::{CONTROLLERS, Durability, Role};
+use shore_ledger::WithLedger;
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{StoreCall, StoreOp};
 use shore_sim::testing::cluster_config;

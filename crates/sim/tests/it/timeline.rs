@@ -2,8 +2,8 @@
 
 use shore_base::{Duration, Instant, Random};
 use shore_broker::{CONTROLLERS, Durability};
+use shore_history::timeline::{Input, Timeline};
 use shore_sim::testing::cluster_config;
-use shore_sim::timeline::{Input, Timeline};
 use shore_sim::{Disk, DiskModel, World};
 
 const SEEDS: u64 = 200;

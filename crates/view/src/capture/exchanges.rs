@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 use shore_base::{ConnId, Instant, NodeId, Uuid};
-use shore_sim::ledger::Ledger;
+use shore_ledger::Ledger;
 use shore_sim::{Event, EventKind, World};
 use shore_wire::api::ApiKey;
 use shore_wire::frame::{decode_request_head, response_correlation_id};
@@ -274,7 +274,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use shore_base::Duration;
-    use shore_sim::timeline::Watcher;
+    use shore_history::timeline::Watcher;
 
     use super::*;
     use crate::capture::{Observer, ledger};

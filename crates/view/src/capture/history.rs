@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_base::Instant;
-use shore_sim::ledger::Metrics;
+use shore_ledger::Metrics;
 
 use super::Observer;
 use crate::message::{EventEntry, EventMark};
@@ -70,7 +70,7 @@ fn mark(event: &EventEntry) -> Option<EventMark> {
 #[cfg(test)]
 mod tests {
     use shore_base::Duration;
-    use shore_sim::timeline::Watcher;
+    use shore_history::timeline::Watcher;
 
     use super::*;
     use crate::capture::ledger;

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_sim::ledger::Ledger;
+use shore_ledger::Ledger;
 
 use crate::message::{Batch, KeyHues, MAX_HUES, Screen};
 

@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::rc::Rc;
 
-use shore_sim::ledger::{Histogram, Metrics, Traffic};
+use shore_ledger::{Histogram, Metrics, Traffic};
 
 use crate::message::{Chart, ChartUnit, Charts, Series};
 

@@ -5,9 +5,10 @@ use std::rc::Rc;
 
 use shore_base::{Instant, NodeId};
 use shore_broker::event::Event as NodeEvent;
+use shore_history::timeline::{Input, Watcher};
+use shore_ledger::Ledger;
+use shore_ledger::WithLedger;
 use shore_sim::TransactionStep;
-use shore_sim::ledger::Ledger;
-use shore_sim::timeline::{Input, Watcher};
 use shore_sim::{Action, ActorEvent, ActorId, Event, EventKind, World};
 
 use super::Nodes;
@@ -170,11 +171,10 @@ impl Observer {
     /// A client shows its last error until its next success.
     fn track_error(&mut self, actor: ActorId, event: &ActorEvent, world: &World) {
         let error = match event {
-            ActorEvent::Failed { error, .. } | ActorEvent::CommitFailed { error } | ActorEvent::Problem(error) => {
-                Some(error)
-            }
+            ActorEvent::Failed { error, .. } => Some(error.to_string()),
+            ActorEvent::CommitFailed { error } | ActorEvent::Problem(error) => Some(error.clone()),
             ActorEvent::Transaction(TransactionStep::Failed { error, .. } | TransactionStep::Fatal { error }) => {
-                Some(error)
+                Some(error.clone())
             }
             ActorEvent::Acknowledged { .. } | ActorEvent::Assigned { .. } | ActorEvent::Consumed { .. }
                 if !self.errors.is_empty() =>
@@ -190,8 +190,8 @@ impl Observer {
         match error {
             Some(error) => {
                 let (last, count) = self.repeated_errors.entry(name.clone()).or_default();
-                *count = if last == error { *count + 1 } else { 1 };
-                last.clone_from(error);
+                *count = if *last == error { *count + 1 } else { 1 };
+                last.clone_from(&error);
                 let text = if *count > 1 { format!("{error} ({count} times)") } else { error.clone() };
                 self.errors.insert(name, text.into());
             }

@@ -3,8 +3,8 @@
 use bytes::Bytes;
 use shore_broker::node_directory;
 use shore_broker::view::{LogView, TopicConfigView};
+use shore_history::recording::Recording;
 use shore_sim::World;
-use shore_sim::recording::Recording;
 use shore_wire::batch;
 
 use super::records::{self, RecoveredLogs};

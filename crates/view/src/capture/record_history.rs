@@ -1,6 +1,6 @@
 //! The history of a record in sentences, from its producer to each consumer.
 
-use shore_sim::ledger::{Ledger, RecordId, Step};
+use shore_ledger::{Ledger, RecordEvent, RecordId};
 
 use super::Nodes;
 use super::sent::sent_record;
@@ -12,45 +12,49 @@ pub fn history(id: RecordId, ledger: &Ledger, nodes: &Nodes) -> Option<RecordHis
     let entry = ledger.records().get(id)?;
     let record = sent_record(id, entry, ledger, nodes);
     let producer = &record.producer;
-    let mut steps = vec![(record.sent_micros, format!("{producer} sent the record.").into())];
+    let mut events = vec![(record.sent_micros, format!("{producer} sent the record.").into())];
     let mut attempts = 0;
-    for (at, step) in &entry.details.as_ref()?.steps {
-        attempts += usize::from(matches!(step, Step::Transmitted { .. }));
-        steps.push((at.as_micros(), sentence(step, producer, attempts > 1).into()));
+    for (at, event) in &entry.details.as_ref()?.events {
+        attempts += usize::from(matches!(event, RecordEvent::Transmitted { .. }));
+        events.push((at.as_micros(), sentence(event, producer, attempts > 1).into()));
     }
-    Some(RecordHistory { acks: entry.acks.map(|acks| acks.to_string().into()), steps, record })
+    Some(RecordHistory { acks: entry.acks.map(|acks| acks.to_string().into()), steps: events, record })
 }
 
-fn sentence(step: &Step, producer: &str, is_retry: bool) -> String {
-    match step {
-        Step::Transmitted { broker } if is_retry => format!("{producer} retried, with a request to broker {broker}."),
-        Step::Transmitted { broker } => format!("Its batch left in a request to broker {broker}."),
-        Step::Appended { broker, offset, .. } => {
+fn sentence(event: &RecordEvent, producer: &str, is_retry: bool) -> String {
+    match event {
+        RecordEvent::Transmitted { broker } if is_retry => {
+            format!("{producer} retried, with a request to broker {broker}.")
+        }
+        RecordEvent::Transmitted { broker } => format!("Its batch left in a request to broker {broker}."),
+        RecordEvent::Appended { broker, offset, .. } => {
             format!("Broker {broker} appended it at offset {}.", format_number(*offset))
         }
-        Step::Deduplicated { broker } => {
+        RecordEvent::Deduplicated { broker } => {
             format!("Broker {broker} recognized the retry by its sequence number, and did not append it again.")
         }
-        Step::Rejected { broker, error } => format!("Broker {broker} responded with {error}."),
-        Step::Disconnected { broker } => format!("The connection to broker {broker} ended without a response."),
-        Step::Replicated => "The high watermark passed it, so consumers can read it.".to_owned(),
-        Step::Acknowledged => format!("{producer} received the acknowledgement."),
-        Step::Failed { error } => format!("{producer} gave up: {error}."),
-        Step::BrokerDown { broker } => format!("Broker {broker} went down."),
-        Step::Missing { leader, leader_end, .. } => format!(
+        RecordEvent::Rejected { broker, error } => format!("Broker {broker} responded with {error}."),
+        RecordEvent::Disconnected { broker } => format!("The connection to broker {broker} ended without a response."),
+        RecordEvent::Replicated => "The high watermark passed it, so consumers can read it.".to_owned(),
+        RecordEvent::Acknowledged => format!("{producer} received the acknowledgement."),
+        RecordEvent::Failed { error } => format!("{producer} gave up: {error}."),
+        RecordEvent::BrokerDown { broker } => format!("Broker {broker} went down."),
+        RecordEvent::Missing { leader, leader_end, .. } => format!(
             "Broker {leader} is the new leader and does not have it. Its log end offset was {}.",
             format_number(*leader_end)
         ),
-        Step::Restored { leader, .. } => format!("Broker {leader} became the leader, and has the record."),
-        Step::RolledBack { broker } => format!("Broker {broker} could not write it to its disk, and removed it."),
-        Step::Truncated { broker } => format!("Broker {broker} truncated it."),
-        Step::TransactionEnded { is_committed: true } => "Its transaction was committed.".to_owned(),
-        Step::TransactionEnded { is_committed: false } => "Its transaction was aborted.".to_owned(),
-        Step::Compacted => "Compaction removed it.".to_owned(),
-        Step::Deleted => "It was deleted from the log.".to_owned(),
-        Step::Handled { group, consumer, is_repeated } => {
+        RecordEvent::Restored { leader, .. } => format!("Broker {leader} became the leader, and has the record."),
+        RecordEvent::RolledBack { broker } => {
+            format!("Broker {broker} could not write it to its disk, and removed it.")
+        }
+        RecordEvent::Truncated { broker } => format!("Broker {broker} truncated it."),
+        RecordEvent::TransactionEnded { is_committed: true } => "Its transaction was committed.".to_owned(),
+        RecordEvent::TransactionEnded { is_committed: false } => "Its transaction was aborted.".to_owned(),
+        RecordEvent::Compacted => "Compaction removed it.".to_owned(),
+        RecordEvent::Deleted => "It was deleted from the log.".to_owned(),
+        RecordEvent::Handled { group, consumer, is_repeated } => {
             format!("{consumer} of the group {group} received it{}.", if *is_repeated { " again" } else { "" })
         }
-        Step::Interrupted { consumer } => format!("{consumer} crashed before it had handled the record."),
+        RecordEvent::Interrupted { consumer } => format!("{consumer} crashed before it had handled the record."),
     }
 }

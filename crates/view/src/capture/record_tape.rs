@@ -1,8 +1,9 @@
 //! Reads a tape from a partition's log, and adds what the ledger knows about its lost and duplicated records.
 
+use shore_ledger::WithLedger;
+use shore_ledger::{Ledger, PartitionLedger, RecordEvent, RecordId};
 use shore_log::SeekPath;
 use shore_sim::World;
-use shore_sim::ledger::{Ledger, PartitionLedger, RecordId, Step};
 
 use super::Nodes;
 use super::records::{self, RecoveredLogs};
@@ -94,14 +95,14 @@ fn tape_record(record: &Record, topic: &str, ledger: &Ledger) -> TapeRecord {
     });
     let text = record_text(topic, record.key.as_ref(), record.value.as_ref(), ledger);
     let entry = ledger.record_at(topic, record.partition, record.offset).map(|(_, entry)| entry);
-    let mut steps = entry.iter().flat_map(|entry| &entry.details).flat_map(|details| &details.steps);
+    let mut events = entry.iter().flat_map(|entry| &entry.details).flat_map(|details| &details.events);
     TapeRecord {
         offset: record.offset,
         batch_offset: record.batch_offset,
         text,
         state: record.state,
         duplicate_of,
-        is_deduplicated: steps.any(|(_, step)| matches!(step, Step::Deduplicated { .. })),
+        is_deduplicated: events.any(|(_, event)| matches!(event, RecordEvent::Deduplicated { .. })),
         handling: entry.and_then(|entry| entry.handling()),
     }
 }

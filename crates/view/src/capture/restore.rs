@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use shore_base::{Duration, Instant, NodeId};
+use shore_history::timeline::Watcher;
 use shore_sim::snapshot::NodeState;
-use shore_sim::timeline::Watcher;
 use shore_sim::{Action, Event, HOST_CLIENT_ID, LinkAction, LinkEnd, NodeAction, World, WorldOutput};
 use shore_wire::frame::encode_request;
 use shore_wire::messages::leave_group_request::MemberIdentity;

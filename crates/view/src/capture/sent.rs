@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use shore_sim::ledger::{KeyHue, Ledger, Outcome, Preview, RecordEntry, RecordId, Step};
+use shore_ledger::{KeyHue, Ledger, Outcome, Preview, RecordEntry, RecordEvent, RecordId};
 
 use super::Nodes;
 use crate::message::format::{self, Format};
@@ -34,9 +34,9 @@ pub fn page(query: &SentQuery, ledger: &Ledger, nodes: &Nodes) -> SentPage {
 }
 
 fn repeating_groups(entry: &RecordEntry) -> Vec<Rc<str>> {
-    let steps = entry.details.iter().flat_map(|details| &details.steps);
-    let groups = steps.filter_map(|(_, step)| match step {
-        Step::Handled { group, is_repeated: true, .. } => Some(group.clone()),
+    let events = entry.details.iter().flat_map(|details| &details.events);
+    let groups = events.filter_map(|(_, event)| match event {
+        RecordEvent::Handled { group, is_repeated: true, .. } => Some(group.clone()),
         _ => None,
     });
     groups.collect::<BTreeSet<_>>().into_iter().collect()

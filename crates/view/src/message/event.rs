@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
-use shore_sim::ledger::Outcome;
+use shore_ledger::Outcome;
 
 use crate::text;
 

@@ -1,7 +1,7 @@
 //! The colours of the keys in batches and requests, so that a record has one colour from its producer to its consumer.
 
 use serde::{Deserialize, Serialize};
-use shore_sim::ledger::KeyHue;
+use shore_ledger::KeyHue;
 
 /// The hues of the first records that have one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

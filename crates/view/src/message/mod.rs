@@ -30,9 +30,9 @@ mod topic;
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
+pub use shore_ledger::{Counts, Handling, Outcome, RecordId};
 use shore_lesson::{LessonText, ProgressReport};
 use shore_sim::Action;
-pub use shore_sim::ledger::{Counts, Handling, Outcome, RecordId};
 
 pub use self::delta::{Delta, ListDelta, PartitionChange, TopicChange};
 pub use self::event::{Cause, EventEntry, EventType, Subject};

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
-use shore_sim::ledger::{Handling, Outcome, RecordId};
+use shore_ledger::{Handling, Outcome, RecordId};
 
 use super::{BatchState, RecordText};
 

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
-use shore_sim::ledger::{Counts, Outcome, RecordId};
+use shore_ledger::{Counts, Outcome, RecordId};
 
 use crate::text;
 

@@ -189,9 +189,9 @@ impl Keyboard {
             (Key::Down, Some(menu)) => choose(menu, 1),
             (Key::Escape, Some(_)) => self.send(TerminalMsg::CloseMenu),
             (Key::Enter, None) => {
-                self.enter(TerminalAction::Type { terminal, line: draft.trim_end_matches('\n').to_owned() })
+                self.submit(TerminalAction::Type { terminal, line: draft.trim_end_matches('\n').to_owned() })
             }
-            (Key::Interrupt, _) => self.enter(TerminalAction::Interrupt { terminal }),
+            (Key::Interrupt, _) => self.submit(TerminalAction::Interrupt { terminal }),
             (Key::EndOfInput, _) => {
                 if !draft.is_empty() && view.running.is_some() {
                     self.press(Key::Enter);
@@ -210,7 +210,7 @@ impl Keyboard {
         true
     }
 
-    fn enter(&self, action: TerminalAction) {
+    fn submit(&self, action: TerminalAction) {
         self.ui.command(Action::Terminal(action));
         self.recalled.take();
         self.edit(Rc::default());

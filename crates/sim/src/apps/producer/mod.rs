@@ -229,7 +229,7 @@ impl ProducerApp {
             }
             ActorEvent::Failed { error, numbers, .. } => {
                 self.failed += numbers.len() as u64;
-                self.report_done(numbers, &Err(error.clone()));
+                self.report_done(numbers, &Err(error.to_string()));
             }
             _ => {}
         }

@@ -3,7 +3,7 @@
 //! Most causes are timeouts, which the simulator cannot trace to a fault. So each kind of event has a rule that names
 //! Kafka's mechanism, and links to the newest earlier event that can have triggered it.
 
-use shore_sim::ledger::Outcome;
+use shore_ledger::Outcome;
 
 use super::EventLog;
 use crate::message::{Cause, EventEntry, EventType, Subject};

@@ -1,6 +1,6 @@
 //! Describes the faults that actions inject, and the records that are lost.
 
-use shore_sim::ledger::{Loss, Outcome};
+use shore_ledger::{Loss, Outcome};
 use shore_sim::{Action, AdminAction, ClientAction, LinkAction, LinkEnd, NodeAction, RuleEffect};
 use shore_wire::api::ApiKey;
 

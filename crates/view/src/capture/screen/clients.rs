@@ -7,7 +7,7 @@ use shore_base::Instant;
 use shore_broker::group::{GroupView, MemberView, StateName};
 use shore_broker::txn::TransactionView;
 use shore_client::TransactionState;
-use shore_sim::ledger::{HandledRecord, Ledger};
+use shore_ledger::{HandledRecord, Ledger};
 use shore_sim::snapshot::{ActorSnapshot, ActorState, PartitionSnapshot, Snapshot, TransactionsSnapshot};
 use shore_sim::{Action, ClientSpec, Rate, key_hash};
 

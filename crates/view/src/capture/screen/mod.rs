@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use shore_base::Duration;
-use shore_sim::ledger::Ledger;
+use shore_ledger::Ledger;
 use shore_sim::snapshot::{self, NodeSnapshot, Snapshot};
 use shore_sim::{DiskFault, Speed};
 

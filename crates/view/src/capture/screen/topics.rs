@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use shore_base::{Duration, Instant};
 use shore_broker::view::{LogView, PartitionView, TopicView};
-use shore_sim::ledger::Ledger;
+use shore_ledger::Ledger;
 
 use super::divergence::diverges_at;
 use crate::capture::{Nodes, batch_state};

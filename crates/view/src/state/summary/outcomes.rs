@@ -1,6 +1,6 @@
 //! The labels and colours for the outcomes of records.
 
-use shore_sim::ledger::{Counts, Outcome};
+use shore_ledger::{Counts, Outcome};
 
 use crate::message::{OutcomeFilter, SentRecord};
 use crate::text;

@@ -32,7 +32,7 @@ impl OffsetSet {
         self.within(offsets).map(|range| range.end - range.start).sum()
     }
 
-    pub(super) fn insert(&mut self, offsets: Range<i64>) {
+    pub(crate) fn insert(&mut self, offsets: Range<i64>) {
         if offsets.is_empty() {
             return;
         }
@@ -44,7 +44,7 @@ impl OffsetSet {
         ranges.insert(before.map_or(offsets.start, |(&start, _)| start), end);
     }
 
-    pub(super) fn remove(&mut self, offsets: Range<i64>) {
+    pub(crate) fn remove(&mut self, offsets: Range<i64>) {
         for removed in self.within(offsets).collect::<Vec<_>>() {
             self.count -= removed.end - removed.start;
             let ranges = Rc::make_mut(&mut self.ranges);
@@ -62,7 +62,7 @@ mod tests {
     #[test]
     fn ranges_are_merged_and_split() {
         let mut set = OffsetSet::default();
-        let steps = [
+        let events = [
             ('+', 5..8, "5..8"),
             ('+', 10..12, "5..8 10..12"),
             ('+', 8..10, "5..12"),
@@ -71,7 +71,7 @@ mod tests {
             ('-', 9..i64::MAX, "0..9"),
             ('-', 4..4, "0..9"),
         ];
-        for (op, offsets, expected) in steps {
+        for (op, offsets, expected) in events {
             if op == '+' {
                 set.insert(offsets)
             } else {

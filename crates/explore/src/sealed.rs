@@ -4,14 +4,15 @@
 //! cluster's timeline. So the page can replay the run without the program.
 
 use shore_base::{Duration, Instant};
+use shore_ledger::WithLedger;
 
-use crate::action::{Action, Ticket};
-use crate::event::{Event, EventKind};
-use crate::ledger::{ABANDONED, Outcome, RecordEntry, Step};
-use crate::recording::{Recording, Setup};
-use crate::remote::{Arrival, ProgramId};
-use crate::timeline::{Input, Timeline};
-use crate::world::World;
+use shore_history::recording::{Recording, Setup};
+use shore_history::timeline::{Input, Timeline};
+use shore_ledger::{Outcome, RecordEntry, RecordEvent};
+use shore_sim::remote::{Arrival, ProgramId};
+use shore_sim::{Action, Ticket};
+use shore_sim::{Event, EventKind};
+use shore_sim::{SendFailure, World};
 
 const PROGRAM: ProgramId = ProgramId(1);
 
@@ -71,7 +72,7 @@ impl SealedCluster {
             // The clock comes first, because the clients measure their backoffs from the time of an arrival.
             program.follow(self.world().tick(Vec::new()));
             program.follow(self.world().tick(arrivals));
-            if is_done || !program.outputs.is_empty() {
+            if is_done || program.has_outputs() {
                 return self.apply_reports(program);
             }
         }
@@ -96,7 +97,7 @@ impl SealedCluster {
     /// A group's committed offset, or -1 if it has none. `None` while no running broker coordinates the group.
     pub fn committed_offset(&self, group: &str, topic: &str, partition: i32) -> Option<i64> {
         let world = self.world();
-        let views = world.nodes.keys().filter_map(|&id| world.node(id)).flat_map(|node| node.groups());
+        let views = world.running_nodes().flat_map(|node| node.groups());
         // A coordinator that is cut off has an old state of the group.
         let newest = views
             .filter(|view| &*view.group == group)
@@ -117,19 +118,20 @@ impl SealedCluster {
             let stream = records.stream_of(entry);
             let producer = &stream.producer;
             let place = format!("{}-{}", stream.topic, entry.partition?);
-            let last =
-                |is_wanted: fn(&Step) -> bool| entry.details.as_ref()?.steps.iter().rfind(|(_, step)| is_wanted(step));
+            let last = |is_wanted: fn(&RecordEvent) -> bool| {
+                entry.details.as_ref()?.events.iter().rfind(|(_, event)| is_wanted(event))
+            };
             let (at, text) = match entry.outcome() {
                 Outcome::Duplicated => {
                     let (first, _) = entry.appends().next()?;
                     let (again, _) = entry.appends().next_back()?;
                     let text =
                         format!("the retry of {producer} wrote offset {first} of {place} again, at offset {again}");
-                    (last(|step| matches!(step, Step::Appended { .. }))?.0, text)
+                    (last(|event| matches!(event, RecordEvent::Appended { .. }))?.0, text)
                 }
                 Outcome::AcknowledgedThenLost | Outcome::SentThenLost => {
-                    let Some((at, Step::Missing { leader, offset, .. })) =
-                        last(|step| matches!(step, Step::Missing { .. }))
+                    let Some((at, RecordEvent::Missing { leader, offset, .. })) =
+                        last(|event| matches!(event, RecordEvent::Missing { .. }))
                     else {
                         return None;
                     };
@@ -144,12 +146,14 @@ impl SealedCluster {
                     (entry.sent_at, format!("a record of {producer} with acks=0 never reached {place}"))
                 }
                 Outcome::Failed | Outcome::FailedButStored => {
-                    let Some((at, Step::Failed { error })) = last(|step| matches!(step, Step::Failed { .. })) else {
+                    let Some((at, RecordEvent::Failed { error })) =
+                        last(|event| matches!(event, RecordEvent::Failed { .. }))
+                    else {
                         return None;
                     };
                     let stored =
                         if entry.outcome() == Outcome::FailedButStored { ", which a broker has stored" } else { "" };
-                    let text = if **error == *ABANDONED {
+                    let text = if **error == SendFailure::Abandoned {
                         format!("{producer} was closed while it sent a record to {place}{stored}")
                     } else {
                         format!("{producer} gave up on a record for {place}{stored}: {error}")

@@ -9,12 +9,13 @@ use std::collections::VecDeque;
 
 use shore_base::{Duration, Instant, WallTime};
 use shore_broker::NodeConfig;
+use shore_ledger::WithLedger;
 
-use crate::disk::{Disk, DiskModel};
-use crate::event::Event;
-use crate::script::ScriptLine;
 use crate::timeline::{Input, Position, Timeline, Watcher};
-use crate::world::World;
+use shore_sim::Event;
+use shore_sim::ScriptLine;
+use shore_sim::World;
+use shore_sim::{Disk, DiskModel};
 
 /// Increases whenever the same inputs give another run. A test compares it with the hash of a fixed run.
 pub const VERSION: u32 = 5;

@@ -11,11 +11,11 @@ use shore_broker::{Durability, NodeConfig};
 use shore_wire::compress::{Codec, MAX_DECOMPRESSED};
 
 use super::{Recording, Setup, VERSION, empty_disk};
-use crate::action::ParseActionError;
-use crate::disk::Disk;
-use crate::remote::{Message, ProgramId, Report, Reports};
-use crate::script::{format_script, parse_script};
 use crate::timeline::{Input, Position};
+use shore_sim::Disk;
+use shore_sim::ParseActionError;
+use shore_sim::remote::{Message, ProgramId, Report, Reports};
+use shore_sim::{format_script, parse_script};
 
 /// A link must not exhaust the memory of a tab.
 const MAX_NODES: usize = 32;

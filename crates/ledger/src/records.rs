@@ -7,8 +7,9 @@ use std::rc::Rc;
 use serde::{Deserialize, Serialize};
 use shore_base::{Instant, NodeId};
 use shore_client::Acks;
+use shore_sim::SendFailure;
 
-use super::shared_map::SharedMap;
+use crate::shared_map::SharedMap;
 
 /// Identifies a record within its world. Later sends have greater ids.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -22,7 +23,7 @@ const MAX_TRACKED: i64 = 100_000;
 /// The same for records whose producer still waits for a result. A producer's buffer holds fewer.
 const MAX_UNFINISHED: i64 = 500_000;
 /// A consumer that reads a record again and again must not grow its history for ever.
-const MAX_STEPS: usize = 40;
+const MAX_EVENTS: usize = 40;
 const MAX_PREVIEW_BYTES: usize = 256;
 
 #[derive(Clone, Default)]
@@ -54,17 +55,17 @@ pub struct RecordEntry {
     /// Known from the first request on, and so is `acks`.
     pub partition: Option<i32>,
     pub acks: Option<Acks>,
-    pub(super) result: SendResult,
+    pub(crate) result: SendResult,
     /// The number of requests that contained the record.
     pub attempts: u16,
     /// With `acks=0`: the request may still reach its broker.
-    pub(super) is_in_transit: bool,
-    pub(super) was_appended: bool,
+    pub(crate) is_in_transit: bool,
+    pub(crate) was_appended: bool,
     /// How often the record is in the leader's log, including copies that were compacted or deleted since.
-    pub(super) copies: u16,
+    pub(crate) copies: u16,
     /// The same without those.
-    pub(super) remaining_copies: u16,
-    pub(super) was_compacted: bool,
+    pub(crate) remaining_copies: u16,
+    pub(crate) was_compacted: bool,
     pub is_aborted: bool,
     /// A group has handled the record more than once.
     pub is_handled_twice: bool,
@@ -73,7 +74,7 @@ pub struct RecordEntry {
 
 /// What the producer has told its application.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum SendResult {
+pub(crate) enum SendResult {
     Pending,
     Acknowledged,
     /// Sent with `acks=0`.
@@ -86,7 +87,7 @@ pub struct Details {
     /// `None` for a record of a program until it is in a request.
     pub content: Option<(Option<Preview>, Option<Preview>)>,
     /// Everything after the send, in order.
-    pub steps: Vec<(Instant, Step)>,
+    pub events: Vec<(Instant, RecordEvent)>,
 }
 
 /// The first bytes of a key or a value.
@@ -107,7 +108,7 @@ pub enum Handling {
 
 /// Something that happened to a record.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum RecordEvent {
     /// The producer sent a request with the record.
     Transmitted {
         broker: NodeId,
@@ -133,7 +134,7 @@ pub enum Step {
     Replicated,
     Acknowledged,
     Failed {
-        error: Rc<str>,
+        error: Rc<SendFailure>,
     },
     /// The broker that appended the record went down.
     BrokerDown {
@@ -243,11 +244,11 @@ impl Records {
         sum
     }
 
-    pub(super) fn is_tracked(&self, id: RecordId) -> bool {
+    pub(crate) fn is_tracked(&self, id: RecordId) -> bool {
         id.0 >= self.first_tracked
     }
 
-    pub(super) fn add(&mut self, now: Instant, producer: &Rc<str>, topic: &str, details: Details) -> RecordId {
+    pub(crate) fn add(&mut self, now: Instant, producer: &Rc<str>, topic: &str, details: Details) -> RecordId {
         let known = self.streams.iter().position(|stream| stream.producer == *producer && *stream.topic == *topic);
         let stream = known.unwrap_or_else(|| {
             let producer = producer.clone();
@@ -287,7 +288,7 @@ impl Records {
     }
 
     /// Changes a record, and the counts with it. Returns the record's new outcome if that has changed.
-    pub(super) fn update(&mut self, id: RecordId, change: impl FnOnce(&mut RecordEntry)) -> Option<Outcome> {
+    pub(crate) fn update(&mut self, id: RecordId, change: impl FnOnce(&mut RecordEntry)) -> Option<Outcome> {
         let entry = self.entries.get_mut(id.0)?;
         let stream = &mut self.streams[entry.stream as usize];
         let outcome = entry.outcome();
@@ -297,17 +298,17 @@ impl Records {
         Some(entry.outcome()).filter(|new| *new != outcome)
     }
 
-    pub(super) fn set_acks(&mut self, id: RecordId, acks: Acks) {
+    pub(crate) fn set_acks(&mut self, id: RecordId, acks: Acks) {
         if let Some(entry) = self.entries.get_mut(id.0) {
             entry.acks = Some(acks);
             self.streams[entry.stream as usize].acks = Some(acks);
         }
     }
 
-    pub(super) fn add_step(&mut self, ids: &[RecordId], now: Instant, step: &Step) {
+    pub(crate) fn add_event(&mut self, ids: &[RecordId], now: Instant, event: &RecordEvent) {
         for id in ids {
             if let Some(entry) = self.entries.get_mut(id.0) {
-                entry.add_step(now, step.clone());
+                entry.add_event(now, event.clone());
             }
         }
     }
@@ -369,11 +370,11 @@ impl RecordEntry {
     /// Whether the producer has reported an error.
     /// What has gone wrong when groups have handled the record.
     pub fn handling(&self) -> Option<Handling> {
-        let steps = self.details.iter().flat_map(|details| &details.steps);
-        steps.fold(None, |handling, (_, step)| match step {
-            Step::Interrupted { .. } => Some(Handling::Interrupted),
-            Step::Handled { is_repeated: true, .. } => Some(Handling::Repeated),
-            Step::Handled { .. } => handling.filter(|handling| *handling == Handling::Repeated),
+        let events = self.details.iter().flat_map(|details| &details.events);
+        events.fold(None, |handling, (_, event)| match event {
+            RecordEvent::Interrupted { .. } => Some(Handling::Interrupted),
+            RecordEvent::Handled { is_repeated: true, .. } => Some(Handling::Repeated),
+            RecordEvent::Handled { .. } => handling.filter(|handling| *handling == Handling::Repeated),
             _ => handling,
         })
     }
@@ -394,22 +395,22 @@ impl RecordEntry {
 
     /// The offset and the leader epoch of each append, if the record has its details.
     pub fn appends(&self) -> impl DoubleEndedIterator<Item = (i64, i32)> {
-        self.details.iter().flat_map(|details| &details.steps).filter_map(|(_, step)| match step {
-            Step::Appended { offset, leader_epoch, .. } => Some((*offset, *leader_epoch)),
+        self.details.iter().flat_map(|details| &details.events).filter_map(|(_, event)| match event {
+            RecordEvent::Appended { offset, leader_epoch, .. } => Some((*offset, *leader_epoch)),
             _ => None,
         })
     }
 
-    pub(super) fn add_step(&mut self, now: Instant, step: Step) {
+    pub(crate) fn add_event(&mut self, now: Instant, event: RecordEvent) {
         let Some(details) = &mut self.details else { return };
-        let steps = &mut Rc::make_mut(details).steps;
-        if steps.len() == MAX_STEPS {
-            // The appends say where the record is, and the last steps explain its outcome.
-            let is_repetition = |(_, step): &(Instant, Step)| !matches!(step, Step::Appended { .. });
-            let index = steps.iter().skip(MAX_STEPS / 2).position(is_repetition).unwrap_or(0);
-            steps.remove(MAX_STEPS / 2 + index);
+        let events = &mut Rc::make_mut(details).events;
+        if events.len() == MAX_EVENTS {
+            // The appends say where the record is, and the last events explain its outcome.
+            let is_repetition = |(_, event): &(Instant, RecordEvent)| !matches!(event, RecordEvent::Appended { .. });
+            let index = events.iter().skip(MAX_EVENTS / 2).position(is_repetition).unwrap_or(0);
+            events.remove(MAX_EVENTS / 2 + index);
         }
-        steps.insert(steps.partition_point(|(at, _)| *at <= now), (now, step));
+        events.insert(events.partition_point(|(at, _)| *at <= now), (now, event));
     }
 
     fn counts(&self) -> Counts {
@@ -472,7 +473,7 @@ impl Preview {
     }
 
     /// Whether this is the preview of these bytes, or of bytes that they are a preview of.
-    pub(super) fn is_of(&self, bytes: &[u8]) -> bool {
+    pub(crate) fn is_of(&self, bytes: &[u8]) -> bool {
         *self.bytes == bytes[..bytes.len().min(MAX_PREVIEW_BYTES)]
     }
 }

@@ -4,16 +4,16 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::rc::Rc;
 
-use shore_app::ActorState;
 use shore_base::{Duration, Instant};
+use shore_sim::snapshot::ActorState;
 
-use super::{Ledger, OffsetSet, PartitionName, Step};
-use crate::actor::ActorId;
-use crate::apps::ClientSpec;
-use crate::world::World;
+use crate::{Ledger, OffsetSet, PartitionName, RecordEvent};
+use shore_sim::ActorId;
+use shore_sim::ClientSpec;
+use shore_sim::World;
 
 #[derive(Clone, Default)]
-pub(super) struct GroupLedger {
+pub(crate) struct GroupLedger {
     counts: GroupCounts,
     partitions: BTreeMap<(Rc<str>, i32), Progress>,
 }
@@ -38,7 +38,7 @@ struct Progress {
 
 /// The progress of one consumer in a group.
 #[derive(Clone)]
-pub(super) struct Consumption {
+pub(crate) struct Consumption {
     group: Rc<str>,
     /// The records that the consumer has received last, oldest first.
     last: VecDeque<HandledRecord>,
@@ -88,8 +88,7 @@ impl Ledger {
     /// The lag of all groups, sorted by group, topic and partition.
     pub fn lags(&self, world: &World) -> Vec<Lag> {
         let mut positions: BTreeMap<(Rc<str>, Rc<str>, i32), i64> = BTreeMap::new();
-        let mut groups: Vec<_> =
-            world.nodes.keys().filter_map(|&id| world.node(id)).flat_map(|node| node.groups()).collect();
+        let mut groups: Vec<_> = world.running_nodes().flat_map(|node| node.groups()).collect();
         // A coordinator that is cut off has an old state of the group.
         groups.sort_by_key(|group| (group.generation, group.offsets.iter().map(|offset| offset.committed_at).max()));
         for group in groups {
@@ -113,7 +112,7 @@ impl Ledger {
         positions.into_iter().filter_map(lag).collect()
     }
 
-    pub(super) fn enter_consumed(
+    pub(crate) fn record_consumed(
         &mut self,
         world: &World,
         now: Instant,
@@ -161,9 +160,9 @@ impl Ledger {
                 } else {
                     traffic.add_end_to_end_latency(&group_name, now.since(entry.sent_at));
                 }
-                entry.add_step(
+                entry.add_event(
                     now,
-                    Step::Handled { group: group_name.clone(), consumer: consumer.clone(), is_repeated },
+                    RecordEvent::Handled { group: group_name.clone(), consumer: consumer.clone(), is_repeated },
                 );
             });
         }
@@ -172,14 +171,14 @@ impl Ledger {
     }
 
     /// A consumer that crashes has not handled the records that it was still working on.
-    pub(super) fn interrupt_consumer(&mut self, now: Instant, name: &str) {
+    pub(crate) fn interrupt_consumer(&mut self, now: Instant, name: &str) {
         let Some(client) = self.clients.values_mut().find(|client| *client.name == *name) else { return };
         let Some(consumption) = &mut client.consumption else { return };
         let Some(group) = self.groups.get_mut(&consumption.group) else { return };
         for (_, record) in consumption.in_progress.drain(..).filter(|(done_at, _)| *done_at > now) {
             let HandledRecord { topic, partition, offset } = record;
             let id = self.topics.get(&topic).and_then(|topic| topic.partitions.get(&partition)?.record_at(offset));
-            self.records.add_step(id.as_slice(), now, &Step::Interrupted { consumer: client.name.clone() });
+            self.records.add_event(id.as_slice(), now, &RecordEvent::Interrupted { consumer: client.name.clone() });
             let progress = group.partitions.entry((topic, partition)).or_default();
             progress.handled.remove(offset..offset + 1);
             progress.interrupted.insert(offset..offset + 1);
@@ -188,7 +187,7 @@ impl Ledger {
     }
 
     /// Forgets offsets that no longer have their records. A new leader gives them to other records.
-    pub(super) fn forget_handled(&mut self, (topic, partition): PartitionName, offsets: Range<i64>) {
+    pub(crate) fn forget_handled(&mut self, (topic, partition): PartitionName, offsets: Range<i64>) {
         let key = (topic.into(), partition);
         for progress in self.groups.values_mut().filter_map(|group| group.partitions.get_mut(&key)) {
             progress.handled.remove(offsets.clone());

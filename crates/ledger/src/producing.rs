@@ -15,15 +15,15 @@ use shore_wire::error::ErrorCode;
 use shore_wire::frame::{Frame, decode_request, decode_request_head, decode_response, response_correlation_id};
 use shore_wire::messages::{ProduceRequest, ProduceResponse};
 
-use super::records::SendResult;
-use super::shared_map::SharedMap;
-use super::{Details, Ledger, PartitionName, Preview, RecordId, Step};
-use crate::actor::ActorId;
-use crate::world::World;
+use crate::records::SendResult;
+use crate::shared_map::SharedMap;
+use crate::{Details, Ledger, PartitionName, Preview, RecordEvent, RecordId};
+use shore_sim::ActorId;
+use shore_sim::{SendFailure, World};
 
 /// A producer's unfinished sends.
 #[derive(Clone, Default)]
-pub(super) struct Sends {
+pub(crate) struct Sends {
     /// The records without a result, by the producer's number for them.
     unfinished: SharedMap<RecordId>,
     /// The batches of the requests that the producer is about to send, by correlation id.
@@ -40,7 +40,7 @@ struct Batch {
 }
 
 #[derive(Clone)]
-pub(super) struct Connection {
+pub(crate) struct Connection {
     broker: NodeId,
     /// The Produce requests whose outcome is open, oldest first.
     requests: VecDeque<Request>,
@@ -61,14 +61,14 @@ const CLOSED_CONNECTION_RETENTION: Duration = Duration::from_secs(60);
 const MAX_DECOMPRESSED_BYTES: usize = 4 << 20;
 
 impl Ledger {
-    pub(super) fn enter_progress(&mut self, now: Instant, actor: ActorId, progress: &SendProgress) {
+    pub(crate) fn record_progress(&mut self, now: Instant, actor: ActorId, progress: &SendProgress) {
         let Some(client) = self.clients.get_mut(&actor) else { return };
         match progress {
             SendProgress::Queued { topic, records, contents } => {
                 for (index, number) in records.iter().enumerate() {
                     let preview = |bytes: &Option<Bytes>| bytes.as_deref().map(Preview::new);
                     let content = contents.get(index).map(|(key, value)| (preview(key), preview(value)));
-                    let id = self.records.add(now, &client.name, topic, Details { content, steps: Vec::new() });
+                    let id = self.records.add(now, &client.name, topic, Details { content, events: Vec::new() });
                     client.sends.unfinished.insert(number.0 as i64, id);
                 }
             }
@@ -91,25 +91,24 @@ impl Ledger {
         }
     }
 
-    pub(super) fn enter_request(&mut self, world: &World, now: Instant, conn: ConnId, frame: &Bytes) {
+    pub(crate) fn record_request(&mut self, world: &World, now: Instant, conn: ConnId, frame: &Bytes) {
         if !frame.starts_with(&ApiKey::Produce.key().to_be_bytes()) {
             return;
         }
-        let Some(link) = world.links.get(conn) else { return };
+        let Some(broker) = world.node_of_connection(conn) else { return };
         let Ok((head, body)) = decode_request_head(frame) else { return };
         let client = world.actor_of_connection(conn).and_then(|actor| self.clients.get_mut(&actor));
         let Some(batches) = client.and_then(|client| client.sends.unsent.remove(&head.correlation_id)) else { return };
         self.add_missing_contents(&batches, body, head.api_version);
-        let broker = link.node;
         for batch in &batches {
-            self.records.add_step(&batch.records, now, &Step::Transmitted { broker });
+            self.records.add_event(&batch.records, now, &RecordEvent::Transmitted { broker });
         }
         let request =
             Request { correlation_id: head.correlation_id, version: head.api_version, batches, has_response: false };
         let connection = Connection { broker, requests: VecDeque::new(), closed_at: None };
         let connection = self.connections.entry(conn).or_insert(connection);
         // The client learns of the end of a connection later than the ledger.
-        if connection.closed_at.is_some() || link.is_node_closed || link.dropped {
+        if connection.closed_at.is_some() || !world.reaches_node(conn) {
             connection.closed_at.get_or_insert(now);
             self.abandon_request(now, broker, &request);
         } else {
@@ -142,7 +141,7 @@ impl Ledger {
     }
 
     /// Returns the records of a batch that a broker has appended, or has found in its log.
-    pub(super) fn take_transmitted(
+    pub(crate) fn take_transmitted(
         &mut self,
         (conn, correlation_id): (ConnId, i32),
         name: PartitionName,
@@ -157,7 +156,7 @@ impl Ledger {
     }
 
     /// With `acks=0` there is no response, so a request ends with its appends.
-    pub(super) fn finish_if_unconfirmed(
+    pub(crate) fn finish_if_unconfirmed(
         &mut self,
         now: Instant,
         (conn, correlation_id): (ConnId, i32),
@@ -173,7 +172,7 @@ impl Ledger {
     }
 
     /// Notes the errors of a response that a broker has sent.
-    pub(super) fn enter_response(&mut self, now: Instant, conn: ConnId, frame: &Frame) {
+    pub(crate) fn record_response(&mut self, now: Instant, conn: ConnId, frame: &Frame) {
         let Some(connection) = self.connections.get_mut(&conn).filter(|connection| !connection.requests.is_empty())
         else {
             return;
@@ -186,18 +185,18 @@ impl Ledger {
         let results = response.responses.iter().flat_map(|topic| &topic.partition_responses);
         for (batch, result) in request.batches.iter().zip(results).filter(|(_, result)| result.error_code != 0) {
             let error = ErrorCode::from_code(result.error_code).map_or("an unknown error", ErrorCode::name);
-            self.records.add_step(&batch.records, now, &Step::Rejected { broker, error });
+            self.records.add_event(&batch.records, now, &RecordEvent::Rejected { broker, error });
         }
     }
 
-    pub(super) fn enter_arrival(&mut self, conn: ConnId, frame: &Bytes) {
+    pub(crate) fn record_arrival(&mut self, conn: ConnId, frame: &Bytes) {
         if let Some(connection) = self.connections.get_mut(&conn) {
             connection.requests.retain(|request| Some(request.correlation_id) != response_correlation_id(frame));
         }
     }
 
     /// A response that is on its way still arrives after a close, but not after `is_dropped`.
-    pub(super) fn break_connection(&mut self, now: Instant, conn: ConnId, is_dropped: bool) {
+    pub(crate) fn break_connection(&mut self, now: Instant, conn: ConnId, is_dropped: bool) {
         let Some(connection) = self.connections.get_mut(&conn).filter(|connection| connection.closed_at.is_none())
         else {
             return;
@@ -212,7 +211,7 @@ impl Ledger {
 
     fn abandon_request(&mut self, now: Instant, broker: NodeId, request: &Request) {
         for batch in request.batches.iter().filter(|batch| batch.acks != Acks::None || !batch.has_reached_log) {
-            self.records.add_step(&batch.records, now, &Step::Disconnected { broker });
+            self.records.add_event(&batch.records, now, &RecordEvent::Disconnected { broker });
             self.end_transit(now, &batch.records);
         }
     }
@@ -225,12 +224,12 @@ impl Ledger {
         }
     }
 
-    pub(super) fn forget_closed_connections(&mut self, now: Instant) {
+    pub(crate) fn forget_closed_connections(&mut self, now: Instant) {
         self.connections
             .retain(|_, connection| connection.closed_at.is_none_or(|at| now < at + CLOSED_CONNECTION_RETENTION));
     }
 
-    pub(super) fn enter_delivery(&mut self, now: Instant, actor: ActorId, topic: &str, numbers: &[u64]) {
+    pub(crate) fn record_delivery(&mut self, now: Instant, actor: ActorId, topic: &str, numbers: &[u64]) {
         for id in self.take_unfinished(actor, numbers) {
             let Some(entry) = self.records.get(id) else { continue };
             if entry.acks == Some(Acks::None) {
@@ -240,7 +239,7 @@ impl Ledger {
             self.metrics.traffic_at(now, topic).produce_latency.add(now.since(entry.sent_at));
             self.update_and_track_loss(now, id, |entry| {
                 entry.result = SendResult::Acknowledged;
-                entry.add_step(now, Step::Acknowledged);
+                entry.add_event(now, RecordEvent::Acknowledged);
             });
         }
         if let Some(client) = self.clients.get(&actor) {
@@ -248,23 +247,23 @@ impl Ledger {
         }
     }
 
-    pub(super) fn enter_failure(&mut self, now: Instant, actor: ActorId, numbers: &[u64], error: &str) {
-        let step = Step::Failed { error: error.into() };
+    pub(crate) fn record_failure(&mut self, now: Instant, actor: ActorId, numbers: &[u64], error: &SendFailure) {
+        let event = RecordEvent::Failed { error: Rc::new(error.clone()) };
         for id in self.take_unfinished(actor, numbers) {
             self.records.update(id, |entry| {
                 entry.result = SendResult::Failed;
-                entry.add_step(now, step.clone());
+                entry.add_event(now, event.clone());
             });
         }
     }
 
     /// The records of a producer that is gone get no result any more.
-    pub(super) fn abandon_sends(&mut self, now: Instant, actor: ActorId) {
+    pub(crate) fn abandon_sends(&mut self, now: Instant, actor: ActorId) {
         let Some(client) = self.clients.get(&actor) else { return };
         let numbers: Vec<u64> = client.sends.unfinished.iter().map(|(number, _)| number as u64).collect();
         let unsent: Vec<RecordId> =
             client.sends.unsent.values().flatten().flat_map(|batch| batch.records.iter().copied()).collect();
-        self.enter_failure(now, actor, &numbers, super::ABANDONED);
+        self.record_failure(now, actor, &numbers, &SendFailure::Abandoned);
         self.end_transit(now, &unsent);
     }
 

@@ -4,8 +4,8 @@ use std::rc::Rc;
 
 use shore_base::{Duration, Instant};
 
-use super::Lag;
-use super::shared_map::SharedMap;
+use crate::Lag;
+use crate::shared_map::SharedMap;
 
 /// A bucket is a second at first. Whenever there are more buckets than this, pairs of them are merged.
 const MAX_BUCKETS: i64 = 8_192;
@@ -76,7 +76,7 @@ impl Metrics {
         self.buckets.range(bucket(seconds.start)..bucket(seconds.end)).map(|(_, bucket)| bucket)
     }
 
-    pub(super) fn traffic_at(&mut self, at: Instant, topic: &str) -> &mut Traffic {
+    pub(crate) fn traffic_at(&mut self, at: Instant, topic: &str) -> &mut Traffic {
         let second = at.since(Instant::ZERO).as_secs();
         while (second >> self.doublings) as i64 >= MAX_BUCKETS {
             self.halve_resolution();
@@ -88,12 +88,12 @@ impl Metrics {
         entry(self.buckets.get_mut(key).expect("the bucket was added"), topic)
     }
 
-    pub(super) fn is_sample_due(&self, now: Instant) -> bool {
+    pub(crate) fn is_sample_due(&self, now: Instant) -> bool {
         now.since(Instant::ZERO).as_secs() >= self.next_sample
     }
 
     /// Adds the gauges to all seconds since the last sample: nothing has happened in between.
-    pub(super) fn add_sample(&mut self, now: Instant, lags: &[Lag], under_replicated: &[(Rc<str>, u32)]) {
+    pub(crate) fn add_sample(&mut self, now: Instant, lags: &[Lag], under_replicated: &[(Rc<str>, u32)]) {
         let last = now.since(Instant::ZERO).as_secs();
         let first = std::mem::replace(&mut self.next_sample, last + 1);
         // An ISR that is incomplete now has shrunk in the second of the previous sample, or earlier.
@@ -126,7 +126,7 @@ impl Metrics {
 }
 
 impl Traffic {
-    pub(super) fn add_end_to_end_latency(&mut self, group: &str, latency: Duration) {
+    pub(crate) fn add_end_to_end_latency(&mut self, group: &str, latency: Duration) {
         entry(&mut self.end_to_end_latencies, group).add(latency);
     }
 
@@ -157,7 +157,7 @@ impl Histogram {
         found.map(|(micros, _)| Duration::from_micros(*micros))
     }
 
-    pub(super) fn add(&mut self, duration: Duration) {
+    pub(crate) fn add(&mut self, duration: Duration) {
         let micros = duration.as_micros() as u64;
         let unit = 1 << (u64::BITS - micros.leading_zeros()).saturating_sub(SIGNIFICANT_BITS);
         self.add_count((micros + unit / 2) / unit * unit, 1);

@@ -6,15 +6,15 @@
 
 use std::rc::Rc;
 
-use shore_app::ActionId;
 use shore_base::{Duration, Instant, WallTime};
 use shore_broker::NodeConfig;
+use shore_sim::ActionId;
 
-use crate::action::{Action, Ticket};
-use crate::disk::Disk;
-use crate::event::Event;
-use crate::remote::{ProgramId, Reports};
-use crate::world::World;
+use shore_sim::Disk;
+use shore_sim::Event;
+use shore_sim::World;
+use shore_sim::remote::{ProgramId, Reports};
+use shore_sim::{Action, Ticket};
 
 /// Something that changes a world from outside.
 #[derive(Clone, Debug)]
@@ -229,14 +229,15 @@ impl<W: Watcher> Timeline<W> {
     }
 
     /// Like [`Self::input`] with an action, for a host that waits for [`Self::take_action_result`].
-    pub(crate) fn act_and_track(&mut self, action: Action) -> Ticket {
+    pub fn act_and_track(&mut self, action: Action) -> Ticket {
         self.fork();
         self.branches[self.current].inputs.push((self.state.position(), Input::Act(action.clone())));
         self.state.inputs += 1;
         self.state.world.act_and_track(action)
     }
 
-    pub(crate) fn take_action_result(&mut self, ticket: Ticket) -> Option<Result<(), String>> {
+    /// See [`World::take_action_result`].
+    pub fn take_action_result(&mut self, ticket: Ticket) -> Option<Result<(), String>> {
         self.state.world.take_action_result(ticket)
     }
 

@@ -13,9 +13,9 @@ use shore_log::Log;
 use shore_wire::batch::{BatchView, ControlKind};
 use shore_wire::compress::MAX_DECOMPRESSED;
 
-use super::shared_map::SharedMap;
-use super::{Ledger, OffsetSet, Outcome, PartitionName, Preview, RecordEntry, RecordId, Step};
-use crate::world::World;
+use crate::shared_map::SharedMap;
+use crate::{Ledger, OffsetSet, Outcome, PartitionName, Preview, RecordEntry, RecordEvent, RecordId};
+use shore_sim::World;
 
 #[derive(Clone)]
 pub struct PartitionLedger {
@@ -103,18 +103,18 @@ impl Ledger {
         self.topics.get_mut(topic)?.partitions.get_mut(&partition)
     }
 
-    pub(super) fn is_leader(&self, node: NodeId, (topic, partition): PartitionName) -> bool {
+    pub(crate) fn is_leader(&self, node: NodeId, (topic, partition): PartitionName) -> bool {
         self.partition(topic, partition).is_some_and(|partition| partition.leader == node)
     }
 
-    pub(super) fn enter_leader(&mut self, world: &World, now: Instant, node: NodeId, name: PartitionName, epoch: i32) {
+    pub(crate) fn record_leader(&mut self, world: &World, now: Instant, node: NodeId, name: PartitionName, epoch: i32) {
         let Some((topic_id, log)) = replica(world, node, name).filter(|_| !is_internal_topic(name.0)) else { return };
         if self.deleted_topics.contains(&topic_id) {
             return;
         }
         let known_id = self.topics.get(name.0).and_then(|topic| Some(topic.partitions.values().next()?.topic_id));
         if let Some(old) = known_id.filter(|old| *old != topic_id) {
-            self.enter_deleted_topic(now, name.0, old);
+            self.record_deleted_topic(now, name.0, old);
         }
         let partitions = &mut self.topics.entry(name.0.into()).or_default().partitions;
         let is_new = !partitions.contains_key(&name.1);
@@ -134,7 +134,7 @@ impl Ledger {
         self.remove_missing_records(now, name, log);
         self.restore_orphans(now, name, log);
         self.restore_rolled_back(world, now, name, log);
-        self.enter_log_start(now, name, log.start_offset());
+        self.record_log_start(now, name, log.start_offset());
         if may_have_gaps {
             self.find_gaps(world, now, name);
         }
@@ -156,9 +156,9 @@ impl Ledger {
             self.update_and_track_loss(now, append.record, |entry| {
                 entry.remove_copy();
                 if let Some(at) = down_at.filter(|at| *at >= entry.sent_at) {
-                    entry.add_step(at, Step::BrokerDown { broker: append.broker });
+                    entry.add_event(at, RecordEvent::BrokerDown { broker: append.broker });
                 }
-                entry.add_step(now, Step::Missing { leader, offset, leader_end: log.end_offset() });
+                entry.add_event(now, RecordEvent::Missing { leader, offset, leader_end: log.end_offset() });
             });
         }
     }
@@ -216,17 +216,17 @@ impl Ledger {
         }
         self.records.update(append.record, |entry| {
             entry.add_copy();
-            entry.add_step(now, Step::Restored { leader, offset });
+            entry.add_event(now, RecordEvent::Restored { leader, offset });
         });
         if let Some(replaced) = replaced {
             self.update_and_track_loss(now, replaced.record, |entry| {
                 entry.remove_copy();
-                entry.add_step(now, Step::Missing { leader, offset, leader_end });
+                entry.add_event(now, RecordEvent::Missing { leader, offset, leader_end });
             });
         }
     }
 
-    pub(super) fn enter_append(
+    pub(crate) fn record_append(
         &mut self,
         world: &World,
         now: Instant,
@@ -238,7 +238,7 @@ impl Ledger {
         self.roll_back(now, broker, name, base_offset);
         let Some(topic) = self.topics.get_mut(name.0) else { return };
         let Some(partition) = topic.partitions.get_mut(&name.1) else { return };
-        // A leader that crashed in the same step may have stored the batch. The next election shows whether it has.
+        // A leader that crashed in the same event may have stored the batch. The next election shows whether it has.
         let replica = replica(world, broker, name);
         // A broker that is cut off still appends to a topic that has been deleted and created again.
         if replica.is_some_and(|(topic_id, _)| topic_id != partition.topic_id) {
@@ -265,9 +265,9 @@ impl Ledger {
             }
             self.records.update(record, |entry| {
                 entry.was_appended = true;
-                entry.add_step(now, Step::Appended { broker, offset, leader_epoch });
+                entry.add_event(now, RecordEvent::Appended { broker, offset, leader_epoch });
                 if is_orphan {
-                    entry.add_step(now, Step::Missing { leader, offset, leader_end });
+                    entry.add_event(now, RecordEvent::Missing { leader, offset, leader_end });
                 } else {
                     entry.add_copy();
                 }
@@ -279,7 +279,14 @@ impl Ledger {
         }
     }
 
-    pub(super) fn enter_marker(&mut self, world: &World, now: Instant, node: NodeId, name: PartitionName, offset: i64) {
+    pub(crate) fn record_marker(
+        &mut self,
+        world: &World,
+        now: Instant,
+        node: NodeId,
+        name: PartitionName,
+        offset: i64,
+    ) {
         self.roll_back(now, node, name, offset);
         let Some(partition) = self.partition_mut(name).filter(|partition| partition.leader == node) else { return };
         let bytes = world.node(node).and_then(|node| node.batch_at(partition.topic_id, name.1, offset));
@@ -293,21 +300,21 @@ impl Ledger {
         for id in ids {
             self.records.update(id, |entry| {
                 entry.is_aborted = !is_committed;
-                entry.add_step(now, Step::TransactionEnded { is_committed });
+                entry.add_event(now, RecordEvent::TransactionEnded { is_committed });
             });
         }
     }
 
-    pub(super) fn enter_high_watermark(&mut self, now: Instant, node: NodeId, name: PartitionName, to: i64) {
+    pub(crate) fn record_high_watermark(&mut self, now: Instant, node: NodeId, name: PartitionName, to: i64) {
         let Some(partition) = self.partition_mut(name).filter(|partition| partition.leader == node) else { return };
         let from = partition.high_watermark;
         partition.high_watermark = from.max(to);
         let ids: Vec<RecordId> = partition.appends.range(from..to).map(|(_, append)| append.record).collect();
-        self.records.add_step(&ids, now, &Step::Replicated);
+        self.records.add_event(&ids, now, &RecordEvent::Replicated);
     }
 
     /// `epochs` are those of the log before the truncation.
-    pub(super) fn enter_truncation(
+    pub(crate) fn record_truncation(
         &mut self,
         now: Instant,
         broker: NodeId,
@@ -321,11 +328,11 @@ impl Ledger {
             offsets.contains(offset) && epoch_at(*offset) == Some(append.leader_epoch)
         };
         let ids: Vec<RecordId> = partition.orphans.iter().filter(was_in_log).map(|(_, append)| append.record).collect();
-        self.records.add_step(&ids, now, &Step::Truncated { broker });
+        self.records.add_event(&ids, now, &RecordEvent::Truncated { broker });
     }
 
     /// After a failed write, a leader removes the records that are not on its disk.
-    pub(super) fn enter_failed_write(&mut self, world: &World, now: Instant, broker: NodeId) {
+    pub(crate) fn record_failed_write(&mut self, world: &World, now: Instant, broker: NodeId) {
         let mut ends = Vec::new();
         for (topic, ledger) in &self.topics {
             for (&index, partition) in ledger.partitions.iter().filter(|(_, partition)| partition.leader == broker) {
@@ -344,7 +351,7 @@ impl Ledger {
     }
 
     /// Removes the records of a leader from an offset on. Appends call this too, because they can follow a failed write
-    /// in the same step, and the log's end then includes them.
+    /// in the same event, and the log's end then includes them.
     fn roll_back(&mut self, now: Instant, broker: NodeId, name: PartitionName, from: i64) {
         let Some(partition) = self.partition_mut(name) else { return };
         if partition.leader != broker {
@@ -365,23 +372,23 @@ impl Ledger {
         for (_, append) in removed {
             self.update_and_track_loss(now, append.record, |entry| {
                 entry.remove_copy();
-                entry.add_step(now, Step::RolledBack { broker });
+                entry.add_event(now, RecordEvent::RolledBack { broker });
             });
         }
     }
 
-    pub(super) fn enter_log_start(&mut self, now: Instant, name: PartitionName, start: i64) {
+    pub(crate) fn record_log_start(&mut self, now: Instant, name: PartitionName, start: i64) {
         let Some(partition) = self.partition_mut(name) else { return };
         partition.start_offset = start;
         partition.deleted_to = partition.deleted_to.max(start);
         partition.gaps.remove(0..start);
         let deleted = partition.appends.remove_range(0..start);
         self.forget_handled(name, 0..start);
-        self.enter_removal(now, deleted, &Step::Deleted);
+        self.record_removal(now, deleted, &RecordEvent::Deleted);
     }
 
     /// Reads the leader's log to find the offsets without a record.
-    pub(super) fn find_gaps(&mut self, world: &World, now: Instant, name: PartitionName) {
+    pub(crate) fn find_gaps(&mut self, world: &World, now: Instant, name: PartitionName) {
         let Some(partition) = self.partition_mut(name) else { return };
         let Some((leader, log)) = partition.leader_log(world, name.1) else { return };
         // Another replica may have the records that a damaged log lacks.
@@ -409,17 +416,17 @@ impl Ledger {
         }
         let compacted = gaps.within(0..i64::MAX).flat_map(|gap| partition.appends.remove_range(gap)).collect();
         partition.gaps = gaps;
-        self.enter_removal(now, compacted, &Step::Compacted);
+        self.record_removal(now, compacted, &RecordEvent::Compacted);
     }
 
     /// Every broker reports a deletion, also of an earlier topic with the same name.
-    pub(super) fn enter_deleted_topic(&mut self, now: Instant, name: &str, id: Uuid) {
+    pub(crate) fn record_deleted_topic(&mut self, now: Instant, name: &str, id: Uuid) {
         let is_deleted = |partition: &PartitionLedger| partition.topic_id == id;
         let Some(topic) = self.topics.get(name).filter(|topic| topic.partitions.values().any(is_deleted)) else {
             return;
         };
         for index in topic.partitions.keys().copied().collect::<Vec<_>>() {
-            self.enter_log_start(now, (name, index), i64::MAX);
+            self.record_log_start(now, (name, index), i64::MAX);
         }
         self.topics.remove(name);
         self.deleted_topics.push_front(id);
@@ -427,18 +434,18 @@ impl Ledger {
         Rc::make_mut(&mut self.keys).remove_topic(name);
     }
 
-    fn enter_removal(&mut self, now: Instant, removed: Vec<(i64, Append)>, step: &Step) {
+    fn record_removal(&mut self, now: Instant, removed: Vec<(i64, Append)>, event: &RecordEvent) {
         for (_, append) in removed {
             self.records.update(append.record, |entry| {
                 entry.remaining_copies = entry.remaining_copies.saturating_sub(1);
-                entry.was_compacted = *step == Step::Compacted;
-                entry.add_step(now, step.clone());
+                entry.was_compacted = *event == RecordEvent::Compacted;
+                entry.add_event(now, event.clone());
             });
         }
     }
 
     /// Changes a record, and adds it to a [`Loss`] if it is lost now.
-    pub(super) fn update_and_track_loss(&mut self, now: Instant, id: RecordId, change: impl FnOnce(&mut RecordEntry)) {
+    pub(crate) fn update_and_track_loss(&mut self, now: Instant, id: RecordId, change: impl FnOnce(&mut RecordEntry)) {
         let Some(outcome) = self.records.update(id, change).filter(|outcome| outcome.is_lost()) else { return };
         let Some(entry) = self.records.get(id) else { return };
         let stream = self.records.stream_of(entry);
@@ -479,7 +486,7 @@ impl Ledger {
         }
     }
 
-    pub(super) fn forget_untracked_records(&mut self) {
+    pub(crate) fn forget_untracked_records(&mut self) {
         let is_untracked = |append: &Append| !self.records.is_tracked(append.record);
         for partition in self.topics.values_mut().flat_map(|topic| topic.partitions.values_mut()) {
             let last = partition.appends.iter().take_while(|(_, append)| is_untracked(append)).last();
@@ -493,9 +500,9 @@ impl Ledger {
     }
 
     /// The number of partitions of each topic whose ISR is not complete.
-    pub(super) fn under_replicated(&self, world: &World) -> Vec<(Rc<str>, u32)> {
+    pub(crate) fn under_replicated(&self, world: &World) -> Vec<(Rc<str>, u32)> {
         // A broker that is cut off from the controllers has old metadata.
-        let nodes: Vec<_> = world.nodes.keys().filter_map(|&id| world.node(id)).collect();
+        let nodes: Vec<_> = world.running_nodes().collect();
         let is_under_replicated = |topic: &str, index: i32| {
             let records = nodes.iter().filter_map(|node| node.partition(topic, index));
             let newest = records.max_by_key(|record| record.partition_epoch);

@@ -7,7 +7,7 @@ use std::rc::Rc;
 /// The timeline keeps many clones of a world, and most changes affect the newest keys. So neighbouring keys form a
 /// chunk, and a change copies only its chunk.
 #[derive(Clone, Debug)]
-pub(super) struct SharedMap<T> {
+pub(crate) struct SharedMap<T> {
     /// Invariant: no chunk is empty, and each is sorted by key.
     chunks: BTreeMap<i64, Rc<Vec<(i64, T)>>>,
 }

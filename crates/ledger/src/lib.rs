@@ -1,13 +1,16 @@
 //! The ledger: what has happened to each record of a simulated client or of a program.
 //!
-//! Cards, lists, metrics and the goals of lessons all read it, so they cannot disagree. It is a part of the world, so
-//! it rewinds with the clock, and clones of the world share most of its memory. It is off until [`World::keep_ledger`].
+//! Cards, lists, metrics and the goals of lessons all read it, so they cannot disagree. It is the world's observer, so
+//! it rewinds with the clock, and clones of the world share most of its memory. It is off until
+//! [`WithLedger::keep_ledger`].
 //!
 //! - `records`: the state and the history of each record, and the counts of each producer
 //! - `producing`: from a producer's `send` to the leader's log, and back
 //! - `partitions`: which records are in the leader's log, through elections, retention and compaction
 //! - `groups`: what consumers have handled, and their lag
 //! - `metrics`: the same over time
+
+#![warn(missing_docs)]
 
 mod groups;
 mod keys;
@@ -21,27 +24,26 @@ mod shared_map;
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
-use shore_app::ActorEvent;
 use shore_base::{ConnId, Duration, Instant, NodeId, Uuid};
 use shore_broker::event::Event as NodeEvent;
+use shore_sim::ActorEvent;
 
 use self::groups::{Consumption, GroupLedger};
 use self::keys::Keys;
 use self::producing::{Connection, Sends};
-use crate::action::{Action, ClientAction};
-use crate::actor::ActorId;
-use crate::event::{Event, EventKind};
-use crate::world::World;
+use shore_sim::ActorId;
+use shore_sim::{Action, ClientAction};
+use shore_sim::{Event, EventKind};
+use shore_sim::{Observer, World};
 
 pub use self::groups::{GroupCounts, HandledRecord, Lag};
 pub use self::keys::{HUES, KeyHue};
 pub use self::metrics::{Histogram, Metrics, Traffic};
 pub use self::offset_set::OffsetSet;
 pub use self::partitions::{Loss, PartitionLedger};
-pub use self::records::{Counts, Details, Handling, Outcome, Preview, RecordEntry, RecordId, Records, Step, Stream};
-
-/// The error of a record whose producer is gone.
-pub(crate) const ABANDONED: &str = "its process ended before it had a result";
+pub use self::records::{
+    Counts, Details, Handling, Outcome, Preview, RecordEntry, RecordEvent, RecordId, Records, Stream,
+};
 
 #[derive(Clone, Default)]
 pub struct Ledger {
@@ -87,38 +89,45 @@ struct RecentBatches {
     records: u64,
 }
 
-impl World {
+/// The ledger of a [`World`].
+pub trait WithLedger {
     /// Starts the ledger, and subscribes to events. Call this before the first node boots.
-    pub fn keep_ledger(&mut self) {
-        self.subscribe();
-        self.ledger.get_or_insert_default();
-    }
+    fn keep_ledger(&mut self);
 
-    /// `None` before [`World::keep_ledger`].
-    pub fn ledger(&self) -> Option<&Ledger> {
-        self.ledger.as_deref()
-    }
+    /// `None` before [`Self::keep_ledger`].
+    fn ledger(&self) -> Option<&Ledger>;
+}
 
-    /// Enters the new events. This follows each step, because the ledger compares events with the logs of the nodes.
-    pub(crate) fn update_ledger(&mut self) {
-        let Some(mut ledger) = self.ledger.take() else { return };
-        let first = self.recorder.mark_entered();
-        for event in self.recorder.since(first) {
-            ledger.enter(self, event);
+impl WithLedger for World {
+    fn keep_ledger(&mut self) {
+        if self.ledger().is_none() {
+            self.set_observer(Ledger::default());
         }
-        self.ledger = Some(ledger);
     }
 
-    /// Samples the lag and the ISRs once a second. Only a step may do so, or else a replay would sample at other times.
-    pub(crate) fn sample_metrics(&mut self) {
-        let now = self.now;
-        let Some(mut ledger) = self.ledger.take_if(|ledger| ledger.metrics.is_sample_due(now)) else { return };
-        let lags = ledger.lags(self);
-        let under_replicated = ledger.under_replicated(self);
-        ledger.metrics.add_sample(now, &lags, &under_replicated);
-        ledger.forget_closed_connections(now);
-        ledger.forget_untracked_records();
-        self.ledger = Some(ledger);
+    fn ledger(&self) -> Option<&Ledger> {
+        self.observer()
+    }
+}
+
+impl Observer for Ledger {
+    fn observe(&mut self, world: &World, events: &[Event]) {
+        for event in events {
+            self.record_event(world, event);
+        }
+    }
+
+    /// Samples the lag and the ISRs once a second.
+    fn finish_step(&mut self, world: &World) {
+        let now = world.now();
+        if !self.metrics.is_sample_due(now) {
+            return;
+        }
+        let lags = self.lags(world);
+        let under_replicated = self.under_replicated(world);
+        self.metrics.add_sample(now, &lags, &under_replicated);
+        self.forget_closed_connections(now);
+        self.forget_untracked_records();
     }
 }
 
@@ -183,7 +192,7 @@ impl Ledger {
         last.records += records as u64;
     }
 
-    fn enter(&mut self, world: &World, event: &Event) {
+    fn record_event(&mut self, world: &World, event: &Event) {
         let now = event.at;
         match &event.kind {
             EventKind::ActorAdded { actor, name } => {
@@ -191,30 +200,30 @@ impl Ledger {
                 self.clients
                     .insert(*actor, Client { name: name.as_str().into(), sends: Sends::default(), consumption });
             }
-            EventKind::Actor { actor, event } => self.enter_client_event(world, now, *actor, event),
+            EventKind::Actor { actor, event } => self.record_client_event(world, now, *actor, event),
             EventKind::Acted(Action::Client(name, ClientAction::Vanish)) => self.interrupt_consumer(now, name),
-            EventKind::RequestSent { conn, frame } => self.enter_request(world, now, *conn, frame),
-            EventKind::Response { conn, frame } => self.enter_response(now, *conn, frame),
-            EventKind::ResponseArrived { conn, frame } => self.enter_arrival(*conn, frame),
+            EventKind::RequestSent { conn, frame } => self.record_request(world, now, *conn, frame),
+            EventKind::Response { conn, frame } => self.record_response(now, *conn, frame),
+            EventKind::ResponseArrived { conn, frame } => self.record_arrival(*conn, frame),
             EventKind::Dropped { conn } => self.break_connection(now, *conn, true),
             EventKind::Closed { conn, .. } => self.break_connection(now, *conn, false),
             EventKind::NodeKilled { node, .. } | EventKind::NodeStopped { node } => {
                 self.downtimes.insert(*node, now);
             }
-            EventKind::StoreDone { node, error: Some(_), .. } => self.enter_failed_write(world, now, *node),
-            EventKind::Node { node, event } => self.enter_node_event(world, now, *node, event),
+            EventKind::StoreDone { node, error: Some(_), .. } => self.record_failed_write(world, now, *node),
+            EventKind::Node { node, event } => self.record_node_event(world, now, *node, event),
             _ => {}
         }
     }
 
-    fn enter_client_event(&mut self, world: &World, now: Instant, actor: ActorId, event: &ActorEvent) {
+    fn record_client_event(&mut self, world: &World, now: Instant, actor: ActorId, event: &ActorEvent) {
         match event {
-            ActorEvent::Sending(progress) => self.enter_progress(now, actor, progress),
-            ActorEvent::Acknowledged { topic, numbers, .. } => self.enter_delivery(now, actor, topic, numbers),
-            ActorEvent::Failed { error, numbers, .. } => self.enter_failure(now, actor, numbers, error),
+            ActorEvent::Sending(progress) => self.record_progress(now, actor, progress),
+            ActorEvent::Acknowledged { topic, numbers, .. } => self.record_delivery(now, actor, topic, numbers),
+            ActorEvent::Failed { error, numbers, .. } => self.record_failure(now, actor, numbers, error),
             ActorEvent::Consumed { topic, partition, records } => {
                 let offsets = records.iter().map(|(offset, _)| *offset);
-                self.enter_consumed(world, now, actor, (topic, *partition), offsets);
+                self.record_consumed(world, now, actor, (topic, *partition), offsets);
             }
             ActorEvent::Gone => {
                 self.abandon_sends(now, actor);
@@ -224,35 +233,35 @@ impl Ledger {
         }
     }
 
-    fn enter_node_event(&mut self, world: &World, now: Instant, node: NodeId, event: &NodeEvent) {
+    fn record_node_event(&mut self, world: &World, now: Instant, node: NodeId, event: &NodeEvent) {
         match event {
             NodeEvent::BecameLeader { topic, partition, leader_epoch, .. } => {
-                self.enter_leader(world, now, node, (topic, *partition), *leader_epoch);
+                self.record_leader(world, now, node, (topic, *partition), *leader_epoch);
             }
             NodeEvent::Appended { topic, partition, base_offset, request: Some(request), bytes, .. } => {
                 let ids = self.take_transmitted(*request, (topic, *partition));
                 match bytes {
-                    0 => self.records.add_step(&ids, now, &Step::Deduplicated { broker: node }),
-                    _ => self.enter_append(world, now, node, (topic, *partition), *base_offset, &ids),
+                    0 => self.records.add_event(&ids, now, &RecordEvent::Deduplicated { broker: node }),
+                    _ => self.record_append(world, now, node, (topic, *partition), *base_offset, &ids),
                 }
                 self.finish_if_unconfirmed(now, *request, &ids);
             }
             NodeEvent::Appended { topic, partition, base_offset, request: None, .. } => {
-                self.enter_marker(world, now, node, (topic, *partition), *base_offset);
+                self.record_marker(world, now, node, (topic, *partition), *base_offset);
             }
             NodeEvent::HighWatermarkMoved { topic, partition, to, .. } => {
-                self.enter_high_watermark(now, node, (topic, *partition), *to);
+                self.record_high_watermark(now, node, (topic, *partition), *to);
             }
             NodeEvent::Truncated { topic, partition, to, end, epochs } => {
-                self.enter_truncation(now, node, (topic, *partition), *to..*end, epochs);
+                self.record_truncation(now, node, (topic, *partition), *to..*end, epochs);
             }
             NodeEvent::LogStartMoved { topic, partition, to, .. } if self.is_leader(node, (topic, *partition)) => {
-                self.enter_log_start(now, (topic, *partition), *to);
+                self.record_log_start(now, (topic, *partition), *to);
             }
             NodeEvent::LogCleaned { topic, partition, .. } if self.is_leader(node, (topic, *partition)) => {
                 self.find_gaps(world, now, (topic, *partition));
             }
-            NodeEvent::TopicDeleted { topic, id } => self.enter_deleted_topic(now, topic, *id),
+            NodeEvent::TopicDeleted { topic, id } => self.record_deleted_topic(now, topic, *id),
             _ => {}
         }
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use super::Preview;
+use crate::Preview;
 
 pub const HUES: u8 = 6;
 /// With more keys in a topic, colours would confuse more than they help.
@@ -19,7 +19,7 @@ pub enum KeyHue {
 
 /// The keys of each topic. A key has the same hue in all topics.
 #[derive(Clone, Default)]
-pub(super) struct Keys(BTreeMap<Rc<str>, Vec<Key>>);
+pub(crate) struct Keys(BTreeMap<Rc<str>, Vec<Key>>);
 
 #[derive(Clone)]
 struct Key {

@@ -1,14 +1,30 @@
+//! Programs that run in another world than their cluster.
+
 use bytes::BufMut;
 use shore_base::{Duration, Random};
+use shore_broker::Durability;
 use shore_client::{Consumer, ConsumerConfig};
+use shore_sim::{Disk, DiskModel};
 
-use super::*;
-use crate::apps::tests::orders;
-use crate::timeline::{Input, Timeline};
-use crate::{ActorEvent, AnyClient, EventKind, World, WorldOutput};
+use shore_history::timeline::{Input, Timeline};
+use shore_sim::remote::{MAX_REPORTS, Message, Partition, ProgramId, Report, Reports, Status, Tick};
+use shore_sim::{ActorEvent, AnyClient, EventKind, World, WorldOutput};
 
 const PROGRAM: ProgramId = ProgramId(1);
 const TICK_INTERVAL: Duration = Duration::from_millis(20);
+
+fn orders() -> World {
+    let mut world = World::new(7);
+    let config = shore_sim::testing::node_config(7, Durability::Written);
+    world.boot(
+        shore_broker::NodeConfig { advertised_host: "localhost".into(), ..config },
+        Disk::Model(DiskModel::default()),
+    );
+    for action in ["create-topic name=orders partitions=2 replication=1", "add-producer name=shop topic=orders"] {
+        world.act(action.parse().unwrap()).unwrap();
+    }
+    world
+}
 
 /// Runs a program with a consumer for some seconds. Returns its cluster and its replies.
 fn run_consumer() -> (Timeline<()>, Vec<Vec<u8>>) {
@@ -65,7 +81,7 @@ fn history_replays_a_program_without_its_code() {
 #[test]
 fn a_consumer_leaves_its_group_when_its_program_ends_but_not_when_it_crashes() {
     // A producer has the name `shop` already.
-    let crash = Input::Act(crate::Action::Client("shop-2".into(), crate::ClientAction::Vanish));
+    let crash = Input::Act(shore_sim::Action::Client("shop-2".into(), shore_sim::ClientAction::Vanish));
     for (input, members_left) in [(Input::EndProgram(PROGRAM), 0), (crash, 1)] {
         let (mut cluster, _) = run_consumer();
         cluster.input(input).unwrap();
