@@ -1,9 +1,12 @@
-//! `cargo xtask lint` checks formatting, the lints of clippy and Biome, and the licences, sources and versions of
-//! dependencies. If cargo-deny is installed, it checks security advisories too.
+//! `cargo xtask lint` checks formatting, the lints of clippy, rustdoc and Biome, and the licences, sources and versions
+//! of dependencies. If cargo-deny is installed, it checks security advisories too.
 
 use crate::crates::{Package, duplicates, packages};
 use crate::runner::{Outcome, Run, target_directory};
 use crate::{page, setup, style};
+
+/// Clippy and rustdoc share this selection. Another one would change features, and so rebuild dependencies.
+const NATIVE_PACKAGES: &str = "--workspace --exclude kafka-shore --exclude shore-js";
 
 /// The allowed licences.
 const LICENCES: &[&str] = &[
@@ -51,7 +54,8 @@ pub fn check_sources() -> Outcome {
     dependencies()?;
     page::check_single_compilation()?;
     style::check()?;
-    clippy("--all-targets --workspace --exclude kafka-shore --exclude shore-js").go()?;
+    clippy(&format!("--all-targets {NATIVE_PACKAGES}")).go()?;
+    check_rustdoc()?;
     setup::wasm_target()?;
     // `--all-targets` would include the binary of bench-wasm, which is native.
     let packages = "-p kafka-shore -p shore-web -p shore-js -p bench-wasm";
@@ -68,6 +72,12 @@ fn check_web_sources() -> Outcome {
         .go()
         .map_err(|why| format!("{why}; run `npm run format --prefix xtask/biome`"))?;
     Run::line(BIOME).args(["lint", "--error-on-warnings"]).go()
+}
+
+/// Finds broken links and invalid markup in the public docs of the libraries.
+fn check_rustdoc() -> Outcome {
+    let command = format!("cargo doc --locked --quiet --no-deps --lib {NATIVE_PACKAGES}");
+    Run::line(&command).env("RUSTDOCFLAGS", "-Dwarnings").go()
 }
 
 fn clippy(selection: &str) -> Run {

@@ -10,6 +10,7 @@ use shore_client::{
 
 use crate::event::{ActorEvent, consumer_event, producer_event};
 
+/// The open clients of an application. Each one is an actor of its own.
 #[derive(Clone, Default)]
 pub struct Clients {
     open: BTreeMap<ClientId, OpenClient>,
@@ -29,20 +30,14 @@ impl ClientId {
 
 /// An output of a client, which the host must handle.
 #[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum ClientOutput {
     /// `name` is the client's `client.id`.
-    Opened {
-        client: ClientId,
-        name: String,
-    },
-    Network {
-        client: ClientId,
-        output: Output<ActorEvent>,
-    },
+    Opened { client: ClientId, name: String },
+    /// The client uses a connection, or has an event for observers.
+    Network { client: ClientId, output: Output<ActorEvent> },
     /// The host closes the client's remaining connections.
-    Closed {
-        client: ClientId,
-    },
+    Closed { client: ClientId },
 }
 
 #[derive(Clone)]
@@ -53,20 +48,18 @@ struct OpenClient {
 }
 
 impl Clients {
-    /// `None` once the client is closed.
-    pub fn get(&self, id: ClientId) -> Option<&AnyClient> {
-        self.open.get(&id).map(|open| &open.client)
-    }
-
+    /// Opens an admin client. Its Metadata requests never create topics, whatever `config` says.
     pub fn open_admin(&mut self, config: ClientConfig) -> ClientId {
         let config = ClientConfig { allow_auto_create_topics: false, ..config };
         self.open(&config, AnyClient::Admin(Box::new(Admin::new(config.clone()))))
     }
 
+    /// Opens a producer, for use with [`Self::producer`].
     pub fn open_producer(&mut self, config: ProducerConfig) -> ClientId {
         self.open(&config.client.clone(), AnyClient::Producer(Box::new(Producer::new(config))))
     }
 
+    /// Opens a consumer, for use with [`Self::consumer`].
     pub fn open_consumer(&mut self, config: ConsumerConfig) -> ClientId {
         self.open(&config.client.clone(), AnyClient::Consumer(Box::new(Consumer::new(config))))
     }
@@ -79,10 +72,17 @@ impl Clients {
         id
     }
 
+    /// `None` once the client is closed.
+    pub fn get(&self, id: ClientId) -> Option<&AnyClient> {
+        self.open.get(&id).map(|open| &open.client)
+    }
+
+    /// Includes the clients that are still closing.
     pub fn all(&mut self) -> impl Iterator<Item = &mut AnyClient> {
         self.open.values_mut().map(|open| &mut open.client)
     }
 
+    /// Panics unless `id` is an open admin client.
     pub fn admin(&mut self, id: ClientId) -> &mut Admin {
         match self.open.get_mut(&id).map(|open| &mut open.client) {
             Some(AnyClient::Admin(admin)) => admin,
@@ -90,6 +90,7 @@ impl Clients {
         }
     }
 
+    /// Panics unless `id` is an open producer.
     pub fn producer(&mut self, id: ClientId) -> &mut Producer {
         match self.open.get_mut(&id).map(|open| &mut open.client) {
             Some(AnyClient::Producer(producer)) => producer,
@@ -97,6 +98,7 @@ impl Clients {
         }
     }
 
+    /// Panics unless `id` is an open consumer.
     pub fn consumer(&mut self, id: ClientId) -> &mut Consumer {
         match self.open.get_mut(&id).map(|open| &mut open.client) {
             Some(AnyClient::Consumer(consumer)) => consumer,
@@ -122,6 +124,7 @@ impl Clients {
         }
     }
 
+    /// Begins to close all clients cleanly. [`Self::is_empty`] tells when that is done.
     pub fn close_all(&mut self, now: Instant) {
         for id in self.open.keys().copied().collect::<Vec<_>>() {
             self.close(now, id);
@@ -133,33 +136,38 @@ impl Clients {
         self.outputs.extend(self.open.remove(&client).map(|_| ClientOutput::Closed { client }));
     }
 
+    /// Drops all clients without any further request.
     pub fn abort_all(&mut self) {
         for id in self.open.keys().copied().collect::<Vec<_>>() {
             self.abort(id);
         }
     }
 
+    /// Whether no client is open or closing.
     pub fn is_empty(&self) -> bool {
         self.open.is_empty()
     }
 
+    /// Passes a network event to a client, unless that client is closed.
     pub fn handle(&mut self, now: Instant, id: ClientId, input: Input) {
         if let Some(open) = self.open.get_mut(&id) {
             open.client.handle(now, input);
         }
     }
 
+    /// Runs the due timers of all clients.
     pub fn wake(&mut self, now: Instant) {
         for client in self.all() {
             client.handle(now, Input::Wake);
         }
     }
 
+    /// When to call [`Self::wake`].
     pub fn next_wake(&self) -> Option<Instant> {
         self.open.values().filter_map(|open| open.client.next_wake()).map(|(at, _)| at).min()
     }
 
-    /// Collects what the clients have to say, for [`Clients::next_output`] and [`Clients::next_event`].
+    /// Collects the outputs and events of the clients, for [`Clients::next_output`] and [`Clients::next_event`].
     pub fn collect(&mut self) {
         let Self { open, outputs, events, .. } = self;
         open.retain(|&client, open| {
@@ -184,10 +192,12 @@ impl Clients {
         });
     }
 
+    /// Takes the oldest output for the host. Call [`Self::collect`] first.
     pub fn next_output(&mut self) -> Option<ClientOutput> {
         self.outputs.pop_front()
     }
 
+    /// Takes the oldest event for the application. Call [`Self::collect`] first.
     pub fn next_event(&mut self) -> Option<(ClientId, AnyEvent)> {
         self.events.pop_front()
     }

@@ -7,69 +7,41 @@ use shore_client::{ClientError, ConsumerEvent, ProducerEvent, SendId, SendProgre
 
 /// Something that happened to a simulated client.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum ActorEvent {
     /// Records were passed to the producer. `first` is the number of the first one.
-    Produced {
-        topic: String,
-        first: u64,
-        values: Vec<Bytes>,
-        keys: Vec<Option<Bytes>>,
-    },
-    /// Only while the world keeps a ledger.
+    Produced { topic: String, first: u64, values: Vec<Bytes>, keys: Vec<Option<Bytes>> },
+    /// Only from clients with [`tracks_records`](shore_client::ClientConfig::tracks_records).
     Sending(SendProgress),
     /// The records with these numbers were acknowledged. `base_offset` is the offset of the first one, or -1 if the
     /// broker did not return it: with `acks=0`, and for a duplicate that it no longer remembers.
-    Acknowledged {
-        topic: String,
-        partition: i32,
-        base_offset: i64,
-        numbers: Vec<u64>,
-    },
+    Acknowledged { topic: String, partition: i32, base_offset: i64, numbers: Vec<u64> },
     /// The producer gave up on records.
-    Failed {
-        topic: String,
-        partition: i32,
-        error: SendFailure,
-        numbers: Vec<u64>,
-    },
+    Failed { topic: String, partition: i32, error: SendFailure, numbers: Vec<u64> },
     /// The application received records, in this order.
     Consumed {
         topic: String,
         partition: i32,
+        /// The offset and the value of each record.
         records: Vec<(i64, Option<Bytes>)>,
     },
-    Assigned {
-        generation: i32,
-        partitions: Vec<(String, i32)>,
-    },
-    Revoked {
-        partitions: Vec<(String, i32)>,
-    },
+    /// The member got partitions in a rebalance.
+    Assigned { generation: i32, partitions: Vec<(String, i32)> },
+    /// The member gave up partitions in an orderly way.
+    Revoked { partitions: Vec<(String, i32)> },
     /// The member was removed from its group, or left it because the application was too slow.
-    Lost {
-        partitions: Vec<(String, i32)>,
-    },
+    Lost { partitions: Vec<(String, i32)> },
     /// The consumer starts to read an assigned partition: at its committed offset, or else at the one that
     /// `auto.offset.reset` selects.
-    Positioned {
-        topic: String,
-        partition: i32,
-        offset: i64,
-        committed: bool,
-    },
-    Committed {
-        offsets: Vec<(String, i32, i64)>,
-    },
-    CommitFailed {
-        error: String,
-    },
+    Positioned { topic: String, partition: i32, offset: i64, committed: bool },
+    /// The coordinator stored these offsets, each with its topic and partition.
+    Committed { offsets: Vec<(String, i32, i64)> },
+    /// An offset commit failed.
+    CommitFailed { error: String },
     /// A step of a transaction. All records produced between its first and its last step belong to the transaction.
     Transaction(TransactionStep),
     /// The outcome of an action: what was done, or why it failed.
-    Done {
-        action: ActionId,
-        result: Result<String, String>,
-    },
+    Done { action: ActionId, result: Result<String, String> },
     /// A problem that the client reports to its application.
     Problem(String),
     /// The client was removed, after it stopped or was killed.
@@ -99,35 +71,26 @@ impl fmt::Display for SendFailure {
 
 /// A step of a transactional producer.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum TransactionStep {
     /// The producer has its id. Older producers with the same `transactional.id` are fenced.
-    Ready {
-        producer_id: i64,
-        epoch: i16,
-    },
+    Ready { producer_id: i64, epoch: i16 },
+    /// The application began a transaction.
     Began,
     /// Consumed offsets were added to the transaction.
-    OffsetsSent {
-        group: String,
-        offsets: Vec<(String, i32, i64)>,
-    },
+    OffsetsSent { group: String, offsets: Vec<(String, i32, i64)> },
     /// The application asked for the commit.
     Committing,
     /// The application asked for the abort, on purpose or because of an error.
-    Aborting {
-        error: Option<String>,
-    },
+    Aborting { error: Option<String> },
+    /// The coordinator confirmed the commit.
     Committed,
+    /// The coordinator confirmed the abort.
     Aborted,
     /// A call of the application failed.
-    Failed {
-        call: TransactionCall,
-        error: String,
-    },
+    Failed { call: TransactionCall, error: String },
     /// The producer can no longer be used: it was fenced, or the broker rejected it.
-    Fatal {
-        error: String,
-    },
+    Fatal { error: String },
 }
 
 /// Identifies an action whose outcome is reported later, in [`crate::ActorEvent::Done`].

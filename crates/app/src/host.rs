@@ -24,6 +24,7 @@ pub trait Host: LogDirectories {
 
 /// The current virtual time and wall time.
 #[derive(Clone, Copy)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Clock {
     pub now: Instant,
     pub wall: WallTime,
@@ -32,6 +33,7 @@ pub struct Clock {
 /// The time and the settings that the host gives to a process.
 #[derive(Clone, Debug)]
 pub struct Environment {
+    /// The virtual time.
     pub now: Instant,
     /// The wall clock at `now`.
     pub wall: WallTime,
@@ -47,5 +49,7 @@ pub struct Environment {
 pub trait LogDirectories {
     /// The ids of the nodes, each with the paths of its files within its log directory.
     fn list(&self) -> Vec<(i32, Vec<String>)>;
+
+    /// The whole content of a file from [`Self::list`]. `None` if it cannot be read.
     fn read(&self, node: i32, path: &str) -> Option<Bytes>;
 }

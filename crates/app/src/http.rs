@@ -3,7 +3,9 @@
 use bytes::Bytes;
 use serde::Serialize;
 
+/// A request whose body has arrived completely.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct HttpRequest {
     pub method: String,
     /// With the query.
@@ -14,11 +16,13 @@ pub struct HttpRequest {
 
 /// The body is always JSON.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct HttpResponse {
     pub status: u16,
     pub body: String,
 }
 
+/// Identifies an HTTP request that an endpoint serves. The host chooses it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RequestId(pub u64);
 
@@ -32,20 +36,24 @@ impl HttpRequest {
         }
     }
 
+    /// The trimmed value of the first header with this name, in upper or lower case.
     pub fn header(&self, name: &str) -> Option<&str> {
         self.headers.iter().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value.trim())
     }
 }
 
 impl HttpResponse {
+    /// A response whose body has the fields `error` and `status`.
     pub fn error(status: u16, message: &str) -> Self {
         Self { status, body: serde_json::json!({ "error": message, "status": status }).to_string() }
     }
 
+    /// A response with the status 200 and `value` as its body.
     pub fn json(value: &impl Serialize) -> Self {
         Self { status: 200, body: serde_json::to_string(value).expect("plain data can always be encoded") }
     }
 
+    /// The response to a successful request that returns no data.
     pub fn success() -> Self {
         Self { status: 200, body: r#"{"result":"Success","error":"","status":200}"#.to_owned() }
     }

@@ -2,7 +2,9 @@
 
 use shore_client::{Consumer, TopicPartition, TransactionState};
 
+/// The state of an actor, by its kind. Counters begin at the start of the actor.
 #[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum ActorState {
     Producer {
         topic: String,
@@ -13,7 +15,9 @@ pub enum ActorState {
         failed: u64,
         /// Records that are neither acknowledged nor failed.
         unfinished: u64,
+        /// The id and the epoch, once an idempotent producer has them.
         producer_id: Option<(i64, i16)>,
+        /// `None` without a `transactional.id`.
         transactions: Option<TransactionsSnapshot>,
     },
     Consumer {
@@ -28,6 +32,7 @@ pub enum ActorState {
         paused: bool,
         partitions: Vec<PartitionSnapshot>,
     },
+    /// Copies records from the topic `from` to the topic `to`, in transactions.
     Processor {
         group: String,
         from: String,
@@ -44,26 +49,33 @@ pub enum ActorState {
         /// The number of calls without a result.
         pending_calls: u64,
     },
-    /// The client of a program outside of the world.
+    /// An actor without a state to show, such as the client of a program outside of the world.
     Program,
 }
 
+/// The state of a transactional producer.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct TransactionsSnapshot {
     pub transactional_id: String,
     pub state: TransactionState,
     /// Records in the open transaction, or else in the last one.
     pub records: u64,
+    /// The number of committed transactions.
     pub committed: u64,
+    /// The number of aborted transactions.
     pub aborted: u64,
 }
 
 /// A partition that is assigned to a consumer.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct PartitionSnapshot {
     pub topic: String,
     pub partition: i32,
+    /// The next offset to read. `None` until the consumer knows it.
     pub position: Option<i64>,
+    /// How many offsets are left to read. `None` until the consumer knows that.
     pub lag: Option<i64>,
 }
 
@@ -88,14 +100,17 @@ impl Rate {
     /// The highest rate that an action can set.
     pub const MAX_PER_SECOND: u64 = 10_000_000;
 
+    /// A whole number of records per second.
     pub const fn per_second(records: u64) -> Self {
         Self::per_1000_seconds(records * 1_000)
     }
 
+    /// A rate with a fraction: 500 is one record every two seconds.
     pub const fn per_1000_seconds(records: u64) -> Self {
         Self { per_1000_seconds: records }
     }
 
+    /// The inverse of [`Self::per_1000_seconds`].
     pub const fn in_1000_seconds(self) -> u64 {
         self.per_1000_seconds
     }

@@ -13,39 +13,18 @@ use crate::txn::event::TxnEvent;
 
 /// Nodes build events only while they are observed.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum Event {
     /// This node became the quorum leader.
-    ControllerElected {
-        epoch: i32,
-    },
-    RequestReceived {
-        conn: ConnId,
-        api: ApiKey,
-        version: i16,
-        correlation_id: i32,
-        client_id: String,
-        bytes: usize,
-    },
-    ResponseSent {
-        conn: ConnId,
-        api: ApiKey,
-        version: i16,
-        correlation_id: i32,
-        bytes: usize,
-    },
+    ControllerElected { epoch: i32 },
+    /// The node began to serve a request.
+    RequestReceived { conn: ConnId, api: ApiKey, version: i16, correlation_id: i32, client_id: String, bytes: usize },
+    /// The node passed a response to its host.
+    ResponseSent { conn: ConnId, api: ApiKey, version: i16, correlation_id: i32, bytes: usize },
     /// This broker began a leader epoch of a partition.
-    BecameLeader {
-        topic: Arc<str>,
-        partition: i32,
-        leader_epoch: i32,
-        start_offset: i64,
-        high_watermark: i64,
-    },
+    BecameLeader { topic: Arc<str>, partition: i32, leader_epoch: i32, start_offset: i64, high_watermark: i64 },
     /// This broker no longer leads a partition.
-    StoppedLeading {
-        topic: Arc<str>,
-        partition: i32,
-    },
+    StoppedLeading { topic: Arc<str>, partition: i32 },
     /// A batch was appended. It is not durable yet.
     Appended {
         topic: Arc<str>,
@@ -58,62 +37,30 @@ pub enum Event {
         request: Option<(ConnId, i32)>,
     },
     /// A replica removes its records from `to` to `end`. `epochs` are its leader epochs before that.
-    Truncated {
-        topic: Arc<str>,
-        partition: i32,
-        to: i64,
-        end: i64,
-        epochs: Vec<(i32, i64)>,
-    },
-    AppendRefused {
-        topic: Arc<str>,
-        partition: i32,
-        error: ErrorCode,
-        message: String,
-    },
-    HighWatermarkMoved {
-        topic: Arc<str>,
-        partition: i32,
-        from: i64,
-        to: i64,
-    },
+    Truncated { topic: Arc<str>, partition: i32, to: i64, end: i64, epochs: Vec<(i32, i64)> },
+    /// The log rejected a batch of a Produce request.
+    AppendRefused { topic: Arc<str>, partition: i32, error: ErrorCode, message: String },
+    /// The high watermark advanced in a partition that this broker leads.
+    HighWatermarkMoved { topic: Arc<str>, partition: i32, from: i64, to: i64 },
     /// Old segments were deleted. The log now starts later.
-    LogStartMoved {
-        topic: Arc<str>,
-        partition: i32,
-        from: i64,
-        to: i64,
-    },
+    LogStartMoved { topic: Arc<str>, partition: i32, from: i64, to: i64 },
     /// The log cleaner started to clean a log.
-    CleaningBegan {
-        topic: Arc<str>,
-        partition: i32,
-        range: CleanableRange,
-    },
+    CleaningBegan { topic: Arc<str>, partition: i32, range: CleanableRange },
     /// The log cleaner finished a log.
-    LogCleaned {
-        topic: Arc<str>,
-        partition: i32,
-        cleaned: Cleaned,
-    },
-    TopicCreated {
-        topic: Arc<str>,
-        id: Uuid,
-        partitions: i32,
-    },
-    TopicDeleted {
-        topic: Arc<str>,
-        id: Uuid,
-    },
+    LogCleaned { topic: Arc<str>, partition: i32, cleaned: Cleaned },
+    /// The running broker applied the metadata of a topic of which it had no replica.
+    TopicCreated { topic: Arc<str>, id: Uuid, partitions: i32 },
+    /// This broker applied the deletion of a topic.
+    TopicDeleted { topic: Arc<str>, id: Uuid },
     /// The controller proposed a record.
-    MetadataRecord {
-        record: MetadataRecord,
-    },
+    MetadataRecord { record: MetadataRecord },
+    /// An event of the group coordinator.
     Group(GroupEvent),
+    /// An event of the transaction coordinator.
     Transaction(TxnEvent),
-    StoreFailed {
-        reason: String,
-    },
+    /// A write to the store failed.
+    StoreFailed { reason: String },
+    /// A write succeeded again after a failure.
     StoreRecovered,
 }
 

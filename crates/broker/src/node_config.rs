@@ -11,15 +11,20 @@ use crate::config::Settings;
 /// The config of a node.
 #[derive(Clone, Debug)]
 pub struct NodeConfig {
+    /// `node.id`, which is unique in the cluster.
     pub node_id: NodeId,
+    /// The same for all nodes of a cluster.
     pub cluster_id: Uuid,
     /// The directory of the node's files, such as `n1/d0`.
     pub directory: FileName,
+    /// The host name at which clients and other brokers reach this broker.
     pub advertised_host: String,
+    /// The port that belongs to `advertised_host`.
     pub advertised_port: u16,
     /// Static broker configs, as in `server.properties`. In a cluster of several nodes, `process.roles` and
     /// `controller.quorum.voters` say what each of them does.
     pub static_configs: BTreeMap<String, String>,
+    /// When a write counts as durable.
     pub durability: Durability,
     /// How many bytes of the logs stay in memory. Older records are loaded from the store when a request reads them.
     pub cache_bytes: u64,
@@ -34,12 +39,15 @@ pub struct NodeConfig {
 /// The two roles that a node can have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Role {
+    /// Stores partitions and serves clients.
     Broker,
+    /// Is a member of the quorum that keeps the cluster's metadata.
     Controller,
 }
 
 /// The listener address of a broker or a controller.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct NodeAddress {
     pub id: NodeId,
     pub host: String,

@@ -10,7 +10,9 @@ use crate::group::GroupView;
 use crate::node_config::Role;
 use crate::txn::TransactionView;
 
+/// The state of a node, and the cluster as far as this node knows it.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct NodeView {
     pub node_id: NodeId,
     pub cluster_id: Uuid,
@@ -20,10 +22,13 @@ pub struct NodeView {
     /// The end of the metadata that the broker has applied.
     pub metadata_end: i64,
     pub brokers: Vec<BrokerView>,
+    /// The finalized level of each feature.
     pub features: BTreeMap<String, i16>,
     /// Sorted by name.
     pub topics: Vec<TopicView>,
+    /// The groups that this node coordinates.
     pub groups: Vec<GroupView>,
+    /// The transactional ids that this node coordinates.
     pub transactions: Vec<TransactionView>,
     pub connections: Vec<ConnectionView>,
     pub store: StoreView,
@@ -31,6 +36,7 @@ pub struct NodeView {
 
 /// The controller's epoch and the offsets of its metadata log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct ControllerView {
     /// The leader of the quorum, if this node knows one.
     pub leader: Option<i32>,
@@ -39,7 +45,9 @@ pub struct ControllerView {
     pub end_offset: i64,
 }
 
+/// A broker's registration with the controller.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct BrokerView {
     pub id: i32,
     pub epoch: i64,
@@ -48,7 +56,9 @@ pub struct BrokerView {
     pub is_fenced: bool,
 }
 
+/// A topic in a node's metadata.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct TopicView {
     pub name: Arc<str>,
     pub id: Uuid,
@@ -60,7 +70,9 @@ pub struct TopicView {
     pub partitions: Vec<PartitionView>,
 }
 
+/// A partition in a node's metadata. The leader and the replicas are broker ids.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct PartitionView {
     pub partition: i32,
     /// -1 if there is no leader.
@@ -74,14 +86,18 @@ pub struct PartitionView {
     pub log: Option<LogView>,
 }
 
+/// A follower as its leader sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct FollowerView {
     pub id: i32,
     /// When the follower was last caught up with the leader.
     pub caught_up_at: Option<Instant>,
 }
 
+/// The log of one replica.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct LogView {
     pub start_offset: i64,
     pub high_watermark: i64,
@@ -94,6 +110,7 @@ pub struct LogView {
     /// Leader epochs and their start offsets, oldest first.
     pub epochs: Vec<(i32, i64)>,
     pub size_bytes: u64,
+    /// How much of the log is in memory.
     pub cached_bytes: u64,
     pub segments: Vec<SegmentInfo>,
     /// The newest batches, oldest first.
@@ -109,7 +126,9 @@ pub struct LogView {
     pub waiting_fetches: usize,
 }
 
+/// What a log remembers about an idempotent or transactional producer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct ProducerView {
     pub producer_id: i64,
     pub epoch: i16,
@@ -122,6 +141,7 @@ pub struct ProducerView {
 
 /// What the log cleaner would clean in a compacted log, or is cleaning.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct CleaningView {
     pub range: CleanableRange,
     pub is_in_progress: bool,
@@ -129,6 +149,7 @@ pub struct CleaningView {
 
 /// A config of a topic, overridden or not.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct TopicConfigView {
     pub name: &'static str,
     pub value: String,
@@ -139,17 +160,22 @@ pub struct TopicConfigView {
     pub documentation: &'static str,
 }
 
+/// A connection to one of the node's listeners.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct ConnectionView {
     pub conn: ConnId,
     pub role: Role,
     pub client_host: Arc<str>,
     /// The number of requests behind the one in service.
     pub waiting: usize,
+    /// Whether a request is in service.
     pub is_serving: bool,
 }
 
+/// The state of a node's writes to its store.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct StoreView {
     pub is_writing: bool,
     /// The reason why the last write failed.

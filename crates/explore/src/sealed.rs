@@ -16,6 +16,7 @@ use shore_sim::{SendFailure, World};
 
 const PROGRAM: ProgramId = ProgramId(1);
 
+/// A cluster without outside connections. Its inputs are recorded, so that a failure can be replayed.
 pub struct SealedCluster {
     setup: Setup,
     timeline: Timeline<()>,
@@ -32,22 +33,27 @@ impl SealedCluster {
         Ok((Self { setup, timeline: Timeline::new(world, (), u64::MAX, || 0), error: None }, program))
     }
 
+    /// The cluster's world. The program's clients live in another one.
     pub fn world(&self) -> &World {
         self.timeline.world()
     }
 
+    /// Performs and records an action, without waiting for its outcome.
     pub fn act(&mut self, action: Action) -> Result<(), String> {
         self.timeline.input(Input::Act(action)).map(drop)
     }
 
+    /// Like [`Self::act`], but [`Self::take_action_result`] returns the outcome.
     pub fn act_and_track(&mut self, action: Action) -> Ticket {
         self.timeline.act_and_track(action)
     }
 
+    /// `None` while the action is still in progress.
     pub fn take_action_result(&mut self, ticket: Ticket) -> Option<Result<(), String>> {
         self.timeline.take_action_result(ticket)
     }
 
+    /// The time of the next scheduled item in either world.
     pub fn next_due(&self, program: &World) -> Option<Instant> {
         [self.world(), program].iter().filter_map(|world| Some(world.next_due()?.0)).min()
     }

@@ -34,6 +34,7 @@ pub struct Shrinker<T> {
 }
 
 impl<T: Clone> Shrinker<T> {
+    /// `items` must reproduce the failure.
     pub fn new(items: Vec<T>) -> Self {
         Self { chunk: items.len().max(1), items, start: 0, has_shrunk: false }
     }

@@ -19,10 +19,15 @@ use shore_sim::{Action, Ticket};
 /// Something that changes a world from outside.
 #[derive(Clone, Debug)]
 pub enum Input {
+    /// Performs an action.
     Act(Action),
+    /// Sets the wall clock.
     SetWall(WallTime),
+    /// Adds a node and starts it.
     Boot(Box<NodeConfig>, Disk),
+    /// Applies what the clients of a program have done.
     Reports(ProgramId, Rc<Reports>),
+    /// Removes the clients of a program.
     EndProgram(ProgramId),
 }
 
@@ -31,6 +36,7 @@ pub trait Watcher: Clone {
     /// Called before an input is applied.
     fn prepare(&mut self, _world: &World, _input: &Input) {}
 
+    /// Handles new events. `world` is in the state after them.
     fn observe(&mut self, world: &World, events: &[Event]);
 
     /// Called once per [`CHECK_INTERVAL`] of virtual time, always at the same times.
@@ -42,12 +48,14 @@ impl Watcher for () {
     fn check(&mut self, _: &World) {}
 }
 
+/// The virtual time between two calls of [`Watcher::check`].
 pub const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A position in the order of events: the number of simulation steps so far, and the time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position {
     pub(crate) steps: u64,
+    /// Several steps can have the same time.
     pub at: Instant,
 }
 
@@ -56,6 +64,7 @@ const STEPS_BETWEEN_CHECKPOINTS: u64 = 5_000;
 /// This many checkpoints are kept even above the memory budget, so that rewinding still works.
 const MIN_CHECKPOINTS: usize = 10;
 
+/// A world with its inputs and checkpoints, so that it can be rewound. The watcher `W` rewinds with it.
 pub struct Timeline<W> {
     state: State<W>,
     branches: Vec<Branch<W>>,
@@ -90,6 +99,7 @@ struct State<W> {
 
 /// A branch, as the page lists it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct BranchSummary {
     pub number: u32,
     /// The parent branch and the time of the fork.
@@ -110,10 +120,12 @@ impl<W: Watcher> Timeline<W> {
         timeline
     }
 
+    /// The world at [`Self::position`]. Only inputs may change it, or a replay would differ.
     pub fn world(&self) -> &World {
         &self.state.world
     }
 
+    /// The watcher at [`Self::position`].
     pub fn watcher(&self) -> &W {
         &self.state.watcher
     }
@@ -127,6 +139,7 @@ impl<W: Watcher> Timeline<W> {
         }
     }
 
+    /// The current point in time. After a rewind, it is before the end of the branch.
     pub fn position(&self) -> Position {
         self.state.position()
     }
@@ -151,6 +164,7 @@ impl<W: Watcher> Timeline<W> {
         self.state.position() == self.end() && self.state.inputs == self.branch().inputs.len()
     }
 
+    /// Lists all branches, including the current one.
     pub fn branches(&self) -> Vec<BranchSummary> {
         let summary = |branch: &Branch<W>| BranchSummary {
             number: branch.number,

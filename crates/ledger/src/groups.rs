@@ -18,6 +18,7 @@ pub(crate) struct GroupLedger {
     partitions: BTreeMap<(Rc<str>, i32), Progress>,
 }
 
+/// How many records a group has handled, in all its partitions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct GroupCounts {
     /// The records that the group has handled, each counted once.
@@ -47,7 +48,9 @@ pub(crate) struct Consumption {
     busy_until: Instant,
 }
 
+/// The position of a record that a consumer has handled.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct HandledRecord {
     pub topic: Rc<str>,
     pub partition: i32,
@@ -56,6 +59,7 @@ pub struct HandledRecord {
 
 /// How far a group is behind in one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Lag {
     pub group: Rc<str>,
     pub topic: Rc<str>,
@@ -70,6 +74,7 @@ pub struct Lag {
 const MAX_LAST_RECORDS: usize = 3;
 
 impl Ledger {
+    /// All counts are 0 for an unknown group.
     pub fn group_counts(&self, group: &str) -> GroupCounts {
         self.groups.get(group).map(|group| group.counts).unwrap_or_default()
     }

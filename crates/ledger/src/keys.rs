@@ -5,10 +5,12 @@ use std::rc::Rc;
 
 use crate::Preview;
 
+/// The number of different colours for keys.
 pub const HUES: u8 = 6;
 /// With more keys in a topic, colours would confuse more than they help.
 const MAX_KEYS: usize = 12;
 
+/// The colour of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum KeyHue {
     /// Below [`HUES`].

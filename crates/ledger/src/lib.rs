@@ -45,6 +45,7 @@ pub use self::records::{
     Counts, Details, Handling, Outcome, Preview, RecordEntry, RecordEvent, RecordId, Records, Stream,
 };
 
+/// Tracks the records of a world from their producers through the logs to their consumers.
 #[derive(Clone, Default)]
 pub struct Ledger {
     records: Records,
@@ -132,10 +133,12 @@ impl Observer for Ledger {
 }
 
 impl Ledger {
+    /// What has happened to each record.
     pub fn records(&self) -> &Records {
         &self.records
     }
 
+    /// Throughput, latency and lag over time.
     pub fn metrics(&self) -> &Metrics {
         &self.metrics
     }
@@ -156,6 +159,7 @@ impl Ledger {
         self.losses.iter()
     }
 
+    /// The colour in which the page shows a key of this topic.
     pub fn key_hue(&self, topic: &str, key: &[u8]) -> KeyHue {
         self.keys.hue(topic, key)
     }

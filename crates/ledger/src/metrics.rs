@@ -10,6 +10,7 @@ use crate::shared_map::SharedMap;
 /// A bucket is a second at first. Whenever there are more buckets than this, pairs of them are merged.
 const MAX_BUCKETS: i64 = 8_192;
 
+/// Time series by topic. The buckets become wider as the world gets older.
 #[derive(Clone, Default)]
 pub struct Metrics {
     buckets: SharedMap<Bucket>,

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::rc::Rc;
 
+/// A set of offsets, stored as ranges.
 #[derive(Clone, Debug, Default)]
 pub struct OffsetSet {
     /// The end of each range, by its start. Invariant: ranges neither overlap nor touch.
@@ -12,10 +13,12 @@ pub struct OffsetSet {
 }
 
 impl OffsetSet {
+    /// The number of offsets, not of ranges.
     pub fn count(&self) -> i64 {
         self.count
     }
 
+    /// Whether one of the ranges includes `offset`.
     pub fn contains(&self, offset: i64) -> bool {
         self.within(offset..offset + 1).next().is_some()
     }
@@ -28,6 +31,7 @@ impl OffsetSet {
         clamped.filter(|range| !range.is_empty())
     }
 
+    /// How many of these offsets are in the set.
     pub fn count_within(&self, offsets: Range<i64>) -> i64 {
         self.within(offsets).map(|range| range.end - range.start).sum()
     }

@@ -17,6 +17,7 @@ use crate::shared_map::SharedMap;
 use crate::{Ledger, OffsetSet, Outcome, PartitionName, Preview, RecordEntry, RecordEvent, RecordId};
 use shore_sim::World;
 
+/// Which record is at which offset in the log of a partition's leader.
 #[derive(Clone)]
 pub struct PartitionLedger {
     topic_id: Uuid,
@@ -27,10 +28,12 @@ pub struct PartitionLedger {
     led_epochs: BTreeMap<NodeId, i32>,
     /// Where the log of the leader ended when it became the leader.
     epoch_start: i64,
+    /// The leader's log start offset.
     pub start_offset: i64,
     /// The highest start offset that any leader has had. Each replica applies retention by itself, so a later leader
     /// may still have records before it. The ledger keeps them as deleted.
     pub deleted_to: i64,
+    /// As the leader last reported it.
     pub high_watermark: i64,
     /// The offsets without a record: transaction markers, and what compaction has removed.
     pub gaps: OffsetSet,
@@ -54,6 +57,7 @@ struct Append {
 
 /// Records of one producer and partition that were lost for the same reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Loss {
     /// Later losses have greater ids.
     pub id: u64,
@@ -78,6 +82,7 @@ const MAX_LOSSES: usize = 200;
 const MAX_LOSS_PAUSE: Duration = Duration::from_secs(5);
 
 impl PartitionLedger {
+    /// The record at an offset of the leader's log. `None` if the ledger tracks none there.
     pub fn record_at(&self, offset: i64) -> Option<RecordId> {
         self.appends.get(offset).map(|append| append.record)
     }

@@ -26,6 +26,7 @@ const MAX_UNFINISHED: i64 = 500_000;
 const MAX_EVENTS: usize = 40;
 const MAX_PREVIEW_BYTES: usize = 256;
 
+/// The records that producers have sent. Old ones are dropped, but remain in the counts of their streams.
 #[derive(Clone, Default)]
 pub struct Records {
     entries: SharedMap<RecordEntry>,
@@ -39,6 +40,7 @@ pub struct Records {
 
 /// The records that the producers with one name have sent to one topic.
 #[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Stream {
     pub producer: Rc<str>,
     pub topic: Rc<str>,
@@ -48,7 +50,9 @@ pub struct Stream {
     pub newest: RecordId,
 }
 
+/// What the ledger knows about one record.
 #[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct RecordEntry {
     stream: u32,
     pub sent_at: Instant,
@@ -82,6 +86,7 @@ pub(crate) enum SendResult {
     Failed,
 }
 
+/// The content and the history of a record.
 #[derive(Clone, Debug, Default)]
 pub struct Details {
     /// `None` for a record of a program until it is in a request.
@@ -92,12 +97,14 @@ pub struct Details {
 
 /// The first bytes of a key or a value.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Preview {
     pub bytes: Rc<[u8]>,
     /// The full length.
     pub len: usize,
 }
 
+/// What went wrong while consumers handled a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Handling {
     /// A group has handled the record more than once.
@@ -108,6 +115,7 @@ pub enum Handling {
 
 /// Something that happened to a record.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum RecordEvent {
     /// The producer sent a request with the record.
     Transmitted {
@@ -155,6 +163,7 @@ pub enum RecordEvent {
     RolledBack {
         broker: NodeId,
     },
+    /// A replica removed the record from its log.
     Truncated {
         broker: NodeId,
     },
@@ -177,28 +186,37 @@ pub enum RecordEvent {
 /// The most important fact about a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Outcome {
+    /// The record has no result yet.
     Sending,
+    /// Acknowledged after one request, and in the log once.
     Acknowledged,
     /// Sent with `acks=0`, and in the leader's log.
     Stored,
     /// Acknowledged after more than one request, and in the log once.
     Retried,
+    /// In the leader's log more than once.
     Duplicated,
+    /// Acknowledged, but the current leader lacks the record.
     AcknowledgedThenLost,
     /// Sent with `acks=0` and appended by a former leader.
     SentThenLost,
     /// Sent with `acks=0`, but no broker appended it.
     NeverStored,
+    /// The producer reported an error, and the record is not in the log.
     Failed,
     /// The producer reported an error, but the record is in the log.
     FailedButStored,
+    /// Part of an aborted transaction.
     Aborted,
+    /// Removed by the log cleaner.
     Compacted,
+    /// Removed by retention or by a deletion.
     Deleted,
 }
 
 /// Numbers of records. A record can count in several.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Counts {
     pub sent: i64,
     /// Records without a result.
@@ -219,18 +237,22 @@ pub struct Counts {
 }
 
 impl Records {
+    /// `None` if the record is no longer tracked.
     pub fn get(&self, id: RecordId) -> Option<&RecordEntry> {
         self.entries.get(id.0)
     }
 
+    /// All records that are still tracked.
     pub fn newest_first(&self) -> impl Iterator<Item = (RecordId, &RecordEntry)> {
         self.entries.iter().rev().map(|(id, entry)| (RecordId(id), entry))
     }
 
+    /// The producer and the topic of an entry, which must belong to this ledger.
     pub fn stream_of(&self, entry: &RecordEntry) -> &Stream {
         &self.streams[entry.stream as usize]
     }
 
+    /// One stream for each pair of producer name and topic.
     pub fn streams(&self) -> &[Stream] {
         &self.streams
     }
@@ -348,6 +370,7 @@ impl Records {
 }
 
 impl RecordEntry {
+    /// The outcome so far. Later events, such as an election, can change it.
     pub fn outcome(&self) -> Outcome {
         match (self.result, self.copies) {
             (_, 2..) => Outcome::Duplicated,
@@ -379,10 +402,12 @@ impl RecordEntry {
         })
     }
 
+    /// Whether the producer has given up. The record may be in the log nevertheless.
     pub fn has_failed(&self) -> bool {
         self.result == SendResult::Failed
     }
 
+    /// Whether more than one request contained the record.
     pub fn is_retried(&self) -> bool {
         self.attempts > 1
     }
@@ -468,6 +493,7 @@ impl AddAssign for Counts {
 }
 
 impl Preview {
+    /// Copies the first bytes, so that the ledger does not keep whole batches in memory.
     pub fn new(bytes: &[u8]) -> Self {
         Self { bytes: bytes[..bytes.len().min(MAX_PREVIEW_BYTES)].into(), len: bytes.len() }
     }

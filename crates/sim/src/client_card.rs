@@ -1,10 +1,12 @@
 //! The actor of a client that an application has opened, such as the consumer of a command in a terminal.
 
-use shore_app::{ActorEvent, ActorState, Rate, assigned_partitions};
-use shore_client::AnyClient;
-use shore_tools::ClientId;
+use shore_app::{ActorEvent, ActorState, ClientId, Rate, assigned_partitions};
+use shore_client::{AnyClient, SendProgress};
 
 use crate::actor::ActorId;
+
+/// The page shows each consumer in a group.
+const NO_GROUP: &str = "no group";
 
 #[derive(Clone)]
 pub(crate) struct ClientCard {
@@ -18,9 +20,6 @@ pub(crate) struct ClientCard {
     failed: u64,
 }
 
-/// The page shows each consumer in a group.
-const NO_GROUP: &str = "no group";
-
 impl ClientCard {
     pub fn new(owner: ActorId, client: ClientId) -> Self {
         Self { owner, client, state: ActorState::Program, topic: String::new(), finished: 0, failed: 0 }
@@ -29,7 +28,7 @@ impl ClientCard {
     /// Counts the records of an event.
     pub fn observe(&mut self, event: &ActorEvent) {
         match event {
-            ActorEvent::Sending(shore_client::SendProgress::Queued { topic, .. }) => self.topic.clone_from(topic),
+            ActorEvent::Sending(SendProgress::Queued { topic, .. }) => self.topic.clone_from(topic),
             ActorEvent::Acknowledged { numbers, .. } => self.finished += numbers.len() as u64,
             ActorEvent::Failed { numbers, .. } => self.failed += numbers.len() as u64,
             ActorEvent::Consumed { records, .. } => self.finished += records.len() as u64,

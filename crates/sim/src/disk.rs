@@ -30,11 +30,13 @@ pub struct DiskModel {
     pub bytes_per_ms: u64,
     /// In bytes; `None` for no limit.
     pub capacity: Option<u64>,
+    /// `None` for a healthy disk.
     pub fault: Option<DiskFault>,
 }
 
 /// A disk has one fault at a time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum DiskFault {
     /// Every store call takes this long.
     Slow { latency: Duration },

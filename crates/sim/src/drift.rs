@@ -14,8 +14,10 @@ pub struct NodeClock {
 }
 
 impl NodeClock {
+    /// A clock that always shows the world's time.
     pub const EXACT: Self = Self { speed: Speed::REAL_TIME, since: Instant::ZERO, reading: Instant::ZERO };
 
+    /// Changes the speed from `now` on. The reading does not jump.
     pub fn set_speed(&mut self, now: Instant, speed: Speed) {
         *self = Self { speed, since: now, reading: self.read(now) };
     }
@@ -27,7 +29,7 @@ impl NodeClock {
     }
 
     /// The earliest world time at which this clock reads `reading` or more.
-    pub fn to_world_time(self, reading: Instant) -> Instant {
+    pub(crate) fn to_world_time(self, reading: Instant) -> Instant {
         let ahead = reading.as_micros().saturating_sub(self.reading.as_micros());
         self.since + Duration::from_micros(ahead.saturating_mul(100).div_ceil(self.speed.0.into()))
     }

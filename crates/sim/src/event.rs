@@ -17,7 +17,9 @@ use crate::remote::{Arrival, ProgramId};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct EventId(pub u64);
 
+/// Something that happened in a world.
 #[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Event {
     pub id: EventId,
     pub at: Instant,
@@ -32,128 +34,67 @@ pub(crate) enum Direction {
     ToClient,
 }
 
+/// What an [`Event`] reports.
 #[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum EventKind {
+    /// An action was performed.
     Acted(Action),
     /// A scheduled action failed.
-    ActionFailed {
-        reason: String,
-    },
-    NodeStarted {
-        node: NodeId,
-    },
+    ActionFailed { reason: String },
+    /// The node began to boot.
+    NodeStarted { node: NodeId },
     /// The node is registered and serves clients.
-    NodeReady {
-        node: NodeId,
-    },
-    NodeStopped {
-        node: NodeId,
-    },
+    NodeReady { node: NodeId },
+    /// The node finished a clean shutdown.
+    NodeStopped { node: NodeId },
     /// The node's config is invalid, or the node must not use its files.
-    NodeBootFailed {
-        node: NodeId,
-        reason: String,
-    },
+    NodeBootFailed { node: NodeId, reason: String },
     /// The node was killed or lost its power.
-    NodeKilled {
-        node: NodeId,
-        reason: &'static str,
-    },
+    NodeKilled { node: NodeId, reason: &'static str },
+    /// A node accepted a connection.
     Connected {
         conn: ConnId,
         node: NodeId,
         /// The node that opened the connection. `None` if a client did.
         from: Option<NodeId>,
     },
-    Closed {
-        conn: ConnId,
-        reason: String,
-    },
+    /// The node closed a connection, or noticed that it has ended.
+    Closed { conn: ConnId, reason: String },
     /// The connection broke. Messages in flight are lost.
-    Dropped {
-        conn: ConnId,
-    },
+    Dropped { conn: ConnId },
     /// A rule has hit a request of this client.
-    RuleHit {
-        client: String,
-        node: NodeId,
-        api: ApiKey,
-        effect: RuleEffect,
-    },
+    RuleHit { client: String, node: NodeId, api: ApiKey, effect: RuleEffect },
     /// A client sent a request.
-    RequestSent {
-        conn: ConnId,
-        frame: Bytes,
-    },
+    RequestSent { conn: ConnId, frame: Bytes },
     /// A request reached its node. The frame has no length prefix.
-    Request {
-        conn: ConnId,
-        frame: Bytes,
-    },
+    Request { conn: ConnId, frame: Bytes },
     /// A node sent a response.
-    Response {
-        conn: ConnId,
-        frame: Frame,
-    },
+    Response { conn: ConnId, frame: Frame },
     /// A response reached its client.
-    ResponseArrived {
-        conn: ConnId,
-        frame: Bytes,
-    },
-    Store {
-        node: NodeId,
-        token: Token,
-        ops: u32,
-        bytes: u64,
-    },
-    StoreDone {
-        node: NodeId,
-        token: Token,
-        error: Option<String>,
-    },
+    ResponseArrived { conn: ConnId, frame: Bytes },
+    /// A node made a store call. `bytes` counts only written bytes.
+    Store { node: NodeId, token: Token, ops: u32, bytes: u64 },
+    /// The reply to the store call with this token reached its node.
+    StoreDone { node: NodeId, token: Token, error: Option<String> },
     /// An event inside a node.
-    Node {
-        node: NodeId,
-        event: shore_broker::event::Event,
-    },
-    Log {
-        node: NodeId,
-        line: String,
-    },
-    ActorAdded {
-        actor: ActorId,
-        name: String,
-    },
-    Actor {
-        actor: ActorId,
-        event: ActorEvent,
-    },
+    Node { node: NodeId, event: shore_broker::event::Event },
+    /// A node wrote a log line for the operator.
+    Log { node: NodeId, line: String },
+    /// An actor was added. Its later events have only the id.
+    ActorAdded { actor: ActorId, name: String },
+    /// An event inside an actor.
+    Actor { actor: ActorId, event: ActorEvent },
     /// The actor that was just added is the proxy for a program's consumer.
-    ProgramConsumerAdded {
-        name: String,
-        group: String,
-    },
+    ProgramConsumerAdded { name: String, group: String },
     /// A network event has reached a proxy. The host forwards it to the program.
-    Arrived {
-        program: ProgramId,
-        client: u32,
-        arrival: Arrival,
-    },
+    Arrived { program: ProgramId, client: u32, arrival: Arrival },
     /// An action has killed a client of a program, and the program with it.
-    ProgramCrashed {
-        program: ProgramId,
-    },
+    ProgramCrashed { program: ProgramId },
     /// The REST proxy has responded to a program's request with this number.
-    HttpResponded {
-        program: ProgramId,
-        number: u32,
-        response: HttpResponse,
-    },
+    HttpResponded { program: ProgramId, number: u32, response: HttpResponse },
     /// A terminal wants the page to run a file of the Code tab. Without a file, it wants that run to stop.
-    TerminalProgram {
-        process: ProcessId,
-        file: Option<String>,
-    },
+    TerminalProgram { process: ProcessId, file: Option<String> },
 }
 
 /// Collects events while there is a subscriber.

@@ -6,6 +6,7 @@ use shore_broker::{CONTROLLERS, Durability, NodeAddress, NodeConfig, default_con
 use shore_log::storage::{FileEntry, FileName, ReadRange};
 use shore_wire::batch::BatchView;
 
+/// Brokers are numbered from this id on.
 pub const FIRST_BROKER: NodeId = NodeId(1);
 /// The default port of the first broker.
 const FIRST_PORT: u16 = 9092;
@@ -61,6 +62,7 @@ pub fn fixed_node_configs(base: NodeConfig, brokers: &[NodeAddress], controllers
 
 /// What a store has of one node.
 #[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct StoredNode {
     pub id: NodeId,
     /// The contents of [`quorum_state_file`], which lists the voters. Empty if the file is missing.
@@ -71,6 +73,7 @@ pub struct StoredNode {
 }
 
 impl StoredNode {
+    /// Whether the node's files list it as a voter.
     pub fn is_controller(&self) -> bool {
         stored_voters(std::slice::from_ref(self)).is_some_and(|voters| voters.contains(&self.id))
     }
@@ -92,6 +95,7 @@ fn metadata_directory(node: NodeId) -> FileName {
     node_directory(node).join("__cluster_metadata-0")
 }
 
+/// The file in which a node stores its view of the quorum.
 pub fn quorum_state_file(node: NodeId) -> FileName {
     metadata_directory(node).join("quorum-state")
 }

@@ -27,6 +27,7 @@ pub(crate) struct NodeSlot {
     pub is_restarting: bool,
 }
 
+/// The broker config with the name of a node's rack.
 pub const RACK_CONFIG: &str = "broker.rack";
 
 /// Down -> Up -> Stopping -> Down; a kill goes from any of them to Down.

@@ -28,10 +28,12 @@ pub struct Elapsed {
 }
 
 impl Pace {
+    /// `now_micros` is a reading of the host's clock.
     pub fn new(now_micros: u64) -> Self {
         Self { last_micros: now_micros, planned_sleep: Duration::ZERO }
     }
 
+    /// Returns the time that has elapsed since the last step, and begins the next one.
     pub fn step(&mut self, now_micros: u64) -> Elapsed {
         let step = self.peek(now_micros);
         self.last_micros = now_micros;

@@ -19,6 +19,7 @@ const HEADER: &str = "shore-script 1";
 
 /// An action and its time, counted from the start of the script.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct ScriptLine {
     pub at: Duration,
     pub action: Action,
@@ -31,6 +32,7 @@ pub struct ScriptError {
     pub line: usize,
     /// In characters. The first one is 1.
     pub column: usize,
+    /// The problem, without its position.
     pub message: String,
 }
 
@@ -93,6 +95,7 @@ fn parse_line(line: &str, previous_time: Duration) -> Result<ScriptLine, ParseAc
     }
 }
 
+/// Writes the text that [`parse_script`] reads.
 pub fn format_script(lines: &[ScriptLine]) -> String {
     let mut text = format!("{HEADER}\n");
     for line in lines {

@@ -12,7 +12,9 @@ use crate::world::World;
 
 pub use shore_app::{ActorState, PartitionSnapshot, TransactionsSnapshot};
 
+/// The clock, the nodes and the actors of a world, as plain data.
 #[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Snapshot {
     pub now: Instant,
     pub wall: WallTime,
@@ -23,7 +25,9 @@ pub struct Snapshot {
     pub actors: Vec<ActorSnapshot>,
 }
 
+/// A node as seen from outside. It may be down.
 #[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct NodeSnapshot {
     pub id: NodeId,
     pub is_broker: bool,
@@ -37,15 +41,22 @@ pub struct NodeSnapshot {
     pub latency: Duration,
 }
 
+/// The phase of a node's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NodeState {
+    /// The node has stopped, was killed, or failed to boot.
     Down,
+    /// The node runs, but is not ready yet.
     Starting,
+    /// The node has finished its start.
     Ready,
+    /// A clean shutdown is in progress.
     Stopping,
 }
 
+/// An actor in a [`Snapshot`].
 #[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct ActorSnapshot {
     pub id: ActorId,
     pub name: String,
@@ -55,6 +66,7 @@ pub struct ActorSnapshot {
 }
 
 impl World {
+    /// Copies the current state. The snapshot has neither topics nor logs; the views of the nodes have these.
     pub fn snapshot(&self) -> Snapshot {
         Snapshot {
             now: self.now,

@@ -29,6 +29,7 @@ pub use shore_app::{ClientId, ClientOutput, Environment};
 /// The version of Apache Kafka whose tools these are modelled on.
 pub const KAFKA_VERSION: &str = "4.3.1";
 
+/// All command-line tools. [`find_tool`] finds one by its name.
 pub const TOOLS: [&Tool; 19] = [
     &admin::topics::TOOL,
     &streaming::console_producer::TOOL,

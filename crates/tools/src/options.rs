@@ -14,6 +14,7 @@ use crate::script::ToolScript;
 pub struct Tool {
     /// Without `kafka-` and `.sh`.
     pub name: &'static str,
+    /// A short description, for help texts.
     pub about: &'static str,
     /// The help text, which also defines the syntax. A line has an option or a subcommand, its value, two spaces, and a
     /// description. `[VALUE]` is optional, `VALUE...` takes several words, and the tool gets the contents of a `FILE`.

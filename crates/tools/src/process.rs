@@ -26,6 +26,7 @@ pub struct Process {
 
 /// An output of a process, which the host must handle.
 #[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum ProcessOutput {
     Client(ClientOutput),
     Stdout(Bytes),
@@ -83,6 +84,7 @@ const MAX_STDIN_BYTES: usize = 4 << 20;
 const WARNING_INTERVAL: Duration = Duration::from_secs(5);
 
 impl Process {
+    /// Starts a tool. With invalid arguments, the process prints the error and exits.
     pub fn start(tool: &'static Tool, arguments: &[String], environment: Environment, files: &dyn Files) -> Self {
         Self::launch(environment, |io| {
             let job = Args::parse(tool, arguments, files, io).and_then(|args| match tool.run {
@@ -116,10 +118,12 @@ impl Process {
         Self { job: None, io, status: None, has_exited: false, next_warning: Instant::ZERO }
     }
 
+    /// The clients that the tool has open.
     pub fn clients(&self) -> &Clients {
         &self.io.clients
     }
 
+    /// Passes a network event to one of the clients.
     pub fn handle(&mut self, now: Instant, client: ClientId, input: Input) {
         self.io.now = now;
         self.io.clients.handle(now, client, input);
@@ -141,6 +145,7 @@ impl Process {
         self.reads_input() && (self.io.stdin.len() < MAX_STDIN_BYTES || self.io.scanned == self.io.stdin.len())
     }
 
+    /// Appends to the standard input. The bytes are dropped unless the tool reads it.
     pub fn write_input(&mut self, now: Instant, bytes: &[u8]) {
         self.io.now = now;
         if self.reads_input() {
@@ -148,6 +153,7 @@ impl Process {
         }
     }
 
+    /// Ends the standard input, like Ctrl-D.
     pub fn close_input(&mut self, now: Instant) {
         self.io.now = now;
         self.io.is_stdin_closed = true;
@@ -196,6 +202,7 @@ impl Process {
         self.io.clients.close_all(self.io.now);
     }
 
+    /// Runs the tool until it has an output. `None` if it waits or has exited.
     pub fn poll(&mut self) -> Option<ProcessOutput> {
         if let Some(output) = self.next_output() {
             return Some(output);
@@ -218,6 +225,7 @@ impl Process {
         })
     }
 
+    /// The earliest timer of the tool and of its clients.
     pub fn next_wake(&self) -> Option<Instant> {
         let job = self.job.as_ref().filter(|_| self.status.is_none()).and_then(|job| job.next_wake());
         job.into_iter().chain(self.io.clients.next_wake()).min()

@@ -19,6 +19,7 @@ use shore_wire::batch::{BatchError, BatchView, batches};
 use shore_wire::codec::DecodeError;
 use shore_wire::compress::Codec;
 use shore_wire::error::ErrorCode;
+use shore_wire::frame::Frame;
 use shore_wire::message_set;
 use shore_wire::messages::produce_request::PartitionProduceData;
 use shore_wire::messages::produce_response::{
@@ -40,6 +41,15 @@ use crate::topic_name;
 /// Only this client may write to internal topics. Kafka uses it to repair them.
 const ADMIN_CLIENT: &str = "__admin_client";
 
+/// The size of a message of format 0 without key and value.
+const MIN_RECORD_BYTES: i32 = 14;
+/// The position of the magic byte, the same in legacy messages and record batches.
+const MAGIC_POSITION: usize = 16;
+/// The first version whose response names the current leader after NOT_LEADER_OR_FOLLOWER.
+const CURRENT_LEADER_VERSION: i16 = 10;
+/// The first version for record batches. Clients may send a batch in an older version too.
+const RECORD_BATCH_VERSION: i16 = 3;
+
 /// The Produce requests that wait for their batches.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Produces {
@@ -48,14 +58,14 @@ pub(crate) struct Produces {
 
 /// A Produce request that waits until its appended batches are durable.
 #[derive(Clone, Debug)]
-pub(crate) struct ParkedProduce {
+struct ParkedProduce {
     ctx: RequestContext,
     topics: Vec<TopicProduceResponse>,
     /// The partitions that the request waits for.
     slots: Vec<Slot>,
     /// The number of incomplete slots.
     waiting: usize,
-    pub deadline: Instant,
+    deadline: Instant,
 }
 
 /// A partition that the request waits for, with its topic index and partition index in the response.
@@ -65,13 +75,6 @@ struct Slot {
     partition: usize,
     id: PartitionId,
     is_complete: bool,
-}
-
-impl ParkedProduce {
-    /// The partitions that the request may still wait for.
-    pub fn partitions(&self) -> impl Iterator<Item = PartitionId> {
-        self.slots.iter().filter(|slot| !slot.is_complete).map(|slot| slot.id)
-    }
 }
 
 pub(crate) fn handle(
@@ -95,7 +98,7 @@ pub(crate) fn handle(
         Ok(batches) if batches.is_empty() => {
             produce(env, &mut manager.replicas, produces, ctx, &request, &Verified::new())
         }
-        Ok(_) => unverified_produces.verify_produce(
+        Ok(_) => unverified_produces.verify(
             env,
             &mut manager.replicas,
             verifier,
@@ -192,8 +195,6 @@ fn append(
 ) -> Result<AppendResult, Refusal> {
     let id = PartitionId { topic, partition: data.index };
     let records = data.records.as_deref().ok_or(Refusal::of(ErrorCode::InvalidRecord))?;
-    let wall = env.wall;
-    let observed = env.observed;
     let partition = replicas.leader_partition_mut(env, id).map_err(Refusal::of)?;
     check_batch(ctx, records)?;
     let guard = match verified.get(&id) {
@@ -215,10 +216,9 @@ fn append(
         let log_start_offset = partition.log.start_offset();
         return Ok(AppendResult { id, base_offset: -1, end: 0, log_append_time: -1, log_start_offset });
     }
-    let appended = partition.append_produced(records, guard, wall);
+    let appended = partition.append_produced(records, guard, env.wall);
     let log_start_offset = partition.log.start_offset();
-    let name = observed.then(|| partition.topic.clone());
-    let topic = name.unwrap_or_default();
+    let topic = partition.topic.clone();
     let partition = id.partition;
     match appended {
         Ok(appended) => {
@@ -288,15 +288,6 @@ pub(super) fn check_batch(ctx: &RequestContext, records: &[u8]) -> Result<(), Re
     }
     Ok(())
 }
-
-/// The size of a message of format 0 without key and value.
-const MIN_RECORD_BYTES: i32 = 14;
-/// The position of the magic byte, the same in legacy messages and record batches.
-const MAGIC_POSITION: usize = 16;
-/// The first version whose response names the current leader after NOT_LEADER_OR_FOLLOWER.
-const CURRENT_LEADER_VERSION: i16 = 10;
-/// The first version for record batches. Clients may send a batch in an older version too.
-const RECORD_BATCH_VERSION: i16 = 3;
 
 /// Why a batch was not appended.
 pub(super) struct Refusal {
@@ -426,30 +417,17 @@ fn refuse_all(ctx: &RequestContext, request: &ProduceRequest, error: ErrorCode, 
     Served::Response(ctx.encode_response(&response))
 }
 
-impl ParkedProduce {
-    /// Makes the request wait until the records before `end` are stored or committed.
-    fn wait(&mut self, replicas: &mut Replicas, indexes: (usize, usize), id: PartitionId, end: i64, awaits: Awaits) {
-        let waiter = Waiter::Produce { request: self.ctx.id, slot: self.slots.len() };
-        let log = replicas.get_mut_in_memory(id);
-        if log.is_some_and(|log| log.wait(end, awaits, waiter)) {
-            self.slots.push(Slot { topic: indexes.0, partition: indexes.1, id, is_complete: false });
-            self.waiting += 1;
-        }
+/// Finds a topic by name or by id, whichever the request version has.
+pub(super) fn find_topic(env: &Env, ctx: &RequestContext, name: &StrBytes, id: Uuid) -> Result<Uuid, ErrorCode> {
+    if ctx.has_topic_ids() {
+        return if env.metadata.topics.contains_key(&id) { Ok(id) } else { Err(ErrorCode::UnknownTopicId) };
     }
-
-    fn into_response(self, env: &Env) -> shore_wire::frame::Frame {
-        let mut response = ProduceResponse::default();
-        response.responses = self.topics;
-        if self.ctx.api_version >= CURRENT_LEADER_VERSION {
-            add_current_leaders(&env.metadata, &self.ctx, &mut response);
-        }
-        self.ctx.encode_response(&response)
-    }
+    env.metadata.topic_id(name.as_str()).ok_or(ErrorCode::UnknownTopicOrPartition)
 }
 
 impl Produces {
     /// Handles a batch that is now durable, or that could not be stored.
-    pub fn complete_produce_slot(&mut self, env: &mut Env, request: RequestId, slot: usize, error: ErrorCode) {
+    pub fn complete_slot(&mut self, env: &mut Env, request: RequestId, slot: usize, error: ErrorCode) {
         let Some(parked) = self.parked.get_mut(&request) else { return };
         let Slot { topic, partition, .. } = parked.slots[slot];
         parked.slots[slot].is_complete = true;
@@ -458,12 +436,12 @@ impl Produces {
             set_error(&mut parked.topics[topic].partition_responses[partition], error);
         }
         if parked.waiting == 0 {
-            self.send_produce_response(env, request);
+            self.respond(env, request);
         }
     }
 
     /// Times out a request at its deadline. Its batches stay in the log and may still become durable.
-    pub fn time_out_produce(&mut self, env: &mut Env, replicas: &mut Replicas, request: RequestId) {
+    pub fn time_out(&mut self, env: &mut Env, replicas: &mut Replicas, request: RequestId) {
         let Some(parked) = self.parked.get_mut(&request) else { return };
         let mut incomplete = Vec::new();
         for slot in parked.slots.iter_mut().filter(|slot| !slot.is_complete) {
@@ -477,10 +455,10 @@ impl Produces {
                 partition.drop_request(request);
             }
         }
-        self.send_produce_response(env, request);
+        self.respond(env, request);
     }
 
-    fn send_produce_response(&mut self, env: &mut Env, request: RequestId) {
+    fn respond(&mut self, env: &mut Env, request: RequestId) {
         if let Some(parked) = self.parked.remove(&request) {
             env.cancel_timer(parked.deadline, Timer::Request(request));
             let response = parked.into_response(env);
@@ -500,10 +478,28 @@ impl Produces {
     }
 }
 
-/// Finds a topic by name or by id, whichever the request version has.
-pub(super) fn find_topic(env: &Env, ctx: &RequestContext, name: &StrBytes, id: Uuid) -> Result<Uuid, ErrorCode> {
-    if ctx.has_topic_ids() {
-        return if env.metadata.topics.contains_key(&id) { Ok(id) } else { Err(ErrorCode::UnknownTopicId) };
+impl ParkedProduce {
+    /// Makes the request wait until the records before `end` are stored or committed.
+    fn wait(&mut self, replicas: &mut Replicas, indexes: (usize, usize), id: PartitionId, end: i64, awaits: Awaits) {
+        let waiter = Waiter::Produce { request: self.ctx.id, slot: self.slots.len() };
+        let log = replicas.get_mut_in_memory(id);
+        if log.is_some_and(|log| log.wait(end, awaits, waiter)) {
+            self.slots.push(Slot { topic: indexes.0, partition: indexes.1, id, is_complete: false });
+            self.waiting += 1;
+        }
     }
-    env.metadata.topic_id(name.as_str()).ok_or(ErrorCode::UnknownTopicOrPartition)
+
+    /// The partitions that the request may still wait for.
+    fn partitions(&self) -> impl Iterator<Item = PartitionId> {
+        self.slots.iter().filter(|slot| !slot.is_complete).map(|slot| slot.id)
+    }
+
+    fn into_response(self, env: &Env) -> Frame {
+        let mut response = ProduceResponse::default();
+        response.responses = self.topics;
+        if self.ctx.api_version >= CURRENT_LEADER_VERSION {
+            add_current_leaders(&env.metadata, &self.ctx, &mut response);
+        }
+        self.ctx.encode_response(&response)
+    }
 }

@@ -31,15 +31,24 @@ const EARLIEST_LOCAL: i64 = -4;
 const LATEST_TIERED: i64 = -5;
 const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
-/// The ListOffsets requests that wait.
+const NOT_FOUND: TimestampOffset = TimestampOffset { timestamp: -1, offset: -1, leader_epoch: -1 };
+
+/// The replica id of consumers.
+const CONSUMER: i32 = -1;
+/// The replica id of debugging tools, which may also query followers.
+const DEBUGGING_REPLICA: i32 = -2;
+
+/// The maximum response size. A request can repeat a partition with many segments any number of times.
+const MAX_V0_RESPONSE_BYTES: usize = 16 << 20;
+
+/// The ListOffsets requests that wait for a load.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct OffsetLookups {
     parked: BTreeMap<RequestId, ParkedListOffsets>,
 }
 
-/// A request that waits for a load.
 #[derive(Clone, Debug)]
-pub(crate) struct ParkedListOffsets {
+struct ParkedListOffsets {
     ctx: RequestContext,
     request: ListOffsetsRequest,
 }
@@ -66,7 +75,7 @@ pub(crate) fn handle(
     match list_offsets(env, &manager.replicas, &parked) {
         Ok(response) => Ok(Served::Response(parked.ctx.encode_response(&response))),
         Err(ranges) => {
-            offset_lookups.park_list_offsets(env, manager, parked, ranges);
+            offset_lookups.park(env, manager, parked, ranges);
             Ok(Served::Parked)
         }
     }
@@ -105,32 +114,24 @@ enum Found {
     Load(Vec<ReadRange>),
 }
 
-const NOT_FOUND: TimestampOffset = TimestampOffset { timestamp: -1, offset: -1, leader_epoch: -1 };
-
 impl OffsetLookups {
-    fn park_list_offsets(
-        &mut self,
-        env: &mut Env,
-        manager: &mut ReplicaManager,
-        parked: ParkedListOffsets,
-        ranges: Loads,
-    ) {
+    fn park(&mut self, env: &mut Env, manager: &mut ReplicaManager, parked: ParkedListOffsets, ranges: Loads) {
         let request = parked.ctx.id;
         let reads = ranges.iter().map(|(_, range)| range.clone()).collect();
         self.parked.insert(request, parked);
         manager.load(env, LoadFor::Request { request, ranges }, reads);
     }
 
-    pub fn resume_list_offsets(&mut self, env: &mut Env, manager: &mut ReplicaManager, request: RequestId) {
+    pub fn resume(&mut self, env: &mut Env, manager: &mut ReplicaManager, request: RequestId) {
         let Some(parked) = self.parked.remove(&request) else { return };
         match list_offsets(env, &manager.replicas, &parked) {
             Ok(response) => env.respond(request, parked.ctx.encode_response(&response)),
-            Err(ranges) => self.park_list_offsets(env, manager, parked, ranges),
+            Err(ranges) => self.park(env, manager, parked, ranges),
         }
     }
 
     /// Fails a request whose load has failed.
-    pub fn fail_list_offsets(&mut self, env: &mut Env, request: RequestId, error: ErrorCode) {
+    pub fn fail(&mut self, env: &mut Env, request: RequestId, error: ErrorCode) {
         let Some(parked) = self.parked.remove(&request) else { return };
         let response = refuse_all(parked.ctx.api_version, &parked.request, error);
         env.respond(request, parked.ctx.encode_response(&response));
@@ -222,11 +223,6 @@ fn list_offset(
     }
 }
 
-/// The replica id of consumers.
-const CONSUMER: i32 = -1;
-/// The replica id of debugging tools, which may also query followers.
-const DEBUGGING_REPLICA: i32 = -2;
-
 /// Finds an offset. `replica` is a follower, [`CONSUMER`] or [`DEBUGGING_REPLICA`].
 fn find_offset(partition: &Partition, replica: i32, is_read_committed: bool, timestamp: i64) -> Found {
     let log = &partition.log;
@@ -259,9 +255,6 @@ fn find_offset(partition: &Partition, replica: i32, is_read_committed: bool, tim
         Err(error) => Found::Refused(error.code()),
     }
 }
-
-/// The maximum response size. A request can repeat a partition with many segments any number of times.
-const MAX_V0_RESPONSE_BYTES: usize = 16 << 20;
 
 /// Serves version 0. Its messages are decoded and encoded here, because they differ from all later versions.
 fn list_segments(env: &Env, replicas: &Replicas, ctx: &RequestContext, body: &Bytes) -> Result<Served, DecodeError> {

@@ -19,6 +19,7 @@ use crate::request::{RequestContext, Served};
 const BATCH_VERSION: i16 = 4;
 const SHARE_VERSION: i16 = 6;
 
+/// The key type of share groups.
 const SHARE: i8 = 2;
 
 /// Finds coordinators. The first request for a type of coordinator creates its topic, and waits until the topic exists.

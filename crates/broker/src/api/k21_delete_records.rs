@@ -19,20 +19,19 @@ use crate::replica_manager::Replicas;
 use crate::request::{RequestContext, RequestId, Served};
 use crate::topic_name;
 
-/// The DeleteRecords requests that wait.
+/// The DeleteRecords requests that wait for followers.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Deletions {
     parked: BTreeMap<RequestId, ParkedDeletion>,
 }
 
-/// A request that waits for followers.
 #[derive(Clone, Debug)]
-pub(crate) struct ParkedDeletion {
+struct ParkedDeletion {
     ctx: RequestContext,
     /// The response to send on a timeout.
     response: DeleteRecordsResponse,
     waiting: Vec<Waiting>,
-    pub(crate) deadline: Instant,
+    deadline: Instant,
 }
 
 /// A partition whose followers still have the deleted records.
@@ -113,7 +112,7 @@ fn delete(
 
 impl Deletions {
     /// Completes the requests whose records all live replicas have deleted.
-    pub fn finish_deletions(&mut self, env: &mut Env, replicas: &Replicas) {
+    pub fn finish_completed(&mut self, env: &mut Env, replicas: &Replicas) {
         for request in self.parked.keys().copied().collect::<Vec<_>>() {
             let Some(mut parked) = self.parked.remove(&request) else { continue };
             let ParkedDeletion { response, waiting, .. } = &mut parked;
@@ -132,13 +131,13 @@ impl Deletions {
             let is_done = parked.waiting.is_empty();
             self.parked.insert(request, parked);
             if is_done {
-                self.send_deletion_response(env, request);
+                self.respond(env, request);
             }
         }
     }
 
     /// Responds to a request once the followers have deleted the records, or on a timeout.
-    pub fn send_deletion_response(&mut self, env: &mut Env, request: RequestId) {
+    pub fn respond(&mut self, env: &mut Env, request: RequestId) {
         let Some(parked) = self.parked.remove(&request) else { return };
         env.cancel_timer(parked.deadline, Timer::Request(request));
         let frame = parked.ctx.encode_response(&parked.response);

@@ -17,15 +17,14 @@ use crate::replica_manager::Replicas;
 use crate::request::{RequestContext, RequestId, Served};
 use crate::txn::Transactions;
 
-/// The InitProducerId requests that wait.
+/// The InitProducerId requests that wait until the controller has allocated producer ids.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ProducerIdRequests {
     parked: BTreeMap<RequestId, ParkedProducerId>,
 }
 
-/// A request that waits until the controller has allocated producer ids.
 #[derive(Clone, Debug)]
-pub(crate) struct ParkedProducerId {
+struct ParkedProducerId {
     ctx: RequestContext,
     request: InitProducerIdRequest,
 }
@@ -83,7 +82,7 @@ fn encode_response(ctx: &RequestContext, id: Result<i64, ErrorCode>) -> Frame {
 
 impl ProducerIdRequests {
     /// Handles the controller's response, and continues the requests that waited for it.
-    pub fn handle_producer_ids(
+    pub fn handle_allocation(
         &mut self,
         env: &mut Env,
         replicas: &mut Replicas,

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
+use shore_wire::frame::Frame;
 use shore_wire::messages::write_txn_markers_request::WritableTxnMarker;
 use shore_wire::messages::write_txn_markers_response::{
     WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
@@ -22,15 +23,14 @@ use crate::replica::{PartitionId, Waiter};
 use crate::replica_manager::Replicas;
 use crate::request::{RequestContext, RequestId, Served};
 
-/// The WriteTxnMarkers requests that wait.
+/// The WriteTxnMarkers requests that wait until their markers are durable.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MarkerWrites {
     parked: BTreeMap<RequestId, ParkedMarkers>,
 }
 
-/// A request that waits until its markers are durable.
 #[derive(Clone, Debug)]
-pub(crate) struct ParkedMarkers {
+struct ParkedMarkers {
     ctx: RequestContext,
     slots: Vec<Slot>,
     waiting: usize,
@@ -45,13 +45,6 @@ struct Slot {
     /// The partition, if the marker was appended.
     id: Option<PartitionId>,
     error: ErrorCode,
-}
-
-impl ParkedMarkers {
-    /// The partitions that the request may still wait for.
-    pub fn partitions(&self) -> impl Iterator<Item = PartitionId> {
-        self.slots.iter().filter_map(|slot| slot.id)
-    }
 }
 
 pub(crate) fn handle(
@@ -125,12 +118,12 @@ impl MarkerWrites {
         if let Err(error) =
             replicas.append_and_await_commit(env, id, waiter, |partition| marker.append_to(partition, wall))
         {
-            self.complete_marker(env, request, slot, Some(error));
+            self.complete_slot(env, request, slot, Some(error));
         }
     }
 
     /// Handles a marker that is now durable, or has failed.
-    pub fn complete_marker(&mut self, env: &mut Env, request: RequestId, slot: usize, error: Option<ErrorCode>) {
+    pub fn complete_slot(&mut self, env: &mut Env, request: RequestId, slot: usize, error: Option<ErrorCode>) {
         let Some(parked) = self.parked.get_mut(&request) else { return };
         if let Some(error) = error {
             parked.slots[slot].error = error;
@@ -156,8 +149,13 @@ impl MarkerWrites {
 }
 
 impl ParkedMarkers {
+    /// The partitions that the request may still wait for.
+    fn partitions(&self) -> impl Iterator<Item = PartitionId> {
+        self.slots.iter().filter_map(|slot| slot.id)
+    }
+
     /// Returns one result per producer and partition. If a partition has several markers, the last one counts.
-    fn into_response(self) -> shore_wire::frame::Frame {
+    fn into_response(self) -> Frame {
         let mut producers: BTreeMap<i64, BTreeMap<Arc<str>, BTreeMap<i32, ErrorCode>>> = BTreeMap::new();
         for slot in self.slots {
             producers

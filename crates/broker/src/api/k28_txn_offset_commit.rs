@@ -25,12 +25,11 @@ use crate::topic_name::OFFSETS_TOPIC;
 /// The TxnOffsetCommit requests that wait for the transaction coordinator.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct UnverifiedCommits {
-    parked: BTreeMap<RequestId, UnverifiedOffsets>,
+    parked: BTreeMap<RequestId, UnverifiedCommit>,
 }
 
-/// A request that waits for the transaction coordinator.
 #[derive(Clone, Debug)]
-pub(crate) struct UnverifiedOffsets {
+struct UnverifiedCommit {
     ctx: RequestContext,
     /// Without unknown partitions, whose errors are already in `response`.
     request: TxnOffsetCommitRequest,
@@ -69,21 +68,21 @@ pub(crate) fn handle(
     if request.topics.is_empty() {
         return Ok(Served::Response(ctx.encode_response(&adapt_txn_commit_response(response, ctx.api_version))));
     }
-    let unverified = UnverifiedOffsets { ctx, request, response, guard: None };
+    let unverified = UnverifiedCommit { ctx, request, response, guard: None };
     if unverified.request.group_id.is_empty() {
         return Ok(unverified.refuse(ErrorCode::InvalidGroupId));
     }
-    Ok(unverified_commits.verify_offsets(env, replicas, groups, verifier, unverified))
+    Ok(unverified_commits.verify(env, replicas, groups, verifier, unverified))
 }
 
 impl UnverifiedCommits {
-    fn verify_offsets(
+    fn verify(
         &mut self,
         env: &mut Env,
         replicas: &mut Replicas,
         groups: &mut Coordinator<Groups>,
         verifier: &mut Verifier,
-        mut parked: UnverifiedOffsets,
+        mut parked: UnverifiedCommit,
     ) -> Served {
         let request = &parked.request;
         let version = parked.ctx.api_version;
@@ -123,7 +122,7 @@ impl UnverifiedCommits {
     }
 
     /// Continues a request after its verification.
-    pub fn continue_offset_commit(
+    pub fn resume(
         &mut self,
         env: &mut Env,
         replicas: &mut Replicas,
@@ -149,16 +148,16 @@ fn commit_offsets_in_transaction(
     env: &mut Env,
     replicas: &mut Replicas,
     groups: &mut Coordinator<Groups>,
-    parked: UnverifiedOffsets,
+    parked: UnverifiedCommit,
 ) -> Served {
-    let UnverifiedOffsets { ctx, request, response, guard } = parked;
+    let UnverifiedCommit { ctx, request, response, guard } = parked;
     let producer = Producer { id: request.producer_id, epoch: request.producer_epoch, guard };
     groups.serve(env, replicas, &ctx, |groups, env| {
         groups.commit_offsets_in_transaction(&Caller::of(&ctx), &request, producer, &*env.metadata, response);
     })
 }
 
-impl UnverifiedOffsets {
+impl UnverifiedCommit {
     fn refuse(mut self, error: ErrorCode) -> Served {
         refuse_all(&mut self.response, &self.request, response_error(error));
         Served::Response(self.ctx.encode_response(&adapt_txn_commit_response(self.response, self.ctx.api_version)))
@@ -166,7 +165,7 @@ impl UnverifiedOffsets {
 }
 
 /// The error code of the group coordinator for an error of the log or of the verification.
-pub(crate) fn response_error(error: ErrorCode) -> ErrorCode {
+fn response_error(error: ErrorCode) -> ErrorCode {
     match error {
         ErrorCode::NetworkException => ErrorCode::CoordinatorLoadInProgress,
         other => crate::group::response_error(other),

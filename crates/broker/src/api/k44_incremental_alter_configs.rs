@@ -30,13 +30,13 @@ pub(crate) struct PreparedAlteration {
     resources: Vec<(Alteration, Result<(), ApiError>)>,
 }
 
-pub(crate) fn handle_legacy(
+pub(crate) fn handle(
     env: &mut Env,
     forwarder: &mut Forwarder,
     ctx: RequestContext,
     body: Bytes,
 ) -> Result<Served, DecodeError> {
-    let mut request: AlterConfigsRequest = ctx.decode(body)?;
+    let mut request: IncrementalAlterConfigsRequest = ctx.decode(body)?;
     let prepared = prepare(env, request.resources.iter().map(Alteration::from).collect());
     if !prepared.needs_controller() {
         return Ok(Served::Response(prepared.encode_response(&ctx)));
@@ -45,13 +45,13 @@ pub(crate) fn handle_legacy(
     Ok(forwarder.forward_part(env, &ctx, &request, prepared))
 }
 
-pub(crate) fn handle(
+pub(crate) fn handle_legacy(
     env: &mut Env,
     forwarder: &mut Forwarder,
     ctx: RequestContext,
     body: Bytes,
 ) -> Result<Served, DecodeError> {
-    let mut request: IncrementalAlterConfigsRequest = ctx.decode(body)?;
+    let mut request: AlterConfigsRequest = ctx.decode(body)?;
     let prepared = prepare(env, request.resources.iter().map(Alteration::from).collect());
     if !prepared.needs_controller() {
         return Ok(Served::Response(prepared.encode_response(&ctx)));

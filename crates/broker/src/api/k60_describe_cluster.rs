@@ -17,30 +17,6 @@ use crate::request::{RequestContext, Served};
 const BROKER_ENDPOINT: i8 = 1;
 pub(crate) const CONTROLLER_ENDPOINT: i8 = 2;
 
-/// Returns an error response if the requested endpoint type is not this listener's.
-pub(crate) fn refuse_endpoint_type(requested: i8, actual: i8) -> Option<DescribeClusterResponse> {
-    let name = |endpoint| if endpoint == BROKER_ENDPOINT { "BROKER" } else { "CONTROLLER" };
-    let (error, message) = match requested {
-        _ if requested == actual => return None,
-        BROKER_ENDPOINT | CONTROLLER_ENDPOINT => {
-            let actual = name(actual);
-            let requested = name(requested);
-            (
-                ErrorCode::MismatchedEndpointType,
-                format!(
-                    "The request was sent to an endpoint of type {actual}, but we wanted an endpoint of type \
-                     {requested}"
-                ),
-            )
-        }
-        other => (ErrorCode::UnsupportedEndpointType, format!("Unsupported endpoint type {other}")),
-    };
-    let mut refusal = DescribeClusterResponse::default();
-    refusal.error_code = error.code();
-    refusal.error_message = Some(text(&message));
-    Some(refusal)
-}
-
 pub(crate) fn handle(env: &Env, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: DescribeClusterRequest = ctx.decode(body)?;
     if let Some(refusal) = refuse_endpoint_type(request.endpoint_type, BROKER_ENDPOINT) {
@@ -68,4 +44,28 @@ pub(crate) fn handle(env: &Env, ctx: RequestContext, body: Bytes) -> Result<Serv
         response.brokers.push(described);
     }
     Ok(Served::Response(ctx.encode_response(&response)))
+}
+
+/// Returns an error response if the requested endpoint type is not this listener's.
+pub(crate) fn refuse_endpoint_type(requested: i8, actual: i8) -> Option<DescribeClusterResponse> {
+    let name = |endpoint| if endpoint == BROKER_ENDPOINT { "BROKER" } else { "CONTROLLER" };
+    let (error, message) = match requested {
+        _ if requested == actual => return None,
+        BROKER_ENDPOINT | CONTROLLER_ENDPOINT => {
+            let actual = name(actual);
+            let requested = name(requested);
+            (
+                ErrorCode::MismatchedEndpointType,
+                format!(
+                    "The request was sent to an endpoint of type {actual}, but we wanted an endpoint of type \
+                     {requested}"
+                ),
+            )
+        }
+        other => (ErrorCode::UnsupportedEndpointType, format!("Unsupported endpoint type {other}")),
+    };
+    let mut refusal = DescribeClusterResponse::default();
+    refusal.error_code = error.code();
+    refusal.error_message = Some(text(&message));
+    Some(refusal)
 }

@@ -37,6 +37,96 @@ pub(crate) struct UnverifiedProduce {
     pub verified: Verified,
 }
 
+impl UnverifiedProduces {
+    /// Verifies the partitions of a request. If the coordinator is not needed for that, appends at once.
+    pub(super) fn verify(
+        &mut self,
+        env: &mut Env,
+        replicas: &mut Replicas,
+        verifier: &mut Verifier,
+        produces: &mut Produces,
+        mut parked: UnverifiedProduce,
+    ) -> Served {
+        let support = support(parked.ctx.api_version);
+        let batches = transactional_batches(env, &parked.ctx, &parked.request).unwrap_or_default();
+        let is_needed = support.adds_partitions() || env.settings.flag("transaction.partition.verification.enable");
+        let mut partitions = Vec::new();
+        let mut producer = None;
+        for batch in batches.into_iter().filter(|_| is_needed) {
+            let result = begin_verification(env, replicas, batch.id, batch.producer, batch.base_sequence, support);
+            if let Ok(Some(_)) = result {
+                partitions.push((batch.topic, batch.id.partition));
+                producer = Some(batch.producer);
+            }
+            parked.verified.insert(batch.id, result.map_err(|error| (error, None)));
+        }
+        let Some((producer_id, producer_epoch)) = producer else {
+            return produce(env, replicas, produces, parked.ctx, &parked.request, &parked.verified);
+        };
+        let request = parked.ctx.id;
+        let transactional_id = parked.request.transactional_id.clone().unwrap_or_default();
+        self.parked.insert(request, parked);
+        env.set_blocking(request, true);
+        verifier
+            .verify(env, Verification { request, transactional_id, producer_id, producer_epoch, support, partitions });
+        Served::Parked
+    }
+
+    /// Appends the verified batches, or retries the verification.
+    pub fn resume(
+        &mut self,
+        env: &mut Env,
+        replicas: &mut Replicas,
+        produces: &mut Produces,
+        request: RequestId,
+        unverified: Unverified,
+    ) {
+        let Some(mut parked) = self.parked.remove(&request) else { return };
+        let support = support(parked.ctx.api_version);
+        // The coordinator is still completing the previous transaction. Waiting here is usually faster than a client
+        // retry.
+        let is_concurrent = unverified.values().any(|error| *error == ErrorCode::ConcurrentTransactions);
+        if support.adds_partitions() && is_concurrent && env.now.since(parked.started) < verification_retry_timeout(env)
+        {
+            let backoff = env.settings.millis("add.partitions.to.txn.retry.backoff.ms");
+            env.set_timer(env.now + backoff, Timer::Request(request));
+            self.parked.insert(request, parked);
+            return;
+        }
+        for ((topic, partition), error) in unverified {
+            let Some(topic) = env.metadata.topic_id(&topic) else { continue };
+            parked.verified.insert(PartitionId { topic, partition }, Err(append_error(error, support)));
+        }
+        let served = produce(env, replicas, produces, parked.ctx, &parked.request, &parked.verified);
+        env.set_blocking(request, false);
+        env.finish_request(request, served);
+    }
+
+    pub fn retry(
+        &mut self,
+        env: &mut Env,
+        replicas: &mut Replicas,
+        verifier: &mut Verifier,
+        produces: &mut Produces,
+        request: RequestId,
+    ) {
+        let Some(mut parked) = self.parked.remove(&request) else { return };
+        parked.verified.clear();
+        match self.verify(env, replicas, verifier, produces, parked) {
+            Served::Parked => {}
+            served => {
+                env.set_blocking(request, false);
+                env.finish_request(request, served);
+            }
+        }
+    }
+
+    /// Drops a request whose connection is closed.
+    pub fn drop_request(&mut self, request: RequestId) {
+        self.parked.remove(&request);
+    }
+}
+
 /// A valid transactional batch of a Produce request.
 pub(super) struct TransactionalBatch {
     id: PartitionId,
@@ -86,96 +176,6 @@ fn support(version: i16) -> TransactionSupport {
         12.. => TransactionSupport::AddsPartitions,
         11 => TransactionSupport::Abortable,
         _ => TransactionSupport::Old,
-    }
-}
-
-impl UnverifiedProduces {
-    /// Verifies the partitions of a request. If the coordinator is not needed for that, appends at once.
-    pub(super) fn verify_produce(
-        &mut self,
-        env: &mut Env,
-        replicas: &mut Replicas,
-        verifier: &mut Verifier,
-        produces: &mut Produces,
-        mut parked: UnverifiedProduce,
-    ) -> Served {
-        let support = support(parked.ctx.api_version);
-        let batches = transactional_batches(env, &parked.ctx, &parked.request).unwrap_or_default();
-        let is_needed = support.adds_partitions() || env.settings.flag("transaction.partition.verification.enable");
-        let mut partitions = Vec::new();
-        let mut producer = None;
-        for batch in batches.into_iter().filter(|_| is_needed) {
-            let result = begin_verification(env, replicas, batch.id, batch.producer, batch.base_sequence, support);
-            if let Ok(Some(_)) = result {
-                partitions.push((batch.topic, batch.id.partition));
-                producer = Some(batch.producer);
-            }
-            parked.verified.insert(batch.id, result.map_err(|error| (error, None)));
-        }
-        let Some((producer_id, producer_epoch)) = producer else {
-            return produce(env, replicas, produces, parked.ctx, &parked.request, &parked.verified);
-        };
-        let request = parked.ctx.id;
-        let transactional_id = parked.request.transactional_id.clone().unwrap_or_default();
-        self.parked.insert(request, parked);
-        env.set_blocking(request, true);
-        verifier
-            .verify(env, Verification { request, transactional_id, producer_id, producer_epoch, support, partitions });
-        Served::Parked
-    }
-
-    /// Appends the verified batches, or retries the verification.
-    pub fn continue_produce(
-        &mut self,
-        env: &mut Env,
-        replicas: &mut Replicas,
-        produces: &mut Produces,
-        request: RequestId,
-        unverified: Unverified,
-    ) {
-        let Some(mut parked) = self.parked.remove(&request) else { return };
-        let support = support(parked.ctx.api_version);
-        // The coordinator is still completing the previous transaction. Waiting here is usually faster than a client
-        // retry.
-        let is_concurrent = unverified.values().any(|error| *error == ErrorCode::ConcurrentTransactions);
-        if support.adds_partitions() && is_concurrent && env.now.since(parked.started) < verification_retry_timeout(env)
-        {
-            let backoff = env.settings.millis("add.partitions.to.txn.retry.backoff.ms");
-            env.set_timer(env.now + backoff, Timer::Request(request));
-            self.parked.insert(request, parked);
-            return;
-        }
-        for ((topic, partition), error) in unverified {
-            let Some(topic) = env.metadata.topic_id(&topic) else { continue };
-            parked.verified.insert(PartitionId { topic, partition }, Err(append_error(error, support)));
-        }
-        let served = produce(env, replicas, produces, parked.ctx, &parked.request, &parked.verified);
-        env.set_blocking(request, false);
-        env.finish_request(request, served);
-    }
-
-    pub fn retry_produce_verification(
-        &mut self,
-        env: &mut Env,
-        replicas: &mut Replicas,
-        verifier: &mut Verifier,
-        produces: &mut Produces,
-        request: RequestId,
-    ) {
-        let Some(mut parked) = self.parked.remove(&request) else { return };
-        parked.verified.clear();
-        match self.verify_produce(env, replicas, verifier, produces, parked) {
-            Served::Parked => {}
-            served => {
-                env.set_blocking(request, false);
-                env.finish_request(request, served);
-            }
-        }
-    }
-
-    /// Drops a request whose connection is closed.
-    pub fn drop_request(&mut self, request: RequestId) {
-        self.parked.remove(&request);
     }
 }
 

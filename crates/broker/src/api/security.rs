@@ -21,24 +21,12 @@ use shore_wire::messages::{
 use crate::protocol::text;
 use crate::request::{RequestContext, Served};
 
-type Handled = Result<Served, DecodeError>;
-
 const NO_AUTHORIZER: &str = "No Authorizer is configured.";
 
-/// Decodes a request and sends the response that `build` returns.
-fn respond_with<Q: KafkaRequest, R: KafkaResponse>(
-    ctx: &RequestContext,
-    body: Bytes,
-    build: fn(i16, Q) -> R,
-) -> Handled {
-    let request = ctx.decode(body)?;
-    Ok(Served::Response(ctx.encode_response(&build(ctx.api_version, request))))
-}
+/// Only authenticated clients get delegation tokens.
+const TOKEN_NOT_ALLOWED: i16 = ErrorCode::DelegationTokenRequestNotAllowed as i16;
 
-/// Rejects a request with the ACL type UNKNOWN. As in Kafka, this closes the connection.
-fn check_acl_types(kinds: &[i8]) -> Result<(), DecodeError> {
-    if kinds.contains(&0) { Err(DecodeError::Invalid { what: "kind of an ACL", value: 0 }) } else { Ok(()) }
-}
+type Handled = Result<Served, DecodeError>;
 
 pub(crate) fn sasl_handshake(ctx: RequestContext, body: Bytes) -> Handled {
     respond_with(&ctx, body, |_, _: SaslHandshakeRequest| {
@@ -97,9 +85,6 @@ pub(crate) fn delete_acls(ctx: RequestContext, body: Bytes) -> Handled {
     response.filter_results = vec![rejection; request.filters.len()];
     Ok(Served::Response(ctx.encode_response(&response)))
 }
-
-/// Only authenticated clients get delegation tokens.
-const TOKEN_NOT_ALLOWED: i16 = ErrorCode::DelegationTokenRequestNotAllowed as i16;
 
 pub(crate) fn create_token(ctx: RequestContext, body: Bytes) -> Handled {
     respond_with(&ctx, body, |version, request: CreateDelegationTokenRequest| {
@@ -181,4 +166,19 @@ pub(crate) fn describe_scram_credentials(ctx: RequestContext, body: Bytes) -> Ha
         }
         response
     })
+}
+
+/// Decodes a request and sends the response that `build` returns.
+fn respond_with<Q: KafkaRequest, R: KafkaResponse>(
+    ctx: &RequestContext,
+    body: Bytes,
+    build: fn(i16, Q) -> R,
+) -> Handled {
+    let request = ctx.decode(body)?;
+    Ok(Served::Response(ctx.encode_response(&build(ctx.api_version, request))))
+}
+
+/// Rejects a request with the ACL type UNKNOWN. As in Kafka, this closes the connection.
+fn check_acl_types(kinds: &[i8]) -> Result<(), DecodeError> {
+    if kinds.contains(&0) { Err(DecodeError::Invalid { what: "kind of an ACL", value: 0 }) } else { Ok(()) }
 }

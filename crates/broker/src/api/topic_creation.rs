@@ -28,22 +28,6 @@ const MAX_WAIT: Duration = Duration::from_secs(1);
 /// How long a deletion counts as recent.
 const RECENT_DELETION: Duration = Duration::from_secs(5);
 
-/// The names of recently deleted topics with the time of their deletion, oldest first.
-#[derive(Clone, Debug, Default)]
-pub(super) struct RecentDeletions(VecDeque<(Arc<str>, Instant)>);
-
-impl RecentDeletions {
-    pub fn add(&mut self, topic: Arc<str>, now: Instant) {
-        while self.0.pop_front_if(|(_, at)| *at + RECENT_DELETION <= now).is_some() {}
-        self.0.push_back((topic, now));
-    }
-
-    fn contains_any(&self, topics: &[String], now: Instant) -> bool {
-        let topics: BTreeSet<&str> = topics.iter().map(String::as_str).collect();
-        self.0.iter().any(|(topic, at)| now < *at + RECENT_DELETION && topics.contains(&**topic))
-    }
-}
-
 /// Creates topics, and holds the requests that wait for them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TopicCreator {
@@ -55,11 +39,11 @@ pub(crate) struct TopicCreator {
 
 /// A request that waits until these topics exist.
 #[derive(Clone, Debug)]
-pub(crate) struct AwaitedTopics {
+struct AwaitedTopics {
     ctx: RequestContext,
     body: Bytes,
     names: Vec<String>,
-    pub(super) deadline: Instant,
+    deadline: Instant,
 }
 
 impl TopicCreator {
@@ -107,15 +91,13 @@ impl TopicCreator {
     }
 
     pub fn retry_parked(&mut self, env: &mut Env, request: RequestId) {
-        let Some(AwaitedTopics { ctx, body, deadline, .. }) = self.parked.remove(&request) else {
-            return;
-        };
+        let Some(AwaitedTopics { ctx, body, deadline, .. }) = self.parked.remove(&request) else { return };
         env.cancel_timer(deadline, Timer::Request(request));
         env.notify(Notice::RetryRequest { ctx, body });
     }
 
     /// Handles the controller's response. Created topics, and those that existed already, arrive with the metadata log.
-    pub fn handle_created_topics(&mut self, env: &mut Env, response: Option<CreateTopicsResponse>, names: &[String]) {
+    pub fn handle_response(&mut self, env: &mut Env, response: Option<CreateTopicsResponse>, names: &[String]) {
         match response {
             Some(response) => {
                 let exists = [ErrorCode::None, ErrorCode::TopicAlreadyExists].map(ErrorCode::code);
@@ -173,4 +155,20 @@ fn auto_created_topic(env: &Env, name: &str) -> CreatableTopic {
         topic.configs.push(config);
     }
     topic
+}
+
+/// The names of recently deleted topics with the time of their deletion, oldest first.
+#[derive(Clone, Debug, Default)]
+struct RecentDeletions(VecDeque<(Arc<str>, Instant)>);
+
+impl RecentDeletions {
+    pub fn add(&mut self, topic: Arc<str>, now: Instant) {
+        while self.0.pop_front_if(|(_, at)| *at + RECENT_DELETION <= now).is_some() {}
+        self.0.push_back((topic, now));
+    }
+
+    fn contains_any(&self, topics: &[String], now: Instant) -> bool {
+        let topics: BTreeSet<&str> = topics.iter().map(String::as_str).collect();
+        self.0.iter().any(|(topic, at)| now < *at + RECENT_DELETION && topics.contains(&**topic))
+    }
 }

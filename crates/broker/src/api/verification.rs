@@ -77,10 +77,10 @@ impl Verifier {
         } else {
             waiting.push(verification);
         }
-        self.send_verifications(env, coordinator);
+        self.send_next(env, coordinator);
     }
 
-    fn send_verifications(&mut self, env: &mut Env, coordinator: i32) {
+    fn send_next(&mut self, env: &mut Env, coordinator: i32) {
         let Some(verifications) = self.verifications.take_next(coordinator) else { return };
         let mut request = AddPartitionsToTxnRequest::default();
         request.transactions = verifications.iter().map(Verification::to_wire).collect();
@@ -91,12 +91,7 @@ impl Verifier {
 
     /// Continues the verified requests. Without a readable response, all partitions fail with NETWORK_EXCEPTION and the
     /// producers retry.
-    pub fn handle_verification_response(
-        &mut self,
-        env: &mut Env,
-        coordinator: i32,
-        response: Option<AddPartitionsToTxnResponse>,
-    ) {
+    pub fn handle_response(&mut self, env: &mut Env, coordinator: i32, response: Option<AddPartitionsToTxnResponse>) {
         let verifications = self.verifications.finish(coordinator);
         let results = response.unwrap_or_default().results_by_transaction;
         for verification in verifications {
@@ -119,7 +114,7 @@ impl Verifier {
             }
             finish_verification(env, &verification, unverified);
         }
-        self.send_verifications(env, coordinator);
+        self.send_next(env, coordinator);
     }
 }
 

@@ -4,8 +4,7 @@ use shore_base::Random;
 
 use crate::config::Settings;
 use crate::coordinator::{AnyCoordinator, Coordinator, Runtime};
-use crate::group::GroupConfig;
-use crate::group::{self, Groups};
+use crate::group::{self, GroupConfig, Groups};
 use crate::txn::{self, Transactions, TxnConfig};
 
 #[derive(Clone)]

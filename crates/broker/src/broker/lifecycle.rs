@@ -24,29 +24,6 @@ const REGISTRATION_BACKOFF: Duration = Duration::from_millis(100);
 const SHUTDOWN_INTERVAL: Duration = Duration::from_millis(50);
 
 impl Broker {
-    /// Describes the startup step that the broker is waiting for. Assumes that it can reach the active controller.
-    pub fn describe_start(&self) -> String {
-        match self.env.registration.lifecycle {
-            Lifecycle::Registering if self.env.registration.duplicate_since.is_some() => {
-                format!("the end of the session of another process with the broker id {}", self.env.id())
-            }
-            Lifecycle::Starting | Lifecycle::Registering => {
-                "the controller to store its registration; a majority of the controllers must run".to_owned()
-            }
-            Lifecycle::CatchingUp { epoch } if !self.env.registration.has_caught_up => {
-                format!(
-                    "the metadata log up to offset {epoch}, and has it up to offset {}",
-                    self.env.metadata.end_offset() - 1
-                )
-            }
-            _ if self.is_store_failing => "its store to work again".to_owned(),
-            _ if self.manager.recovering_logs() > 0 => {
-                format!("the recovery of {} partitions", self.manager.recovering_logs())
-            }
-            _ => "the controller to unfence it".to_owned(),
-        }
-    }
-
     pub fn register(&mut self) {
         self.env.registration.lifecycle = Lifecycle::Registering;
         let mut request = BrokerRegistrationRequest::default();
@@ -192,7 +169,7 @@ impl Broker {
             (_, Some(ErrorCode::StaleBrokerEpoch)) => self.register(),
             (Lifecycle::CatchingUp { epoch }, Some(ErrorCode::None)) if !response.is_fenced => {
                 self.env.registration.lifecycle = Lifecycle::Running { epoch };
-                self.manager.directories.check_stray_directories(&mut self.env, &mut self.manager.replicas);
+                self.manager.directories.check_strays(&mut self.env, &mut self.manager.replicas);
                 let delay =
                     self.env.settings.static_value("log.initial.task.delay.ms").and_then(|text| text.parse().ok());
                 self.env.set_timer(self.env.now + Duration::from_millis(delay.unwrap_or(30_000)), Timer::Maintenance);
@@ -217,5 +194,28 @@ impl Broker {
     pub fn has_unrecovered_logs(&self) -> bool {
         self.env.registration.clean_epoch < 0
             && !(self.env.registration.has_caught_up && self.manager.recovering_logs() == 0)
+    }
+
+    /// Describes the startup step that the broker is waiting for. Assumes that it can reach the active controller.
+    pub fn describe_start(&self) -> String {
+        match self.env.registration.lifecycle {
+            Lifecycle::Registering if self.env.registration.duplicate_since.is_some() => {
+                format!("the end of the session of another process with the broker id {}", self.env.id())
+            }
+            Lifecycle::Starting | Lifecycle::Registering => {
+                "the controller to store its registration; a majority of the controllers must run".to_owned()
+            }
+            Lifecycle::CatchingUp { epoch } if !self.env.registration.has_caught_up => {
+                format!(
+                    "the metadata log up to offset {epoch}, and has it up to offset {}",
+                    self.env.metadata.end_offset() - 1
+                )
+            }
+            _ if self.is_store_failing => "its store to work again".to_owned(),
+            _ if self.manager.recovering_logs() > 0 => {
+                format!("the recovery of {} partitions", self.manager.recovering_logs())
+            }
+            _ => "the controller to unfence it".to_owned(),
+        }
     }
 }

@@ -40,7 +40,7 @@ impl Broker {
         if !changes.created.is_empty() {
             self.topic_creator.handle_new_topics(&mut self.env, &changes.created);
         }
-        self.parked.deletions.finish_deletions(&mut self.env, &self.manager.replicas);
+        self.parked.deletions.finish_completed(&mut self.env, &self.manager.replicas);
         self.continue_catching_up();
         self.handle_notices();
     }

@@ -118,16 +118,17 @@ impl Broker {
 
     /// Drops a request whose connection is closed.
     pub fn drop_request(&mut self, request: RequestId) {
-        self.manager.drop_fetch(&mut self.env, request);
+        let Self { env, manager, parked, .. } = self;
+        manager.drop_fetch(env, request);
         self.forwarder.drop_request(request);
-        self.topic_creator.drop_request(&mut self.env, request);
-        self.parked.produces.drop_request(&mut self.env, &mut self.manager.replicas, request);
-        self.parked.unverified_produces.drop_request(request);
-        self.parked.unverified_commits.drop_request(request);
-        self.parked.offset_lookups.drop_request(request);
-        self.parked.deletions.drop_request(&mut self.env, request);
-        self.parked.marker_writes.drop_request(&mut self.manager.replicas, request);
-        self.parked.id_requests.drop_request(request);
+        self.topic_creator.drop_request(env, request);
+        parked.produces.drop_request(env, &mut manager.replicas, request);
+        parked.unverified_produces.drop_request(request);
+        parked.unverified_commits.drop_request(request);
+        parked.offset_lookups.drop_request(request);
+        parked.deletions.drop_request(env, request);
+        parked.marker_writes.drop_request(&mut manager.replicas, request);
+        parked.id_requests.drop_request(request);
         for coordinator in self.coordinators.all_mut() {
             coordinator.drop_request(request);
         }
@@ -142,49 +143,42 @@ impl Broker {
 
     /// Handles the response to one of this broker's requests, or its loss.
     pub fn handle_completion(&mut self, Completion { request, response }: Completion<Purpose>) {
+        let Self { env, manager, coordinators, parked, .. } = self;
         let version = request.version;
         match request.purpose {
             Purpose::Quorum(_) => {}
             Purpose::Registration => self.handle_registration(decode(version, response)),
             Purpose::Heartbeat => self.handle_heartbeat_response(decode(version, response)),
-            Purpose::DirectoryAssignment => self.manager.repairs.handle_assignment_response(&mut self.env),
-            Purpose::ProducerIds => self.parked.id_requests.handle_producer_ids(
-                &mut self.env,
-                &mut self.manager.replicas,
-                &mut self.coordinators.transactions,
+            Purpose::DirectoryAssignment => manager.repairs.handle_assignment_response(env),
+            Purpose::ProducerIds => parked.id_requests.handle_allocation(
+                env,
+                &mut manager.replicas,
+                &mut coordinators.transactions,
                 decode(version, response),
             ),
             Purpose::AutoCreation { topics } => {
-                self.topic_creator.handle_created_topics(&mut self.env, decode(version, response), &topics)
+                self.topic_creator.handle_response(env, decode(version, response), &topics)
             }
-            Purpose::Markers { leader } => self.coordinators.transactions.handle_marker_response(
-                &mut self.env,
-                &mut self.manager.replicas,
+            Purpose::Markers { leader } => coordinators.transactions.handle_marker_response(
+                env,
+                &mut manager.replicas,
                 leader,
                 decode(version, response),
             ),
-            Purpose::ReplicaFetch { leader } => {
-                self.manager.handle_replica_fetch(&mut self.env, leader, decode(version, response))
-            }
+            Purpose::ReplicaFetch { leader } => manager.handle_replica_fetch(env, leader, decode(version, response)),
             Purpose::PeerFetch { peer, id, position } => {
-                self.manager.handle_peer_fetch(&mut self.env, peer, id, position, decode(version, response))
+                manager.handle_peer_fetch(env, peer, id, position, decode(version, response))
             }
-            Purpose::LeaderOffset { leader, id, epoch, timestamp } => self.manager.handle_leader_offset(
-                &mut self.env,
-                (leader, epoch),
-                id,
-                timestamp,
-                decode(version, response),
-            ),
+            Purpose::LeaderOffset { leader, id, epoch, timestamp } => {
+                manager.handle_leader_offset(env, (leader, epoch), id, timestamp, decode(version, response))
+            }
             Purpose::InSyncReplicas { changed } => {
-                self.manager.handle_alter_partition_response(&mut self.env, &changed, decode(version, response))
+                manager.handle_alter_partition_response(env, &changed, decode(version, response))
             }
             Purpose::Verification { coordinator } => {
-                self.verifier.handle_verification_response(&mut self.env, coordinator, decode(version, response))
+                self.verifier.handle_response(env, coordinator, decode(version, response))
             }
-            Purpose::Forwarded(id) => {
-                self.forwarder.handle_envelope(&mut self.env, id, request, decode(version, response))
-            }
+            Purpose::Forwarded(id) => self.forwarder.handle_envelope(env, id, request, decode(version, response)),
         }
         self.handle_notices();
     }
@@ -211,43 +205,37 @@ impl Broker {
     }
 
     fn handle_timer(&mut self, timer: Timer) {
+        let Self { env, manager, .. } = self;
         match timer {
             Timer::Register => self.register(),
             Timer::Heartbeat => self.heartbeat(),
-            Timer::Maintenance => self.manager.retention.maintain(&mut self.env, &mut self.manager.replicas),
-            Timer::Deletion(id) => self.manager.delete_due_files(&mut self.env, id),
-            Timer::Cleaner => {
-                self.manager.cleaner.clean(&mut self.env, &mut self.manager.replicas, &mut self.manager.repairs)
-            }
+            Timer::Maintenance => manager.retention.maintain(env, &mut manager.replicas),
+            Timer::Deletion(id) => manager.delete_due_files(env, id),
+            Timer::Cleaner => manager.cleaner.clean(env, &mut manager.replicas, &mut manager.repairs),
             Timer::Recovery => {
-                self.manager.retry_reopening(&mut self.env);
-                self.manager.recover(&mut self.env);
+                manager.retry_reopening(env);
+                manager.recover(env);
             }
-            Timer::Repair => self.manager.repair_replicas(&mut self.env),
+            Timer::Repair => manager.repair_replicas(env),
             Timer::CoordinatorLoad(id) => self.notify_coordinators(&CoordinatorNotice::ResumeLoad(id)),
-            Timer::Salvage(id) => self.manager.continue_salvage(&mut self.env, id),
-            Timer::Replication => self.manager.continue_fetches(&mut self.env),
-            Timer::InSyncReplicas => self.manager.shrink_isrs(&mut self.env),
-            Timer::AlterPartition => self.manager.send_alter_partition(&mut self.env),
-            Timer::HighWatermarks => self.manager.save_high_watermarks(&mut self.env),
+            Timer::Salvage(id) => manager.continue_salvage(env, id),
+            Timer::Replication => manager.continue_fetches(env),
+            Timer::InSyncReplicas => manager.shrink_isrs(env),
+            Timer::AlterPartition => manager.send_alter_partition(env),
+            Timer::HighWatermarks => manager.save_high_watermarks(env),
             Timer::Request(id) => self.handle_deadline(id),
         }
     }
 
     /// Only the part that holds the request acts.
     fn handle_deadline(&mut self, request: RequestId) {
-        self.manager.finish_fetch(&mut self.env, request);
-        self.topic_creator.retry_parked(&mut self.env, request);
-        self.parked.deletions.send_deletion_response(&mut self.env, request);
-        self.parked.produces.time_out_produce(&mut self.env, &mut self.manager.replicas, request);
+        let Self { env, manager, parked, .. } = self;
+        manager.finish_fetch(env, request);
+        self.topic_creator.retry_parked(env, request);
+        parked.deletions.respond(env, request);
+        parked.produces.time_out(env, &mut manager.replicas, request);
         // This comes last, because it can pass the request on to `produces`.
-        self.parked.unverified_produces.retry_produce_verification(
-            &mut self.env,
-            &mut self.manager.replicas,
-            &mut self.verifier,
-            &mut self.parked.produces,
-            request,
-        );
+        parked.unverified_produces.retry(env, &mut manager.replicas, &mut self.verifier, &mut parked.produces, request);
     }
 
     /// Passes on the notices of the parts, and then those that each of them causes.
@@ -265,7 +253,7 @@ impl Broker {
         match notice {
             Notice::AppendFinished { waiter, result } => self.finish_append(waiter, result),
             Notice::FollowerLogStartMoved => {
-                self.parked.deletions.finish_deletions(&mut self.env, &self.manager.replicas)
+                self.parked.deletions.finish_completed(&mut self.env, &self.manager.replicas)
             }
             Notice::RecoveryFinished => self.continue_catching_up(),
             Notice::LoadOutdated(purpose) => self.handle_load(purpose, Ok(Vec::new())),
@@ -281,14 +269,14 @@ impl Broker {
 
     fn finish_append(&mut self, waiter: Waiter, result: Result<(), ErrorCode>) {
         match waiter {
-            Waiter::Produce { request, slot } => self.parked.produces.complete_produce_slot(
+            Waiter::Produce { request, slot } => self.parked.produces.complete_slot(
                 &mut self.env,
                 request,
                 slot,
                 result.err().unwrap_or(ErrorCode::None),
             ),
             Waiter::Marker { request, slot } => {
-                self.parked.marker_writes.complete_marker(&mut self.env, request, slot, result.err())
+                self.parked.marker_writes.complete_slot(&mut self.env, request, slot, result.err())
             }
             Waiter::Coordinator { topic, write, .. } => {
                 self.notify_coordinators(&CoordinatorNotice::WriteFinished { topic, write, result })
@@ -298,20 +286,15 @@ impl Broker {
 
     /// The request is either a TxnOffsetCommit or a Produce request.
     fn continue_verified(&mut self, request: RequestId, unverified: Unverified) {
-        self.parked.unverified_commits.continue_offset_commit(
-            &mut self.env,
-            &mut self.manager.replicas,
-            &mut self.coordinators.groups,
+        let Self { env, manager, coordinators, parked, .. } = self;
+        parked.unverified_commits.resume(
+            env,
+            &mut manager.replicas,
+            &mut coordinators.groups,
             request,
             unverified.values().next().copied(),
         );
-        self.parked.unverified_produces.continue_produce(
-            &mut self.env,
-            &mut self.manager.replicas,
-            &mut self.parked.produces,
-            request,
-            unverified,
-        );
+        parked.unverified_produces.resume(env, &mut manager.replicas, &mut parked.produces, request, unverified);
     }
 
     fn notify_coordinators(&mut self, notice: &CoordinatorNotice) {

@@ -34,14 +34,10 @@ impl Broker {
     }
 
     pub fn handle_cleaner_write(&mut self, call: u64) {
-        if self.manager.cleaner.handle_cleaner_write(&mut self.env, &mut self.manager.replicas, call) {
+        if self.manager.cleaner.handle_write(&mut self.env, &mut self.manager.replicas, call) {
             // Deferred loads go first, because the cleaner may begin to replace the next segments.
             self.handle_notices();
-            self.manager.cleaner.continue_cleaning(
-                &mut self.env,
-                &mut self.manager.replicas,
-                &mut self.manager.repairs,
-            );
+            self.manager.cleaner.continue_round(&mut self.env, &mut self.manager.replicas, &mut self.manager.repairs);
         }
     }
 
@@ -50,28 +46,23 @@ impl Broker {
     }
 
     pub fn handle_load(&mut self, mut purpose: LoadFor, result: Result<Vec<Bytes>, StoreError>) {
+        let Self { env, manager, .. } = self;
         let result = result.or_else(|error| read_missing_file_as_empty(&mut purpose, &error).ok_or(error));
         match (purpose, result.map_err(|error| error.to_string())) {
-            (LoadFor::Cleaner { call }, result) => self.manager.cleaner.handle_cleaner_load(
-                &mut self.env,
-                &mut self.manager.replicas,
-                &mut self.manager.repairs,
-                call,
-                result,
-            ),
+            (LoadFor::Cleaner { call }, result) => {
+                manager.cleaner.handle_load(env, &mut manager.replicas, &mut manager.repairs, call, result)
+            }
             // The store lists files for this purpose, and loads nothing.
             (LoadFor::Reopening(_), _) => {}
             (LoadFor::StrayDirectories(names), result) => {
-                self.manager.directories.handle_stray_load(&mut self.env, &mut self.manager.replicas, &names, result)
+                manager.directories.handle_stray_load(env, &mut manager.replicas, &names, result)
             }
-            (LoadFor::Salvage { id, range }, result) => {
-                self.manager.handle_salvage_load(&mut self.env, id, &range, result)
-            }
-            (LoadFor::Recovery(counts), Ok(bytes)) => self.manager.handle_recovery_load(&mut self.env, counts, bytes),
-            (LoadFor::Recovery(_), Err(error)) => self.manager.handle_recovery_failure(&mut self.env, &error),
+            (LoadFor::Salvage { id, range }, result) => manager.handle_salvage_load(env, id, &range, result),
+            (LoadFor::Recovery(counts), Ok(bytes)) => manager.handle_recovery_load(env, counts, bytes),
+            (LoadFor::Recovery(_), Err(error)) => manager.handle_recovery_failure(env, &error),
             (LoadFor::Coordinator { load, ranges }, Ok(bytes)) => {
                 let ranges = ranges.into_iter().map(|range| (load.id, range)).collect();
-                self.manager.loads.add(&mut self.manager.replicas, None, ranges, bytes);
+                manager.loads.add(&mut manager.replicas, None, ranges, bytes);
                 self.notify_coordinators(&CoordinatorNotice::RecordsLoaded(load));
             }
             (LoadFor::Coordinator { load, .. }, Err(error)) => {
@@ -79,14 +70,14 @@ impl Broker {
             }
             // The request is either a Fetch or a ListOffsets request.
             (LoadFor::Request { request, ranges }, Ok(bytes)) => {
-                self.manager.loads.add(&mut self.manager.replicas, Some(request), ranges, bytes);
-                self.manager.resume_fetch(&mut self.env, request);
-                self.parked.offset_lookups.resume_list_offsets(&mut self.env, &mut self.manager, request);
+                manager.loads.add(&mut manager.replicas, Some(request), ranges, bytes);
+                manager.resume_fetch(env, request);
+                self.parked.offset_lookups.resume(env, manager, request);
             }
             (LoadFor::Request { request, .. }, Err(error)) => {
-                self.env.log_line(format!("cannot load records: {error}"));
-                self.manager.fail_fetch(&mut self.env, request, ErrorCode::KafkaStorageError);
-                self.parked.offset_lookups.fail_list_offsets(&mut self.env, request, ErrorCode::KafkaStorageError);
+                env.log_line(format!("cannot load records: {error}"));
+                manager.fail_fetch(env, request, ErrorCode::KafkaStorageError);
+                self.parked.offset_lookups.fail(env, request, ErrorCode::KafkaStorageError);
             }
         }
         self.handle_notices();

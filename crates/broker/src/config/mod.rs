@@ -129,6 +129,7 @@ pub(crate) fn broker_config(name: &str) -> Option<&'static BrokerConfig> {
     BROKER_CONFIGS.binary_search_by(|config| config.name.cmp(name)).ok().map(|index| &BROKER_CONFIGS[index])
 }
 
+/// The names of the broker configs that DescribeConfigs lists.
 pub fn broker_config_names() -> impl Iterator<Item = &'static str> {
     BROKER_CONFIGS.iter().map(|config| config.name)
 }

@@ -76,6 +76,42 @@ impl Env {
         }
     }
 
+    pub fn id(&self) -> i32 {
+        self.node.node_id.0
+    }
+
+    /// The epoch of the registration. `None` before the first one.
+    pub fn epoch(&self) -> Option<i64> {
+        self.registration.lifecycle.epoch()
+    }
+
+    pub fn is_running(&self) -> bool {
+        matches!(self.registration.lifecycle, Lifecycle::Running { .. })
+    }
+
+    /// Whether another process has registered with this broker's id, so that the metadata refers to that process.
+    pub fn is_replaced(&self) -> bool {
+        let registration = self.metadata.brokers.get(&self.id()).filter(|_| self.registration.has_caught_up);
+        let is_other_process =
+            registration.is_some_and(|broker| broker.incarnation_id != self.registration.incarnation_id);
+        is_other_process || self.registration.duplicate_since.is_some()
+    }
+
+    pub fn directory_of(&self, topic: &str, partition: i32) -> FileName {
+        self.node.directory.join(&directory_name(topic, partition))
+    }
+
+    pub fn log_config(&self, topic: &str) -> LogConfig {
+        log_config(self.metadata.topic_configs(topic), self.metadata.dynamic_configs(self.id()), &self.settings)
+    }
+
+    pub fn min_insync_replicas(&self, topic: &str) -> usize {
+        let config = topic_config("min.insync.replicas").expect("a topic config");
+        let dynamic = self.metadata.dynamic_configs(self.id());
+        let (value, _) = topic_value(config, self.metadata.topic_configs(topic), dynamic, &self.settings);
+        value.trim().parse().unwrap_or(1)
+    }
+
     pub fn output(&mut self, output: BrokerOutput) {
         match self.notices.last_mut() {
             Some(queued) => queued.later_outputs.push(output),
@@ -103,11 +139,6 @@ impl Env {
         std::mem::take(&mut self.notices)
     }
 
-    pub fn pop_due_timer(&mut self) -> Option<Timer> {
-        self.timers.first().filter(|(due, _)| *due <= self.now)?;
-        self.timers.pop_first().map(|(_, timer)| timer)
-    }
-
     /// Sends a request that times out after `request.timeout.ms`.
     pub fn send<M: KafkaRequest>(&mut self, to: (Destination, Lane), version: i16, request: &M, purpose: Purpose) {
         let timeout = self.settings.interval("request.timeout.ms");
@@ -124,10 +155,6 @@ impl Env {
     ) {
         let request = Outgoing::new(self.id(), to, version, request, self.now + timeout, purpose);
         self.output(BrokerOutput::Send(request));
-    }
-
-    pub fn id(&self) -> i32 {
-        self.node.node_id.0
     }
 
     /// Responds to a request or closes its connection, unless the request is parked.
@@ -171,35 +198,8 @@ impl Env {
         self.timers.remove(&(at, timer));
     }
 
-    pub fn directory_of(&self, topic: &str, partition: i32) -> FileName {
-        self.node.directory.join(&directory_name(topic, partition))
-    }
-
-    pub fn min_insync_replicas(&self, topic: &str) -> usize {
-        let config = topic_config("min.insync.replicas").expect("a topic config");
-        let dynamic = self.metadata.dynamic_configs(self.id());
-        let (value, _) = topic_value(config, self.metadata.topic_configs(topic), dynamic, &self.settings);
-        value.trim().parse().unwrap_or(1)
-    }
-
-    pub fn log_config(&self, topic: &str) -> LogConfig {
-        log_config(self.metadata.topic_configs(topic), self.metadata.dynamic_configs(self.id()), &self.settings)
-    }
-
-    pub fn is_running(&self) -> bool {
-        matches!(self.registration.lifecycle, Lifecycle::Running { .. })
-    }
-
-    /// The epoch of the registration. `None` before the first one.
-    pub fn epoch(&self) -> Option<i64> {
-        self.registration.lifecycle.epoch()
-    }
-
-    /// Whether another process has registered with this broker's id, so that the metadata refers to that process.
-    pub fn is_replaced(&self) -> bool {
-        let registration = self.metadata.brokers.get(&self.id()).filter(|_| self.registration.has_caught_up);
-        let is_other_process =
-            registration.is_some_and(|broker| broker.incarnation_id != self.registration.incarnation_id);
-        is_other_process || self.registration.duplicate_since.is_some()
+    pub fn pop_due_timer(&mut self) -> Option<Timer> {
+        self.timers.first().filter(|(due, _)| *due <= self.now)?;
+        self.timers.pop_first().map(|(_, timer)| timer)
     }
 }

@@ -10,6 +10,9 @@ use crate::outgoing::Purpose;
 use crate::replica::PartitionId;
 use crate::request::RequestId;
 
+/// The pause after the store has failed to load something that no request waits for.
+pub(crate) const LOAD_BACKOFF: Duration = Duration::from_secs(1);
+
 #[derive(Clone, Debug)]
 pub(crate) enum BrokerOutput {
     Respond {
@@ -96,6 +99,3 @@ pub(crate) struct CoordinatorLoad {
     /// The end of the log when the epoch began.
     pub end: i64,
 }
-
-/// The pause after the store has failed to load something that no request waits for.
-pub(crate) const LOAD_BACKOFF: Duration = Duration::from_secs(1);

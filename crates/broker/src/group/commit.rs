@@ -158,7 +158,7 @@ fn reject_all(response: &mut OffsetCommitResponse, request: &OffsetCommitRequest
 pub(crate) fn add_commit_result(
     response: &mut OffsetCommitResponse,
     name: &StrBytes,
-    id: shore_wire::messages::Uuid,
+    id: messages::Uuid,
     partition: i32,
     error: ErrorCode,
 ) {

@@ -19,11 +19,11 @@ use crate::coordinator::timeline::Versioned;
 /// The group type in ListGroups.
 const CLASSIC: &str = "classic";
 
-pub const NOT_FOUND_VERSION: i16 = 6;
-pub const OPERATIONS_VERSION: i16 = 3;
+const NOT_FOUND_VERSION: i16 = 6;
+const OPERATIONS_VERSION: i16 = 3;
 /// All operations on groups, as a bit set: read, delete, describe, describe configs and alter configs. Without an
 /// authorizer, all of them are allowed.
-pub const ALL_GROUP_OPERATIONS: i32 = 1 << 3 | 1 << 6 | 1 << 8 | 1 << 10 | 1 << 11;
+const ALL_GROUP_OPERATIONS: i32 = 1 << 3 | 1 << 6 | 1 << 8 | 1 << 10 | 1 << 11;
 
 impl GroupCoordinator {
     pub fn describe_groups(&mut self, caller: &Caller<'_>, request: &DescribeGroupsRequest) {
@@ -105,7 +105,7 @@ impl ClassicGroup {
 }
 
 /// Adds the requested operations, and removes fields that the version does not have.
-pub(crate) fn describe_response(
+fn describe_response(
     mut groups: Vec<DescribedGroup>,
     request: &DescribeGroupsRequest,
     version: i16,
@@ -126,7 +126,7 @@ pub(crate) fn describe_response(
 }
 
 /// Removes fields that the version does not have.
-pub(crate) fn adapt_list_response(mut response: ListGroupsResponse, version: i16) -> ListGroupsResponse {
+fn adapt_list_response(mut response: ListGroupsResponse, version: i16) -> ListGroupsResponse {
     for group in &mut response.groups {
         if version < 4 {
             group.group_state = Default::default();

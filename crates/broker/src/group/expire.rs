@@ -48,12 +48,6 @@ impl GroupCoordinator {
     }
 }
 
-fn delete_offsets(shard: &mut Arc<Shard>, fx: &mut Effects, keys: &BTreeSet<OffsetKey>) {
-    let tombstone = |key: &OffsetKey| offset_tombstone(&key.group, &key.topic, key.partition);
-    let tombstones: Vec<GroupRecord> = keys.iter().map(tombstone).collect();
-    propose_tombstones(shard, fx, &tombstones);
-}
-
 impl Shard {
     fn expired(&self, fx: &mut Effects) -> Vec<GroupRecord> {
         let mut records = Vec::new();
@@ -91,6 +85,12 @@ impl Shard {
         }
         is_fully_expired
     }
+}
+
+fn delete_offsets(shard: &mut Arc<Shard>, fx: &mut Effects, keys: &BTreeSet<OffsetKey>) {
+    let tombstone = |key: &OffsetKey| offset_tombstone(&key.group, &key.topic, key.partition);
+    let tombstones: Vec<GroupRecord> = keys.iter().map(tombstone).collect();
+    propose_tombstones(shard, fx, &tombstones);
 }
 
 /// Writes tombstones, in several batches if there are many.

@@ -18,8 +18,8 @@ use super::shard::Shard;
 use super::state_machine::GroupCoordinator;
 use crate::coordinator::timeline::Versioned;
 
-pub const GROUP_ERROR_VERSION: i16 = 2;
-pub const LEADER_EPOCH_VERSION: i16 = 5;
+const GROUP_ERROR_VERSION: i16 = 2;
+const LEADER_EPOCH_VERSION: i16 = 5;
 pub const BATCH_VERSION: i16 = 8;
 pub const TOPIC_ID_VERSION: i16 = 10;
 
@@ -88,7 +88,7 @@ impl VisibleOffsets<'_> {
             if uses_ids {
                 // The response cannot identify a deleted topic.
                 let Some(id) = topic_id else { continue };
-                topic.topic_id = shore_wire::messages::Uuid::from_bytes(id.0);
+                topic.topic_id = messages::Uuid::from_bytes(id.0);
             }
             let offset = |(index, slot): (&i32, &Versioned<StoredOffset>)| {
                 Some(self.partition(name, *index, Some(self.value(slot, topic_id)?)))
@@ -220,7 +220,7 @@ pub(crate) fn fail_group(group: &mut OffsetFetchResponseGroup, error: ErrorCode)
 }
 
 /// A partition without a committed offset, or with an error.
-pub(crate) fn no_offset(index: i32, error: ErrorCode) -> OffsetFetchResponsePartitions {
+fn no_offset(index: i32, error: ErrorCode) -> OffsetFetchResponsePartitions {
     let mut partition = OffsetFetchResponsePartitions::default();
     partition.partition_index = index;
     partition.committed_offset = -1;

@@ -12,7 +12,9 @@ use super::shard::Shard;
 use super::state_machine::GroupCoordinator;
 use super::types::Group;
 
+/// A group as its coordinator sees it, including the writes in flight.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct GroupView {
     pub group: Arc<str>,
     /// The partition of `__consumer_offsets` that holds the group.
@@ -21,8 +23,11 @@ pub struct GroupView {
     /// When the group entered its state.
     pub since: Option<WallTime>,
     pub generation: i32,
+    /// `consumer` for consumers. `None` if the group only commits offsets.
     pub protocol_type: Option<Arc<str>>,
+    /// The assignor of this generation.
     pub protocol: Option<Arc<str>>,
+    /// The id of the member that computes the assignment. `None` without members.
     pub leader: Option<Arc<str>>,
     /// Ordered by member id.
     pub members: Vec<MemberView>,
@@ -32,11 +37,14 @@ pub struct GroupView {
     pub offsets: Vec<OffsetView>,
 }
 
+/// A member in a [`GroupView`].
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct MemberView {
     pub member: Arc<str>,
     pub client_id: Arc<str>,
     pub client_host: Arc<str>,
+    /// The `group.instance.id` of a static member.
     pub instance: Option<Arc<str>>,
     pub session_timeout_ms: i32,
     pub rebalance_timeout_ms: i32,
@@ -46,15 +54,20 @@ pub struct MemberView {
     pub subscribed: Vec<Arc<str>>,
     /// Topic and partition. Empty unless the group uses the consumer protocol.
     pub assignment: Vec<(Arc<str>, i32)>,
+    /// Whether the member's JoinGroup request waits for its response.
     pub awaits_join: bool,
+    /// Whether the member's SyncGroup request waits for its response.
     pub awaits_sync: bool,
 }
 
+/// A committed offset of a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct OffsetView {
     pub topic: Arc<str>,
     pub partition: i32,
     pub offset: i64,
+    /// -1 if the client did not send one.
     pub leader_epoch: i32,
     pub metadata: Arc<str>,
     pub committed_at: WallTime,

@@ -37,6 +37,7 @@ use store::Store;
 
 /// Inputs of a node.
 #[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum Input {
     /// A client or a broker connected to the listener of `role`. `client_host` is its address, which DescribeGroups
     /// reports.
@@ -66,32 +67,19 @@ pub enum Input {
 
 /// Outputs of a node.
 #[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum Output {
     /// A whole response. A connection gets its responses in the order of its requests.
-    Respond {
-        conn: ConnId,
-        frame: Frame,
-    },
+    Respond { conn: ConnId, frame: Frame },
     /// The host must close this connection, and log the reason.
-    Close {
-        conn: ConnId,
-        reason: String,
-    },
+    Close { conn: ConnId, reason: String },
     /// Open a connection to another node. The node chooses `conn`, and uses it in `Send` and `Disconnect`.
-    Dial {
-        conn: ConnId,
-        host: String,
-        port: u16,
-    },
+    Dial { conn: ConnId, host: String, port: u16 },
     /// Send a request, which has no length prefix.
-    Send {
-        conn: ConnId,
-        frame: Bytes,
-    },
+    Send { conn: ConnId, frame: Bytes },
     /// Close a connection that `Dial` opened.
-    Disconnect {
-        conn: ConnId,
-    },
+    Disconnect { conn: ConnId },
+    /// The host must execute the call, and reply with [`Input::Store`].
     Store(StoreCall),
     /// Only emitted after [`Node::observe`].
     Event(Event),
@@ -101,9 +89,7 @@ pub enum Output {
     Ready,
     /// The node has stopped, because its files or its cluster's metadata belong to another node, cluster or release or
     /// are damaged, or because the controller refuses its registration.
-    BootFailed {
-        reason: String,
-    },
+    BootFailed { reason: String },
     /// The reply to [`Input::Stop`]: the logs are closed and stored.
     Stopped,
 }
@@ -219,10 +205,13 @@ impl Node {
         }
     }
 
+    /// The config with which the node was started.
     pub fn config(&self) -> &NodeConfig {
         &self.config
     }
 
+    /// Handles an input. Call [`Self::poll`] afterwards until it returns `None`. The node's clock never goes back, even
+    /// if `now` does.
     pub fn handle(&mut self, now: Instant, input: Input) {
         self.now = self.now.max(now);
         self.update_clocks();
@@ -338,6 +327,7 @@ impl Node {
         broker.map(|broker| broker.coordinators.groups.runtime().view()).unwrap_or_default()
     }
 
+    /// Takes the oldest output.
     pub fn poll(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }

@@ -121,7 +121,7 @@ fn log(broker: &Broker, partition: &Partition) -> LogView {
         snapshots: log.snapshot_offsets().collect(),
         batches,
         aborted,
-        cleaning: broker.manager.cleaner.cleaning_view(&broker.env, partition),
+        cleaning: broker.manager.cleaner.view(&broker.env, partition),
         producers: log
             .producers()
             .iter()

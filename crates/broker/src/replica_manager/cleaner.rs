@@ -16,6 +16,11 @@ use crate::event::Event;
 use crate::replica::{Partition, PartitionId};
 use crate::view::CleaningView;
 
+/// How many bytes the cleaner reads in one tick.
+const BYTES_PER_TICK: u64 = 1 << 20;
+/// The shortest time between two ticks.
+const MIN_TICK_INTERVAL: Duration = Duration::from_millis(1);
+
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Cleaner {
     /// The offset up to which each log is clean.
@@ -47,18 +52,13 @@ enum WaitsFor {
     Store,
 }
 
-/// How many bytes the cleaner reads in one tick.
-const BYTES_PER_TICK: u64 = 1 << 20;
-/// The shortest time between two ticks.
-const MIN_TICK_INTERVAL: Duration = Duration::from_millis(1);
-
 impl Cleaner {
     pub fn new(checkpoint: OffsetCheckpoint) -> Self {
         Self { checkpoint, ..Self::default() }
     }
 
     /// Schedules the cleaner unless it is scheduled already. Called when a compacted log exists.
-    pub(super) fn wake_cleaner(&mut self, env: &mut Env) {
+    pub(super) fn schedule(&mut self, env: &mut Env) {
         if !self.is_scheduled && env.settings.flag("log.cleaner.enable") {
             self.is_scheduled = true;
             let backoff = env.settings.millis("log.cleaner.backoff.ms").max(MIN_TICK_INTERVAL);
@@ -71,14 +71,14 @@ impl Cleaner {
         if let Some(round) = &mut self.round {
             if matches!(round.waits_for, WaitsFor::Tick) {
                 round.budget = BYTES_PER_TICK;
-                self.continue_cleaning(env, replicas, repairs);
+                self.continue_round(env, replicas, repairs);
             }
             return;
         }
         self.is_scheduled = false;
         let Some((id, range)) = self.dirtiest_log(env, replicas) else {
             if maintain_compacted(env, replicas) {
-                self.wake_cleaner(env);
+                self.schedule(env);
             }
             return;
         };
@@ -87,13 +87,12 @@ impl Cleaner {
             bytes: env.settings.long("log.cleaner.dedupe.buffer.size").max(0) as u64,
             load_factor: billionths(env.settings.double("log.cleaner.io.buffer.load.factor")),
         };
-        let wall = env.wall;
         let Some(partition) = replicas.get_mut_in_memory(id) else { return };
-        let cleaning = partition.log.begin_cleaning(range, limits, wall);
+        let cleaning = partition.log.begin_cleaning(range, limits, env.wall);
         let topic = partition.topic.clone();
         self.round = Some(Round { id, cleaning, waits_for: WaitsFor::Tick, budget: BYTES_PER_TICK });
         env.emit(|| Event::CleaningBegan { topic, partition: id.partition, range });
-        self.continue_cleaning(env, replicas, repairs);
+        self.continue_round(env, replicas, repairs);
     }
 
     /// The log with the highest dirty ratio, if the ratio exceeds the log's limit.
@@ -116,7 +115,7 @@ impl Cleaner {
     }
 
     /// The dirty ratio of a compacted log. During a round, the ratio at the start of the round.
-    pub fn cleaning_view(&self, env: &Env, partition: &Partition) -> Option<CleaningView> {
+    pub fn view(&self, env: &Env, partition: &Partition) -> Option<CleaningView> {
         if let Some(round) = self.round.as_ref().filter(|round| round.id == partition.id) {
             return Some(CleaningView { range: *round.cleaning.range(), is_in_progress: true });
         }
@@ -125,9 +124,9 @@ impl Cleaner {
         Some(CleaningView { range, is_in_progress: false })
     }
 
-    pub fn continue_cleaning(&mut self, env: &mut Env, replicas: &mut Replicas, repairs: &mut Repairs) {
+    pub fn continue_round(&mut self, env: &mut Env, replicas: &mut Replicas, repairs: &mut Repairs) {
         let Some(mut round) = self.round.take() else { return };
-        let Some(partition) = replicas.get_mut_in_memory(round.id) else { return schedule_cleaner_tick(env, 0) };
+        let Some(partition) = replicas.get_mut_in_memory(round.id) else { return schedule_tick(env, 0) };
         match round.cleaning.step(&mut partition.log, &mut round.budget) {
             Ok(CleanStep::Load(range)) => {
                 round.waits_for = WaitsFor::Load(range.clone());
@@ -146,34 +145,34 @@ impl Cleaner {
             }
             Ok(CleanStep::Pause) => {
                 self.round = Some(round);
-                schedule_cleaner_tick(env, BYTES_PER_TICK);
+                schedule_tick(env, BYTES_PER_TICK);
             }
-            Ok(CleanStep::Done(cleaned)) => self.finish_cleaning(env, replicas, round.id, cleaned),
+            Ok(CleanStep::Done(cleaned)) => self.finish_round(env, replicas, round.id, cleaned),
             Err(error) => {
                 self.uncleanable.insert(round.id);
                 if error.is_file_damaged {
                     repairs.handle_unreadable_batch(env, replicas, round.id, error.segment);
                 }
                 let reason = format!("{} at byte {} of segment {}", error.problem, error.position, error.segment);
-                abandon_cleaning(env, replicas, round, &reason);
-                schedule_cleaner_tick(env, 0);
+                abandon_round(env, replicas, round, &reason);
+                schedule_tick(env, 0);
             }
         }
     }
 
-    fn finish_cleaning(&mut self, env: &mut Env, replicas: &mut Replicas, id: PartitionId, cleaned: Cleaned) {
-        let Some(partition) = replicas.get(id) else { return schedule_cleaner_tick(env, 0) };
+    fn finish_round(&mut self, env: &mut Env, replicas: &mut Replicas, id: PartitionId, cleaned: Cleaned) {
+        let Some(partition) = replicas.get(id) else { return schedule_tick(env, 0) };
         let topic = partition.topic.clone();
         let name = partition.log.directory().base_name().to_owned();
         if self.checkpoint.set(&name, Some(cleaned.to)) {
-            self.write_cleaner_checkpoint(env);
+            self.write_checkpoint(env);
         }
         schedule_deletion(env, replicas, id);
         env.emit(|| Event::LogCleaned { topic, partition: id.partition, cleaned });
-        schedule_cleaner_tick(env, BYTES_PER_TICK);
+        schedule_tick(env, BYTES_PER_TICK);
     }
 
-    pub fn handle_cleaner_load(
+    pub fn handle_load(
         &mut self,
         env: &mut Env,
         replicas: &mut Replicas,
@@ -187,23 +186,22 @@ impl Cleaner {
             Ok(bytes) => {
                 round.cleaning.add_loaded(&range, bytes.unwrap_or_default());
                 self.round = Some(round);
-                self.continue_cleaning(env, replicas, repairs);
+                self.continue_round(env, replicas, repairs);
             }
             Err(error) => {
-                abandon_cleaning(env, replicas, round, &error);
+                abandon_round(env, replicas, round, &error);
                 env.set_timer(env.now + LOAD_BACKOFF, Timer::Cleaner);
             }
         }
     }
 
-    /// Handles a completed write. Returns whether [`Self::continue_cleaning`] must follow.
-    pub fn handle_cleaner_write(&mut self, env: &mut Env, replicas: &mut Replicas, call: u64) -> bool {
-        let wall = env.wall;
+    /// Handles a completed write. Returns whether [`Self::continue_round`] must follow.
+    pub fn handle_write(&mut self, env: &mut Env, replicas: &mut Replicas, call: u64) -> bool {
         let is_current = call == self.last_call;
         let Some(round) = self.round.as_mut().filter(|_| is_current) else { return false };
         round.waits_for = WaitsFor::Tick;
         if let Some(partition) = replicas.get_mut_in_memory(round.id) {
-            round.cleaning.handle_stored(&mut partition.log, wall);
+            round.cleaning.handle_stored(&mut partition.log, env.wall);
         }
         self.release_deferred_loads(env, replicas);
         true
@@ -235,12 +233,18 @@ impl Cleaner {
     }
 
     /// Removes the cleaner's state of a partition that is new or deleted.
-    pub(super) fn reset_cleaning(&mut self, env: &mut Env, replicas: &Replicas, id: PartitionId, directory: &FileName) {
-        self.truncate_cleaning(env, replicas, id, directory, 0);
+    pub(super) fn reset_partition(
+        &mut self,
+        env: &mut Env,
+        replicas: &Replicas,
+        id: PartitionId,
+        directory: &FileName,
+    ) {
+        self.handle_truncation(env, replicas, id, directory, 0);
     }
 
     /// Abandons the round of a partition whose segments from `offset` on are about to change.
-    pub(super) fn truncate_cleaning(
+    pub(super) fn handle_truncation(
         &mut self,
         env: &mut Env,
         replicas: &Replicas,
@@ -250,11 +254,11 @@ impl Cleaner {
     ) {
         self.uncleanable.remove(&id);
         if self.round.take_if(|round| round.id == id).is_some() {
-            schedule_cleaner_tick(env, 0);
+            schedule_tick(env, 0);
         }
         let cleaned_to = self.cleaned_to(directory.base_name()).min(offset);
         if self.checkpoint.set(directory.base_name(), (cleaned_to > 0).then_some(cleaned_to)) {
-            self.write_cleaner_checkpoint(env);
+            self.write_checkpoint(env);
         }
         self.release_deferred_loads(env, replicas);
     }
@@ -264,17 +268,17 @@ impl Cleaner {
         self.checkpoint.get(name).unwrap_or(0)
     }
 
-    fn write_cleaner_checkpoint(&mut self, env: &mut Env) {
+    fn write_checkpoint(&self, env: &mut Env) {
         let file = env.node.directory.join(CLEANER_OFFSET_CHECKPOINT);
         let op = StoreOp::Replace { file, bytes: self.checkpoint.encode() };
-        env.output(BrokerOutput::Store(op));
+        env.store([op]);
     }
 }
 
-fn abandon_cleaning(env: &mut Env, replicas: &mut Replicas, round: Round, error: &str) {
+fn abandon_round(env: &mut Env, replicas: &mut Replicas, round: Round, error: &str) {
     if let Some(partition) = replicas.get_mut_in_memory(round.id) {
         let ops = round.cleaning.abandon(&mut partition.log);
-        let directory = partition.log.directory().clone();
+        let directory = partition.log.directory();
         env.store(ops);
         env.log_line(format!("{directory} cannot be cleaned: {error}"));
     }
@@ -282,7 +286,7 @@ fn abandon_cleaning(env: &mut Env, replicas: &mut Replicas, round: Round, error:
 
 /// Schedules the next tick after `bytes` were read, so that the cleaner obeys
 /// `log.cleaner.io.max.bytes.per.second`.
-fn schedule_cleaner_tick(env: &mut Env, bytes: u64) {
+fn schedule_tick(env: &mut Env, bytes: u64) {
     let rate = (env.settings.double("log.cleaner.io.max.bytes.per.second") as u64).max(1);
     let pause = Duration::from_millis(bytes.saturating_mul(1000) / rate);
     env.set_timer(env.now + pause.max(MIN_TICK_INTERVAL), Timer::Cleaner);

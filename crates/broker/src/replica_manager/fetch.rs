@@ -23,9 +23,24 @@ use crate::replica::session::{FetchContext, PartitionState, RequestedPartition};
 use crate::replica::{Partition, PartitionId};
 use crate::request::{RequestContext, RequestId};
 
+/// The first version in which one batch may exceed all limits.
+const OVERSIZED_BATCH_VERSION: i16 = 3;
+/// The first version in which followers serve consumers.
+const FOLLOWER_FETCH_VERSION: i16 = 11;
+/// The replica id of consumers.
+const CONSUMER: i32 = -1;
+/// The replica id with which Kafka copies a log to another directory. It reads any replica up to its log end.
+pub(super) const FUTURE_REPLICA: i32 = -3;
+/// The first version whose response names the current leader after NOT_LEADER_OR_FOLLOWER.
+const CURRENT_LEADER_VERSION: i16 = 16;
+/// The first version for record batches.
+const RECORD_BATCH_VERSION: i16 = 4;
+/// The first version for messages with timestamps.
+const TIMESTAMPS_VERSION: i16 = 2;
+
 /// A fetch that waits for records, or for records that are being loaded.
 #[derive(Clone, Debug)]
-pub(crate) struct ParkedFetch {
+pub(super) struct ParkedFetch {
     ctx: RequestContext,
     session: FetchContext,
     read_committed: bool,
@@ -34,7 +49,7 @@ pub(crate) struct ParkedFetch {
     min_bytes: u64,
     /// With a negative limit, all reads fail.
     max_bytes: i32,
-    pub deadline: Instant,
+    deadline: Instant,
     /// How many bytes have become readable since the fetch started to wait.
     accumulated_bytes: u64,
     /// Whether the fetch completes even with fewer than `min_bytes`.
@@ -48,11 +63,11 @@ pub(crate) struct ParkedFetch {
 
 impl ParkedFetch {
     /// The broker that fetches as a follower. -1 for a consumer.
-    pub(crate) fn follower(&self) -> i32 {
+    pub(super) fn follower(&self) -> i32 {
         self.replica.0
     }
 
-    pub(crate) fn is_loading(&self) -> bool {
+    pub(super) fn is_loading(&self) -> bool {
         self.is_loading
     }
 }
@@ -416,21 +431,6 @@ fn unknown_topic_rank(result: &FetchedPartition) -> u8 {
         _ => 0,
     }
 }
-
-/// The first version in which one batch may exceed all limits.
-const OVERSIZED_BATCH_VERSION: i16 = 3;
-/// The first version in which followers serve consumers.
-const FOLLOWER_FETCH_VERSION: i16 = 11;
-/// The replica id of consumers.
-const CONSUMER: i32 = -1;
-/// The replica id with which Kafka copies a log to another directory. It reads any replica up to its log end.
-pub(crate) const FUTURE_REPLICA: i32 = -3;
-/// The first version whose response names the current leader after NOT_LEADER_OR_FOLLOWER.
-const CURRENT_LEADER_VERSION: i16 = 16;
-/// The first version for record batches.
-const RECORD_BATCH_VERSION: i16 = 4;
-/// The first version for messages with timestamps.
-const TIMESTAMPS_VERSION: i16 = 2;
 
 /// Converts the batches of a partition to a message set.
 fn convert_to_message_set(result: &mut FetchedPartition, requested: &RequestedPartition, version: i16) {

@@ -91,9 +91,9 @@ impl ReplicaManager {
     }
 
     /// Removes everything that is not durable from the logs, because a write failed.
-    pub fn roll_back(&mut self, env: &mut Env, extents: &[PartitionId]) {
+    pub fn roll_back(&mut self, env: &mut Env, partitions: &[PartitionId]) {
         self.replicas.mark_start_offsets_unsaved();
-        for &id in extents {
+        for &id in partitions {
             // The write may have had salvaged batches, so the same offsets may be searched again.
             self.salvages.remove(&id);
             let Some(partition) = self.replicas.get_mut(id) else { continue };

@@ -23,10 +23,6 @@ const ALTER_PARTITION_VERSION: i16 = 3;
 const BACKOFF: Duration = Duration::from_millis(50);
 
 impl ReplicaManager {
-    fn isr_context<'a>(&self, env: &'a Env) -> IsrContext<'a> {
-        IsrContext { now: env.now, max_lag: self.config.max_lag, image: &env.metadata }
-    }
-
     /// Returns the end of the records that all in-sync replicas have stored. `None` if the high watermark must not
     /// move.
     pub(super) fn next_high_watermark(&self, env: &Env, partition: &Partition) -> Option<i64> {
@@ -48,13 +44,12 @@ impl ReplicaManager {
         offset: i64,
         log_start: i64,
     ) {
-        let now = env.now;
         let context = self.isr_context(env);
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
         let end = partition.log.durable_end();
         let high_watermark = partition.log.high_watermark();
         let Some(leadership) = partition.leadership_mut() else { return };
-        if leadership.record_fetch(replica, offset, end, now) {
+        if leadership.record_fetch(replica, offset, end, env.now) {
             let has_log_start_changed = leadership.record_log_start(replica.0, log_start);
             if leadership.maybe_expand_isr(replica.0, high_watermark, &context) {
                 self.send_alter_partition(env);
@@ -188,6 +183,10 @@ impl ReplicaManager {
             }
         }
         self.send_alter_partition(env);
+    }
+
+    fn isr_context<'a>(&self, env: &'a Env) -> IsrContext<'a> {
+        IsrContext { now: env.now, max_lag: self.config.max_lag, image: &env.metadata }
     }
 }
 

@@ -10,7 +10,7 @@ use super::ReplicaManager;
 use super::high_watermark::fail_append;
 use super::repair::log_waiting_election;
 use super::strays::rescue_files;
-use crate::env::{BrokerOutput, CoordinatorNotice, Env, Notice, Timer};
+use crate::env::{CoordinatorNotice, Env, Notice, Timer};
 use crate::event::Event;
 use crate::replica::{PartitionId, Waiter, directory_name};
 
@@ -21,11 +21,10 @@ impl ReplicaManager {
         let Some(topic) = image.topics.get(&topic_id).filter(|_| env.registration.has_caught_up) else { return };
         let config = env.log_config(&topic.name);
         let is_new = self.replicas.of_topic(topic_id).next().is_none();
-        let broker_id = env.id();
         let min_isr = env.min_insync_replicas(&topic.name);
         for record in &topic.partitions {
             let id = PartitionId { topic: topic_id, partition: record.partition };
-            if !record.replicas.contains(&broker_id) {
+            if !record.replicas.contains(&env.id()) {
                 self.delete_partition(env, id, &topic.name);
                 continue;
             }
@@ -42,7 +41,7 @@ impl ReplicaManager {
         }
         self.recover(env);
         if config.cleanup_policy.compact {
-            self.cleaner.wake_cleaner(env);
+            self.cleaner.schedule(env);
         }
         if is_new && env.is_running() {
             let name = topic.name.clone();
@@ -54,8 +53,6 @@ impl ReplicaManager {
     /// Leads or follows a partition according to the metadata image. `min_isr` is the topic's `min.insync.replicas`.
     pub(super) fn lead_or_follow(&mut self, env: &mut Env, id: PartitionId, min_isr: usize) {
         let image = env.metadata.image();
-        let now = env.now;
-        let broker_id = env.id();
         let Some(record) = image.partition(id.topic, id.partition) else { return };
         let Some(partition) = self.replicas.get(id) else { return };
         let was_leader = partition.leadership().is_some();
@@ -69,8 +66,8 @@ impl ReplicaManager {
         if record.leader >= 0 {
             partition.lost_high_watermark = None;
         }
-        if record.leader == broker_id {
-            partition.lead(record, now);
+        if record.leader == env.id() {
+            partition.lead(record, env.now);
             if is_new_epoch {
                 let start_offset = partition.log.start_offset();
                 let high_watermark = partition.log.high_watermark();
@@ -98,7 +95,7 @@ impl ReplicaManager {
             log_waiting_election(env, &self.replicas, id);
             if record.leader < 0 && is_replicated && env.is_running() {
                 // The election may be waiting for this log's end, which the heartbeat reports.
-                env.set_timer(now, Timer::Heartbeat);
+                env.set_timer(env.now, Timer::Heartbeat);
             }
         }
         if is_replicated {
@@ -151,13 +148,13 @@ impl ReplicaManager {
         let directory = env.directory_of(topic, id.partition);
         let partition = self.replicas.remove(id);
         self.replicas.forget_checkpoints(directory.base_name());
-        self.cleaner.reset_cleaning(env, &self.replicas, id, &directory);
+        self.cleaner.reset_partition(env, &self.replicas, id, &directory);
         self.salvages.remove(&id);
         let is_reassigned = env.metadata.topics.contains_key(&id.topic);
         if let Some(partition) = partition.as_ref().filter(|_| is_reassigned) {
             rescue_files(env, &directory, id.topic, partition.log.irreplaceable_files());
         }
-        env.output(BrokerOutput::Store(StoreOp::DeleteDirectory { directory }));
+        env.store([StoreOp::DeleteDirectory { directory }]);
         if let Some(mut partition) = partition.map(Arc::unwrap_or_clone) {
             for request in partition.fetches.iter().copied().chain(self.follower_fetches_of(id)) {
                 self.finish_fetch(env, request);

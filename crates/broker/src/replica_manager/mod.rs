@@ -38,7 +38,7 @@ use loads::Loads;
 use recovery::Reopening;
 use repair::Repairs;
 use replication::{Fetcher, ReplicationConfig};
-use retention::{Retention, schedule_deletion};
+use retention::Retention;
 use salvage::Salvage;
 use strays::StartupDirectories;
 
@@ -114,14 +114,6 @@ impl ReplicaManager {
             |request| is_loading(request) || self.parked_fetches.get(&request).is_some_and(ParkedFetch::is_loading);
         self.loads.evict(&mut self.replicas, env.node.cache_bytes, is_waiting);
         self.retention.limit_memory(env, &mut self.replicas);
-    }
-
-    /// Deletes the files of a partition that have waited for `file.delete.delay.ms`.
-    pub fn delete_due_files(&mut self, env: &mut Env, id: PartitionId) {
-        if let Some(partition) = self.replicas.get_mut(id) {
-            partition.log.delete_due_files(env.wall);
-            schedule_deletion(env, &mut self.replicas, id);
-        }
     }
 
     /// Asks the store for ranges of files, unless the cleaner is replacing these.

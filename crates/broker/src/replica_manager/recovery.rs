@@ -13,6 +13,7 @@ use super::repair::{
 };
 use super::strays::move_to_stray_directory;
 use crate::env::{BrokerOutput, Env, LoadFor, Notice, Timer};
+use crate::event::Event;
 use crate::replica::{Partition, PartitionId, directory_name};
 
 /// How many logs are recovered at a time. An intact log loads about a megabyte at once.
@@ -49,7 +50,7 @@ impl ReplicaManager {
         let expected = Expected { was_closed, has_vanished, high_watermark, cleaned_to, first_segment: None };
         match files.or(has_vanished.then(Vec::new)) {
             None => {
-                self.cleaner.reset_cleaning(env, &self.replicas, id, &dir);
+                self.cleaner.reset_partition(env, &self.replicas, id, &dir);
                 let mut partition = Partition::create(topic.clone(), id, dir, config, env.wall);
                 let is_old_topic = high_watermark > 0 || self.directories.topic_ids.get(topic) == Some(&id.topic);
                 partition.lost_high_watermark = (is_old_topic && !env.is_running()).then_some(high_watermark);
@@ -174,7 +175,7 @@ impl ReplicaManager {
             self.repairs.check_epochs(env, &mut self.replicas, id);
         }
         if self.replicas.get(id).is_some_and(|partition| partition.log.config().cleanup_policy.compact) {
-            self.cleaner.wake_cleaner(env);
+            self.cleaner.schedule(env);
         }
         self.lead_or_follow(env, id, env.min_insync_replicas(&name));
     }
@@ -210,14 +211,14 @@ impl ReplicaManager {
                  delete them, or read their records with `dump-log --print-data-log`"
             ));
         }
-        env.output(BrokerOutput::Store(StoreOp::DeleteDirectory { directory }));
+        env.store([StoreOp::DeleteDirectory { directory }]);
     }
 
     /// The checkpoints have names instead of topic ids, so their offsets may be those of the other topic.
     fn forget_foreign_offsets(&mut self, env: &mut Env, id: PartitionId, directory: &FileName, may_be_current: bool) {
         let high_watermark = self.replicas.recorded_high_watermark(directory.base_name());
         self.replicas.forget_checkpoints(directory.base_name());
-        self.cleaner.reset_cleaning(env, &self.replicas, id, directory);
+        self.cleaner.reset_partition(env, &self.replicas, id, directory);
         if may_be_current && (is_relied_on(env, id) || is_last_leader(env, id)) {
             // If only `partition.metadata` was damaged, this offset shows that the replica has lost records.
             self.replicas.record_high_watermark(directory.base_name(), Some(high_watermark));
@@ -248,7 +249,7 @@ impl ReplicaManager {
         });
         self.replicas
             .record_high_watermark(directory.base_name(), Some(partition.log.high_watermark().min(offsets.end)));
-        env.emit(|| crate::event::Event::Truncated {
+        env.emit(|| Event::Truncated {
             topic: partition.topic.clone(),
             partition: id.partition,
             to: offsets.end.max(offsets.start),
@@ -256,7 +257,7 @@ impl ReplicaManager {
             epochs: partition.log.epochs().to_vec(),
         });
         let last_segment = log.segments().take_while(|segment| segment.base_offset <= offsets.end).last();
-        self.cleaner.truncate_cleaning(
+        self.cleaner.handle_truncation(
             env,
             &self.replicas,
             id,
@@ -297,7 +298,7 @@ impl ReplicaManager {
 
     /// Lists the files of truncated logs again, after the store has failed.
     pub fn retry_reopening(&self, env: &mut Env) {
-        for id in self.reopening.keys().copied().collect::<Vec<_>>() {
+        for &id in self.reopening.keys() {
             if let Some(topic) = env.metadata.topics.get(&id.topic) {
                 let directory = env.directory_of(&topic.name, id.partition);
                 env.output(BrokerOutput::List { id, directory });

@@ -31,6 +31,12 @@ use crate::protocol::to_wire;
 use crate::replica::PartitionId;
 use crate::replica::session::RequestedPartition;
 
+const ASSIGNMENT_VERSION: i16 = 0;
+/// How long the broker waits for an assignment to appear in the metadata log before it sends the request again.
+const BACKOFF: Duration = Duration::from_millis(200);
+/// Kafka's limit for one request.
+const MAX_ASSIGNMENTS: usize = 2_250;
+
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Repairs {
     /// The partitions with a step to take.
@@ -44,64 +50,6 @@ enum RepairStep {
     Assign(Uuid),
     SetAside,
     Finish,
-}
-
-const ASSIGNMENT_VERSION: i16 = 0;
-/// How long the broker waits for an assignment to appear in the metadata log before it sends the request again.
-const BACKOFF: Duration = Duration::from_millis(200);
-/// Kafka's limit for one request.
-const MAX_ASSIGNMENTS: usize = 2_250;
-
-impl Repairs {
-    /// Records that the batches at `offset` cannot be read.
-    pub fn handle_unreadable_batch(&mut self, env: &mut Env, replicas: &mut Replicas, id: PartitionId, offset: i64) {
-        let Some(partition) = replicas.get_mut_in_memory(id) else { return };
-        // Gaps are reported when the log is opened.
-        if partition.log.gap_at(offset).is_none() && partition.log.mark_damaged(offset) {
-            let problem = format!("a batch near offset {offset} is missing or has a wrong checksum or header");
-            log_and_store_damage(env, replicas, id, &[problem]);
-            self.check_replica(env, replicas, id);
-        }
-    }
-
-    /// Records that the leader has responded to a fetch as the leader of the current epoch.
-    pub(super) fn confirm_leader(&mut self, env: &mut Env, replicas: &mut Replicas, id: PartitionId) {
-        if replicas.get(id).is_some_and(|partition| partition.confirmed_leader_epoch != partition.leader_epoch)
-            && let Some(partition) = replicas.get_mut_in_memory(id)
-        {
-            partition.confirmed_leader_epoch = partition.leader_epoch;
-            self.check_replica(env, replicas, id);
-        }
-    }
-
-    /// Reports a batch from a leader epoch that has not begun yet. The checksum does not cover a batch's epoch.
-    pub(super) fn check_epochs(&mut self, env: &mut Env, replicas: &mut Replicas, id: PartitionId) {
-        let Some(record) = env.metadata.partition(id.topic, id.partition) else { return };
-        let epochs = replicas.get(id).map_or(&[][..], |partition| partition.log.epochs());
-        if let Some(&(_, offset)) = epochs.iter().find(|(epoch, _)| *epoch > record.leader_epoch)
-            && replicas.get_mut_in_memory(id).is_some_and(|partition| partition.log.mark_untrusted(offset))
-        {
-            log_and_store_damage(env, replicas, id, &[untrusted_batches(offset)]);
-            self.check_replica(env, replicas, id);
-        }
-    }
-
-    /// Schedules the next step for a replica, if it has one. Called whenever its log or its metadata has changed.
-    pub(super) fn check_replica(&mut self, env: &mut Env, replicas: &Replicas, id: PartitionId) {
-        if next_repair_step(env, replicas, id).is_some() && self.partitions.insert(id) {
-            env.set_timer(env.now, Timer::Repair);
-        }
-    }
-
-    pub fn has_any_unreported_damage(&self, env: &Env, replicas: &Replicas) -> bool {
-        self.partitions.iter().any(|&id| has_unreported_damage(env, replicas, id))
-    }
-
-    /// The response does not matter: only the metadata log says whether an assignment has taken effect.
-    pub fn handle_assignment_response(&mut self, env: &mut Env) {
-        self.is_assigning = false;
-        env.set_timer(env.now + BACKOFF, Timer::Repair);
-    }
 }
 
 impl ReplicaManager {
@@ -167,6 +115,58 @@ impl ReplicaManager {
     }
 }
 
+impl Repairs {
+    /// Records that the batches at `offset` cannot be read.
+    pub fn handle_unreadable_batch(&mut self, env: &mut Env, replicas: &mut Replicas, id: PartitionId, offset: i64) {
+        let Some(partition) = replicas.get_mut_in_memory(id) else { return };
+        // Gaps are reported when the log is opened.
+        if partition.log.gap_at(offset).is_none() && partition.log.mark_damaged(offset) {
+            let problem = format!("a batch near offset {offset} is missing or has a wrong checksum or header");
+            log_and_store_damage(env, replicas, id, &[problem]);
+            self.check_replica(env, replicas, id);
+        }
+    }
+
+    /// Records that the leader has responded to a fetch as the leader of the current epoch.
+    pub(super) fn confirm_leader(&mut self, env: &mut Env, replicas: &mut Replicas, id: PartitionId) {
+        if replicas.get(id).is_some_and(|partition| partition.confirmed_leader_epoch != partition.leader_epoch)
+            && let Some(partition) = replicas.get_mut_in_memory(id)
+        {
+            partition.confirmed_leader_epoch = partition.leader_epoch;
+            self.check_replica(env, replicas, id);
+        }
+    }
+
+    /// Reports a batch from a leader epoch that has not begun yet. The checksum does not cover a batch's epoch.
+    pub(super) fn check_epochs(&mut self, env: &mut Env, replicas: &mut Replicas, id: PartitionId) {
+        let Some(record) = env.metadata.partition(id.topic, id.partition) else { return };
+        let epochs = replicas.get(id).map_or(&[][..], |partition| partition.log.epochs());
+        if let Some(&(_, offset)) = epochs.iter().find(|(epoch, _)| *epoch > record.leader_epoch)
+            && replicas.get_mut_in_memory(id).is_some_and(|partition| partition.log.mark_untrusted(offset))
+        {
+            log_and_store_damage(env, replicas, id, &[untrusted_batches(offset)]);
+            self.check_replica(env, replicas, id);
+        }
+    }
+
+    /// Schedules the next step for a replica, if it has one. Called whenever its log or its metadata has changed.
+    pub(super) fn check_replica(&mut self, env: &mut Env, replicas: &Replicas, id: PartitionId) {
+        if next_repair_step(env, replicas, id).is_some() && self.partitions.insert(id) {
+            env.set_timer(env.now, Timer::Repair);
+        }
+    }
+
+    pub fn has_any_unreported_damage(&self, env: &Env, replicas: &Replicas) -> bool {
+        self.partitions.iter().any(|&id| has_unreported_damage(env, replicas, id))
+    }
+
+    /// The response does not matter: only the metadata log says whether an assignment has taken effect.
+    pub fn handle_assignment_response(&mut self, env: &mut Env) {
+        self.is_assigning = false;
+        env.set_timer(env.now + BACKOFF, Timer::Repair);
+    }
+}
+
 /// Once all followers need a damaged batch, no replica has it. They then get the records after it, because they
 /// could otherwise never join the ISR.
 pub(super) fn record_blocked_fetch(
@@ -180,7 +180,7 @@ pub(super) fn record_blocked_fetch(
     let Some(leadership) = partition.leadership_mut() else { return };
     let offset = requested.fetch_offset;
     if leadership.record_blocked_fetch(replica, offset, requested.next_kept_offset) {
-        let directory = partition.log.directory().clone();
+        let directory = partition.log.directory();
         let is_compacted = partition.log.config().cleanup_policy.compact;
         let hint = if is_compacted { " (compaction may have removed it)" } else { "" };
         env.log_line(format!(
@@ -234,7 +234,7 @@ pub(super) fn log_and_store_damage(env: &mut Env, replicas: &Replicas, id: Parti
     } else {
         "there is no other replica, so stop the broker and replace the directory with a backup, or do without these records"
     };
-    let directory = partition.log.directory().clone();
+    let directory = partition.log.directory();
     for problem in problems {
         env.log_line(format!("{directory} is damaged: {problem}; {way_out}"));
     }

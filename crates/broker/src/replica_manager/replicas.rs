@@ -37,12 +37,10 @@ pub(crate) struct Replicas {
 
 impl Replicas {
     pub fn new(directory: FileName, start_offsets: OffsetCheckpoint, high_watermarks: OffsetCheckpoint) -> Self {
-        let partitions = BTreeMap::new();
-        let dirty = BTreeSet::new();
         Self {
             directory,
-            partitions,
-            dirty,
+            partitions: BTreeMap::new(),
+            dirty: BTreeSet::new(),
             changed: BTreeSet::new(),
             high_watermarks,
             has_unsaved_high_watermarks: false,

@@ -22,33 +22,12 @@ use crate::protocol::{from_wire, text, to_wire};
 use crate::replica::position::Position;
 use crate::replica::{Partition, PartitionId};
 
-/// The replication configs, which cannot change while the broker runs.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct ReplicationConfig {
-    /// `replica.lag.time.max.ms`.
-    pub max_lag: Duration,
-    max_wait_ms: i32,
-    min_bytes: i32,
-    max_bytes: i32,
-    pub partition_max_bytes: i32,
-    backoff: Duration,
-    timeout: Duration,
-}
-
-impl ReplicationConfig {
-    pub fn new(settings: &Settings) -> Self {
-        Self {
-            max_lag: settings.interval("replica.lag.time.max.ms"),
-            // If an empty fetch completed at once, the virtual clock might never advance.
-            max_wait_ms: settings.int("replica.fetch.wait.max.ms").max(1),
-            min_bytes: settings.int("replica.fetch.min.bytes").max(1),
-            max_bytes: settings.int("replica.fetch.response.max.bytes"),
-            partition_max_bytes: settings.int("replica.fetch.max.bytes"),
-            backoff: settings.interval("replica.fetch.backoff.ms"),
-            timeout: settings.interval("replica.socket.timeout.ms"),
-        }
-    }
-}
+pub(super) const FETCH_VERSION: i16 = 17;
+const LIST_OFFSETS_VERSION: i16 = 10;
+const LATEST: i64 = -1;
+const EARLIEST: i64 = -2;
+/// The backoff when the leader does not know yet that it leads, or knows a newer epoch than this broker.
+const METADATA_BACKOFF: Duration = Duration::from_millis(50);
 
 /// The fetches from one leader.
 #[derive(Clone, Debug, Default)]
@@ -80,12 +59,33 @@ struct Session {
     partitions: BTreeMap<PartitionId, Position>,
 }
 
-pub(super) const FETCH_VERSION: i16 = 17;
-const LIST_OFFSETS_VERSION: i16 = 10;
-const LATEST: i64 = -1;
-const EARLIEST: i64 = -2;
-/// The backoff when the leader does not know yet that it leads, or knows a newer epoch than this broker.
-const METADATA_BACKOFF: Duration = Duration::from_millis(50);
+/// The replication configs, which cannot change while the broker runs.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct ReplicationConfig {
+    /// `replica.lag.time.max.ms`.
+    pub max_lag: Duration,
+    max_wait_ms: i32,
+    min_bytes: i32,
+    max_bytes: i32,
+    pub partition_max_bytes: i32,
+    backoff: Duration,
+    timeout: Duration,
+}
+
+impl ReplicationConfig {
+    pub fn new(settings: &Settings) -> Self {
+        Self {
+            max_lag: settings.interval("replica.lag.time.max.ms"),
+            // If an empty fetch completed at once, the virtual clock might never advance.
+            max_wait_ms: settings.int("replica.fetch.wait.max.ms").max(1),
+            min_bytes: settings.int("replica.fetch.min.bytes").max(1),
+            max_bytes: settings.int("replica.fetch.response.max.bytes"),
+            partition_max_bytes: settings.int("replica.fetch.max.bytes"),
+            backoff: settings.interval("replica.fetch.backoff.ms"),
+            timeout: settings.interval("replica.socket.timeout.ms"),
+        }
+    }
+}
 
 impl ReplicaManager {
     /// Fetches a partition from its leader from now on.
@@ -152,12 +152,11 @@ impl ReplicaManager {
         if followed.any(|&id| self.replicas.get(id).is_some_and(is_storing)) {
             return;
         }
-        let now = env.now;
         let config = self.config;
         let is_salvaging = |id: PartitionId| self.salvages.get(&id).is_some_and(|salvage| salvage.is_running);
         // A fetch could bring a damaged replica into the ISR, until the controller knows of the damage.
         let is_paused = |id: PartitionId, from: Instant| {
-            from > now
+            from > env.now
                 || self.replicas.get(id).is_none()
                 || is_salvaging(id)
                 || has_unreported_damage(env, &self.replicas, id)
@@ -167,7 +166,7 @@ impl ReplicaManager {
             followed.filter(|(id, from)| is_paused(**id, **from)).map(|(id, _)| *id).collect();
         let Some(fetcher) = self.fetchers.get_mut(&leader) else { return };
         if paused.len() == fetcher.partitions.len() {
-            if let Some(&next) = fetcher.partitions.values().filter(|from| **from > now).min() {
+            if let Some(&next) = fetcher.partitions.values().filter(|from| **from > env.now).min() {
                 env.set_timer(next, Timer::Replication);
             } else if fetcher.partitions.is_empty() {
                 // The fetcher stays, so that its next fetch replaces the session. Otherwise the leader would collect
@@ -305,7 +304,6 @@ impl ReplicaManager {
     }
 
     fn append_fetched(&mut self, env: &mut Env, leader: i32, id: PartitionId, fetched: &PartitionData) {
-        let wall = env.wall;
         let records = fetched.records.as_deref().unwrap_or_default();
         self.check_for_skipped_batches(env, id, records);
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
@@ -314,7 +312,7 @@ impl ReplicaManager {
             Ok(())
         } else {
             let partition = self.replicas.get_mut(id).expect("the partition exists");
-            partition.append_fetched(records, wall).map(drop)
+            partition.append_fetched(records, env.wall).map(drop)
         };
         if let Err(error) = appended {
             let directory = self.replicas.get(id).expect("the partition exists").log.directory().clone();

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use shore_base::Duration;
 
+use super::ReplicaManager;
 use super::replicas::Replicas;
 use crate::env::{Env, Timer};
 use crate::event::Event;
@@ -31,6 +32,23 @@ pub(crate) struct Retention {
 }
 
 impl Retention {
+    /// Runs one step of retention for a limited number of partitions. The next step follows at once, or after
+    /// `log.retention.check.interval.ms` if this one ended the round.
+    pub fn maintain(&mut self, env: &mut Env, replicas: &mut Replicas) {
+        let ids: Vec<PartitionId> = replicas.ids_after(self.last_maintained).take(PARTITIONS_PER_STEP).collect();
+        for &id in &ids {
+            maintain_partition(env, replicas, id);
+        }
+        if ids.len() == PARTITIONS_PER_STEP {
+            self.last_maintained = ids.last().copied();
+            env.set_timer(env.now + Duration::from_millis(1), Timer::Maintenance);
+        } else {
+            self.last_maintained = None;
+            let interval = env.settings.millis("log.retention.check.interval.ms");
+            env.set_timer(env.now + interval, Timer::Maintenance);
+        }
+    }
+
     /// Keeps the logs within the node's memory ceiling, and the cached records within its cache size.
     pub fn limit_memory(&mut self, env: &mut Env, replicas: &mut Replicas) {
         let cache = env.node.cache_bytes;
@@ -83,11 +101,10 @@ impl Retention {
             }
         }
         while let Some((_, id)) = oldest.pop_first().filter(|_| total > ceiling) {
-            let wall = env.wall;
             let Some(partition) = replicas.get_mut(id) else { continue };
             let from = partition.log.start_offset();
             let before = partition.log.memory_bytes();
-            let Some(deleted) = partition.log.delete_oldest_segment(wall) else {
+            let Some(deleted) = partition.log.delete_oldest_segment(env.wall) else {
                 kept.push(id);
                 continue;
             };
@@ -115,21 +132,14 @@ impl Retention {
             env.log_line(memory_full_message(env, replicas, ceiling));
         }
     }
+}
 
-    /// Runs one step of retention for a limited number of partitions. The next step follows at once, or after
-    /// `log.retention.check.interval.ms` if this one ended the round.
-    pub fn maintain(&mut self, env: &mut Env, replicas: &mut Replicas) {
-        let ids: Vec<PartitionId> = replicas.ids_after(self.last_maintained).take(PARTITIONS_PER_STEP).collect();
-        for &id in &ids {
-            maintain_partition(env, replicas, id);
-        }
-        if ids.len() == PARTITIONS_PER_STEP {
-            self.last_maintained = ids.last().copied();
-            env.set_timer(env.now + Duration::from_millis(1), Timer::Maintenance);
-        } else {
-            self.last_maintained = None;
-            let interval = env.settings.millis("log.retention.check.interval.ms");
-            env.set_timer(env.now + interval, Timer::Maintenance);
+impl ReplicaManager {
+    /// Deletes the files of a partition that have waited for `file.delete.delay.ms`.
+    pub fn delete_due_files(&mut self, env: &mut Env, id: PartitionId) {
+        if let Some(partition) = self.replicas.get_mut(id) {
+            partition.log.delete_due_files(env.wall);
+            schedule_deletion(env, &mut self.replicas, id);
         }
     }
 }
@@ -158,10 +168,9 @@ fn memory_full_message(env: &Env, replicas: &Replicas, ceiling: u64) -> String {
 }
 
 pub(super) fn maintain_partition(env: &mut Env, replicas: &mut Replicas, id: PartitionId) {
-    let wall = env.wall;
     let Some(partition) = replicas.get_mut(id) else { return };
     let from = partition.log.start_offset();
-    let dropped = partition.log.maintain(wall);
+    let dropped = partition.log.maintain(env.wall);
     let topic = partition.topic.clone();
     let to = partition.log.start_offset();
     if dropped > 0 {

@@ -26,6 +26,9 @@ use crate::protocol::to_wire;
 use crate::replica::position::Position;
 use crate::replica::{Partition, PartitionId};
 
+/// After this many failed loads, the search assumes that the file is gone.
+const MAX_FAILED_LOADS: u32 = 30;
+
 /// The latest search in the kept files of a partition.
 #[derive(Clone, Debug)]
 pub(super) struct Salvage {
@@ -42,9 +45,6 @@ impl Salvage {
     }
 }
 
-/// After this many failed loads, the search assumes that the file is gone.
-const MAX_FAILED_LOADS: u32 = 30;
-
 impl ReplicaManager {
     /// Handles a fetch that has failed because the leader cannot read its next batch.
     pub(super) fn salvage_next_batch(&mut self, env: &mut Env, id: PartitionId) {
@@ -55,7 +55,7 @@ impl ReplicaManager {
 
     /// Another follower may have salvaged the batch. It cannot pass it on as the leader if it waits for a later batch
     /// that only this replica has.
-    fn fetch_from_peers(&mut self, env: &mut Env, id: PartitionId) {
+    fn fetch_from_peers(&self, env: &mut Env, id: PartitionId) {
         let Some(record) = env.metadata.partition(id.topic, id.partition) else { return };
         let Some(position) = self.replicas.get(id).map(Position::of) else { return };
         let mut request = FetchRequest::default();
@@ -109,7 +109,7 @@ impl ReplicaManager {
         env.store(ops);
         // Nothing distinguishes the gaps of compaction from a segment that the leader has lost.
         let hint = if log.config().cleanup_policy.compact { " (compaction may have removed them)" } else { "" };
-        let directory = log.directory().clone();
+        let directory = log.directory();
         let first = skipped.start;
         let last = skipped.end - 1;
         env.log_line(format!("{directory}: no replica has supplied intact records at offsets {first} to {last}{hint}"));
@@ -177,7 +177,6 @@ impl ReplicaManager {
 
     /// `offset` is where the log ended when the search began. Returns whether the batches were appended.
     fn append_salvaged(&mut self, env: &mut Env, id: PartitionId, offset: i64, batches: &[u8], source: &str) -> bool {
-        let wall = env.wall;
         let Some(partition) = self.replicas.get_mut(id) else { return false };
         // A leader and a replica in an election must not get records that the others do not expect.
         let is_following = partition.leader_id >= 0 && partition.leadership().is_none();
@@ -186,7 +185,7 @@ impl ReplicaManager {
             return false;
         }
         let directory = partition.log.directory().clone();
-        let Ok(Appended { base_offset, last_offset, .. }) = partition.append_fetched(batches, wall) else {
+        let Ok(Appended { base_offset, last_offset, .. }) = partition.append_fetched(batches, env.wall) else {
             return false;
         };
         env.log_line(format!(

@@ -30,7 +30,7 @@ pub(crate) struct StartupDirectories {
 
 impl StartupDirectories {
     /// Called once the broker has opened its partitions.
-    pub fn check_stray_directories(&mut self, env: &mut Env, replicas: &mut Replicas) {
+    pub fn check_strays(&mut self, env: &mut Env, replicas: &mut Replicas) {
         let mut names = Vec::new();
         let mut reads = Vec::new();
         for name in self.unopened.keys().cloned().collect::<Vec<_>>() {
@@ -72,12 +72,8 @@ impl StartupDirectories {
 
     fn handle_stray_directory(&mut self, env: &mut Env, replicas: &mut Replicas, name: &str, topic_id: Option<Uuid>) {
         // A reassignment may have brought the partition back meanwhile.
-        let Some(files) = self.unopened.get(name) else {
-            return;
-        };
-        let Some((topic, number)) = parse_directory_name(name) else {
-            return;
-        };
+        let Some(files) = self.unopened.get(name) else { return };
+        let Some((topic, number)) = parse_directory_name(name) else { return };
         let is_deleted = topic_id.is_some_and(|id| self.deleted_topics.contains(&id));
         if is_deleted || files.iter().all(is_of_empty_log) {
             return self.delete_stray_directory(env, replicas, name);
@@ -109,7 +105,7 @@ impl StartupDirectories {
         self.unopened.remove(name);
         replicas.forget_checkpoints(name);
         let directory = env.node.directory.join(name);
-        env.output(BrokerOutput::Store(StoreOp::DeleteDirectory { directory }));
+        env.store([StoreOp::DeleteDirectory { directory }]);
     }
 }
 
@@ -138,7 +134,7 @@ pub(super) fn move_to_stray_directory(
     let stray = env.node.directory.join(&format!("{topic}{suffix}"));
     for from in files {
         let to = stray.join(from.base_name());
-        env.output(BrokerOutput::Store(StoreOp::Rename { from, to }));
+        env.store([StoreOp::Rename { from, to }]);
     }
     stray
 }

@@ -13,6 +13,9 @@ use crate::coordinator;
 use crate::outgoing::Batcher;
 use crate::request::RequestId;
 
+/// The delay before failed markers or a failed completion record are sent again.
+const RETRY_DELAY: Duration = Duration::from_millis(50);
+
 pub type Effects = coordinator::Effects<Transactions>;
 
 #[derive(Clone, Debug, Default)]
@@ -23,9 +26,6 @@ pub struct Shared {
     /// Transaction markers, by the leader of their partitions.
     pub markers: Batcher<Markers>,
 }
-
-/// The delay before failed markers or a failed completion record are sent again.
-const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {

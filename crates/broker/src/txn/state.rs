@@ -7,6 +7,7 @@
 pub enum TransactionState {
     /// A producer has an id but no transaction.
     Empty,
+    /// A transaction is open, and the producer can add partitions to it.
     Ongoing,
     /// The transaction will be committed. Markers are being written.
     PrepareCommit,
@@ -14,6 +15,7 @@ pub enum TransactionState {
     PrepareAbort,
     /// All partitions have a commit marker.
     CompleteCommit,
+    /// All partitions have an abort marker.
     CompleteAbort,
     /// The transactional id has expired, and its tombstone is being written. Never in the log.
     Dead,
@@ -34,6 +36,7 @@ impl TransactionState {
         self as i8
     }
 
+    /// The inverse of [`Self::id`].
     pub fn from_id(id: i8) -> Option<Self> {
         Self::ALL.into_iter().find(|state| state.id() == id)
     }
@@ -52,10 +55,12 @@ impl TransactionState {
         }
     }
 
+    /// The inverse of [`Self::name`].
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|state| state.name() == name)
     }
 
+    /// Whether Kafka's state machine allows this transition.
     pub fn can_transition_to(self, next: Self) -> bool {
         let is_idle = self.is_idle();
         match next {

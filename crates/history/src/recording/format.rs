@@ -66,6 +66,7 @@ enum StoredInput {
 }
 
 impl Recording {
+    /// Fails if a broker was added with a disk that was not new, because a recording contains no files.
     pub fn encode(&self) -> Result<Vec<u8>, String> {
         let position = |position: &Position| (position.steps, position.at.as_micros());
         let input = |(at, input): &(Position, Input)| Ok((position(at), store_input(input)?));

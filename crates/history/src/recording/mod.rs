@@ -25,6 +25,7 @@ pub const VERSION: u32 = 5;
 pub struct Recording {
     /// The [`VERSION`] that has recorded the run.
     pub version: u32,
+    /// The world to which the recorded inputs apply.
     pub setup: Setup,
     inputs: VecDeque<(Position, Input)>,
     end: Position,
@@ -34,6 +35,7 @@ pub struct Recording {
 
 /// How a world begins, with empty disks.
 #[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Setup {
     pub seed: u64,
     pub wall: WallTime,

@@ -23,6 +23,7 @@ actions! {
 pub struct Speed(pub u32);
 
 impl Speed {
+    /// One virtual second per real second.
     pub const REAL_TIME: Self = Self(100);
     const MAX_PERCENT: u32 = 100_000;
 

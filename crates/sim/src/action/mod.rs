@@ -47,11 +47,15 @@ pub(crate) use tracking::TrackedActions;
 
 /// Something to do to a cluster. Its text form is one line, as in [`crate::parse_script`].
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum Action {
     /// A request of the cluster's admin client.
     Admin(AdminAction),
+    /// Acts on one node.
     Node(NodeId, NodeAction),
+    /// Controls a restart of the nodes, one after the other.
     RollingRestart(RestartAction),
+    /// Changes the simulated network.
     Link(LinkAction),
     /// Adds a rule that makes requests fail.
     Rule(Rule),
@@ -64,7 +68,9 @@ pub enum Action {
     Client(String, ClientAction),
     /// Sends one record.
     Send(RecordSpec),
+    /// Pauses or resumes the clock, or changes its speed.
     Clock(ClockAction),
+    /// Acts on a terminal.
     Terminal(TerminalAction),
 }
 

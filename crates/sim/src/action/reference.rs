@@ -3,6 +3,8 @@
 use super::Action;
 use super::syntax::Fields;
 
+/// An entry in the reference of actions.
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct ActionInfo {
     pub verb: &'static str,
     pub about: &'static str,
@@ -10,6 +12,8 @@ pub struct ActionInfo {
     pub example: &'static str,
 }
 
+/// A `name=value` field of an action.
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct FieldInfo {
     pub name: &'static str,
     /// The type of its value, such as `text`, `number` or `duration`.

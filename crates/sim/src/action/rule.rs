@@ -12,6 +12,7 @@ use crate::world::World;
 
 /// Which requests of clients fail, how, and how often. A request must match all filters that are set.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Rule {
     pub effect: RuleEffect,
     pub api: Option<ApiKey>,
@@ -23,7 +24,9 @@ pub struct Rule {
     pub node: Option<NodeId>,
     /// The rule lets this many matching requests pass first.
     pub skip: u64,
+    /// How many requests the rule hits before it becomes inactive.
     pub times: Times,
+    /// The probability that the rule hits a matching request.
     pub chance_percent: u32,
     /// The world gives a rule without a name the first free one.
     pub name: Option<String>,
@@ -31,6 +34,7 @@ pub struct Rule {
 
 /// With `is_applied`, the broker executes the request before it fails.
 #[derive(Clone, Copy, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum RuleEffect {
     Error { error: ErrorCode, is_applied: bool },
     Delay(Duration),

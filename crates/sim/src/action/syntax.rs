@@ -16,6 +16,7 @@ use super::values::Field;
 pub struct ParseActionError {
     /// The position of the error, in characters. The first one is 1.
     pub column: usize,
+    /// The problem, without its position.
     pub message: String,
 }
 

@@ -5,6 +5,15 @@ use shore_base::Random;
 
 use crate::action::values::Value;
 
+const GOODS: [&str; 8] = ["tea", "lamp", "chair", "kettle", "bicycle", "notebook", "umbrella", "clock"];
+const NAMES: [&str; 12] =
+    ["alice", "bob", "carol", "dave", "erin", "frank", "grace", "heidi", "ivan", "judy", "ken", "lena"];
+const STREETS: [&str; 4] = ["Elm St", "Oak Rd", "Mill Ln", "Bay Ave"];
+const PAGES: [&str; 6] = ["/", "/search", "/goods", "/basket", "/checkout", "/help"];
+
+const MAX_NOISE: u32 = 1 << 20;
+
+/// The kind of keys and values that a simulated producer sends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Generator {
     /// Orders of a shop, as JSON; the key is the customer.
@@ -22,12 +31,6 @@ pub enum Generator {
     /// Random bytes, which do not compress. The number is their length.
     Noise(u32),
 }
-
-const GOODS: [&str; 8] = ["tea", "lamp", "chair", "kettle", "bicycle", "notebook", "umbrella", "clock"];
-const NAMES: [&str; 12] =
-    ["alice", "bob", "carol", "dave", "erin", "frank", "grace", "heidi", "ivan", "judy", "ken", "lena"];
-const STREETS: [&str; 4] = ["Elm St", "Oak Rd", "Mill Ln", "Bay Ave"];
-const PAGES: [&str; 6] = ["/", "/search", "/goods", "/basket", "/checkout", "/help"];
 
 impl Generator {
     /// Generates the key and the value of record `number` of the producer `name`.
@@ -80,6 +83,7 @@ impl Generator {
         }
     }
 
+    /// Generates the headers of record `number`.
     pub fn headers(self, number: u64) -> Vec<(String, Option<Bytes>)> {
         match self {
             Self::Numbered if number.is_multiple_of(3) => vec![("number".to_owned(), Some(number.to_string().into()))],
@@ -118,5 +122,3 @@ impl Value for Generator {
         }
     }
 }
-
-const MAX_NOISE: u32 = 1 << 20;

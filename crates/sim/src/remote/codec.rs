@@ -9,7 +9,9 @@ use serde::de::DeserializeOwned;
 
 use super::{MAX_REPORTS, Reports, Tick};
 
+/// Data that a program's world and its cluster exchange as bytes.
 pub trait Message: Serialize + DeserializeOwned {
+    /// Returns the bytes that [`Self::decode`] reads.
     fn encode(&self) -> Vec<u8> {
         postcard::to_allocvec(self).expect("plain data can always be encoded")
     }

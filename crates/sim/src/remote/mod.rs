@@ -26,15 +26,19 @@ pub struct ProgramId(pub u32);
 
 /// The cluster's time, and the network events for a program's clients since the last tick.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Tick {
     pub now_micros: u64,
     pub wall_millis: i64,
+    /// The host and the port of each bootstrap broker.
     pub brokers: Vec<(String, u16)>,
+    /// Each event with the id of its client.
     pub arrivals: Vec<(u32, Arrival)>,
 }
 
 /// A network event on one of a client's connections.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum Arrival {
     Connected {
         conn: u64,
@@ -62,7 +66,9 @@ pub const MAX_REPORTS: usize = 256;
 /// The maximum number of offsets in a [`Report::Consumed`].
 const MAX_RECORDS: usize = 1_000;
 
+/// What a program's client has done. Its proxy in the cluster's world does the same.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum Report {
     Opened {
         #[serde(with = "short_string")]
@@ -104,6 +110,7 @@ pub enum Report {
         #[serde(with = "short_string")]
         topic: String,
         partition: i32,
+        /// -1 if the broker did not return it.
         base_offset: i64,
         numbers: Vec<RecordNumber>,
     },
@@ -144,10 +151,13 @@ pub enum Report {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecordNumber(#[serde(with = "fixint::le")] pub u64);
 
+/// A record's offset, encoded with a fixed size.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Offset(#[serde(with = "fixint::le")] pub i64);
 
+/// A topic-partition in a [`Report`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Partition {
     #[serde(with = "short_string")]
     pub topic: String,
@@ -157,9 +167,11 @@ pub struct Partition {
 
 /// The client state that the page shows on the client's card.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum Status {
     Admin,
     Producer {
+        /// The number of records that are neither acknowledged nor failed.
         unfinished: u32,
     },
     Consumer {
@@ -174,6 +186,7 @@ pub enum Status {
 
 /// A partition that is assigned to a consumer. Position and lag are negative until the consumer knows them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct PartitionStatus {
     #[serde(with = "short_string")]
     pub topic: String,

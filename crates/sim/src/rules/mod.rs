@@ -41,12 +41,16 @@ pub(crate) struct Rules {
     random: Random,
 }
 
+/// A rule of a world, and what it has done so far.
 #[derive(Clone, Debug, Serialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct RuleState {
     pub name: String,
     #[serde(skip)]
     pub rule: Rule,
+    /// The number of requests that the rule has hit.
     pub hits: u64,
+    /// False once the rule is used up or has been ended.
     #[serde(rename = "active")]
     pub is_active: bool,
     #[serde(skip)]

@@ -18,7 +18,7 @@ impl World {
     /// Calls the application of an actor, if it has one. [`World::drive_actor`] carries out the outputs.
     pub(super) fn with_context(&mut self, id: ActorId, call: impl FnOnce(&mut dyn Application, &mut Context<'_>)) {
         let AppHost { clock, seed, tracks_records, .. } = self.app_host();
-        // This one borrows single fields, so that the application can change.
+        // `app_host` borrows the whole world. This host leaves `actors` free for the mutable borrow below.
         let host = AppHost { clock, seed, tracks_records, nodes: &self.nodes, uplink: self.uplink.as_ref() };
         if let Some(running) = self.actors.running_mut(id) {
             call(&mut *running.app, &mut Context { clock, files: &mut running.files, host: &host });

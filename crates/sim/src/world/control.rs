@@ -1,6 +1,6 @@
 //! The paths of the HTTP port with which a test in any language controls the cluster.
 
-use shore_tools::rest::{HttpRequest, HttpResponse};
+use shore_app::{HttpRequest, HttpResponse};
 
 use super::{World, WorldOutput};
 use crate::action::{Action, ParseActionError};

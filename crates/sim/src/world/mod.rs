@@ -15,12 +15,12 @@ mod tests;
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
-use shore_app::Host;
+use shore_app::{Host, HttpResponse};
 use shore_base::{ConnId, Instant, NodeId, Random, WallTime};
 use shore_broker::{Input, Node, NodeConfig};
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{StoreCall, StoreOp};
-use shore_tools::rest::{HttpResponse, RestProxy};
+use shore_tools::rest::RestProxy;
 use shore_tools::shell::Shell;
 use shore_wire::frame::Frame;
 
@@ -41,41 +41,8 @@ use http::Http;
 pub(crate) use actors::{ADMIN, CONSOLE};
 pub(crate) use http::Sender;
 
-/// A message from the world to its host.
-#[derive(Clone, Debug)]
-pub enum WorldOutput {
-    /// A response for a connection from outside. Responses of a connection are in the order of its requests.
-    Respond { conn: ConnId, frame: Frame },
-    /// The world has closed the connection.
-    Close { conn: ConnId, reason: String },
-    /// A node connects to a node outside the world. The host replies with [`World::peer_opened`] or
-    /// [`World::peer_closed`]. Only after [`World::allow_peers`].
-    Dial { conn: ConnId, host: String, port: u16 },
-    /// A request for a node outside the world, without its length prefix. The host replies with
-    /// [`World::peer_responded`].
-    SendRequest { conn: ConnId, frame: Bytes },
-    /// A node closes its connection to a node outside the world.
-    Disconnect { conn: ConnId },
-    /// A store call of a node with an external disk. The host replies with [`World::store_reply`], in order.
-    Store { node: NodeId, call: StoreCall },
-    /// An event from a client for its program.
-    Program { client: ActorId, event: ProgramEvent },
-    /// The response to [`World::request_http`].
-    Http { number: u32, response: HttpResponse },
-    /// A timer of [`World::set_timer`] has expired.
-    Timer(u32),
-    /// A line of the node's log.
-    Log { node: NodeId, line: String },
-    /// The node is registered and serves clients.
-    Ready { node: NodeId },
-    /// The node's config is invalid, or the node must not use its files. The node is down. If
-    /// [`World::act_and_track`] has started the node, this is the action's result instead.
-    BootFailed { node: NodeId, reason: String },
-    /// The node has stopped. If its store was failing, it has lost its last writes.
-    Stopped { node: NodeId, has_lost_writes: bool },
-    /// All nodes have stopped after [`World::shut_down`].
-    ShutDown,
-}
+/// The default wall clock: 2026-01-01T00:00:00Z.
+const DEFAULT_WALL: WallTime = WallTime::from_millis(1_767_225_600_000);
 
 /// Nodes, disks, links and clients on one virtual clock.
 ///
@@ -114,10 +81,45 @@ pub struct World {
     crashes: Random,
 }
 
-/// The default wall clock: 2026-01-01T00:00:00Z.
-const DEFAULT_WALL: WallTime = WallTime::from_millis(1_767_225_600_000);
+/// A message from the world to its host.
+#[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "the names say it all")]
+pub enum WorldOutput {
+    /// A response for a connection from outside. Responses of a connection are in the order of its requests.
+    Respond { conn: ConnId, frame: Frame },
+    /// The world has closed the connection.
+    Close { conn: ConnId, reason: String },
+    /// A node connects to a node outside the world. The host replies with [`World::peer_opened`] or
+    /// [`World::peer_closed`]. Only after [`World::allow_peers`].
+    Dial { conn: ConnId, host: String, port: u16 },
+    /// A request for a node outside the world, without its length prefix. The host replies with
+    /// [`World::peer_responded`].
+    SendRequest { conn: ConnId, frame: Bytes },
+    /// A node closes its connection to a node outside the world.
+    Disconnect { conn: ConnId },
+    /// A store call of a node with an external disk. The host replies with [`World::store_reply`], in order.
+    Store { node: NodeId, call: StoreCall },
+    /// An event from a client for its program.
+    Program { client: ActorId, event: ProgramEvent },
+    /// The response to [`World::request_http`].
+    Http { number: u32, response: HttpResponse },
+    /// A timer of [`World::set_timer`] has expired.
+    Timer(u32),
+    /// A line of the node's log.
+    Log { node: NodeId, line: String },
+    /// The node is registered and serves clients.
+    Ready { node: NodeId },
+    /// The node's config is invalid, or the node must not use its files. The node is down. If
+    /// [`World::act_and_track`] has started the node, this is the action's result instead.
+    BootFailed { node: NodeId, reason: String },
+    /// The node has stopped. If its store was failing, it has lost its last writes.
+    Stopped { node: NodeId, has_lost_writes: bool },
+    /// All nodes have stopped after [`World::shut_down`].
+    ShutDown,
+}
 
 impl World {
+    /// Creates a world without nodes. The same seed and the same inputs give the same events.
     pub fn new(seed: u64) -> Self {
         let mut world = Self {
             seed,
@@ -157,10 +159,12 @@ impl World {
         self.start_node(node);
     }
 
+    /// The virtual time.
     pub fn now(&self) -> Instant {
         self.now
     }
 
+    /// The wall clock at [`Self::now`].
     pub fn wall(&self) -> WallTime {
         self.wall.at(self.now)
     }
@@ -181,10 +185,12 @@ impl World {
         self.speed.get_or_insert(Speed::REAL_TIME);
     }
 
+    /// How fast the host should let virtual time pass, unless the clock is paused.
     pub fn speed(&self) -> Speed {
         self.speed.unwrap_or(Speed::REAL_TIME)
     }
 
+    /// Whether an action has paused the clock, so that [`Self::advance`] does not move it.
     pub fn is_paused(&self) -> bool {
         self.is_paused
     }
@@ -276,6 +282,7 @@ impl World {
         self.trace.keep_lines();
     }
 
+    /// Takes the lines since the last call. Empty without [`Self::keep_trace_lines`].
     pub fn take_trace_lines(&mut self) -> Vec<String> {
         self.trace.take_lines()
     }

@@ -23,8 +23,8 @@ impl World {
     /// Adds an admin client for the host's own requests. Link faults and a paused clock do not affect it.
     pub fn open_direct_admin(&mut self) -> ActorId {
         let config = ClientConfig { allow_auto_create_topics: false, ..self.client_config(HOST_CLIENT_ID) };
-        let actor = ProgramApp::new(AnyClient::Admin(Box::new(Admin::new(config))), true);
-        self.add_app(HOST_CLIENT_ID, actor)
+        let app = ProgramApp::new(AnyClient::Admin(Box::new(Admin::new(config))), true);
+        self.add_app(HOST_CLIENT_ID, app)
     }
 
     pub(super) fn handle_direct_output(&mut self, id: ActorId, output: Output<ActorEvent>) {

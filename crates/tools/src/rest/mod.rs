@@ -47,12 +47,14 @@ pub struct RestProxy {
 
 /// The user and the password for HTTP's basic authentication.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Credentials {
     pub user: String,
     pub password: String,
 }
 
-pub const MAX_BODY_BYTES: usize = 4 << 20;
+/// A request with a larger body gets the status 413.
+const MAX_BODY_BYTES: usize = 4 << 20;
 const MAX_PENDING_REQUESTS: usize = 1_000;
 /// Each can return a megabyte.
 const MAX_PENDING_FETCHES: usize = 128;
@@ -81,6 +83,7 @@ struct Produced {
 }
 
 impl RestProxy {
+    /// Creates a proxy that opens its clients when requests need them.
     pub fn new(environment: Environment) -> Self {
         let context =
             Context { now: environment.now, environment, clients: Clients::default(), responses: VecDeque::new() };

@@ -10,14 +10,18 @@ use crate::options::OptionSpec;
 use crate::streaming::kcat;
 use crate::{TOOLS, find_tool};
 
+/// The ways to complete the last word of a command line.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Completion {
     /// The line without the word that a candidate replaces.
     pub before: String,
     pub candidates: Vec<Candidate>,
 }
 
+/// A word that completes a command line, with a short description.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Candidate {
     pub word: String,
     pub about: String,
@@ -25,6 +29,7 @@ pub struct Candidate {
 
 /// The names in the cluster.
 #[derive(Default)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Names {
     pub topics: Vec<String>,
     pub groups: Vec<String>,

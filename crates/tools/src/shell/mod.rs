@@ -47,6 +47,7 @@ pub struct Shell {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ProcessId(pub u32);
 
+/// What the user does in a terminal.
 #[derive(Clone, Debug)]
 pub enum TerminalInput {
     /// Text with the Enter key after it. It can have several lines.
@@ -55,6 +56,7 @@ pub enum TerminalInput {
     Interrupt,
     /// Ctrl-D
     EndOfInput,
+    /// Closes the terminal.
     Close,
 }
 
@@ -80,6 +82,7 @@ struct Context<'a> {
     outputs: &'a mut VecDeque<ShellOutput>,
 }
 
+/// How many terminals can be open at a time.
 pub const MAX_TERMINALS: usize = 12;
 /// The exit status of a process that SIGKILL has ended.
 const KILLED: u8 = 137;
@@ -110,6 +113,7 @@ impl Shell {
         self.stage_mut(process)?.process_mut()
     }
 
+    /// The open terminals, ordered by number.
     pub fn views(&self) -> Vec<TerminalView> {
         let open = self.terminals.iter().filter(|(_, terminal)| !terminal.is_closed);
         open.map(|(number, terminal)| terminal.view(*number)).collect()

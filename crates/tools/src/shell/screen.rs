@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 /// A snapshot of a terminal, for the page.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct TerminalView {
     pub number: u32,
     /// The running command.
@@ -20,13 +21,17 @@ pub struct TerminalView {
     pub history: Vec<Arc<str>>,
 }
 
+/// A line on the screen of a terminal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct Line {
     pub kind: LineKind,
     pub text: Arc<str>,
 }
 
+/// Where the text of a [`Line`] comes from.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum LineKind {
     Command,
     /// A line that was typed into a running command.

@@ -16,6 +16,7 @@ use crate::group::response::GroupResponse;
 use crate::group::shard::{FollowUp, Proposal, Shard};
 use crate::group::state_machine::GroupCoordinator;
 
+/// The first version with several members in a request.
 pub const BATCH_VERSION: i16 = 3;
 
 impl GroupCoordinator {
@@ -103,7 +104,7 @@ fn member_response(member: &MemberIdentity, result: Result<(), ErrorCode>) -> Me
 }
 
 /// Before v3, the member's error is the error of the response.
-pub(crate) fn adapt_leave_response(mut response: LeaveGroupResponse, version: i16) -> LeaveGroupResponse {
+fn adapt_leave_response(mut response: LeaveGroupResponse, version: i16) -> LeaveGroupResponse {
     if version < BATCH_VERSION {
         let members = std::mem::take(&mut response.members);
         if response.error_code == ErrorCode::None.code()

@@ -117,8 +117,6 @@ impl ClassicGroup {
         }
     }
 
-    // Members
-
     pub fn member_ids(&self) -> Vec<Arc<str>> {
         self.members.keys().cloned().collect()
     }

@@ -7,9 +7,9 @@ use shore_base::WallTime;
 use shore_wire::messages::StrBytes;
 use shore_wire::records::group::{GroupMetadataValue, GroupRecord, MemberMetadata};
 
+use super::ClassicGroup;
 use super::member::{Member, Protocol};
 use super::state::GroupState;
-use crate::group::classic::ClassicGroup;
 use crate::group::copy_string;
 
 impl ClassicGroup {

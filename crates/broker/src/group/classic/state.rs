@@ -53,13 +53,18 @@ pub struct PendingSyncs {
     pub timer: Option<TimerId>,
 }
 
-/// The name of a [`GroupState`].
+/// The state of a classic group, without its timers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum StateName {
+    /// No members. Groups that only commit offsets stay in this state.
     Empty,
+    /// All members have to rejoin.
     PreparingRebalance,
+    /// A new generation has begun, and its leader has to send the assignment.
     CompletingRebalance,
+    /// The assignment is stored.
     Stable,
+    /// The group was unloaded, or does not exist.
     Dead,
 }
 
@@ -87,6 +92,7 @@ impl GroupState {
 }
 
 impl StateName {
+    /// Whether the classic protocol allows this change of state.
     pub const fn can_transition_to(self, to: Self) -> bool {
         match to {
             Self::PreparingRebalance => matches!(self, Self::Stable | Self::CompletingRebalance | Self::Empty),

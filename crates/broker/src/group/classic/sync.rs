@@ -16,6 +16,7 @@ use crate::group::input::Caller;
 use crate::group::shard::{FollowUp, Proposal, Shard, response_error};
 use crate::group::state_machine::GroupCoordinator;
 
+/// The first version with the protocol type and name.
 pub const PROTOCOL_VERSION: i16 = 5;
 
 impl GroupCoordinator {

@@ -2,21 +2,26 @@
 
 mod spec;
 
-pub use spec::{CommitTime, ConsumerSpec, OnError};
-
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use core::time::Duration;
 use shore_app::{
     ActorEvent, ActorState, Application, ClientId, Clock, Context, Output, assigned_partitions, consumer_event,
     producer_event,
 };
-use shore_base::Instant;
+use shore_base::{Duration, Instant};
 use shore_client::{
     ClientConfig, ConsumedRecord, Consumer, ConsumerConfig, Input, Producer, ProducerConfig, Record, Records,
     TopicPartition,
 };
+
+pub use spec::{CommitTime, ConsumerSpec, OnError};
+
+/// The delay before the application retries a failed record.
+const RETRY_BACKOFF: Duration = Duration::from_secs(1);
+
+const CONSUMER: ClientId = ClientId::MAIN;
+const PRODUCER: ClientId = ClientId(1);
 
 #[derive(Clone)]
 pub(crate) struct ConsumerApp {
@@ -33,12 +38,6 @@ pub(crate) struct ConsumerApp {
     dead_letters: Option<Box<Producer>>,
     events: VecDeque<ActorEvent>,
 }
-
-/// The delay before the application retries a failed record.
-const RETRY_BACKOFF: Duration = Duration::from_secs(1);
-
-const CONSUMER: ClientId = ClientId::MAIN;
-const PRODUCER: ClientId = ClientId(1);
 
 impl ConsumerApp {
     pub fn new(client: ClientConfig, spec: ConsumerSpec, now: Instant) -> Self {

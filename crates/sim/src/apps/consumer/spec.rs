@@ -13,24 +13,31 @@ use crate::apps::spec::{AppSpec, check_timeout, read_name};
 /// A client that reads as a member of a group.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ConsumerSpec {
+    /// The `client.id`, by which actions find the consumer.
     pub name: String,
+    /// `group.id`
     pub group: String,
+    /// The topics to subscribe to.
     pub topics: Vec<String>,
     /// The number of records that the application processes in a second; 0 for no limit.
     pub records_per_second: u64,
     /// `partition.assignment.strategy`, in order of preference.
     pub assignors: Vec<Assignor>,
+    /// `auto.offset.reset`
     pub reset: OffsetReset,
+    /// `isolation.level`
     pub isolation: Isolation,
     /// `auto.commit.interval.ms`. With `None`, only [`crate::ClientAction::Commit`] commits.
     pub auto_commit: Option<Duration>,
     /// Commits the records of every poll. Replaces automatic commits.
     pub commit: Option<CommitTime>,
+    /// `session.timeout.ms`
     pub session_timeout: Duration,
     /// `group.instance.id`, which makes the consumer a static member.
     pub instance_id: Option<String>,
     /// The application fails on records whose value contains this string.
     pub fails_on: Option<String>,
+    /// What happens to the records that match `fails_on`.
     pub on_error: OnError,
 }
 
@@ -48,6 +55,7 @@ pub enum CommitTime {
 pub enum OnError {
     /// Retries the record forever.
     Retry,
+    /// Continues with the next record.
     Skip,
     /// Sends the record to the topic `NAME-dead`, and continues.
     DeadLetter,

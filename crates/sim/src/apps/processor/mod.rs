@@ -5,22 +5,24 @@
 
 mod spec;
 
-pub use spec::ProcessorSpec;
-
 use std::collections::VecDeque;
 
-use core::time::Duration;
 use shore_app::{
     ActorEvent, ActorState, Application, ClientId, Clock, Context, Output, assigned_partitions, consumer_event,
     producer_event,
 };
-use shore_base::Instant;
+use shore_base::{Duration, Instant};
 use shore_client::{
     ClientConfig, Consumer, ConsumerConfig, GroupMetadata, Input, Isolation, OffsetReset, Producer, ProducerConfig,
     ProducerEvent, Record, TopicPartition, TransactionCall,
 };
 
 use super::transactions::{Readiness, TransactionDriver};
+
+pub use spec::ProcessorSpec;
+
+const CONSUMER: ClientId = ClientId::MAIN;
+const PRODUCER: ClientId = ClientId(1);
 
 #[derive(Clone)]
 pub(crate) struct ProcessorApp {
@@ -51,9 +53,6 @@ enum Phase {
     SendingOffsets,
     Ending,
 }
-
-const CONSUMER: ClientId = ClientId::MAIN;
-const PRODUCER: ClientId = ClientId(1);
 
 impl ProcessorApp {
     pub fn new(client: ClientConfig, spec: ProcessorSpec, now: Instant) -> Self {

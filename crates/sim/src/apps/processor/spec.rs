@@ -14,14 +14,19 @@ use crate::apps::transactions::TransactionSpec;
 /// part of the same transaction.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ProcessorSpec {
+    /// The `client.id`, by which actions find the processor.
     pub name: String,
+    /// `group.id`
     pub group: String,
+    /// The topic to read.
     pub from: String,
+    /// The topic to write. It must differ from `from`.
     pub to: String,
     /// `records` is the maximum per transaction. The default `id` is the client's name.
     pub transactions: TransactionSpec,
     /// The number of records that the application processes in a second, with its transaction open; 0 for no limit.
     pub records_per_second: u64,
+    /// `session.timeout.ms`
     pub session_timeout: Duration,
 }
 

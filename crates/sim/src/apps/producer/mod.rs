@@ -2,20 +2,24 @@
 
 mod spec;
 
-pub use spec::ProducerSpec;
-
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
-use core::time::Duration;
 use shore_app::{
     ActionId, ActorEvent, ActorState, Application, ClientId, Clock, Context, LocalFiles, Output, Rate, producer_event,
 };
-use shore_base::{Instant, Random};
+use shore_base::{Duration, Instant, Random};
 use shore_client::{ClientConfig, Input, Producer, ProducerConfig, ProducerEvent, Record, SendError};
 
 use super::transactions::{Readiness, TransactionDriver};
 use crate::action::RecordSpec;
+
+pub use spec::ProducerSpec;
+
+/// The minimum interval between two batches of generated records.
+const MIN_SEND_INTERVAL: Duration = Duration::from_millis(1);
+/// A restarted producer continues the numbering in this file, so that its records stay unique.
+const NEXT_RECORD_FILE: &str = "next-record";
 
 #[derive(Clone)]
 pub(crate) struct ProducerApp {
@@ -40,11 +44,6 @@ pub(crate) struct ProducerApp {
     events: VecDeque<ActorEvent>,
 }
 
-/// The minimum interval between two batches of generated records.
-const MIN_SEND_INTERVAL: Duration = Duration::from_millis(1);
-/// A restarted producer continues the numbering in this file, so that its records stay unique.
-const NEXT_RECORD_FILE: &str = "next-record";
-
 impl ProducerApp {
     pub fn new(client: ClientConfig, spec: ProducerSpec, files: &LocalFiles, now: Instant) -> Self {
         let seed = client.seed;
@@ -65,7 +64,7 @@ impl ProducerApp {
             transaction_timeout: transactions.as_ref().map_or(Duration::from_secs(60), |spec| spec.timeout),
             ..ProducerConfig::default()
         });
-        let mut actor = Self {
+        let mut app = Self {
             producer,
             spec,
             random,
@@ -80,8 +79,8 @@ impl ProducerApp {
             pending_actions: BTreeMap::new(),
             events: VecDeque::new(),
         };
-        actor.schedule_next_record(now);
-        actor
+        app.schedule_next_record(now);
+        app
     }
 
     /// A producer that only sends the records of actions.

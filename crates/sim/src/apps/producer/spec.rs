@@ -14,7 +14,9 @@ use crate::apps::transactions::TransactionSpec;
 
 /// A client that produces generated records.
 #[derive(Clone, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the names say it all")]
 pub struct ProducerSpec {
+    /// The `client.id`, by which actions find the producer.
     pub name: String,
     pub topic: String,
     pub rate: Rate,
@@ -24,8 +26,11 @@ pub struct ProducerSpec {
     /// The producer stops after this many records.
     pub limit: Option<u64>,
     pub acks: Acks,
+    /// `enable.idempotence`. It has no effect without `acks=all`.
     pub idempotence: bool,
+    /// `linger.ms`
     pub linger: Duration,
+    /// `batch.size`
     pub batch_bytes: u32,
     pub compression: Codec,
     /// `request.timeout.ms`
