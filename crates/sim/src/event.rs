@@ -113,12 +113,6 @@ impl EventRecorder {
         self.events.get_or_insert_default();
     }
 
-    pub fn unsubscribe(&mut self) {
-        self.events = None;
-        self.observed = 0;
-        self.cause = None;
-    }
-
     pub fn is_enabled(&self) -> bool {
         self.events.is_some()
     }

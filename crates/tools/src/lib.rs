@@ -66,7 +66,7 @@ mod tests {
         let rows = include_str!("../../../docs/FIDELITY.md").lines().filter(|line| line.starts_with("| `kafka-"));
         for tool in super::TOOLS {
             let row = rows.clone().find(|row| row.contains(&format!("`kafka-{}`", tool.name))).unwrap_or_default();
-            for option in tool.unsupported_options() {
+            for option in tool.unsupported {
                 assert!(row.contains(&format!("`--{option}`")), "{} --{option}", tool.name);
             }
         }

@@ -90,11 +90,6 @@ impl Tool {
         [self.options, cluster, GENERAL_OPTIONS].into_iter().flat_map(str::lines).filter_map(OptionSpec::parse)
     }
 
-    /// The options of Kafka's tool that this one lacks.
-    pub fn unsupported_options(&self) -> &'static [&'static str] {
-        self.unsupported
-    }
-
     pub(crate) fn option_table(&self) -> String {
         let syntax = |spec: &OptionSpec| format!("{} {}", spec.name, spec.value);
         let width = self.specs().map(|spec| syntax(&spec).len()).max().unwrap_or(0);

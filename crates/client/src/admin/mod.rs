@@ -112,7 +112,7 @@ enum Purpose {
 }
 
 impl<R> Call<R> {
-    /// For requests that have no function in [`calls`](crate::calls).
+    /// For requests that have no function in [`calls`].
     pub fn new(route: Route, request: R) -> Self {
         Self { route, request }
     }

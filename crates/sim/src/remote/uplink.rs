@@ -70,8 +70,7 @@ impl World {
         self.deliver_to_actor(id, ClientId::MAIN, input);
     }
 
-    /// Reports an event of [`WorldOutput::Program`](crate::WorldOutput::Program). Does nothing in a world without an
-    /// uplink.
+    /// Reports an event of [`WorldOutput::Program`]. Does nothing in a world without an uplink.
     pub fn report_event(&mut self, client: ActorId, event: &ProgramEvent) {
         if let Some(uplink) = &mut self.uplink {
             uplink.report_event(client, event);

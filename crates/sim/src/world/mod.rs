@@ -256,14 +256,9 @@ impl World {
     /// Starts to collect events for [`World::events`].
     pub fn subscribe(&mut self) {
         self.recorder.subscribe();
-        self.observe(true);
-    }
-
-    /// Also removes the observer, which needs the events.
-    pub fn unsubscribe(&mut self) {
-        self.observer = None;
-        self.recorder.unsubscribe();
-        self.observe(false);
+        for node in self.nodes.values_mut().filter_map(NodeSlot::node_mut) {
+            node.observe(true);
+        }
     }
 
     /// Takes the events since the last call. Empty without a subscription.
@@ -328,14 +323,6 @@ impl World {
         match self.nodes.get(&node).map(|slot| &slot.disk) {
             Some(NodeDisk::Model(disk)) => disk.calls(),
             _ => 0,
-        }
-    }
-
-    fn observe(&mut self, on: bool) {
-        for slot in self.nodes.values_mut() {
-            if let Some(node) = slot.node_mut() {
-                node.observe(on);
-            }
         }
     }
 
