@@ -29,6 +29,7 @@ pub use shore_app::{ClientId, ClientOutput, Environment};
 /// The version of Apache Kafka whose tools these are modelled on.
 pub const KAFKA_VERSION: &str = "4.3.1";
 
+/// All command-line tools. [`find_tool`] finds one by its name.
 pub const TOOLS: [&Tool; 19] = [
     &admin::topics::TOOL,
     &streaming::console_producer::TOOL,
@@ -65,7 +66,7 @@ mod tests {
         let rows = include_str!("../../../docs/FIDELITY.md").lines().filter(|line| line.starts_with("| `kafka-"));
         for tool in super::TOOLS {
             let row = rows.clone().find(|row| row.contains(&format!("`kafka-{}`", tool.name))).unwrap_or_default();
-            for option in tool.unsupported_options() {
+            for option in tool.unsupported {
                 assert!(row.contains(&format!("`--{option}`")), "{} --{option}", tool.name);
             }
         }

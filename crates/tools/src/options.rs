@@ -14,6 +14,7 @@ use crate::script::ToolScript;
 pub struct Tool {
     /// Without `kafka-` and `.sh`.
     pub name: &'static str,
+    /// A short description, for help texts.
     pub about: &'static str,
     /// The help text, which also defines the syntax. A line has an option or a subcommand, its value, two spaces, and a
     /// description. `[VALUE]` is optional, `VALUE...` takes several words, and the tool gets the contents of a `FILE`.
@@ -87,11 +88,6 @@ impl Tool {
     pub(crate) fn specs(&self) -> impl Iterator<Item = OptionSpec> + use<> {
         let cluster = if self.name == "dump-log" { "" } else { CLUSTER_OPTIONS };
         [self.options, cluster, GENERAL_OPTIONS].into_iter().flat_map(str::lines).filter_map(OptionSpec::parse)
-    }
-
-    /// The options of Kafka's tool that this one lacks.
-    pub fn unsupported_options(&self) -> &'static [&'static str] {
-        self.unsupported
     }
 
     pub(crate) fn option_table(&self) -> String {
