@@ -1,3 +1,5 @@
+// With `clock: 'auto'`, `Activity` counts the program's pending calls and its running handlers. The host skips to the
+// world's next event while a call is pending and every handler awaits one.
 import { TEST, callUntilStopped, followsAwaits, isStopped, never, runAs, type Caller } from './caller.js';
 import type { CoreClient } from './kafka/core-client.js';
 import type { Member } from './kafka/member.js';

@@ -1,4 +1,14 @@
 //! Runs the cluster in a Web Worker: opens the store that the page names, and then serves the page.
+//!
+//! In each iteration of its event loop, the worker writes the changes of the disks to IndexedDB
+//! (`src/worker/mirror.rs`). It sends messages only after that write, so whatever a visitor has seen survives a killed
+//! tab. If IndexedDB has no space, the worker rolls the iteration back and marks the world's disks as full.
+//!
+//! Beside the disks, the worker stores the actions that recreate the racks, faults and clients, and the files of the
+//! terminals. `crates/view/src/capture/restore.rs` applies them after a reload. Only one tab can have the store.
+//! Another tab can ask it to end its worker (`src/ui/other_tabs.rs`).
+//!
+//! While the visitor is in a lesson, the Sandbox's worker stays alive with its clock stopped (`src/ui/worker_link.rs`).
 
 mod cluster;
 mod export;

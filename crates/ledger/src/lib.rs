@@ -9,6 +9,10 @@
 //! - `partitions`: which records are in the leader's log, through elections, retention and compaction
 //! - `groups`: what consumers have handled, and their lag
 //! - `metrics`: the same over time
+//!
+//! A producer reports which records are in a request, and a broker reports which request it has appended. The
+//! correlation id connects the two. After each election, the ledger compares its entries with the new leader's log, by
+//! offset and leader epoch.
 
 #![warn(missing_docs)]
 

@@ -62,7 +62,7 @@ mod tests {
     #[test]
     fn ranges_are_merged_and_split() {
         let mut set = OffsetSet::default();
-        let events = [
+        let steps = [
             ('+', 5..8, "5..8"),
             ('+', 10..12, "5..8 10..12"),
             ('+', 8..10, "5..12"),
@@ -71,7 +71,7 @@ mod tests {
             ('-', 9..i64::MAX, "0..9"),
             ('-', 4..4, "0..9"),
         ];
-        for (op, offsets, expected) in events {
+        for (op, offsets, expected) in steps {
             if op == '+' {
                 set.insert(offsets)
             } else {

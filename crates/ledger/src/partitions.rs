@@ -238,7 +238,7 @@ impl Ledger {
         self.roll_back(now, broker, name, base_offset);
         let Some(topic) = self.topics.get_mut(name.0) else { return };
         let Some(partition) = topic.partitions.get_mut(&name.1) else { return };
-        // A leader that crashed in the same event may have stored the batch. The next election shows whether it has.
+        // A leader that crashed in the same step may have stored the batch. The next election shows whether it has.
         let replica = replica(world, broker, name);
         // A broker that is cut off still appends to a topic that has been deleted and created again.
         if replica.is_some_and(|(topic_id, _)| topic_id != partition.topic_id) {
@@ -351,7 +351,7 @@ impl Ledger {
     }
 
     /// Removes the records of a leader from an offset on. Appends call this too, because they can follow a failed write
-    /// in the same event, and the log's end then includes them.
+    /// in the same step, and the log's end then includes them.
     fn roll_back(&mut self, now: Instant, broker: NodeId, name: PartitionName, from: i64) {
         let Some(partition) = self.partition_mut(name) else { return };
         if partition.leader != broker {

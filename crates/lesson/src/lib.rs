@@ -3,6 +3,18 @@
 //! A [`Lesson`] begins with a cluster in a known state. Each of its steps has tasks, which are checked by conditions on
 //! the state of the cluster ([`goal`]). [`Play`] runs a lesson, and a [`Course`] has all lessons, the chapter reviews
 //! and the glossary.
+//!
+//! The build joins the files of `lessons/` into `lessons.txt`, which the page fetches when it first needs a text. A
+//! lesson runs in a worker of its own, in memory. This crate parses the file, and its `Play` watches the timeline: it
+//! checks the current task, and fills in the figures and callouts of each page when that page is reached. It rewinds
+//! with the clock. `src/worker/cluster/lesson.rs` pauses the clock after a step and plays solutions.
+//!
+//! The learner's choices (page, predictions, hints) do not rewind. They are `Notes` in
+//! `crates/view/src/state/learner.rs`. A reload restores them, and replays a recording of the run. Callouts find their
+//! elements by the attribute `data-anchor`.
+//!
+//! A teacher's own lesson is in its link. With `?embed`, the page waits for a click before it loads the wasm, and uses
+//! no storage.
 
 #![warn(missing_docs)]
 

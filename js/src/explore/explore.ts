@@ -1,3 +1,9 @@
+// `explore` runs a test in a *sealed* world (`crates/explore/src/sealed.rs`), which is built like the page's: its disks
+// are inside, and the test's clients report to proxies, as those of the Code tab do. So the page can replay the
+// recording. The random choice of faults and the shrinker are in `crates/explore/src/search.rs`, which `crates/check`
+// uses too. The injector counts the program's sends, handlers and calls, and begins a fault at one of them, its
+// *trigger*. An *injection* is one fault in one run. It has *fired* only if it has had an effect, and the run's log has
+// only what was observed.
 import { FUNCTION, MILLIS, NAME, OBJECT, check, checkName, checkOptions, integer } from '../arguments.js';
 import { isSameBytes } from '../bytes.js';
 import { Deferred } from '../deferred.js';

@@ -1,3 +1,8 @@
+// This folder checks arguments, calls the program's partitioners, assigners and handlers, and gives results and errors
+// the shapes of kafkajs. The state machines of `crates/client` implement the protocol, and run as actors in the
+// cluster's world. A call returns an id, and a later event with that id carries the result. Options and events cross
+// the wasm boundary through serde-wasm-bindgen, and the records of a batch as one buffer. Backoffs use the world's
+// timers, so they pause and replay with it.
 import { currentCaller } from '../caller.js';
 import type { ClusterHost } from '../host.js';
 import { AdminClient } from './admin.js';

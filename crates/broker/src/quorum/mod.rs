@@ -5,6 +5,9 @@
 //! they applied by brokers, and only then does the controller respond to the requests that proposed them.
 //!
 //! Snapshots of the committed state replace the oldest records. A node that is too far behind fetches the leader's.
+//!
+//! A node starts from its latest snapshot. It stores a fetched snapshot, and reopens its log as it would after a crash
+//! (`recovery`).
 
 mod election;
 mod fetch;

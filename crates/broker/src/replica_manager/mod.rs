@@ -6,6 +6,21 @@
 //! - `repair`, `salvage`: replicas that are damaged, or on a new disk
 //! - `retention`, `cleaner`, `loads`: what is deleted, compacted, and dropped from memory
 //! - `strays`: directories of partitions that the broker no longer has
+//!
+//! A follower's fetch costs time only for partitions that have changed. `Replicas` notes each partition that is
+//! modified, and both the follower's fetcher and the leader's fetch session skip all others (`replica/session.rs`).
+//!
+//! A replica whose files are damaged leaves the ISR, sets its segments aside as *kept files* (`crates/log/src/kept.rs`)
+//! and fetches the records again (`repair.rs`). If the leader is damaged too, the replica *salvages* the batches that
+//! the leader cannot supply from these files, or from the other followers (`salvage.rs`). It deletes the files when it
+//! is in sync again, unless the leader has skipped offsets. `replica/damaged_read.rs` decides what a damaged leader may
+//! skip.
+//!
+//! An empty marker file carries known damage across restarts (`crates/log/src/damage.rs`). An empty batch replaces
+//! offsets that no replica can supply. A follower also keeps the committed records that it truncates. A damaged header
+//! costs only its own batch, because a read finds the next one by its checksum (`crates/log/src/reader.rs`). After a
+//! crash of all brokers, no replica is known to be complete. The controller then compares the ends of their logs
+//! (`controller/best_replica.rs`).
 
 mod cleaner;
 mod fetch;

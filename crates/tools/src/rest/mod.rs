@@ -2,6 +2,9 @@
 //!
 //! `request` turns HTTP into operations. `queries` has those that only send admin calls, and `instances` the consumers,
 //! which live between requests. `messages` builds the responses with records. A host with a TCP port uses `http`.
+//!
+//! Requests reach it from `--http`, from `curl` in a terminal, and from the `fetch` of a program. Each host with an
+//! HTTP port calls `rest::http::check_site`, which refuses what a web site makes a browser send.
 
 pub mod http;
 mod instances;

@@ -3,6 +3,11 @@
 //! - `syntax` parses a command line, and `terminal` expands and runs it as `pipeline`s
 //! - `commands` has the built-in commands, `tutorials` the replies to commands that install or start Kafka
 //! - `files` is the file system, `screen` the text of a terminal, and `completion` what the Tab key offers
+//!
+//! The shell is a part of the page's world, with the text of its terminals and its files. An entered line is an action,
+//! so terminals rewind and are shared like everything else. The page keeps only the line that is being edited
+//! (`crates/view/src/state/terminals.rs`). For `node consumer.ts`, the page runs that file in the sandbox, and reports
+//! its output as actions.
 
 mod arithmetic;
 mod commands;
