@@ -90,6 +90,9 @@ const MUST_NOT_USE: &[(&str, &str)] = &[
     ("src/worker", "shore_view::state"),
 ];
 
+/// The parts of the broker, from the top down. None of them may use one above it.
+const BROKER_PARTS: &[&str] = &["broker", "api", "group", "txn", "coordinator", "replica_manager", "env", "replica"];
+
 pub fn run(_: &[String]) -> Outcome {
     let mut wrong = forbidden_dependencies(&packages()?);
     for name in SANS_IO {
@@ -100,10 +103,11 @@ pub fn run(_: &[String]) -> Outcome {
         }
     }
     for (folder, module) in MUST_NOT_USE {
-        for file in Run::line(&format!("git ls-files {folder}")).output()?.lines() {
-            if fs::read_to_string(root().join(file)).is_ok_and(|source| source.contains(module)) {
-                wrong.push(format!("{file} uses {module}"));
-            }
+        wrong.extend(find_uses(folder, module)?);
+    }
+    for (index, part) in BROKER_PARTS.iter().enumerate() {
+        for above in &BROKER_PARTS[..index] {
+            wrong.extend(find_uses(&format!("crates/broker/src/{part}"), &format!("crate::{above}::"))?);
         }
     }
     if wrong.is_empty() {
@@ -111,6 +115,14 @@ pub fn run(_: &[String]) -> Outcome {
         return Ok(());
     }
     Err(format!("forbidden dependencies:\n  {}", wrong.join("\n  ")))
+}
+
+/// Describes each file of a folder that uses a module. Tests may use any.
+fn find_uses(folder: &str, module: &str) -> Outcome<Vec<String>> {
+    let files = Run::line(&format!("git ls-files {folder}")).output()?;
+    let uses_module = |file: &&str| fs::read_to_string(root().join(file)).is_ok_and(|source| source.contains(module));
+    let sources = files.lines().filter(|file| !file.contains("/tests/"));
+    Ok(sources.filter(uses_module).map(|file| format!("{file} uses {module}")).collect())
 }
 
 /// Returns all dependencies between our crates that [`MAY_USE`] does not allow. Tests may also use `shore-check`

@@ -13,7 +13,6 @@ use shore_wire::frame::Frame;
 
 use crate::node_config::Role;
 use crate::request::{RequestContext, RequestId};
-use crate::view::ConnectionView;
 
 /// The maximum number of Produce requests that a connection serves together.
 const MAX_PIPELINED: usize = 64;
@@ -70,6 +69,19 @@ pub(crate) struct Next {
     pub role: Role,
     pub client_host: Arc<str>,
     pub frame: Bytes,
+}
+
+/// A connection to one of the node's listeners.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
+pub struct ConnectionView {
+    pub conn: ConnId,
+    pub role: Role,
+    pub client_host: Arc<str>,
+    /// The number of requests behind the one in service.
+    pub waiting: usize,
+    /// Whether a request is in service.
+    pub is_serving: bool,
 }
 
 impl Connection {

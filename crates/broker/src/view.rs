@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use shore_base::{ConnId, Instant, NodeId, Uuid};
-use shore_log::{AbortedTransaction, BatchHeader, CleanableRange, SegmentInfo};
+use shore_base::{NodeId, Uuid};
+use shore_log::{AbortedTransaction, BatchHeader, SegmentInfo};
 
+pub use crate::connection::ConnectionView;
 use crate::group::GroupView;
-use crate::node_config::Role;
+pub use crate::replica::leader::FollowerView;
+pub use crate::replica_manager::CleaningView;
 use crate::txn::TransactionView;
 
 /// The state of a node, and the cluster as far as this node knows it.
@@ -86,15 +88,6 @@ pub struct PartitionView {
     pub log: Option<LogView>,
 }
 
-/// A follower as its leader sees it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
-pub struct FollowerView {
-    pub id: i32,
-    /// When the follower was last caught up with the leader.
-    pub caught_up_at: Option<Instant>,
-}
-
 /// The log of one replica.
 #[derive(Clone, Debug, PartialEq)]
 #[expect(missing_docs, reason = "the names say it all")]
@@ -139,14 +132,6 @@ pub struct ProducerView {
     pub transaction_start: Option<i64>,
 }
 
-/// What the log cleaner would clean in a compacted log, or is cleaning.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
-pub struct CleaningView {
-    pub range: CleanableRange,
-    pub is_in_progress: bool,
-}
-
 /// A config of a topic, overridden or not.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the names say it all")]
@@ -158,19 +143,6 @@ pub struct TopicConfigView {
     /// All valid values, if there is a fixed list of them.
     pub choices: &'static [&'static str],
     pub documentation: &'static str,
-}
-
-/// A connection to one of the node's listeners.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
-pub struct ConnectionView {
-    pub conn: ConnId,
-    pub role: Role,
-    pub client_host: Arc<str>,
-    /// The number of requests behind the one in service.
-    pub waiting: usize,
-    /// Whether a request is in service.
-    pub is_serving: bool,
 }
 
 /// The state of a node's writes to its store.

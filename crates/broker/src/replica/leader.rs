@@ -10,7 +10,6 @@ use shore_base::{Duration, Instant};
 use shore_wire::records::metadata::PartitionRecord;
 
 use crate::image::{BrokerRegistration, MetadataImage};
-use crate::view::FollowerView;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Leadership {
@@ -62,6 +61,15 @@ pub(crate) struct IsrContext<'a> {
     /// `replica.lag.time.max.ms`.
     pub max_lag: Duration,
     pub image: &'a MetadataImage,
+}
+
+/// A follower as its leader sees it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
+pub struct FollowerView {
+    pub id: i32,
+    /// When the follower was last caught up with the leader.
+    pub caught_up_at: Option<Instant>,
 }
 
 impl IsrContext<'_> {

@@ -14,7 +14,6 @@ use crate::config::billionths;
 use crate::env::{BrokerOutput, Env, LOAD_BACKOFF, LoadFor, Notice, Timer};
 use crate::event::Event;
 use crate::replica::{Partition, PartitionId};
-use crate::view::CleaningView;
 
 /// How many bytes the cleaner reads in one tick.
 const BYTES_PER_TICK: u64 = 1 << 20;
@@ -50,6 +49,14 @@ enum WaitsFor {
     Tick,
     Load(ReadRange),
     Store,
+}
+
+/// What the log cleaner would clean in a compacted log, or is cleaning.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
+pub struct CleaningView {
+    pub range: CleanableRange,
+    pub is_in_progress: bool,
 }
 
 impl Cleaner {

@@ -57,6 +57,7 @@ use retention::Retention;
 use salvage::Salvage;
 use strays::StartupDirectories;
 
+pub use cleaner::CleaningView;
 pub(crate) use fetch::error_result;
 pub(crate) use replicas::Replicas;
 
