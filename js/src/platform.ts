@@ -17,7 +17,7 @@ export interface Platform {
   /** Calls back once the microtask queue is empty, before the next task. Browsers cannot do that. */
   afterMicrotasks?(callback: () => void): void;
   sleep(callback: () => void, millis: number): Sleep;
-  /** Returns the one context of this process. */
+  /** Returns the process-wide context. */
   asyncContext?<T>(): AsyncContext<T>;
   /** Until the returned function is called, unhandled rejections that `claim` accepts do not reach the runtime. */
   catchRejections(claim: (reason: unknown) => boolean): () => void;
@@ -44,7 +44,7 @@ let packagedWasm: (() => Promise<WasmSource>) | undefined;
 /** Loads the core that all clusters of this process share. */
 let loading: Promise<void> | undefined;
 /** The code in the option `wasm` of the first call. */
-let ownCode: Code | undefined;
+let suppliedCode: Code | undefined;
 
 type Code = WebAssembly.Module | Uint8Array<ArrayBuffer>;
 
@@ -53,7 +53,7 @@ export function providePlatform(provided: Platform): void {
   platform = provided;
 }
 
-/** The slim entry points do not call this. */
+/** Registers the packaged WebAssembly code. The slim entry points do not call this. */
 export function provideWasm(wasm: () => Promise<WasmSource>): void {
   packagedWasm ??= wasm;
 }
@@ -71,7 +71,7 @@ export async function loadCore(wasmOption: WasmSource | undefined): Promise<void
   });
   if (isFirstCall || wasmOption === undefined) return loading;
   const [code] = await Promise.all([readCode(wasmOption), loading]);
-  const loadedCode = ownCode ?? (await readCode(await packagedWasm!()));
+  const loadedCode = suppliedCode ?? (await readCode(await packagedWasm!()));
   if (!isSameCode(code, loadedCode)) {
     const problem = "the option 'wasm' is not the code that the first call of create() loaded";
     throw new InvalidOptionError(`${problem}; all clusters of a process share that one`);
@@ -86,7 +86,7 @@ async function load(wasmOption: WasmSource | undefined): Promise<void> {
   const code = await readCode(source);
   const module = code instanceof WebAssembly.Module ? code : await compile(code);
   await currentPlatform().instantiate(module);
-  if (wasmOption !== undefined) ownCode = code;
+  if (wasmOption !== undefined) suppliedCode = code;
 }
 
 function compile(code: Uint8Array<ArrayBuffer>): Promise<WebAssembly.Module> {
@@ -101,10 +101,11 @@ async function readCode(source: WasmSource): Promise<Code> {
   if (ArrayBuffer.isView(code)) return new Uint8Array(code.buffer as ArrayBuffer, code.byteOffset, code.byteLength);
   if (typeof Response === 'undefined' || !(code instanceof Response)) return new Uint8Array(code as ArrayBuffer);
   if (!code.ok) throw new InvalidOptionError(`${code.url} cannot be loaded: ${code.status} ${code.statusText}`);
-  return new Uint8Array(await code.arrayBuffer());
+  // The next call may pass the same response, whose body can be read only once.
+  return new Uint8Array(await code.clone().arrayBuffer());
 }
 
-/** A module equals only itself. */
+/** Compares the bytes. A compiled module equals only itself. */
 function isSameCode(one: Code, other: Code): boolean {
   if (one instanceof WebAssembly.Module || other instanceof WebAssembly.Module) return one === other;
   return isSameBytes(one, other);

@@ -11,7 +11,7 @@ use shore_wire::records::metadata::MetadataRecord;
 use crate::group::event::GroupEvent;
 use crate::txn::event::TxnEvent;
 
-/// Nodes build events only while they are observed.
+/// Something that has happened in a node. Nodes build events only while they are observed.
 #[derive(Clone, Debug, PartialEq)]
 #[expect(missing_docs, reason = "the names say it all")]
 pub enum Event {
@@ -36,19 +36,21 @@ pub enum Event {
         /// The connection and the correlation id of the Produce request. `None` for what the broker writes itself.
         request: Option<(ConnId, i32)>,
     },
-    /// A replica removes its records from `to` to `end`. `epochs` are its leader epochs before that.
+    /// A replica moves its log end back from `end` to `to`. `epochs` has each of its old leader epochs with its start
+    /// offset.
     Truncated { topic: Arc<str>, partition: i32, to: i64, end: i64, epochs: Vec<(i32, i64)> },
     /// The log rejected a batch of a Produce request.
     AppendRefused { topic: Arc<str>, partition: i32, error: ErrorCode, message: String },
     /// The high watermark advanced in a partition that this broker leads.
     HighWatermarkMoved { topic: Arc<str>, partition: i32, from: i64, to: i64 },
-    /// Old segments were deleted. The log now starts later.
+    /// The log start offset advanced, because of retention or DeleteRecords.
     LogStartMoved { topic: Arc<str>, partition: i32, from: i64, to: i64 },
     /// The log cleaner started to clean a log.
     CleaningBegan { topic: Arc<str>, partition: i32, range: CleanableRange },
     /// The log cleaner finished a log.
     LogCleaned { topic: Arc<str>, partition: i32, cleaned: Cleaned },
-    /// The running broker applied the metadata of a topic of which it had no replica.
+    /// The running broker applied the metadata of a topic of which it had no replica. The topic is new, or a
+    /// reassignment has added this broker.
     TopicCreated { topic: Arc<str>, id: Uuid, partitions: i32 },
     /// This broker applied the deletion of a topic.
     TopicDeleted { topic: Arc<str>, id: Uuid },

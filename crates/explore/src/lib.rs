@@ -3,7 +3,9 @@
 
 #![warn(missing_docs)]
 
+mod incident;
 mod sealed;
 pub mod search;
 
+pub use incident::Incident;
 pub use sealed::SealedCluster;

@@ -3,16 +3,17 @@
 //! As in the Code tab, the program's clients live in a world without nodes, and their reports are inputs of the
 //! cluster's timeline. So the page can replay the run without the program.
 
-use shore_base::{Duration, Instant};
+use shore_base::Instant;
 use shore_ledger::WithLedger;
 
 use shore_history::recording::{Recording, Setup};
 use shore_history::timeline::{Input, Timeline};
-use shore_ledger::{Outcome, RecordEntry, RecordEvent};
+use shore_sim::World;
 use shore_sim::remote::{Arrival, ProgramId};
 use shore_sim::{Action, Ticket};
 use shore_sim::{Event, EventKind};
-use shore_sim::{SendFailure, World};
+
+use crate::Incident;
 
 const PROGRAM: ProgramId = ProgramId(1);
 
@@ -117,60 +118,11 @@ impl SealedCluster {
         Recording::new(self.setup.clone(), &self.timeline).encode()
     }
 
-    /// Describes each record that was duplicated, lost or given up on, with the time at which that happened.
-    pub fn incidents(&self) -> Vec<(Duration, String)> {
+    /// The records that were duplicated, lost or given up on, in the order in which they were sent.
+    pub fn incidents(&self) -> Vec<Incident> {
         let Some(records) = self.world().ledger().map(|ledger| ledger.records()) else { return Vec::new() };
-        let describe = |(_, entry): (_, &RecordEntry)| {
-            let stream = records.stream_of(entry);
-            let producer = &stream.producer;
-            let place = format!("{}-{}", stream.topic, entry.partition?);
-            let last = |is_wanted: fn(&RecordEvent) -> bool| {
-                entry.details.as_ref()?.events.iter().rfind(|(_, event)| is_wanted(event))
-            };
-            let (at, text) = match entry.outcome() {
-                Outcome::Duplicated => {
-                    let (first, _) = entry.appends().next()?;
-                    let (again, _) = entry.appends().next_back()?;
-                    let text =
-                        format!("the retry of {producer} wrote offset {first} of {place} again, at offset {again}");
-                    (last(|event| matches!(event, RecordEvent::Appended { .. }))?.0, text)
-                }
-                Outcome::AcknowledgedThenLost | Outcome::SentThenLost => {
-                    let Some((at, RecordEvent::Missing { leader, offset, .. })) =
-                        last(|event| matches!(event, RecordEvent::Missing { .. }))
-                    else {
-                        return None;
-                    };
-                    (
-                        *at,
-                        format!(
-                            "offset {offset} of {place} was lost, because its new leader, broker {leader}, had not replicated it"
-                        ),
-                    )
-                }
-                Outcome::NeverStored => {
-                    (entry.sent_at, format!("a record of {producer} with acks=0 never reached {place}"))
-                }
-                Outcome::Failed | Outcome::FailedButStored => {
-                    let Some((at, RecordEvent::Failed { error })) =
-                        last(|event| matches!(event, RecordEvent::Failed { .. }))
-                    else {
-                        return None;
-                    };
-                    let stored =
-                        if entry.outcome() == Outcome::FailedButStored { ", which a broker has stored" } else { "" };
-                    let text = if **error == SendFailure::Abandoned {
-                        format!("{producer} was closed while it sent a record to {place}{stored}")
-                    } else {
-                        format!("{producer} gave up on a record for {place}{stored}: {error}")
-                    };
-                    (*at, text)
-                }
-                _ => return None,
-            };
-            Some((at.since(Instant::ZERO), text))
-        };
-        let mut incidents: Vec<_> = records.newest_first().filter_map(describe).collect();
+        let mut incidents: Vec<_> =
+            records.newest_first().filter_map(|(_, entry)| Incident::of(records.stream_of(entry), entry)).collect();
         incidents.reverse();
         incidents
     }

@@ -10,9 +10,10 @@ use crate::values::to_js;
 
 const NOT_SEALED: &str = "the cluster is not sealed";
 
-/// Duplicated, lost and failed records, each with the cluster's uptime in milliseconds and a description.
+/// Duplicated, lost and failed records, each with the cluster's uptime in milliseconds, a description, and whether
+/// the program got an error.
 #[derive(Serialize, Tsify)]
-pub struct Incidents(Vec<(f64, String)>);
+pub struct Incidents(Vec<(f64, String, bool)>);
 
 #[wasm_bindgen]
 impl Cluster {
@@ -24,7 +25,9 @@ impl Cluster {
     /// What has gone wrong with records so far. Fails unless the cluster is sealed.
     pub fn incidents(&self) -> Result<Ts<Incidents>, String> {
         let all = self.with_host(|host| host.sealed().map(|sealed| sealed.incidents()))?.ok_or(NOT_SEALED)?;
-        Ok(to_js(&Incidents(all.into_iter().map(|(at, text)| (at.as_millis() as f64, text)).collect())))
+        let rows =
+            all.into_iter().map(|incident| (incident.at.as_millis() as f64, incident.text, incident.is_failed_send));
+        Ok(to_js(&Incidents(rows.collect())))
     }
 
     /// The name by which actions find a client. `undefined` if it is closed.

@@ -134,8 +134,8 @@ impl Connection {
             return Some(format!("its first request is incomplete after {} s", FIRST_REQUEST_TIMEOUT.as_secs()));
         }
         // A client that has closed only its side may still read. One that is gone must not keep its slot for days.
-        let patience = max_idle.map_or(FIRST_REQUEST_TIMEOUT, |max| max.min(FIRST_REQUEST_TIMEOUT));
-        if self.is_read_closed && now.duration_since(self.last_active) > patience {
+        let half_closed_timeout = max_idle.map_or(FIRST_REQUEST_TIMEOUT, |max| max.min(FIRST_REQUEST_TIMEOUT));
+        if self.is_read_closed && now.duration_since(self.last_active) > half_closed_timeout {
             return Some(String::new());
         }
         let max_idle =
@@ -148,10 +148,10 @@ impl Connection {
         !self.in_flight.requests.is_empty() && self.outbound.bytes() == 0
     }
 
-    pub fn request_bytes(&self) -> RequestBytes {
+    pub fn request_bytes(&self) -> BufferedBytes {
         let in_flight = self.in_flight.bytes;
         let incomplete = self.inbound.incomplete_bytes();
-        RequestBytes { in_flight, incomplete, unsent: self.outbound.bytes() }
+        BufferedBytes { in_flight, incomplete, unsent: self.outbound.bytes() }
     }
 
     pub fn close(self, buffers: &Buffers) {
@@ -162,7 +162,7 @@ impl Connection {
 
 /// The memory that requests and their responses use.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct RequestBytes {
+pub struct BufferedBytes {
     /// Requests that await their response.
     pub in_flight: usize,
     /// Incomplete requests.
@@ -171,7 +171,7 @@ pub struct RequestBytes {
     pub unsent: usize,
 }
 
-impl RequestBytes {
+impl BufferedBytes {
     /// Adds the difference between `before` and `after`.
     pub fn update(&mut self, before: Self, after: Self) {
         self.in_flight = self.in_flight + after.in_flight - before.in_flight;

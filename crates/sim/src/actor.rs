@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use shore_app::{ActorState, Application, ClientId, LocalFiles};
 use shore_base::ConnId;
-use shore_wire::api::ApiKey;
 
 use crate::apps::ClientSpec;
 use crate::apps::program::ProgramApp;
@@ -64,8 +63,6 @@ pub(crate) struct Actors {
     pub link_owners: BTreeMap<String, ActorId>,
     /// The connections of direct clients, each with its client and that client's id for it.
     pub direct_conns: BTreeMap<ConnId, (ActorId, ConnId)>,
-    /// The newest API versions that clients may use, by the clients' names.
-    pub version_limits: BTreeMap<String, Vec<(ApiKey, i16)>>,
 }
 
 impl Actors {
@@ -149,6 +146,10 @@ impl Actor {
     /// The current settings, if an action has added the actor.
     pub fn spec(&self) -> Option<ClientSpec> {
         ClientSpec::of(&*self.running()?.app)
+    }
+
+    pub fn http_port(&self) -> Option<u16> {
+        self.running()?.app.http_port()
     }
 
     pub fn state(&self) -> ActorState {

@@ -263,6 +263,10 @@ impl Links {
         self.link(route).cut = true;
     }
 
+    pub fn is_cut(&self, route: Route) -> bool {
+        self.links.get(&route).is_some_and(|link| link.cut)
+    }
+
     /// Ends a cut and delivers the messages that were held back, as TCP retransmits lost packets.
     pub fn heal(&mut self, queue: &mut Queue, now: Instant, route: Route) {
         self.link(route).cut = false;
@@ -288,14 +292,18 @@ impl Links {
 
     /// Counts a response. Returns whether its connection breaks now.
     pub fn breaks_with_response(&mut self, conn: ConnId) -> bool {
-        let Some((client, node)) = self.conns.get(&conn).and_then(Connection::endpoints) else { return false };
-        let breaks_for_node = self.count_response(client, Some(node));
-        let breaks_for_all = self.count_response(client, None);
-        breaks_for_node || breaks_for_all
+        let route = self.conns.get(&conn).and_then(Connection::endpoints);
+        route.is_some_and(|route| self.count_response(route))
     }
 
-    /// Returns whether this is the response that [`Self::drop_at_response`] has named.
-    pub fn count_response(&mut self, client: Endpoint, server: Option<Endpoint>) -> bool {
+    /// Counts the response to a request on this route. Returns whether [`Self::drop_at_response`] has named it.
+    pub fn count_response(&mut self, (client, server): Route) -> bool {
+        let breaks_for_server = self.count_down(client, Some(server));
+        let breaks_for_all = self.count_down(client, None);
+        breaks_for_server || breaks_for_all
+    }
+
+    fn count_down(&mut self, client: Endpoint, server: Option<Endpoint>) -> bool {
         let Some(remaining) = self.responses_left.remove(&(client, server)) else { return false };
         if remaining > 1 {
             self.responses_left.insert((client, server), remaining - 1);

@@ -76,19 +76,33 @@ export const FAULTS: Readonly<Record<string, FaultType>> = {
   'stop-leader': {
     kind: 'leaderChanges',
     triggers: ANY,
-    begin: (injection) => injection.beginLeaderOutage('began to shut down', 'stop-node node=', 'start-node node='),
+    begin: (injection) =>
+      injection.beginLeaderOutage(
+        'began to shut down',
+        (broker) => `stop-node node=${broker}`,
+        (broker) => `start-node node=${broker}`,
+      ),
   },
   'kill-leader': {
     kind: 'leaderChanges',
     triggers: ANY,
     delays: [0, 1, 2, 3],
-    begin: (injection) => injection.beginLeaderOutage('was killed', 'kill-node node=', 'start-node node='),
+    begin: (injection) =>
+      injection.beginLeaderOutage(
+        'was killed',
+        (broker) => `kill-node node=${broker}`,
+        (broker) => `start-node node=${broker}`,
+      ),
   },
   'isolate-leader': {
     kind: 'leaderChanges',
     triggers: ANY,
     begin: (injection) =>
-      injection.beginLeaderOutage('was cut off from the other nodes', 'isolate of=', 'reconnect of='),
+      injection.beginLeaderOutage(
+        'was cut off from the other nodes',
+        (broker) => `isolate of=${broker}`,
+        (broker) => `reconnect of=${broker}`,
+      ),
   },
   'lose-response': {
     kind: 'lostResponses',

@@ -18,6 +18,9 @@ export interface Target {
   readonly consumer?: RunningConsumer;
 }
 
+/** Builds the text of an action on a broker. */
+type BrokerAction = (broker: number) => string;
+
 /** Longer than a failover. */
 const OUTAGE_MILLIS = 5_000;
 /** Errors end after this time even if the producer has retries left. */
@@ -30,7 +33,7 @@ const MOVE_MILLIS = 1_000;
 const STUCK_SEND_MILLIS = 50;
 const SLOW_MILLIS = 2_000;
 
-/** One fault in one run. It logs only what has happened, and has not fired if that is nothing. */
+/** One fault in one run. It counts as fired, and appears in the log, only if it has had an effect. */
 export class Injection {
   hasFired = (): boolean => false;
   /** What a fault in progress does when the program continues. */
@@ -52,17 +55,17 @@ export class Injection {
     this.#clientName = injector.nameOf(target.client);
   }
 
-  /** Only one broker is out at a time, and the next outage waits for its recovery. So the cluster loses nothing. */
-  beginLeaderOutage(what: string, begin: string, end: string): void {
+  /** Takes the partition's leader out for a while. No data is lost, because an outage waits for the last recovery. */
+  beginLeaderOutage(what: string, begin: BrokerAction, end: BrokerAction): void {
     const leader = this.#leader();
     const isRecovering = this.#host.wall < this.#injector.outageEnd + OUTAGE_MILLIS;
     if (leader === undefined || isRecovering) return;
-    if (!this.#act(begin + leader)) return;
+    if (!this.#act(begin(leader))) return;
     this.#injector.outageEnd = this.#host.wall + OUTAGE_MILLIS;
     this.#logEffect(`broker ${leader}, the leader of ${nameOf(this.#target.partition!)}, ${what}`);
     // A broker that stops cleanly can take longer.
     const repair = (): void => {
-      const isRepaired = this.#act(end + leader) || this.#host.readyBrokers().includes(leader);
+      const isRepaired = this.#act(end(leader)) || this.#host.readyBrokers().includes(leader);
       if (!isRepaired) this.#injector.after(OUTAGE_MILLIS, repair);
     };
     this.#injector.after(OUTAGE_MILLIS, repair);
@@ -95,6 +98,7 @@ export class Injection {
     const rule = `fail-request api=Produce topic=${quote(topic)} error=${error} applied=${isApplied} times=forever`;
     const hits = [this.#addRule(rule)];
     const hasHit = (): boolean => hits.some((hasRuleHit) => hasRuleHit());
+    // A substitute is a temporary producer that makes one send for the target, so it needs the rule too.
     const substituteRule = `${this.#ruleName}-substitute`;
     this.hooks.substituted = (original, substitute) => {
       if (original !== client || hits.length > 1) return;
@@ -105,7 +109,7 @@ export class Injection {
     const end = (): void => {
       if (!this.hooks.rejecting) return;
       this.hooks = {};
-      this.#injector.extendWaits(0);
+      this.#injector.allowRecovery();
       this.#host.rules.remove(this.#ruleName);
       this.#host.rules.remove(substituteRule);
     };
@@ -147,7 +151,7 @@ export class Injection {
     };
   }
 
-  /** Cuts off all clients of a service, or a consumer that is in none. */
+  /** Cuts off all clients of a service, or a standalone consumer. */
   cutOff(): void {
     const { process, consumer } = this.#target;
     const victim = process ?? consumer!;
@@ -164,7 +168,7 @@ export class Injection {
     // A client that gives up is replaced by a new one.
     this.hooks.opened = isolate;
     const millis = consumer!.sessionTimeout + CUT_OFF_MARGIN_MILLIS;
-    this.#injector.extendWaits(millis);
+    this.#injector.allowRecovery(millis);
     this.#logEffect(`${describeConsumer(consumer!)} was cut off from the cluster`);
     this.#injector.after(millis, () => {
       this.hooks = {};
@@ -193,8 +197,8 @@ export class Injection {
   }
 
   /**
-   * Between a handler and its commit. The memory of a consumer that is in no service lives on, so its crash waits until
-   * none of its handlers can hold a lock.
+   * Crashes between a handler and its commit. The crash of a standalone consumer does not reset the program's own locks,
+   * so it waits until no handler runs that could hold one.
    */
   crashAfterHandler(): void {
     const consumer = this.#target.consumer!;
@@ -221,7 +225,7 @@ export class Injection {
 
   #logEffect(text: string, hasHappened = (): boolean => true): void {
     this.hasFired = hasHappened;
-    this.#injector.extendWaits(0);
+    this.#injector.allowRecovery();
     this.#injector.log.add(text, hasHappened);
   }
 

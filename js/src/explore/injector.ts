@@ -92,13 +92,13 @@ export class Injector implements Observer {
   }
 
   calling({ process, handler }: Caller): void {
-    if (handler?.isRunning) this.log.addWork(handler);
+    if (handler?.isRunning) this.log.checkLostSession(handler);
     if (process) this.#countTrigger('service-step', { process });
   }
 
   rejecting(caller: Caller, error: unknown): void {
     this.#rejections.set(error, caller);
-    if (caller.handler?.isRunning) this.log.addWork(caller.handler);
+    if (caller.handler?.isRunning) this.log.checkLostSession(caller.handler);
     for (const injection of this.#injections.values()) injection.hooks.rejecting?.(caller, error);
   }
 
@@ -146,7 +146,7 @@ export class Injector implements Observer {
   }
 
   handled(handler: Handler): void {
-    this.log.addWork(handler);
+    this.log.checkLostSession(handler);
     for (const injection of this.#injections.values()) injection.hooks.handled?.(handler);
   }
 
@@ -171,7 +171,7 @@ export class Injector implements Observer {
   crashed(process: ServiceProcess, interrupted: readonly Handler[], cause: string | undefined): void {
     this.hasCrashedService = true;
     if (cause !== undefined) this.#ownCrashes += 1;
-    if (cause === undefined || this.#ownCrashes <= MAX_OWN_CRASHES) this.extendWaits(0);
+    if (cause === undefined || this.#ownCrashes <= MAX_OWN_CRASHES) this.allowRecovery();
     this.log.addCrash(process, interrupted, cause);
     for (const injection of this.#injections.values()) injection.hooks.crashed?.(process, interrupted, cause);
   }
@@ -187,7 +187,7 @@ export class Injector implements Observer {
   }
 
   /** Makes waits outlast a fault of this duration, and the session that it may leave behind. */
-  extendWaits(millis: number): void {
+  allowRecovery(millis = 0): void {
     const activity = this.host.activity!;
     activity.faultsEndAt = Math.max(activity.faultsEndAt, this.host.wall + millis + this.sessionTimeout);
   }

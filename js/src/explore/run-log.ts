@@ -37,7 +37,7 @@ export class RunLog {
   readonly #overdue = new Set<Handler>();
   /** By the key of their last record, until that is delivered again. */
   readonly #interruptions = new Map<string, Interruption>();
-  /** Clients that have sent for a client of the program, and when. */
+  /** The temporary producers that have made one send for a producer of the program, and when they existed. */
   readonly #aliases: { alias: string; name: string; from: number; to: number }[] = [];
 
   constructor(host: ClusterHost) {
@@ -48,7 +48,7 @@ export class RunLog {
     this.#lines.push({ at: this.#uptime(), text, hasHappened });
   }
 
-  /** Another client can get the name `alias` once this one has `closed`. */
+  /** Shows the temporary producer `alias` as `name` in the log. After `closed`, another client can reuse `alias`. */
   addAlias(alias: string, name: string, closed: Promise<unknown>): void {
     const entry = { alias, name, from: this.#uptime(), to: Infinity };
     this.#aliases.push(entry);
@@ -74,8 +74,8 @@ export class RunLog {
     for (const partition of partitions) this.#owners.set(keyOf(consumer.groupId, partition), consumer);
   }
 
-  /** A handler shows that it is at work. Logs that if its consumer turns out to have lost its session. */
-  addWork(handler: Handler): void {
+  /** Called while a handler runs. Adds a line if its consumer turns out to have lost its session meanwhile. */
+  checkLostSession(handler: Handler): void {
     const { consumer, delivery } = handler;
     const member = consumer.member();
     if (!member || this.#overdue.has(handler)) return;
@@ -91,7 +91,8 @@ export class RunLog {
   }
 
   addStart({ groupId: group, topics }: RunningConsumer, partition: TopicPartition, offset: number): void {
-    const skipsRecords = offset > 0 && topics.get(partition.topic) === false;
+    const fromBeginning = topics.get(partition.topic) ?? true;
+    const skipsRecords = offset > 0 && !fromBeginning;
     if (!skipsRecords || this.#committedOffset(group, partition) !== -1) return;
     const start = `so it started at the latest offset, ${offset}`;
     this.add(`the group ${group} had no committed offset for ${nameOf(partition)}, ${start}`);
@@ -115,12 +116,13 @@ export class RunLog {
   format(): string[] {
     const observed = this.#lines.filter(({ hasHappened }) => hasHappened?.() ?? true);
     const interruptions = [...this.#interruptions.values()].map((interruption) => this.#describe(interruption));
-    const incidents = this.#host
-      .use((cluster) => cluster.incidents())
-      .map(([at, text]) => this.#resolveAliases(at, text));
     // The program reacts to a failed send within the same millisecond. Other incidents follow from what was observed.
-    const failedSends = incidents.filter(({ text }) => text.includes(' gave up on a record '));
-    const others = incidents.filter((incident) => !failedSends.includes(incident));
+    const failedSends: Line[] = [];
+    const others: Line[] = [];
+    for (const [at, text, isFailedSend] of this.#host.use((cluster) => cluster.incidents())) {
+      const list = isFailedSend ? failedSends : others;
+      list.push(this.#resolveAliases(at, text));
+    }
     const lines = [...failedSends, ...observed, ...interruptions, ...others].sort((one, other) => one.at - other.at);
     return summarize(lines.map(formatLine));
   }

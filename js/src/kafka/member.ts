@@ -57,7 +57,7 @@ export class Member {
   readonly #paused = new Map<string, { all: boolean; overrides: Map<number, boolean> }>();
   readonly #seeks = new Map<string, OffsetEntry>();
   #client: CoreClient | undefined;
-  #joinedAt = 0;
+  #joinStartedAt = 0;
   #isStopping = false;
   #isAborted = false;
   /** One for each caller that waits for a heartbeat. */
@@ -284,7 +284,7 @@ export class Member {
   async #offerProtocols(): Promise<void> {
     if (!this.isRebalancing) this.#session.emit('REBALANCING', { ...this.#ids });
     this.isRebalancing = true;
-    this.#joinedAt = this.#session.now();
+    this.#joinStartedAt = this.#session.now();
     const protocols = this.#membership.assigners.map((assigner) => assigner.protocol({ topics: this.#topics() }));
     const pairs = protocols.map(({ name, metadata }) => readNamedBytes('protocol', name, metadata));
     this.#client!.useIfOpen((cluster, id) => cluster.offerProtocols(id, pairs));
@@ -297,6 +297,7 @@ export class Member {
     check(assigner, 'protocol', protocol, 'the name of one of partitionAssigners');
     await this.#membership.cluster.refreshMetadata();
     const all = members.map(([memberId, metadata]) => ({ memberId, memberMetadata: toBuffer(metadata) }));
+    // A fault of `explore` leaves a member out, so that its partitions move to the others.
     const eligible = all.filter(({ memberId }) => !this.host.activity?.observer?.isDrained(memberId));
     const group = { topics: this.#topics(), members: eligible.length > 0 ? eligible : all };
     const assignments = await assigner.assign(group);
@@ -322,7 +323,7 @@ export class Member {
     this.host.activity?.observer?.assigned(this.#membership.consumer, partitions);
     this.#reportUnsubscribed(Object.keys(toAssignment(partitions)));
     const memberAssignment = toAssignment(this.#partitions.values());
-    const duration = this.lastCommit - this.#joinedAt;
+    const duration = this.lastCommit - this.#joinStartedAt;
     const joined = {
       ...this.#ids,
       leaderId,

@@ -96,12 +96,13 @@ impl Path {
 
     /// Connects two replicas near their ends, straight up or down: offsets line up in all rows.
     fn between_replicas(from: &Rect, to: &Rect) -> Self {
-        let x = from.right - REPLICA_END;
-        let end = |replica: &Rect| Point { x, y: replica.top + REPLICA_MIDDLE };
+        let x = from.right - LANDING_INSET_X;
+        let end = |replica: &Rect| Point { x, y: replica.top + LANDING_INSET_Y };
         Self { from: end(from), to: end(to), is_horizontal: false }
     }
 
-    /// Whether a part of the path is visible. On phones, clients may be scrolled out sideways.
+    /// Whether the path overlaps the visible rows, and neither end is scrolled out sideways, as clients can be on
+    /// phones.
     pub fn is_visible_in(&self, visible: Rect) -> bool {
         let is_off_screen = |end: Point| !(visible.left..=visible.right).contains(&end.x);
         self.from.y.max(self.to.y) > visible.top
@@ -124,8 +125,8 @@ impl Path {
 }
 
 /// Where replicated records start and land: the distance from the upper right corner of a replica to its newest batch.
-const REPLICA_MIDDLE: f64 = 41.0;
-const REPLICA_END: f64 = 33.0;
+const LANDING_INSET_Y: f64 = 41.0;
+const LANDING_INSET_X: f64 = 33.0;
 
 impl Flight {
     pub fn new(from: Rc<str>, to: Rc<str>, start: f64, kind: RequestKind) -> Self {

@@ -1,4 +1,4 @@
-//! The broker configs of the group coordinator, with Kafka's defaults.
+//! The broker configs of the group coordinator.
 
 use shore_base::Duration;
 
@@ -30,22 +30,15 @@ impl GroupConfig {
             max_session_timeout_ms: settings.int("group.max.session.timeout.ms"),
             max_size: settings.long("group.max.size").max(0) as usize,
             offset_metadata_max_bytes: settings.long("offset.metadata.max.bytes").max(0) as usize,
-            offsets_retention: settings.millis("offsets.retention.minutes") * 60_000,
+            offsets_retention: Duration::from_mins(settings.long("offsets.retention.minutes").max(0) as u64),
             offsets_retention_check_interval: settings.millis("offsets.retention.check.interval.ms"),
         }
     }
 }
 
+#[cfg(test)]
 impl Default for GroupConfig {
     fn default() -> Self {
-        Self {
-            initial_rebalance_delay: Duration::from_secs(3),
-            min_session_timeout_ms: 6_000,
-            max_session_timeout_ms: 1_800_000,
-            max_size: i32::MAX as usize,
-            offset_metadata_max_bytes: 4_096,
-            offsets_retention: Duration::from_secs(7 * 24 * 3_600),
-            offsets_retention_check_interval: Duration::from_secs(600),
-        }
+        Self::new(&Settings::new(Default::default()).expect("the defaults are valid"))
     }
 }

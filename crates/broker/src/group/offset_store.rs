@@ -10,11 +10,11 @@ use shore_wire::records::group::OffsetCommitValue;
 use crate::coordinator::timeline::{Timeline, TimelineMap, Versioned};
 use crate::replica::WriteId;
 
-/// Values by group, topic and partition.
-#[derive(Clone, Debug)]
-pub struct OffsetMap<V>(TimelineMap<Arc<str>, TimelineMap<Arc<str>, ByPartition<V>>>);
+/// The offsets of a shard by group, topic and partition.
+#[derive(Clone, Debug, Default)]
+pub struct OffsetStore(TimelineMap<Arc<str>, TimelineMap<Arc<str>, ByPartition>>);
 
-type ByPartition<V> = TimelineMap<i32, Versioned<V>>;
+type ByPartition = TimelineMap<i32, Versioned<StoredOffset>>;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct OffsetKey {
@@ -39,25 +39,28 @@ pub struct StoredOffset {
     pub order: u64,
 }
 
-impl<V> OffsetMap<V> {
-    pub fn set(&mut self, key: &OffsetKey, value: Option<V>, write: Option<WriteId>) {
+impl OffsetStore {
+    pub fn set(&mut self, key: &OffsetKey, value: Option<StoredOffset>, write: Option<WriteId>) {
         self.0.update(&key.group, write, |topics| {
             topics.update(&key.topic, write, |partitions| partitions.set(&key.partition, value, write));
         });
     }
 
     /// The newest value, even if its write is still in flight.
-    pub fn latest(&self, group: &str, topic: &str, partition: i32) -> Option<&V> {
+    pub fn latest(&self, group: &str, topic: &str, partition: i32) -> Option<&StoredOffset> {
         self.0.get(group)?.get(topic)?.latest(&partition)
     }
 
     /// The values of a group, by topic.
-    pub fn of_group(&self, group: &str) -> Option<&BTreeMap<Arc<str>, ByPartition<V>>> {
+    pub fn of_group(&self, group: &str) -> Option<&BTreeMap<Arc<str>, ByPartition>> {
         self.0.get(group).map(TimelineMap::entries)
     }
 
     /// The newest values of a group, each with its topic and partition.
-    pub fn iter_group<'a>(&'a self, group: &str) -> impl Iterator<Item = (&'a Arc<str>, i32, &'a V)> + use<'a, V> {
+    pub fn iter_group<'a>(
+        &'a self,
+        group: &str,
+    ) -> impl Iterator<Item = (&'a Arc<str>, i32, &'a StoredOffset)> + use<'a> {
         let topics = self.of_group(group).into_iter().flatten();
         topics.flat_map(|(topic, partitions)| {
             partitions.iter_latest().map(move |(&partition, value)| (topic, partition, value))
@@ -65,16 +68,14 @@ impl<V> OffsetMap<V> {
     }
 
     /// The newest values of all groups.
-    pub fn iter(&self) -> impl Iterator<Item = (OffsetKey, &V)> {
+    pub fn iter(&self) -> impl Iterator<Item = (OffsetKey, &StoredOffset)> {
         self.0.entries().keys().flat_map(|group| {
             self.iter_group(group).map(|(topic, partition, value)| {
                 (OffsetKey { group: group.clone(), topic: topic.clone(), partition }, value)
             })
         })
     }
-}
 
-impl OffsetMap<StoredOffset> {
     /// The offsets of a topic. Offsets without a topic id are included.
     pub fn of_topic(&self, name: &str, id: Uuid) -> BTreeSet<OffsetKey> {
         let mut keys = BTreeSet::new();
@@ -90,13 +91,7 @@ impl OffsetMap<StoredOffset> {
     }
 }
 
-impl<V> Default for OffsetMap<V> {
-    fn default() -> Self {
-        Self(TimelineMap::default())
-    }
-}
-
-impl<V> Timeline for OffsetMap<V> {
+impl Timeline for OffsetStore {
     fn commit(&mut self, write: WriteId) {
         self.0.commit(write);
     }

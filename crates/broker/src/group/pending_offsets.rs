@@ -1,35 +1,38 @@
 //! Offsets that were committed in transactions that are still open.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use shore_base::Uuid;
 
-use super::offset_store::{OffsetKey, OffsetMap, StoredOffset};
+use super::offset_store::{OffsetKey, StoredOffset};
 use crate::coordinator::timeline::{Timeline, TimelineMap, Versioned};
 use crate::replica::WriteId;
 
 #[derive(Clone, Debug, Default)]
 pub struct PendingOffsets {
     by_producer: TimelineMap<i64, TimelineMap<OffsetKey, Versioned<StoredOffset>>>,
-    /// An index of `by_producer`: the producers that have a pending offset for each key. Invariant: no set is empty.
-    producers: OffsetMap<BTreeSet<i64>>,
+    /// An index of `by_producer`, by group, topic and partition.
+    producers: TimelineMap<Arc<str>, ProducersOfGroup>,
 }
+
+type ProducersOfGroup = TimelineMap<Arc<str>, TimelineMap<i32, ProducerIds>>;
+type ProducerIds = TimelineMap<i64, Versioned<()>>;
 
 impl PendingOffsets {
     /// Sets a pending offset of a producer. `None` removes it.
     pub fn set(&mut self, producer_id: i64, key: &OffsetKey, value: Option<StoredOffset>, write: Option<WriteId>) {
-        let mut producers = self.producers_of(key);
-        let has_changed = if value.is_some() { producers.insert(producer_id) } else { producers.remove(&producer_id) };
-        if has_changed {
-            self.producers.set(key, (!producers.is_empty()).then_some(producers), write);
-        }
+        let update_index = |ids: &mut ProducerIds| ids.set(&producer_id, value.is_some().then_some(()), write);
+        self.producers.update(&key.group, write, |topics| {
+            topics.update(&key.topic, write, |partitions| partitions.update(&key.partition, write, update_index));
+        });
         self.by_producer.update(&producer_id, write, |offsets| offsets.set(key, value, write));
     }
 
     /// Removes the pending offsets of all transactions for a key, after a tombstone.
     pub fn remove(&mut self, key: &OffsetKey, write: Option<WriteId>) {
-        for producer_id in self.producers_of(key) {
+        let Some(ids) = self.producers_of(&key.group, &key.topic, key.partition) else { return };
+        let ids: Vec<i64> = ids.iter_latest().map(|(id, ())| *id).collect();
+        for producer_id in ids {
             self.set(producer_id, key, None, write);
         }
     }
@@ -45,7 +48,7 @@ impl PendingOffsets {
     }
 
     pub fn has(&self, group: &str, topic: &str, partition: i32) -> bool {
-        self.producers.latest(group, topic, partition).is_some()
+        self.producers_of(group, topic, partition).is_some_and(has_any)
     }
 
     pub fn has_group(&self, group: &str) -> bool {
@@ -54,7 +57,11 @@ impl PendingOffsets {
 
     /// The partitions with pending offsets of a group.
     pub fn of_group(&self, group: &str) -> impl Iterator<Item = (&Arc<str>, i32)> {
-        self.producers.iter_group(group).map(|(topic, partition, _)| (topic, partition))
+        let topics = self.producers.get(group).into_iter().flat_map(TimelineMap::entries);
+        topics.flat_map(|(topic, partitions)| {
+            let pending = partitions.entries().iter().filter(|(_, ids)| has_any(ids));
+            pending.map(move |(partition, _)| (topic, *partition))
+        })
     }
 
     pub fn iter(&self) -> impl Iterator<Item = (&OffsetKey, &StoredOffset)> {
@@ -67,8 +74,8 @@ impl PendingOffsets {
         offsets.map(|(key, _)| key.clone())
     }
 
-    fn producers_of(&self, key: &OffsetKey) -> BTreeSet<i64> {
-        self.producers.latest(&key.group, &key.topic, key.partition).cloned().unwrap_or_default()
+    fn producers_of(&self, group: &str, topic: &str, partition: i32) -> Option<&ProducerIds> {
+        self.producers.get(group)?.get(topic)?.get(&partition)
     }
 }
 
@@ -82,4 +89,8 @@ impl Timeline for PendingOffsets {
         self.by_producer.roll_back(write);
         self.producers.roll_back(write);
     }
+}
+
+fn has_any(ids: &ProducerIds) -> bool {
+    ids.latest_values().next().is_some()
 }

@@ -12,7 +12,7 @@ use super::classic::static_member::Replacement;
 use super::copy_string;
 use super::effects::Effects;
 use super::event::GroupEvent;
-use super::offset_store::{OffsetKey, OffsetMap, StoredOffset};
+use super::offset_store::{OffsetKey, OffsetStore, StoredOffset};
 use super::pending_offsets::PendingOffsets;
 use super::response::GroupResponse;
 use super::types::Group;
@@ -27,7 +27,7 @@ pub type Shard = coordinator::Shard<Groups>;
 #[derive(Clone, Debug, Default)]
 pub struct Groups {
     pub groups: TimelineMap<Arc<str>, Versioned<Group>>,
-    pub offsets: OffsetMap<StoredOffset>,
+    pub offsets: OffsetStore,
     /// Offsets of open transactions.
     pub pending: PendingOffsets,
     /// How many offset records were applied. Gives each stored offset its order.

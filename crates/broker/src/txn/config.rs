@@ -1,4 +1,4 @@
-//! The broker configs of the transaction coordinator, with Kafka's defaults.
+//! The broker configs of the transaction coordinator.
 
 use shore_base::Duration;
 
@@ -27,13 +27,9 @@ impl TxnConfig {
     }
 }
 
+#[cfg(test)]
 impl Default for TxnConfig {
     fn default() -> Self {
-        Self {
-            max_timeout_ms: 900_000,
-            id_expiration: Duration::from_secs(7 * 24 * 3_600),
-            abort_interval: Duration::from_secs(10),
-            expire_interval: Duration::from_secs(3_600),
-        }
+        Self::new(&Settings::new(Default::default()).expect("the defaults are valid"))
     }
 }

@@ -59,7 +59,7 @@ fn count_copies(
 ) -> Result<bool, String> {
     let known = ledger.partition(topic, partition);
     let Some((leader, log)) = known.and_then(|known| known.leader_log(world, partition)) else { return Ok(true) };
-    // A new leader can have records that its predecessor had deleted. The ledger knows only those that it had lost.
+    // A new leader can have records that its predecessor had deleted. The ledger may have forgotten these records.
     let deleted_to = known.map_or(0, |known| known.deleted_to).max(log.start_offset());
     let mut result = Ok(());
     let is_readable = world.read_batches(leader, log, log.start_offset()..log.end_offset(), |batch| {
@@ -71,9 +71,12 @@ fn count_copies(
                 Some((id, entry)) if entry.details.as_ref().is_none_or(|known| known.content == Some(content)) => {
                     *copies.entry(id).or_default() += 1;
                 }
-                _ => {
-                    result =
-                        Err(format!("the ledger lacks the record at offset {} of {topic}-{partition}", record.offset));
+                found => {
+                    let problem = if found.is_some() { "has other content for" } else { "lacks" };
+                    result = Err(format!(
+                        "the ledger {problem} the record at offset {} of {topic}-{partition}",
+                        record.offset
+                    ));
                     return ControlFlow::Break(());
                 }
             }

@@ -42,9 +42,10 @@ impl Producer {
 
     fn report_queue_sizes(&mut self) {
         let mut sizes: BTreeMap<i32, u32> = BTreeMap::new();
-        for (topic, queue) in &self.topics {
-            for (partition, queue) in (0..).zip(&queue.partitions) {
+        for (topic, topic_queue) in &self.topics {
+            for (partition, queue) in (0..).zip(&topic_queue.partitions) {
                 let Some(leader) = self.network.cluster.leader(topic, partition) else { continue };
+                // Batches count as queued only if they wait behind a batch in flight.
                 let first_waiting = queue.next_unsent().filter(|index| *index > 0);
                 *sizes.entry(leader.leader).or_default() +=
                     first_waiting.map_or(0, |index| queue.batches.len() - index) as u32;
@@ -58,8 +59,8 @@ impl Producer {
     /// The batches that can be sent now, at most one per partition, by leader.
     fn ready_batches(&mut self) -> BTreeMap<i32, Vec<(TopicPartition, usize)>> {
         let mut by_leader: BTreeMap<i32, Vec<(TopicPartition, usize)>> = BTreeMap::new();
-        for (topic, queue) in &self.topics {
-            for (partition, queue) in (0..).zip(&queue.partitions) {
+        for (topic, topic_queue) in &self.topics {
+            for (partition, queue) in (0..).zip(&topic_queue.partitions) {
                 let Some(index) = self.ready_batch(topic, partition, queue) else { continue };
                 match self.network.cluster.leader(topic, partition) {
                     Some(leader) => {
@@ -97,11 +98,15 @@ impl Producer {
             || self.transactions.as_ref().is_some_and(|transactions| transactions.is_completing())
             || batch.size >= u64::from(self.config.batch_size)
             || batch.created + self.config.linger <= self.now
-            || self.buffered * 10 >= self.config.buffer_memory * 9;
+            || self.is_buffer_nearly_full();
         ready.then_some(index)
     }
 
-    /// Sends a request with one batch per partition. Returns whether one was sent.
+    fn is_buffer_nearly_full(&self) -> bool {
+        self.buffered * 10 >= self.config.buffer_memory * 9
+    }
+
+    /// Sends a request with one batch per partition. Returns whether it has tried to, even if that has failed.
     fn send_to(&mut self, target: Target, batches: Vec<(TopicPartition, usize)>) -> bool {
         let Some(version) = self.produce_version(target, &batches) else {
             for (tp, _) in batches {

@@ -382,7 +382,7 @@ fn convert_transactional_ids(response: ListTransactionsResponse) -> Vec<String> 
 
 fn convert_transactions(response: DescribeTransactionsResponse) -> Vec<TransactionState> {
     let states = response.transaction_states;
-    // An id can expire after it was listed.
+    // After it was listed, an id can expire or move to another coordinator. It is then left out.
     let transactions = states.into_iter().filter(|state| state.error_code == 0).map(|state| TransactionState {
         transactional_id: state.transactional_id.into_string(),
         state: state.transaction_state.into_string(),

@@ -22,7 +22,7 @@ use shore_wire::frame::Frame;
 use crate::actions::Actions;
 use crate::buffers::Buffers;
 use crate::clock::{self, Clock};
-use crate::connection::{Connection, FIRST_REQUEST_TIMEOUT, RequestBytes};
+use crate::connection::{BufferedBytes, Connection, FIRST_REQUEST_TIMEOUT};
 use crate::http::Http;
 use crate::log_line;
 use crate::peer::Peer;
@@ -115,7 +115,7 @@ pub struct Host<'a> {
     /// The addresses of the connections that this iteration has closed, by reason.
     closed: BTreeMap<String, Vec<SocketAddr>>,
     /// The memory that the requests of all connections use.
-    request_bytes: RequestBytes,
+    request_bytes: BufferedBytes,
     resume_accepting_at: Option<Instant>,
     next_timeout_check: Instant,
     last_request: Instant,
@@ -154,7 +154,7 @@ impl<'a> Host<'a> {
             to_send: Vec::new(),
             to_close: Vec::new(),
             closed: BTreeMap::new(),
-            request_bytes: RequestBytes::default(),
+            request_bytes: BufferedBytes::default(),
             resume_accepting_at: None,
             next_timeout_check: now,
             last_request: now,
@@ -478,14 +478,15 @@ impl<'a> Host<'a> {
         }
     }
 
-    /// Frees the responses of clients that have read nothing for `patience`, until the rest is within the limit.
-    fn close_unread_connections(&mut self, patience: Duration) {
+    /// Frees the responses of clients that have read nothing for `half_closed_timeout`, until the rest is within the
+    /// limit.
+    fn close_unread_connections(&mut self, half_closed_timeout: Duration) {
         let limit = self.resources.limits.max_queued_bytes;
         if self.request_bytes.unsent <= limit {
             return;
         }
         let is_unread = |connection: &Connection| {
-            connection.request_bytes().unsent > 0 && connection.last_active.elapsed() >= patience
+            connection.request_bytes().unsent > 0 && connection.last_active.elapsed() >= half_closed_timeout
         };
         let unread = self.connections.iter().filter(|(_, connection)| is_unread(connection));
         let mut unread: Vec<_> = unread.map(|(conn, connection)| (connection.last_active, *conn)).collect();
@@ -560,7 +561,7 @@ impl<'a> Host<'a> {
         if !reason.is_empty() && self.stopping_since.is_none() {
             self.closed.entry(reason).or_default().push(connection.peer);
         }
-        self.request_bytes.update(connection.request_bytes(), RequestBytes::default());
+        self.request_bytes.update(connection.request_bytes(), BufferedBytes::default());
         let _ = connection.send(Instant::now());
         let _ = self.resources.poll.registry().deregister(&mut connection.socket);
         connection.close(&self.resources.buffers);

@@ -119,7 +119,7 @@ impl World {
         let now = self.now;
         match action {
             ClientAction::LimitVersion { api, newest } => {
-                self.actors.version_limits.entry(name).or_default().push((api, newest));
+                self.version_limits.entry(name).or_default().push((api, newest));
             }
             ClientAction::SetRate { rate } => self.with_producer(&name, |producer| producer.set_rate(now, rate))?,
             ClientAction::SetPace { pace } => {
@@ -151,7 +151,7 @@ impl World {
 
     /// Returns the actions that recreate the current clients in another cluster. Skips clients that are stopping.
     pub fn client_actions(&self) -> Vec<Action> {
-        let limits = self.actors.version_limits.iter().flat_map(|(name, limits)| {
+        let limits = self.version_limits.iter().flat_map(|(name, limits)| {
             let limit = |&(api, newest)| Action::Client(name.clone(), ClientAction::LimitVersion { api, newest });
             limits.iter().map(limit)
         });

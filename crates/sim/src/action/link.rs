@@ -4,7 +4,8 @@ use core::time::Duration;
 use shore_base::NodeId;
 
 use super::verbs::actions;
-use crate::actor::ActorId;
+use crate::actor::{Actor, ActorId};
+use crate::apps::program::ProgramApp;
 use crate::links::{Endpoint, Route};
 use crate::world::World;
 
@@ -73,23 +74,20 @@ impl World {
                 }
             }
             LinkAction::DropConnections { from, to, responses: 0 } => {
-                let from = self.endpoint(&from)?;
-                let to = to.map(|to| self.endpoint(&to)).transpose()?;
+                let (from, to) = self.optional_route(&from, to.as_ref())?;
                 for conn in self.links.between(from, to) {
                     self.drop_connection(conn);
                 }
                 self.break_http_connections(from, to);
             }
             LinkAction::DropConnections { from, to, responses } => {
-                let from = self.endpoint(&from)?;
-                let to = to.map(|to| self.endpoint(&to)).transpose()?;
+                let (from, to) = self.optional_route(&from, to.as_ref())?;
                 self.links.drop_at_response(from, to, responses);
             }
             LinkAction::SetLatency { of: None, latency, jitter } => self.links.set_default_latency(latency, jitter),
             LinkAction::SetLatency { of: Some(end), latency, jitter } => {
                 let end = self.endpoint(&end)?;
-                let others: Vec<Endpoint> = self.node_endpoints().chain(self.client_endpoints()).collect();
-                for other in others {
+                for other in self.neighbours(end) {
                     self.links.set_latency(end, other, latency, jitter);
                 }
             }
@@ -97,13 +95,36 @@ impl World {
         Ok(())
     }
 
-    /// The ends from which `isolate` cuts off this one: the nodes, or for a built-in actor those that it can use HTTP
-    /// with.
+    /// The ends to which this one has a link.
+    fn neighbours(&self, end: Endpoint) -> Vec<Endpoint> {
+        let all = self.node_endpoints().chain(self.client_endpoints());
+        all.filter(|other| self.has_link(end, *other)).collect()
+    }
+
+    /// Clients can still reach an isolated node.
     fn isolated_from(&self, end: Endpoint) -> Vec<Endpoint> {
-        let mut others: Vec<Endpoint> =
-            if is_built_in(end) { self.client_endpoints().collect() } else { self.node_endpoints().collect() };
+        let mut others = match end {
+            Endpoint::Node(_) => self.node_endpoints().collect(),
+            _ => self.neighbours(end),
+        };
         others.retain(|other| *other != end);
         others
+    }
+
+    fn has_link(&self, one: Endpoint, other: Endpoint) -> bool {
+        match (one, other) {
+            // The Kafka clients of a built-in actor have their own links.
+            (Endpoint::Node(_), end) | (end, Endpoint::Node(_)) => !is_built_in(end),
+            _ => self.can_send_http(one, other) || self.can_send_http(other, one),
+        }
+    }
+
+    fn can_send_http(&self, sender: Endpoint, service: Endpoint) -> bool {
+        let actor_of = |end| if let Endpoint::Actor(id) = end { self.actors.get(id) } else { None };
+        let is_service = actor_of(service).and_then(Actor::http_port).is_some();
+        // The requests of programs come from outside, and not from one of their Kafka clients.
+        let is_application = |actor: &Actor| actor.running().is_some() && actor.app::<ProgramApp>().is_none();
+        is_service && (sender == Endpoint::External || actor_of(sender).is_some_and(is_application))
     }
 
     fn node_endpoints(&self) -> impl Iterator<Item = Endpoint> {
@@ -117,11 +138,19 @@ impl World {
     }
 
     fn route(&self, from: &LinkEnd, to: &LinkEnd) -> Result<Route, String> {
-        match (self.endpoint(from)?, self.endpoint(to)?) {
-            (Endpoint::Node(_), end) | (end, Endpoint::Node(_)) if is_built_in(end) => {
-                Err("rest and terminal only have links for HTTP; name one of their Kafka clients instead".to_owned())
-            }
-            route => Ok(route),
+        let from = self.endpoint(from)?;
+        let to = self.endpoint(to)?;
+        if !self.has_link(from, to) {
+            return Err("these ends have no link; Kafka clients have links to nodes, and terminal and outside to rest"
+                .to_owned());
+        }
+        Ok((from, to))
+    }
+
+    fn optional_route(&self, from: &LinkEnd, to: Option<&LinkEnd>) -> Result<(Endpoint, Option<Endpoint>), String> {
+        match to {
+            Some(to) => self.route(from, to).map(|(from, to)| (from, Some(to))),
+            None => Ok((self.endpoint(from)?, None)),
         }
     }
 

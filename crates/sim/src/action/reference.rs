@@ -2,6 +2,7 @@
 
 use super::Action;
 use super::syntax::Fields;
+use crate::apps::ClientSpec;
 
 /// An entry in the reference of actions.
 #[expect(missing_docs, reason = "the names say it all")]
@@ -25,16 +26,21 @@ pub struct FieldInfo {
 /// The parser is the only place that knows the fields, so this runs it on the examples.
 pub fn actions() -> impl Iterator<Item = ActionInfo> {
     Action::verbs().map(|(verb, about)| {
-        let examples = || EXAMPLES.iter().filter(|line| line.split(' ').next() == Some(verb));
-        let fields_of = |line: &&str| {
+        let example = examples_of(verb).next().unwrap_or_else(|| panic!("add a line for {verb} to `EXAMPLES`"));
+        let fields_of = |line: &str| {
             let mut fields = Fields::parse(line).expect("an example is valid");
             Action::read(&mut fields).expect("an example is valid");
             fields.accepted
         };
-        let mut fields = examples().map(fields_of).max_by_key(Vec::len).unwrap_or_default();
+        let mut fields = examples_of(verb).map(fields_of).max_by_key(Vec::len).unwrap_or_default();
         fields.sort_by_key(|field| !field.is_required);
-        ActionInfo { verb, about: about.trim(), fields, example: examples().next().unwrap_or(&"") }
+        ActionInfo { verb, about: about.trim(), fields, example }
     })
+}
+
+pub(super) fn examples_of(verb: &str) -> impl Iterator<Item = &'static str> {
+    let of_applications = ClientSpec::EXAMPLES.iter().copied().flatten();
+    EXAMPLES.iter().chain(of_applications).copied().filter(move |line| line.split(' ').next() == Some(verb))
 }
 
 impl FieldInfo {
@@ -43,8 +49,9 @@ impl FieldInfo {
     }
 }
 
-/// At least one for each verb. Some fields are only read together with others, so an example must have those.
-pub(super) const EXAMPLES: &[&str] = &[
+/// At least one for each verb, except for applications, which have their own. Some fields are only read together with
+/// others, so an example must have those.
+const EXAMPLES: &[&str] = &[
     "create-topic name=orders partitions=3 replication=1 config.retention.bytes=1000",
     "delete-topic name=orders",
     "alter-configs topic=orders config.retention.ms=1000 reset=cleanup.policy,segment.bytes",
@@ -85,14 +92,6 @@ pub(super) const EXAMPLES: &[&str] = &[
     "close-connection applied=true api=Produce times=1",
     "remove-rule name=replicas",
     "rebalance group=billing",
-    "add-producer name=shop topic=orders rate=2.5 generator=orders keys=20 limit=100 acks=all idempotence=true linger=5ms batch=16384 compression=none",
-    "add-producer name=bank topic=orders rate=1 generator=noise:10 keys=20 acks=all idempotence=true linger=5ms batch=16384 compression=none transactional-id=bank-1 transaction-records=5 transaction-aborts=20% transaction-timeout=60s",
-    "add-consumer name=a group=g topics=x,y pace=50 assignors=range,cooperative-sticky reset=earliest isolation=read_committed auto-commit=off commit=before session-timeout=45s instance=i1 fails-on=broken on-error=dead-letter",
-    "add-processor name=c group=g from=x to=y transactional-id=c-1 transaction-records=50 transaction-aborts=0% transaction-timeout=10s pace=100 session-timeout=45s",
-    "restart-producer name=shop topic=orders rate=2 generator=goods keys=0 acks=1 idempotence=false linger=0s batch=1 compression=lz4",
-    "restart-producer name=bank topic=orders rate=1 generator=goods keys=0 acks=all idempotence=true linger=0s batch=1 compression=none transactional-id=bank-1 transaction-records=5 transaction-aborts=0% transaction-timeout=60s",
-    "restart-consumer name=a group=g topics=x pace=0 assignors=cooperative-sticky reset=earliest isolation=read_uncommitted auto-commit=5s session-timeout=45s on-error=retry",
-    "restart-processor name=c group=g from=x to=y transactional-id=c-1 transaction-records=50 transaction-aborts=0% transaction-timeout=10s pace=100 session-timeout=45s",
     "limit-version actor=shop api=OffsetCommit newest=2",
     "set-rate actor=shop rate=0.001",
     "set-pace actor=a pace=10",

@@ -10,7 +10,7 @@ use super::*;
 
 #[test]
 fn every_action_round_trips_through_its_text_form() {
-    let lines = reference::EXAMPLES;
+    let lines = &examples();
     for line in lines {
         let action: Action = line.parse().unwrap_or_else(|error| panic!("{line}: {error}"));
         assert_eq!(action.to_string(), *line);
@@ -227,7 +227,7 @@ fn no_field_of_any_action_can_exceed_a_limit_of_the_protocol() {
     }
     let long = "a".repeat(40_000);
     let extremes = [&*long, "2147483647", "-2147483648", "999999999999s"];
-    for example in reference::EXAMPLES.iter().filter(|example| !example.contains('"')) {
+    for example in examples().iter().filter(|example| !example.contains('"')) {
         for (field, _) in example.split(' ').filter_map(|word| word.split_once('=')) {
             let prefix = format!("{field}=");
             let others = Vec::from_iter(example.split(' ').filter(|word| !word.starts_with(&prefix))).join(" ");
@@ -248,4 +248,8 @@ fn no_field_of_any_action_can_exceed_a_limit_of_the_protocol() {
     assert!(act(&mut prepared, &format!("send topic=x key={long} value={long} header.h={long}")).is_ok());
     assert!(act(&mut prepared, &format!("send topic={long} value=x")).is_err());
     assert!(act(&mut prepared, &format!("create-topic name=y config.{long}=1")).is_err());
+}
+
+fn examples() -> Vec<&'static str> {
+    Action::verbs().flat_map(|(verb, _)| reference::examples_of(verb)).collect()
 }

@@ -13,6 +13,8 @@ pub(crate) trait AppSpec: Sized {
 
     /// Describes the action that adds the application, for docs/actions.md.
     const DOC: &'static str;
+    /// Lines for `add-KIND` and `restart-KIND`, as [`Self::write`] prints them. The docs get the fields from these.
+    const EXAMPLES: &'static [&'static str];
 
     fn name(&self) -> &str;
 
@@ -46,6 +48,7 @@ macro_rules! applications {
         }
 
         impl ClientSpec {
+            pub(crate) const EXAMPLES: &[&[&str]] = &[$(<$spec>::EXAMPLES),*];
             pub(crate) const RESTART_VERBS: &[&str] = &[$(concat!("restart-", $kind)),*];
 
             /// The name by which actions find the application.

@@ -25,8 +25,7 @@ impl World {
     }
 
     pub(crate) fn client_config(&self, name: &str) -> ClientConfig {
-        let newest_versions = self.actors.version_limits.get(name).cloned().unwrap_or_default();
-        ClientConfig { newest_versions, ..self.app_host().client_config(name) }
+        self.app_host().client_config(name)
     }
 
     /// Starts an application that has no files yet.

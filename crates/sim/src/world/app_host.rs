@@ -8,18 +8,29 @@ use shore_base::{NodeId, Random};
 use shore_broker::node_directory;
 use shore_client::ClientConfig;
 use shore_log::storage::ReadRange;
+use shore_wire::api::ApiKey;
 
 use super::World;
 use crate::actor::ActorId;
 use crate::node::NodeSlot;
 use crate::remote::Uplink;
 
+/// The newest API versions that clients may use, by the clients' names.
+pub(crate) type VersionLimits = BTreeMap<String, Vec<(ApiKey, i16)>>;
+
 impl World {
     /// Calls the application of an actor, if it has one. [`World::drive_actor`] carries out the outputs.
     pub(super) fn with_context(&mut self, id: ActorId, call: impl FnOnce(&mut dyn Application, &mut Context<'_>)) {
         let AppHost { clock, seed, tracks_records, .. } = self.app_host();
         // `app_host` borrows the whole world. This host leaves `actors` free for the mutable borrow below.
-        let host = AppHost { clock, seed, tracks_records, nodes: &self.nodes, uplink: self.uplink.as_ref() };
+        let host = AppHost {
+            clock,
+            seed,
+            tracks_records,
+            nodes: &self.nodes,
+            version_limits: &self.version_limits,
+            uplink: self.uplink.as_ref(),
+        };
         if let Some(running) = self.actors.running_mut(id) {
             call(&mut *running.app, &mut Context { clock, files: &mut running.files, host: &host });
         }
@@ -31,6 +42,7 @@ impl World {
             seed: self.seed,
             tracks_records: self.observer.is_some() || self.uplink.is_some(),
             nodes: &self.nodes,
+            version_limits: &self.version_limits,
             uplink: self.uplink.as_ref(),
         }
     }
@@ -41,6 +53,7 @@ pub(crate) struct AppHost<'a> {
     seed: u64,
     tracks_records: bool,
     nodes: &'a BTreeMap<NodeId, NodeSlot>,
+    version_limits: &'a VersionLimits,
     uplink: Option<&'a Uplink>,
 }
 
@@ -54,6 +67,7 @@ impl AppHost<'_> {
             },
             client_id: name.to_owned(),
             seed: Random::stream(self.seed, &format!("client {name}")).next_u64(),
+            newest_versions: self.version_limits.get(name).cloned().unwrap_or_default(),
             tracks_records: self.tracks_records,
             ..ClientConfig::default()
         }

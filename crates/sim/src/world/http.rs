@@ -13,6 +13,9 @@ use crate::links::{Endpoint, Route, connects};
 use crate::queue::Pending;
 use crate::remote::ProgramId;
 
+/// Limits the requests that wait on slow or cut links. A service limits those that it has received.
+const MAX_EXCHANGES: usize = 2_000;
+
 #[derive(Clone, Default)]
 pub(super) struct Http {
     exchanges: BTreeMap<RequestId, Exchange>,
@@ -70,7 +73,11 @@ impl World {
         self.http
             .exchanges
             .insert(id, Exchange { sender, number, service, phase: Phase::Requesting(request), is_cancelled: false });
-        self.transmit(id);
+        if self.http.exchanges.len() > MAX_EXCHANGES {
+            self.finish_exchange(id, HttpResponse::error(429, "Too many requests are pending; try again later."));
+        } else {
+            self.transmit(id);
+        }
     }
 
     /// The service with the request's host name, or else with its port. All other addresses lead to the REST proxy,
@@ -79,7 +86,7 @@ impl World {
         let (host, port) = request.address();
         let mut by_port = None;
         for (id, actor) in self.actors.built_in().chain(self.actors.iter()) {
-            let Some(own_port) = actor.running().and_then(|running| running.app.http_port()) else { continue };
+            let Some(own_port) = actor.http_port() else { continue };
             if actor.name == host {
                 return id;
             }
@@ -93,8 +100,7 @@ impl World {
     pub(super) fn send_http_response(&mut self, id: RequestId, response: HttpResponse) {
         let Some(exchange) = self.http.exchanges.get_mut(&id) else { return };
         exchange.phase = Phase::Responding(response);
-        let (sender, service) = exchange.route();
-        if self.links.count_response(sender, Some(service)) {
+        if self.links.count_response(exchange.route()) {
             self.break_exchange(id);
         } else {
             self.transmit(id);
@@ -156,7 +162,13 @@ impl World {
             let Some(exchange) = self.http.exchanges.get_mut(&id) else { continue };
             exchange.is_cancelled = true;
             let service = exchange.service;
-            self.cancel_in_service(service, id);
+            let (from, to) = exchange.route();
+            // The host keeps a connection until it has a response, so that must not wait for a link to heal.
+            if self.links.is_cut((from, to)) || self.links.is_cut((to, from)) {
+                self.break_exchange(id);
+            } else {
+                self.cancel_in_service(service, id);
+            }
         }
     }
 

@@ -7,7 +7,7 @@ use shore_app::{Application, ClientId, Context, HttpRequest, HttpResponse, Outpu
 use shore_base::{Duration, Instant};
 use shore_client::Input;
 
-use super::World;
+use super::{World, WorldOutput};
 use crate::actor::Body;
 use crate::shell::LineKind;
 
@@ -98,11 +98,28 @@ fn http_requests_find_their_service_and_cross_its_link() {
         ("isolate of=rest; curl counter; curl rest/nothing", "1"),
         ("isolate of=rest; curl rest/nothing; reconnect of=rest", "404"),
         ("isolate of=terminal; curl counter; drop-connections from=terminal", "503"),
+        ("drop-connections from=terminal responses=1; curl counter", "503"),
         ("set-latency of=counter latency=700ms; curl counter", ""),
         ("set-latency of=counter latency=700ms; curl counter; wait", "1"),
         ("drop-connections from=terminal to=counter responses=1; curl counter; curl counter", "503 2"),
     ];
     for (steps, expected) in cases {
         assert_eq!(run(steps), expected, "{steps}");
+    }
+}
+
+#[test]
+fn a_cancelled_request_does_not_wait_for_its_link() {
+    for fault in ["isolate of=rest", "isolate of=outside", "cut-link from=rest to=outside oneway=true"] {
+        let mut world = World::new(1);
+        world.act(fault.parse().unwrap()).unwrap();
+        world.request_http(
+            7,
+            HttpRequest { method: "GET".into(), path: "/nothing".into(), headers: Vec::new(), body: Bytes::new() },
+        );
+        world.advance(Instant::from_millis(1_000));
+        assert!(world.poll().is_none(), "{fault}");
+        world.cancel_http(7);
+        assert!(matches!(world.poll(), Some(WorldOutput::Http { number: 7, .. })), "{fault}");
     }
 }

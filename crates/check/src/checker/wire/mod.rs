@@ -40,7 +40,7 @@ pub(crate) struct WireChecker {
     /// What the group checker of each broker starts with.
     pub offsets_retention: OffsetsRetention,
     /// Requests without a response so far, by connection and correlation id.
-    pending: BTreeMap<(ConnId, i32), PendingRequest>,
+    pending: BTreeMap<RequestKey, PendingRequest>,
     /// All producer ids that InitProducerId returned.
     producer_ids: BTreeSet<i64>,
     commits: BTreeMap<OffsetKey, Commits>,
@@ -48,23 +48,23 @@ pub(crate) struct WireChecker {
     /// The newest leader epoch that any broker has begun in each partition of the internal topics.
     coordinator_epochs: BTreeMap<TopicAndPartition, i32>,
     /// Acknowledged records, by topic id, partition and offset. The response may not have reached its client.
-    acknowledged: BTreeMap<(Uuid, i32), BTreeMap<i64, Bytes>>,
+    acknowledged: BTreeMap<PartitionId, BTreeMap<i64, Bytes>>,
     /// The partitions that the last response acknowledged with acks=all, each with its leader and the end of the
     /// records.
-    pub last_acknowledged: Vec<(NodeId, (Uuid, i32), i64)>,
+    pub last_acknowledged: Vec<(NodeId, PartitionId, i64)>,
     /// A hash of each acknowledged or fetched record, by topic id, partition and offset.
-    contents: BTreeMap<(Uuid, i32), BTreeMap<i64, u64>>,
+    contents: BTreeMap<PartitionId, BTreeMap<i64, u64>>,
     /// The log starts that DeleteRecords returned, by topic id and partition.
-    deletions: BTreeMap<(Uuid, i32), Deletion>,
+    deletions: BTreeMap<PartitionId, Deletion>,
     /// The brokers that a controller has fenced or has allowed to shut down, at any time of the run.
     once_inactive: BTreeSet<NodeId>,
     /// The checksums of all fetched batches, by topic id, partition and base offset.
-    fetched_batches: BTreeMap<(Uuid, i32), BTreeMap<i64, u32>>,
+    fetched_batches: BTreeMap<PartitionId, BTreeMap<i64, u32>>,
     /// The request that a node is serving, and the event that delivered it.
     current_request: Option<(ConnId, i32, Option<EventId>)>,
     /// The log ends after the appends of each request. If a request waits and continues under another event, its later
     /// appends are missing here.
-    appended: BTreeMap<(ConnId, i32), BTreeMap<TopicAndPartition, i64>>,
+    appended: BTreeMap<RequestKey, BTreeMap<TopicAndPartition, i64>>,
     pub transaction_logs: TransactionLogChecker,
     /// How many partitions in Produce responses had the error KAFKA_STORAGE_ERROR.
     pub storage_errors: u64,
@@ -110,6 +110,11 @@ enum RequestDetails {
         broken: Option<BrokenInvariant>,
     },
 }
+
+/// A topic id and a partition number.
+type PartitionId = (Uuid, i32);
+/// A connection and a correlation id.
+type RequestKey = (ConnId, i32);
 
 impl WireChecker {
     pub fn on_request(&mut self, node: NodeId, at: Instant, conn: ConnId, frame: &Bytes) {
@@ -262,7 +267,7 @@ impl WireChecker {
     }
 
     /// Called when the node starts to handle a request. Appends with the same `cause` belong to this request.
-    pub fn on_request_started(&mut self, node: NodeId, at: Instant, request: (ConnId, i32), cause: Option<EventId>) {
+    pub fn on_request_started(&mut self, node: NodeId, at: Instant, request: RequestKey, cause: Option<EventId>) {
         self.current_request = Some((request.0, request.1, cause));
         // A heartbeat may have waited behind an earlier request of its connection. It extends the session only now.
         if let Some(RequestDetails::Heartbeat { group, member, .. }) = self.pending.get(&request).map(|it| &it.details)
@@ -296,8 +301,8 @@ impl WireChecker {
         *newest = epoch.max(*newest);
     }
 
-    /// Whether a coordinator has a successor that it does not know of. As in Apache Kafka, it cannot write, but it
-    /// still responds from its old state.
+    /// Whether the node still leads any partition of a coordinator's topic that has a newer leader. As in Apache Kafka,
+    /// it then responds from its old state. This excuses all its responses, not only those of that partition.
     fn is_deposed(&self, node: NodeId, topic: &str) -> bool {
         let mut epochs = self.brokers.get(&node).into_iter().flat_map(|broker| &broker.coordinator_epochs);
         epochs.any(|(partition, epoch)| partition.0 == topic && self.coordinator_epochs[partition] > *epoch)
@@ -408,7 +413,7 @@ impl WireChecker {
     }
 
     /// The offset before which a leader must have no records. A deposed leader may not have heard of the deletion.
-    fn deleted_before(&self, node: NodeId, partition: (Uuid, i32)) -> i64 {
+    fn deleted_before(&self, node: NodeId, partition: PartitionId) -> i64 {
         let deletion = self.deletions.get(&partition).filter(|deletion| !self.may_have_missed(node, deletion));
         deletion.map_or(0, |deletion| deletion.before)
     }
@@ -423,7 +428,7 @@ impl WireChecker {
         self.broker(node).clear_memory();
     }
 
-    /// Newer request versions contain only the topic's id.
+    /// The name of a topic in a request. Newer request versions contain only the topic's id.
     fn topic_name(&self, name: &str, id: [u8; 16]) -> String {
         match name {
             "" => self.topics.name(Uuid(id)).unwrap_or_default().to_owned(),

@@ -86,6 +86,10 @@ impl AppSpec for ConsumerSpec {
     type App = ConsumerApp;
 
     const DOC: &'static str = "Adds a simulated consumer that processes `pace` records per second.";
+    const EXAMPLES: &'static [&'static str] = &[
+        "add-consumer name=a group=g topics=x,y pace=50 assignors=range,cooperative-sticky reset=earliest isolation=read_committed auto-commit=off commit=before session-timeout=45s instance=i1 fails-on=broken on-error=dead-letter",
+        "restart-consumer name=a group=g topics=x pace=0 assignors=cooperative-sticky reset=earliest isolation=read_uncommitted auto-commit=5s session-timeout=45s on-error=retry",
+    ];
 
     fn name(&self) -> &str {
         &self.name

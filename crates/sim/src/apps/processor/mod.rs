@@ -43,7 +43,7 @@ pub(crate) struct ProcessorApp {
 #[derive(Clone, Debug)]
 enum Phase {
     Reading,
-    /// The records are written, and the application is busy until then.
+    /// The records are written, and the application is busy with them until `until`.
     Working {
         until: Instant,
         /// The consumed offsets, and the membership under which they were read.

@@ -55,6 +55,10 @@ impl AppSpec for ProcessorSpec {
     type App = ProcessorApp;
 
     const DOC: &'static str = "Adds a simulated client that copies records to another topic, in transactions.";
+    const EXAMPLES: &'static [&'static str] = &[
+        "add-processor name=c group=g from=x to=y transactional-id=c-1 transaction-records=50 transaction-aborts=0% transaction-timeout=10s pace=100 session-timeout=45s",
+        "restart-processor name=c group=g from=x to=y transactional-id=c-1 transaction-records=50 transaction-aborts=0% transaction-timeout=10s pace=100 session-timeout=45s",
+    ];
 
     fn name(&self) -> &str {
         &self.name

@@ -78,6 +78,12 @@ impl AppSpec for ProducerSpec {
     type App = ProducerApp;
 
     const DOC: &'static str = "Adds a simulated producer that sends `rate` generated records per second.";
+    const EXAMPLES: &'static [&'static str] = &[
+        "add-producer name=shop topic=orders rate=2.5 generator=orders keys=20 limit=100 acks=all idempotence=true linger=5ms batch=16384 compression=none",
+        "add-producer name=bank topic=orders rate=1 generator=noise:10 keys=20 acks=all idempotence=true linger=5ms batch=16384 compression=none transactional-id=bank-1 transaction-records=5 transaction-aborts=20% transaction-timeout=60s",
+        "restart-producer name=shop topic=orders rate=2 generator=goods keys=0 acks=1 idempotence=false linger=0s batch=1 compression=lz4",
+        "restart-producer name=bank topic=orders rate=1 generator=goods keys=0 acks=all idempotence=true linger=0s batch=1 compression=none transactional-id=bank-1 transaction-records=5 transaction-aborts=0% transaction-timeout=60s",
+    ];
 
     fn name(&self) -> &str {
         &self.name

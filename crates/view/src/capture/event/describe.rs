@@ -177,7 +177,16 @@ fn kind_of(event: &Event) -> EventType {
         Event::Group(_) => EventType::GroupChanged,
         Event::Transaction(TxnEvent::TimedOut { .. }) => EventType::TransactionTimedOut,
         Event::Transaction(_) => EventType::TransactionChanged,
-        _ => EventType::ConfigChanged,
+        // Of the remaining events, the page lists only metadata records that change a config.
+        Event::MetadataRecord { .. }
+        | Event::RequestReceived { .. }
+        | Event::ResponseSent { .. }
+        | Event::BecameLeader { .. }
+        | Event::StoppedLeading { .. }
+        | Event::Appended { .. }
+        | Event::HighWatermarkMoved { .. }
+        | Event::TopicCreated { .. }
+        | Event::TopicDeleted { .. } => EventType::ConfigChanged,
     }
 }
 
