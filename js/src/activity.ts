@@ -10,7 +10,7 @@ import type { ServiceProcess } from './service.js';
 /** One start of a consumer, until it crashes. */
 export class Incarnation {
   hasCrashed = false;
-  /** Its handlers that run, or that have left a call behind. Only with `clock: 'auto'`. */
+  /** The handlers that are running or still have a pending call. Only with `clock: 'auto'`. */
   readonly handlers = new Set<Handler>();
 }
 
@@ -120,7 +120,7 @@ export class Activity {
     this.#onChange = onChange;
   }
 
-  /** Whether a call is pending, and every running handler has one. */
+  /** Whether the clock may skip: usually, when a call is pending and every running handler has one. */
   get waitsForCluster(): boolean {
     if (this.#calls.size === 0 || this.#waitsForTransaction()) return false;
     // A handler without a call may wait for a lock whose holder has one. `explore` cannot wait for its faults in real

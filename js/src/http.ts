@@ -40,7 +40,7 @@ export async function listenForHttp(port: number, credentials: Credentials): Pro
   return server;
 }
 
-/** A new connection replaces the oldest one that has shown no credentials, so that strangers cannot block the port. */
+/** At the limit, closes the oldest unauthenticated connection, so that such connections cannot block the port. */
 function limitConnections(server: Server, anonymous: Set<Socket>): void {
   const open = new Set<Socket>();
   const close = (socket: Socket) => {

@@ -15,7 +15,7 @@ export interface ClusterCallbacks {
   /** One of the package's own clients has emitted an event. */
   clientEvent(client: number, event: ClientEvent): void;
   timerExpired(timer: number): void;
-  httpResponse(number: number, status: number, body: string): void;
+  httpResponse(request: number, status: number, body: string): void;
   /** An action of `actAndTrack` is done, or has failed. */
   actionDone(ticket: number, error: string | undefined): void;
   log(line: string): void;
@@ -31,9 +31,9 @@ export interface ClusterCallbacks {
  * The core never calls a method while an earlier promise is pending.
  */
 export interface Files {
-  /** Writes at `position`, which is the file's end. Creates the file at position 0. */
+  /** Writes at `position`, which is the file's end. Creates the file if `position` is 0. */
   append(file: string, position: number, bytes: Uint8Array): void;
-  /** Has no effect if it is absent or not longer than `length`. */
+  /** Has no effect if the file is absent or not longer than `length`. */
   truncate(file: string, length: number): void;
   /** Replaces the contents atomically: after a crash the file has either the old or the new bytes. */
   replace(file: string, bytes: Uint8Array): void;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 
-/// Files that outlive an application. The next one with the same name gets them, except for what a crash has lost.
+/// Files that outlive an application. The next application with its name gets them. A crash loses unsynced changes.
 #[derive(Clone, Debug, Default)]
 pub struct LocalFiles {
     synced: BTreeMap<String, Bytes>,
@@ -26,7 +26,7 @@ impl LocalFiles {
         self.unsynced.insert(name.to_owned(), Some(content));
     }
 
-    /// Removes a file. It returns after a crash, unless [`Self::sync`] comes first.
+    /// Removes a file. The file reappears after a crash, unless [`Self::sync`] comes first.
     pub fn remove(&mut self, name: &str) {
         self.unsynced.insert(name.to_owned(), None);
     }

@@ -40,7 +40,7 @@ fn main() -> ExitCode {
     }
 }
 
-/// Returns whether all runs passed.
+/// Returns whether all runs passed. `hunt` and `hashes` always return true.
 fn run_command(arguments: &[&str]) -> Result<bool, String> {
     let (command, numbers) = arguments.split_first().ok_or(USAGE)?;
     let parse = |text: &&str| text.parse().map_err(|_| format!("\"{text}\" is not a whole number\n{USAGE}"));

@@ -74,7 +74,7 @@ impl Log {
     /// for ever, and a follower would use them again as a leader.
     ///
     /// The log may have lost the epoch of these offsets too. So the batch gets at least `previous_epoch`, the epoch of
-    /// the reader's last batch.
+    /// the fetcher's last batch.
     pub fn empty_batch(&self, offsets: Range<i64>, previous_epoch: i32) -> Bytes {
         let last_offset = offsets.end - 1;
         let last_offset_delta = i32::try_from(last_offset - offsets.start).unwrap_or(i32::MAX);
@@ -113,7 +113,7 @@ impl Log {
         self.damage.gaps.iter().any(|gap| gap.end >= self.durable_end)
     }
 
-    /// Whether a leader epoch that the log does not know may have been that of missing or damaged batches.
+    /// Whether missing or damaged batches may have had a leader epoch that the log does not know.
     pub fn may_lack_epochs(&self) -> bool {
         !self.damage.unknown_epochs.is_empty()
     }

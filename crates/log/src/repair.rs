@@ -3,6 +3,9 @@
 //! A failed call may have executed some of its ops. The appends that are not stored are undone, in memory and in
 //! the files. If any of them is durable, all stay, and their ops are emitted again until they are stored. In both
 //! cases the files are first truncated, starting with the newest, so that they always hold a prefix of the log.
+//!
+//! *Stored* means that the store has confirmed an append. *Durable* means that the append meets the configured
+//! durability, which memory alone may do.
 
 use std::collections::BTreeSet;
 
@@ -113,7 +116,7 @@ impl Log {
             }
             ops.push(op);
         }
-        let stored = self.segments[self.stored_position().0].base_offset;
+        let stored_segment_base = self.segments[self.stored_position().0].base_offset;
         let mut undo = Vec::new();
         let mut seen = BTreeSet::new();
         for op in ops.iter().rev() {
@@ -123,7 +126,7 @@ impl Log {
             }
             match (op, FileKind::parse(file.base_name())) {
                 (_, Some((_, FileKind::Snapshot))) => undo.push(StoreOp::Delete { file: file.clone() }),
-                (StoreOp::Append { .. }, Some((base, _))) if base > stored => {
+                (StoreOp::Append { .. }, Some((base, _))) if base > stored_segment_base => {
                     undo.push(StoreOp::Delete { file: file.clone() });
                 }
                 (StoreOp::Append { position, .. }, _) => {

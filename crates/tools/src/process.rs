@@ -135,7 +135,7 @@ impl Process {
         self.io.clients.wake(now);
     }
 
-    /// Whether the process reads its standard input at all.
+    /// Whether the process reads its standard input, and that input is still open.
     pub fn reads_input(&self) -> bool {
         self.status.is_none() && !self.io.is_stdin_closed && self.job.as_ref().is_some_and(|job| job.reads_input())
     }
@@ -183,7 +183,7 @@ impl Process {
         }
     }
 
-    /// Ends the process without another request.
+    /// Ends the process at once. Its clients send no more requests.
     pub fn kill(&mut self, status: u8) {
         self.status = Some(status);
         self.io.clients.abort_all();
@@ -235,7 +235,7 @@ impl Process {
         self.io.clients.next_output().map(ProcessOutput::Client).or_else(|| self.io.outputs.pop_front())
     }
 
-    /// Returns whether there were any.
+    /// Returns whether the clients had any events.
     fn handle_events(&mut self) -> bool {
         self.io.clients.collect();
         let mut has_events = false;
@@ -329,5 +329,5 @@ impl Io {
     }
 }
 
-/// Starts a job.
+/// The result of starting a job.
 pub(crate) type Started = Result<Box<dyn Job>, Stop>;

@@ -67,13 +67,13 @@ pub struct BarProps {
 #[component]
 pub fn Bar(props: &BarProps) -> Html {
     let current = use_current_route();
-    let has_topics = current.clone().cluster() != current;
+    let is_topics_page = current.clone().cluster() != current;
     let is_learning =
         matches!(current, Route::Learn | Route::Glossary | Route::Review { .. } | Route::Write | Route::Lesson { .. });
     let routes = [
-        (Route::Sandbox, "Sandbox", !is_learning && !has_topics),
+        (Route::Sandbox, "Sandbox", !is_learning && !is_topics_page),
         (Route::Learn, "Learn", is_learning),
-        (current.topics(), "Topics", has_topics),
+        (current.topics(), "Topics", is_topics_page),
     ];
     html! {
         <header class="bar">

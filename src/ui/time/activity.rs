@@ -39,7 +39,7 @@ pub fn ActivityChart(props: &ActivityChartProps) -> Html {
             <svg class="throughput" viewBox={format!("0 0 {} 10", history.throughput.len().max(1))}
                 preserveAspectRatio="none" aria-hidden="true"
                 style={format!("width:{:.2}%", percent(history.end_micros))}>
-                <path d={throughput(&history.throughput)} />
+                <path d={throughput_path(&history.throughput)} />
             </svg>
             if let Some((parent, at_micros)) = history.parent_branch().filter(|_| ui.guide.shows(Control::Time)) {
                 <div class="parent-branch" style={span_style(at_micros, parent.end_micros)}>
@@ -72,12 +72,12 @@ fn mark_button(ui: &Ui, mark: &EventMark, left_percent: f64, label_side: &str, s
 }
 
 /// The SVG path of a step chart of the throughput.
-fn throughput(throughput: &[u32]) -> String {
+fn throughput_path(throughput: &[u32]) -> String {
     let max = throughput.iter().copied().max().unwrap_or(0).max(1);
     let mut path = "M0 10".to_owned();
     for (second, records) in throughput.iter().enumerate() {
-        let height = 10.0 - f64::from(*records) * 10.0 / f64::from(max);
-        path += &format!("V{height:.1}H{}", second + 1);
+        let y = 10.0 - f64::from(*records) * 10.0 / f64::from(max);
+        path += &format!("V{y:.1}H{}", second + 1);
     }
     path + "V10z"
 }

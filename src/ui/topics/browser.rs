@@ -171,7 +171,7 @@ fn empty_text(view: &View, loader: &RecordLoader, len: i64) -> String {
 fn use_scroll_sync(state: BrowserState, scroll: NodeRef, topic: Rc<Topic>, jumps: u32) {
     let ui = use_ui();
     let BrowserState { view, loader, position, first_row, row_height, needs_refocus, .. } = state;
-    let removed = use_mut_ref(|| 0);
+    let last_removed = use_mut_ref(|| 0);
     let rendered_first_row = *first_row;
     use_effect(move || {
         let Some(element) = scroll.cast::<HtmlElement>() else { return };
@@ -181,12 +181,12 @@ fn use_scroll_sync(state: BrowserState, scroll: NodeRef, topic: Rc<Topic>, jumps
         }
         let mut loader = loader.borrow_mut();
         let total_removed = loader.list.removed;
-        let added = removed.replace(total_removed) - total_removed;
+        let added_above = last_removed.replace(total_removed) - total_removed;
         match loader.scroll.take() {
             Some(Scroll::Top) => element.set_scroll_top(0),
             Some(Scroll::Bottom) => element.set_scroll_top(element.scroll_height()),
-            None if added != 0 => {
-                element.set_scroll_top(element.scroll_top() + (added as f64 * *row_height).round() as i32);
+            None if added_above != 0 => {
+                element.set_scroll_top(element.scroll_top() + (added_above as f64 * *row_height).round() as i32);
             }
             None => {}
         }

@@ -2,7 +2,8 @@
 //!
 //! The consumer is *in poll* from the owner's request for records until it receives some. Only during that time does
 //! the consumer take part in rebalances and commit automatically, because asking for more records means that the owner
-//! has processed the previous ones. Heartbeats continue while the owner works.
+//! has processed the previous ones. While the owner works, heartbeats continue only with
+//! [`ConsumerConfig::has_background_heartbeats`].
 //!
 //! - `coordinator`, `group`, `join`, `leave`: membership in the group; `assignor`, `owner_assignor`, `protocol`: how
 //!   its leader assigns partitions
@@ -243,7 +244,8 @@ impl Consumer {
         self.needs_pump = true;
     }
 
-    /// Reads these partitions, without group membership.
+    /// Reads these partitions, without group membership. Discards all positions and pauses, even those of partitions
+    /// that stay assigned.
     pub fn assign(&mut self, now: Instant, partitions: &[TopicPartition]) {
         self.now = now;
         self.topics.clear();
@@ -280,7 +282,8 @@ impl Consumer {
         !self.is_committing_to_join() && self.partitions.values().any(PartitionState::has_records)
     }
 
-    /// Records that are handed out now would need another commit. On a slow network, the member would never join.
+    /// Whether a join waits for a commit. Records that are handed out now would need another commit, so on a slow
+    /// network the member would never join.
     fn is_committing_to_join(&self) -> bool {
         self.commits.in_flight && matches!(self.membership, Membership::Unjoined { .. })
     }
@@ -326,7 +329,7 @@ impl Consumer {
         self.reset(tp);
     }
 
-    /// Seeks to the committed offsets of all partitions.
+    /// Seeks to the committed offsets of all partitions. Without a `group.id`, they have no position until a seek.
     pub fn rewind(&mut self, now: Instant) {
         self.now = now;
         self.needs_pump = true;

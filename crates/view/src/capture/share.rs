@@ -48,7 +48,8 @@ fn topic_actions(topic: &Topic) -> Vec<Action> {
     [create].into_iter().chain(reassignments).map(Action::Admin).collect()
 }
 
-/// The actions that give another cluster the same faults of links, disks and nodes.
+/// The actions that give another cluster the same disk faults, killed nodes, and cut or slow links between nodes.
+/// They omit clock drift, jitter, rules and the links of clients.
 pub fn fault_actions(world: &World) -> Vec<Action> {
     let nodes = world.snapshot().nodes;
     nodes.iter().flat_map(|node| faults(node, &nodes)).collect()

@@ -13,7 +13,7 @@ import type { AdminEvents, KafkaClient } from './events.js';
 
 export interface Admin extends KafkaClient<AdminEvents> {
   listTopics(): Promise<string[]>;
-  /** Returns false if topics exist already. */
+  /** Returns false if any of the topics exists already. */
   createTopics(options: {
     topics: ITopicConfig[];
     validateOnly?: boolean;
@@ -39,8 +39,8 @@ export interface Admin extends KafkaClient<AdminEvents> {
   /** Deletes the records before these offsets. -1 means the high watermark. */
   deleteTopicRecords(options: TopicOffsets): Promise<void>;
   /**
-   * The committed offsets of a group, by default in all topics. `resolveOffsets` replaces those that `resetOffsets` has
-   * set.
+   * The committed offsets of a group, by default in all topics. `resolveOffsets` replaces the sentinels of
+   * `resetOffsets` with real offsets and commits them, so it fails if the group has members.
    */
   fetchOffsets(options: { groupId: string; topics?: string[]; resolveOffsets?: boolean }): Promise<GroupOffsets[]>;
   /** Sets the offsets of a group without members. */
