@@ -247,6 +247,8 @@ test('all clusters of a process share the core of the first call', () => {
     import { readFileSync } from 'node:fs';
     const wasm = () => readFileSync(${JSON.stringify(fileURLToPath(new URL('../dist/kafka-shore.wasm', import.meta.url)))});
     for (let i = 0; i < 2; i++) await (await KafkaShore.create('memory://', { wasm: wasm() })).close();
+    const response = new Response(wasm());
+    for (let i = 0; i < 2; i++) await (await KafkaShore.create('memory://', { wasm: response })).close();
     await (await KafkaShore.create('memory://')).close();
     await KafkaShore.create('memory://', { wasm: wasm().subarray(1) }).catch((error) => console.log(error.code));
   `);

@@ -41,8 +41,8 @@ pub fn ShareDialog(props: &ShareProps) -> Html {
                 } }
                 <h3>{ "A new cluster like this one" }</h3>
                 <p>
-                    { "It has the same topics, clients and faults, but no records, history, broker configs or \
-                       quotas. " }
+                    { "It has the same topics, clients and faults of nodes, but no records, history, broker configs, \
+                       quotas, drifting clocks or faults of clients and requests. " }
                     { "Its replicas may be on other brokers, so a fault can have another effect." }
                 </p>
                 { link("Link to a new cluster", &Route::shared(share.brokers, &share.script)) }

@@ -24,7 +24,8 @@ const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
 /// The actions that give a restarted cluster the same racks, faults and clients.
 pub fn actions(world: &World) -> Vec<Action> {
-    // The page fills all disks while the browser's storage is full. The next visit finds that out by itself.
+    // While the browser's storage is full, the page fills all disks that have no other fault. The next visit finds that
+    // out by itself.
     let may_be_full_store = world.snapshot().nodes.iter().all(|node| node.disk_fault.is_some());
     let mut faults = share::fault_actions(world);
     faults.retain(|action| !(may_be_full_store && matches!(action, Action::Node(_, NodeAction::FillDisk))));
