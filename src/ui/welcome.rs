@@ -1,4 +1,4 @@
-//! The card that offers three ways in on the first visit. It never takes the focus.
+//! The card that offers three starting points on the first visit. It never takes the focus.
 
 use shore_base::NodeId;
 use shore_sim::{Action, NodeAction};

@@ -5,7 +5,8 @@
 //! have been served.
 //!
 //! Requests to the controller survive a broken connection: they are sent again until their deadline, like those of
-//! Apache Kafka's brokers. Other requests are lost with their connection.
+//! Apache Kafka's brokers. Any other request is lost if the connection breaks while the request is in flight, or if the
+//! connection cannot be opened.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -299,6 +300,7 @@ impl<T> Channels<T> {
             self.completions.extend(expired.into_iter().map(Completion::lost));
             if is_stuck {
                 let State::Busy { conn, .. } = channel.state else { continue };
+                // The expired request is already removed. In `Busy`, `closed` would fail the next one too.
                 channel.state = State::Idle { conn };
                 self.disconnect(now, key);
             }

@@ -36,11 +36,14 @@ export interface ExploreOptions extends Pick<CreateOptions, 'config' | 'wasm'> {
   /** The seed of the first run, by default 1. The next runs have the next seeds. */
   readonly seed?: number;
   /**
-   * Runs only this run, with the logs of the clients. The error of a failed search has the text.
+   * Runs only this run, with the logs of the clients. Take the value from `ExploreError.replay`.
    * Each of its faults must fire.
    */
   readonly replay?: string;
-  /** A run fails after this many real milliseconds, by default 10000. The simulator's own work counts a tenth. */
+  /**
+   * A run fails after this many real milliseconds, by default 10000. Only a tenth of the time spent in the simulator
+   * counts.
+   */
   readonly timeout?: number;
   /** Where the file of a failed run is written. By default in the directory for temporary files. */
   readonly directory?: string;
@@ -50,7 +53,7 @@ export interface ExploreResult {
   readonly runs: number;
   /** The number of faults that have fired in all runs. */
   readonly faults: number;
-  /** The faults that the test has given no chance, each with the reason. A warning has them too. */
+  /** The faults that this test cannot trigger, each with the reason. They are also logged as a warning. */
   readonly skipped: readonly string[];
 }
 
@@ -104,14 +107,14 @@ const CLUSTER_CONFIG = {
 const REPETITIONS = 10;
 /** After this time no further repetition begins, so that the report comes before a test runner gives up. */
 const REPETITION_MILLIS = 3_000;
-/** If a report takes longer than this, a warning has the failed run. */
+/** If a report takes longer than this, a warning prints the `replay` value of the failed run. */
 const SLOW_REPORT_MILLIS = 10_000;
 
 /** Searches run one at a time, because `new Kafka` uses the newest cluster of the process. */
 let queue: Promise<unknown> = Promise.resolve();
 
 /**
- * Runs a test on many new clusters, each with other faults. If a run fails, removes faults until the failure
+ * Runs a test on many new clusters, each with different faults. If a run fails, removes faults until the failure
  * needs each of the rest, and throws an `ExploreError` that describes them. It also tries each fault alone.
  */
 export function explore(test: Test): Promise<ExploreResult>;

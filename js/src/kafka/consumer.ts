@@ -42,7 +42,7 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
   #started: Promise<void> | undefined;
   /** The settings of the last `run`, until `stop`. A consumer restarts only if they are still the same. */
   #runConfig: ConsumerRunConfig | undefined;
-  #restart: Timer | undefined;
+  #restartTimer: Timer | undefined;
 
   constructor(context: Context, config: ConsumerConfig) {
     super(context, CONSUMER_EVENTS);
@@ -169,7 +169,7 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
 
   #endRun(): void {
     this.#runConfig = undefined;
-    this.#restart?.finish();
+    this.#restartTimer?.finish();
     this.#host?.consumers.delete(this.#control);
   }
 
@@ -234,8 +234,8 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
     const host = await this.session.host().catch(() => undefined);
     if (!host || this.#runConfig !== config) return;
     this.logger().error(`Restarting the consumer in ${retryTime}ms`, { groupId: this.#groupId, retryTime });
-    this.#restart = host.startTimer(retryTime);
-    await this.#restart.done;
+    this.#restartTimer = host.startTimer(retryTime);
+    await this.#restartTimer.done;
     if (this.#runConfig === config) await this.#start(config);
   }
 }

@@ -23,34 +23,34 @@ import type { Producer, ProducerConfig } from './types/producer.js';
 let processClusters: ClusterSource;
 
 /** This is not a private field, because that would make the type of `Kafka` incompatible with kafkajs's. */
-const contexts = new WeakMap<Kafka, ContextFactory>();
+const factories = new WeakMap<Kafka, ContextFactory>();
 
 /** Clients of a cluster in this process, with the API of kafkajs. */
 export class Kafka {
   /** Uses the newest cluster of this process, or starts one in memory. `shore.kafka()` uses a specific cluster. */
   constructor(config: Partial<KafkaConfig> = {}) {
-    contexts.set(this, new ContextFactory(config));
+    factories.set(this, new ContextFactory(config));
   }
 
   producer(config: ProducerConfig = {}): Producer {
-    const context = contexts.get(this)!.create('Producer', config);
+    const context = factories.get(this)!.create('Producer', config);
     return Client.toPlainObject(new ProducerClient(context, config));
   }
 
   consumer(config: ConsumerConfig): Consumer {
-    const factory = contexts.get(this)!;
+    const factory = factories.get(this)!;
     const context = factory.create('Consumer', { ...config });
     const retry = { ...factory.config.retry, ...config?.retry };
     return Client.toPlainObject(new ConsumerClient(context, { ...config, retry }));
   }
 
   admin(config: AdminConfig = {}): Admin {
-    const context = contexts.get(this)!.create('Admin', config);
+    const context = factories.get(this)!.create('Admin', config);
     return Client.toPlainObject(new AdminClient(context, ADMIN_EVENTS));
   }
 
   logger(): Logger {
-    return contexts.get(this)!.logger;
+    return factories.get(this)!.logger;
   }
 }
 
@@ -61,7 +61,7 @@ export class Kafka {
  */
 export function kafkaOf(config: Partial<KafkaConfig>, host: ClusterHost): Kafka {
   const kafka = new Kafka(config);
-  contexts.get(kafka)!.clusters = onlyCluster(host);
+  factories.get(kafka)!.clusters = onlyCluster(host);
   return kafka;
 }
 
@@ -72,7 +72,7 @@ export function kafkaOf(config: Partial<KafkaConfig>, host: ClusterHost): Kafka 
  */
 export function sessionOf(host: ClusterHost, clientId = 'kafka-shore'): Session {
   const kafka = kafkaOf({ clientId }, host);
-  const context = contexts.get(kafka)!.create('Admin', {});
+  const context = factories.get(kafka)!.create('Admin', {});
   return new Session(context, ADMIN_EVENTS);
 }
 

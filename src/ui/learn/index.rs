@@ -15,8 +15,8 @@ use crate::ui::browser;
 use crate::ui::icons::{self, icon};
 use crate::ui::site::Route;
 
-/// The finished lessons, one per line.
-const FILE: &str = "kafka-shore-lessons.txt";
+/// The file lists the finished lessons and reviews, one per line.
+const PROGRESS_FILE_NAME: &str = "kafka-shore-lessons.txt";
 
 #[derive(PartialEq, Properties)]
 pub struct IndexProps {
@@ -29,7 +29,8 @@ pub fn Index(props: &IndexProps) -> Html {
     let search = use_state(String::new);
     let import_status = use_state(String::new);
     let finished = saved::finished();
-    let save = Callback::from(|_: MouseEvent| browser::download(FILE, saved::finished().join("\n").as_bytes()));
+    let save =
+        Callback::from(|_: MouseEvent| browser::download(PROGRESS_FILE_NAME, saved::finished().join("\n").as_bytes()));
     let load = browser::on_file_chosen({
         let course = course.clone();
         let import_status = import_status.setter();

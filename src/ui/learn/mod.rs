@@ -40,7 +40,7 @@ pub struct LearnProps {
     pub view: LearnView,
 }
 
-/// The name of a lesson begins with this if the rest of it is the lesson's file, in base64.
+/// The name of a lesson begins with this if the rest of it is the lesson's text, in base64.
 const OWN_LESSON: char = '~';
 
 #[component]

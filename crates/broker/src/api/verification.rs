@@ -61,7 +61,7 @@ impl Verifier {
             return finish_verification(env, &verification, verification.fail_all(ErrorCode::CoordinatorNotAvailable));
         };
         let waiting = self.verifications.waiting_for(coordinator);
-        // There is one verification per transaction. A newer producer epoch or a retry replaces the earlier one.
+        // At most one verification per transaction is queued. A newer producer epoch or a retry replaces it.
         if let Some(index) = waiting.iter().position(|other| other.transactional_id == verification.transactional_id) {
             let queued_epoch = waiting[index].producer_epoch;
             if verification.producer_epoch < queued_epoch {

@@ -29,7 +29,7 @@ impl Controller {
         }
         let outcome: Result<Vec<Option<MetadataRecord>>, String> = updates
             .iter()
-            .map(|(&name, &(level, upgrade_type))| self.updated_feature(name, level, upgrade_type, &updates))
+            .map(|(&name, &(level, upgrade_type))| self.plan_feature_update(name, level, upgrade_type, &updates))
             .collect();
         let mut response = UpdateFeaturesResponse::default();
         match outcome {
@@ -67,7 +67,7 @@ impl Controller {
     }
 
     /// Returns the record that changes a feature, if one is needed. Error messages match Kafka's.
-    fn updated_feature(
+    fn plan_feature_update(
         &self,
         name: &str,
         level: i16,
@@ -141,6 +141,7 @@ impl Controller {
             self.image.configs(BROKER, broker).is_some_and(|configs: &ConfigMap| configs.contains_key(NAME))
         };
         let mut records = Vec::new();
+        // The empty resource name stands for the cluster-wide default.
         if !is_set("") {
             records.push(set("", self.settings.string(NAME)));
         }

@@ -79,7 +79,7 @@ impl Fixture {
         self.producer.send(self.now, "t", record).expect("the record is accepted");
     }
 
-    /// Runs until nothing is due within the next minute.
+    /// Runs everything that is due within one minute of the call. Later timers stay pending.
     fn settle(&mut self) {
         let end = self.now + Duration::from_secs(60);
         loop {
@@ -111,8 +111,8 @@ impl Fixture {
         let (head, body) = decode_request_head(&frame.body()).expect("our own frame");
         let api = ApiKey::from_key(head.api_key).expect("a known api");
         let version = head.api_version;
-        let is_common = matches!(api, ApiKey::ApiVersions | ApiKey::Metadata);
-        if !is_common {
+        let is_discovery = matches!(api, ApiKey::ApiVersions | ApiKey::Metadata);
+        if !is_discovery {
             self.requests.push(format!("{} {version}", api.name()));
             if self.is_silent {
                 return;
@@ -412,8 +412,8 @@ fn errors_are_retried_abortable_or_fatal_as_in_java() {
 }
 
 #[test]
-fn before_version_2_only_a_failure_bumps_the_epoch() {
-    for (version, bumps) in [(1, true), (2, false)] {
+fn an_abort_after_a_failure_sends_init_producer_id_only_before_version_2() {
+    for (version, expects_init) in [(1, true), (2, false)] {
         let mut fixture = Fixture::transactional(version);
         fixture.fail_next(ApiKey::Produce, ErrorCode::InvalidRecord);
         fixture.producer.begin_transaction(fixture.now).expect("the producer is ready");
@@ -422,8 +422,8 @@ fn before_version_2_only_a_failure_bumps_the_epoch() {
         fixture.producer.abort_transaction(fixture.now).expect("the transaction can be aborted");
         fixture.settle();
         fixture.expect_result(ABORT, Ok(()));
-        let requests_id = fixture.requests.iter().any(|request| request.starts_with("InitProducerId"));
-        assert_eq!(requests_id, bumps, "{:?}", fixture.requests);
+        let has_sent_init = fixture.requests.iter().any(|request| request.starts_with("InitProducerId"));
+        assert_eq!(has_sent_init, expects_init, "{:?}", fixture.requests);
         transaction(&mut fixture);
         assert_eq!(fixture.sequences.last(), Some(&(0, 1, 0)), "sequence numbers restart with the next transaction");
     }

@@ -139,8 +139,8 @@ impl Recovery {
             // The next header shows whether the length and the offsets of this one are right.
             let left_in_file = self.log_len(index).saturating_sub(position);
             let needed = left_in_file.min((size + BATCH_HEADER) as u64);
-            let is_file_complete = bytes.len() as u64 == len && size as u64 <= left_in_file;
-            if is_file_complete && (rest.len() as u64) < needed {
+            let is_batch_in_file = bytes.len() as u64 == len && size as u64 <= left_in_file;
+            if is_batch_in_file && (rest.len() as u64) < needed {
                 self.report.scanned_bytes += bytes.len() as u64 - (end - position);
                 self.stage = Stage::Scan { segment: index, position, len: left_in_file.min(needed.max(SCAN_BYTES)) };
                 return;
@@ -202,8 +202,8 @@ impl Recovery {
     /// for any other batch. The offset is wrong if the batch would fit exactly between its neighbours at another one.
     fn add_misnumbered_batch(&mut self, index: usize, batch: &[u8], after: &[u8]) -> bool {
         let offset = self.log.segments[index].end_offset;
-        let is_first = self.is_at_index_entry(index);
-        let Some(header) = header_of(batch).filter(|header| header.base_offset != offset && !is_first) else {
+        let is_scan_start = self.is_at_index_entry(index);
+        let Some(header) = header_of(batch).filter(|header| header.base_offset != offset && !is_scan_start) else {
             return false;
         };
         let end = offset.saturating_add(header.last_offset - header.base_offset + 1);
@@ -231,7 +231,7 @@ impl Recovery {
         let is_confirmed = self.is_at_index_entry(index) || is_continued_by(batch, after);
         let header = header_of(batch).filter(|header| header.base_offset > end_offset);
         let Some(header) = header.filter(|_| !is_confirmed) else { return false };
-        // A wrong offset would hide all batches behind the damaged header.
+        // A wrong offset would hide all batches after the damaged header.
         if !self.is_after_damaged_batch && after.len() >= BATCH_HEADER && header_of(after).is_none() {
             return true;
         }

@@ -40,7 +40,7 @@ impl Frame {
         Self { parts }
     }
 
-    /// Adds the length prefix to an encoded message.
+    /// Adds the length prefix to an encoded message, which must include its header.
     pub fn from_body(body: Bytes) -> Self {
         Self { parts: vec![Bytes::copy_from_slice(&(body.len() as i32).to_be_bytes()), body] }
     }
@@ -72,7 +72,7 @@ impl Frame {
         whole.freeze()
     }
 
-    /// The frame as one slice without its length prefix.
+    /// The header and the message body as one slice, without the length prefix. Copies a frame of several parts.
     pub fn body(&self) -> Bytes {
         self.clone().into_bytes().slice(LENGTH_PREFIX..)
     }

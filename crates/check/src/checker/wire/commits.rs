@@ -123,7 +123,7 @@ impl WireChecker {
         response: &OffsetFetchResponse,
     ) -> Vec<BrokenInvariant> {
         let mut found = Vec::new();
-        // Since version 8 the response is grouped by group.
+        // Since version 8 the response has one entry per group.
         for group in response.groups.iter().filter(|group| group.error_code == 0) {
             for topic in &group.topics {
                 let name = self.topic_name(topic.name.as_str(), topic.topic_id.to_bytes());

@@ -1,4 +1,4 @@
-//! Two producers, and a group of three consumers that one of them leaves.
+//! Two producers, and a group of three consumers. One consumer stops or crashes.
 
 use shore_sim::Action;
 
