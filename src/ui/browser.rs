@@ -61,7 +61,9 @@ pub fn download(name: &str, bytes: &[u8]) {
 
 /// Copies a string to the clipboard. Returns `false` if clipboard access was denied.
 pub async fn copy_to_clipboard(text: &str) -> bool {
-    JsFuture::from(window().navigator().clipboard().write_text(text)).await.is_ok()
+    let clipboard = window().navigator().clipboard();
+    // Only localhost and HTTPS pages have a clipboard.
+    !clipboard.is_undefined() && JsFuture::from(clipboard.write_text(text)).await.is_ok()
 }
 
 /// The bytes that this site uses, its quota, and whether the browser keeps the data when disk space is low.

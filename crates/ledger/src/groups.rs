@@ -7,7 +7,7 @@ use std::rc::Rc;
 use shore_base::{Duration, Instant};
 use shore_sim::snapshot::ActorState;
 
-use crate::{Ledger, OffsetSet, PartitionName, RecordEvent};
+use crate::{Ledger, OffsetSet, PartitionName, RateOwner, RecordEvent};
 use shore_sim::ActorId;
 use shore_sim::ClientSpec;
 use shore_sim::World;
@@ -171,8 +171,8 @@ impl Ledger {
                 );
             });
         }
-        self.add_recent_batch(now, consumer, count);
-        self.add_recent_batch(now, group_name, count);
+        self.add_recent_batch(now, RateOwner::Client(consumer), count);
+        self.add_recent_batch(now, RateOwner::Group(group_name), count);
     }
 
     /// A consumer that crashes has not handled the records that it was still working on.

@@ -64,9 +64,9 @@ pub struct Ledger {
     /// The newest losses, oldest first.
     losses: VecDeque<Loss>,
     /// When each node last went down.
-    downtimes: BTreeMap<NodeId, Instant>,
+    last_down_at: BTreeMap<NodeId, Instant>,
     /// The batches that each client or group has finished within the [`RATE_WINDOW`].
-    recent: BTreeMap<Rc<str>, VecDeque<RecentBatches>>,
+    recent: BTreeMap<RateOwner, VecDeque<RecentBatches>>,
     metrics: Metrics,
 }
 
@@ -86,6 +86,13 @@ struct Client {
 /// Rates are averages over this sliding window.
 pub const RATE_WINDOW: Duration = Duration::from_secs(10);
 const RATE_RESOLUTION: Duration = Duration::from_millis(100);
+
+/// A client and a group can have the same name.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum RateOwner {
+    Client(Rc<str>),
+    Group(Rc<str>),
+}
 
 #[derive(Clone, Copy)]
 struct RecentBatches {
@@ -173,24 +180,36 @@ impl Ledger {
         self.keys.has_hues(topic)
     }
 
-    /// The records per second that a producer has delivered, or that a consumer or a group has handled.
+    /// The records per second that a producer has delivered, or that a consumer has handled.
     pub fn rate(&self, name: &str, now: Instant) -> f64 {
-        self.recent_totals(name, now).1 as f64 / RATE_WINDOW.as_secs_f64()
+        self.rate_of(&RateOwner::Client(name.into()), now)
+    }
+
+    /// The records per second that a group has handled. `None` if it has never handled one.
+    pub fn group_rate(&self, group: &str, now: Instant) -> Option<f64> {
+        let owner = RateOwner::Group(group.into());
+        self.recent.contains_key(&owner).then(|| self.rate_of(&owner, now))
+    }
+
+    fn rate_of(&self, owner: &RateOwner, now: Instant) -> f64 {
+        let (_, records) = self.recent_totals(owner, now);
+        records as f64 / RATE_WINDOW.as_secs_f64()
     }
 
     /// A producer's average number of records per batch, within the [`RATE_WINDOW`].
     pub fn records_per_batch(&self, name: &str, now: Instant) -> f64 {
-        let (batches, records) = self.recent_totals(name, now);
+        let (batches, records) = self.recent_totals(&RateOwner::Client(name.into()), now);
         records as f64 / batches.max(1) as f64
     }
 
-    fn recent_totals(&self, name: &str, now: Instant) -> (u64, u64) {
-        let recent = self.recent.get(name).into_iter().flatten().filter(|recent| recent.at + RATE_WINDOW > now);
+    /// The numbers of batches and of records.
+    fn recent_totals(&self, owner: &RateOwner, now: Instant) -> (u64, u64) {
+        let recent = self.recent.get(owner).into_iter().flatten().filter(|recent| recent.at + RATE_WINDOW > now);
         recent.fold((0, 0), |(batches, records), recent| (batches + recent.batches, records + recent.records))
     }
 
-    fn add_recent_batch(&mut self, now: Instant, name: Rc<str>, records: usize) {
-        let recent = self.recent.entry(name).or_default();
+    fn add_recent_batch(&mut self, now: Instant, owner: RateOwner, records: usize) {
+        let recent = self.recent.entry(owner).or_default();
         while recent.pop_front_if(|oldest| oldest.at + RATE_WINDOW < now).is_some() {}
         if recent.back().is_none_or(|last| last.at + RATE_RESOLUTION <= now) {
             recent.push_back(RecentBatches { at: now, batches: 0, records: 0 });
@@ -216,7 +235,7 @@ impl Ledger {
             EventKind::Dropped { conn } => self.break_connection(now, *conn, true),
             EventKind::Closed { conn, .. } => self.break_connection(now, *conn, false),
             EventKind::NodeKilled { node, .. } | EventKind::NodeStopped { node } => {
-                self.downtimes.insert(*node, now);
+                self.last_down_at.insert(*node, now);
             }
             EventKind::StoreDone { node, error: Some(_), .. } => self.record_failed_write(world, now, *node),
             EventKind::Node { node, event } => self.record_node_event(world, now, *node, event),

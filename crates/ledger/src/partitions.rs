@@ -157,7 +157,7 @@ impl Ledger {
         Rc::make_mut(&mut partition.orphans).extend(&missing);
         self.forget_handled(name, from..i64::MAX);
         for (offset, append) in missing {
-            let down_at = self.downtimes.get(&append.broker).copied();
+            let down_at = self.last_down_at.get(&append.broker).copied();
             self.update_and_track_loss(now, append.record, |entry| {
                 entry.remove_copy();
                 if let Some(at) = down_at.filter(|at| *at >= entry.sent_at) {

@@ -17,7 +17,7 @@ use shore_wire::messages::{ProduceRequest, ProduceResponse};
 
 use crate::records::SendResult;
 use crate::shared_map::SharedMap;
-use crate::{Details, Ledger, PartitionName, Preview, RecordEvent, RecordId};
+use crate::{Details, Ledger, PartitionName, Preview, RateOwner, RecordEvent, RecordId};
 use shore_sim::ActorId;
 use shore_sim::{SendFailure, World};
 
@@ -243,7 +243,7 @@ impl Ledger {
             });
         }
         if let Some(client) = self.clients.get(&actor) {
-            self.add_recent_batch(now, client.name.clone(), numbers.len());
+            self.add_recent_batch(now, RateOwner::Client(client.name.clone()), numbers.len());
         }
     }
 

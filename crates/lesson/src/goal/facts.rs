@@ -201,7 +201,11 @@ pub const FACTS: &[Fact] = &[
         argument: Argument::Client,
         options: &[],
         doc: "`rate(c)` or `rate(g)`: records that a producer has stored or a group has handled per second, in the last 10 s",
-        evaluate: |cluster, query| Value::Number(cluster.ledger.rate(&query.argument, cluster.world.now()).round()),
+        evaluate: |cluster, query| {
+            let now = cluster.world.now();
+            let of_group = cluster.ledger.group_rate(&query.argument, now);
+            Value::Number(of_group.unwrap_or_else(|| cluster.ledger.rate(&query.argument, now)).round())
+        },
     },
     Fact {
         name: "batch",

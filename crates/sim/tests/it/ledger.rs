@@ -7,7 +7,7 @@ use shore_base::NodeId;
 use shore_broker::{CONTROLLERS, Durability};
 use shore_ledger::Preview;
 use shore_ledger::WithLedger;
-use shore_sim::testing::cluster_config;
+use shore_sim::testing::{cluster_config, node_config};
 use shore_sim::{Disk, DiskModel, World};
 
 /// A failed write can leave its records in the files, although the leader has given their offsets to other records.
@@ -46,4 +46,22 @@ fn the_ledger_knows_the_records_that_a_failed_write_and_a_crash_have_left() {
         let counts = ledger.records().counts(|_| true);
         assert_eq!((counts.in_log, log.end_offset()), (160, 160), "seed {seed}");
     }
+}
+
+#[test]
+fn a_consumer_with_the_name_of_its_group_counts_once() {
+    let mut world = World::new(1);
+    world.keep_ledger();
+    world.boot(node_config(1, Durability::Written), Disk::Model(DiskModel::default()));
+    for action in [
+        "create-topic name=t partitions=1 replication=1",
+        "add-producer name=shop topic=t rate=5",
+        "add-consumer name=billing group=billing topics=t",
+    ] {
+        world.act(action.parse().unwrap()).unwrap();
+        world.advance(world.now() + Duration::from_secs(15));
+    }
+    let ledger = world.ledger().unwrap();
+    assert_eq!(ledger.rate("billing", world.now()).round(), 5.0);
+    assert_eq!(ledger.group_rate("billing", world.now()).map(f64::round), Some(5.0));
 }
