@@ -54,7 +54,7 @@ function context(): AsyncContext<Caller> {
 
 let synchronousCaller: Caller | undefined;
 
-/** For browsers. It is enough for services, because their clients remember to which process they belong. */
+/** The fallback for browsers loses the caller at an `await`. Services still work: their clients know their process. */
 const untilFirstAwait: AsyncContext<Caller> = {
   getStore: () => synchronousCaller,
   run(caller, run) {

@@ -96,7 +96,7 @@ let configNames: string[] | undefined;
 /** A Kafka cluster in this process. */
 export class KafkaShore implements AsyncDisposable {
   /** A method for each action of docs/actions.md. It resolves when the action is done. */
-  readonly actions: Actions = actionMethods((action) => this.#openHost().track(() => this.#host.actAndWait(action)));
+  readonly actions: Actions = actionMethods((action) => this.#hostOrThrow().track(() => this.#host.actAndWait(action)));
   #clusterId: string;
   readonly #platform: Platform;
   readonly #host: ClusterHost;
@@ -147,7 +147,7 @@ export class KafkaShore implements AsyncDisposable {
   }
 
   /**
-   * Starts a cluster for one run of `explore`.
+   * Starts a *sealed* cluster for one run of `explore`: it has modelled disks, and records its run.
    *
    * @internal
    */
@@ -236,7 +236,7 @@ export class KafkaShore implements AsyncDisposable {
   async service<T>(name: string, start: (context: ServiceContext) => T | Promise<T>): Promise<Service<T>> {
     check('the name of a service', name, NAME);
     check('the start of a service', start, FUNCTION);
-    if (this.#openHost().services.has(name)) {
+    if (this.#hostOrThrow().services.has(name)) {
       throw new InvalidOptionError(`there is a service '${name}' already; give each instance a name of its own`);
     }
     return new Supervisor(this.#host, name, start).run();
@@ -272,7 +272,7 @@ export class KafkaShore implements AsyncDisposable {
 
   client(clientId: string): ClientControl {
     check('a client id', clientId, NAME);
-    return { crash: () => this.#openHost().crashClients(clientId) };
+    return { crash: () => this.#hostOrThrow().crashClients(clientId) };
   }
 
   /** Responds to requests with an error. With `applied`, the broker executes them nevertheless. */
@@ -302,7 +302,7 @@ export class KafkaShore implements AsyncDisposable {
 
   /** Begins an action, such as `cut-link from=1 to=2`. Throws if the action is invalid or not applicable. */
   act(action: string): void {
-    this.#openHost().act(check('an action', action, TEXT));
+    this.#hostOrThrow().act(check('an action', action, TEXT));
   }
 
   /** For kafkajs: `new Kafka({ brokers: shore.brokers, socketFactory: shore.socketFactory() })`. */
@@ -386,7 +386,7 @@ export class KafkaShore implements AsyncDisposable {
 
   /** Waits until a group has committed all records of its topics, and its handlers have returned. */
   async waitUntilConsumed(groupId: string, options: WaitOptions = {}): Promise<void> {
-    const host = this.#openHost();
+    const host = this.#hostOrThrow();
     check('a group id', groupId, NAME);
     checkOptions(options, { timeout: MILLIS });
     await this.#wait(groupHasConsumed(host, groupId), options);
@@ -409,7 +409,7 @@ export class KafkaShore implements AsyncDisposable {
   /** Waits on the cluster's clock. In a handler it stands for work that takes time, and `clock: 'auto'` skips it. */
   async sleep(millis: number): Promise<void> {
     check('the time', millis, MILLIS);
-    await this.#openHost().sleep(millis, 'sleep');
+    await this.#hostOrThrow().sleep(millis, 'sleep');
   }
 
   /** The producers that have written to a partition, and where their open transactions start. */
@@ -446,11 +446,11 @@ export class KafkaShore implements AsyncDisposable {
   /** Stops the clock, and all messages between the nodes and the clients of `kafka()`. */
   pause(): void {
     this.#refuseIfSealed('pause');
-    this.#openHost().pause(true);
+    this.#hostOrThrow().pause(true);
   }
 
   resume(): void {
-    this.#openHost().pause(false);
+    this.#hostOrThrow().pause(false);
   }
 
   /** Runs the next event of a paused cluster, and returns its description, such as "a request arrives". */
@@ -538,7 +538,7 @@ export class KafkaShore implements AsyncDisposable {
     return this;
   }
 
-  #openHost(): ClusterHost {
+  #hostOrThrow(): ClusterHost {
     if (this.#closed) throw new ClosedError();
     return this.#host;
   }
@@ -564,7 +564,7 @@ export class KafkaShore implements AsyncDisposable {
   }
 
   #addRule(method: keyof Actions, options: RuleOptions): Fault {
-    const { rules } = this.#openHost();
+    const { rules } = this.#hostOrThrow();
     this.#ruleCount += 1;
     const name = `fault-${this.#ruleCount}`;
     const action = ruleText(method, options, name);
@@ -585,7 +585,7 @@ export class KafkaShore implements AsyncDisposable {
     for (const service of [...this.#host.services.values()]) service.end();
   }
 
-  /** They would restart, and read the records of the next test. */
+  /** Consumers that a test has left running would restart, and read the records of the next test. */
   #stopForgottenConsumers(method: string): void {
     const consumers = [...this.#host.consumers];
     if (consumers.length === 0) return;
@@ -598,7 +598,7 @@ export class KafkaShore implements AsyncDisposable {
   #wait<T>(condition: Condition<T>, { timeout }: WaitOptions = {}): Promise<T> {
     const givesUpEarly = this.#options.isSealed && timeout === undefined;
     const timeoutAfterSkipping = givesUpEarly ? SEALED_WAIT_MILLIS : undefined;
-    return waitFor(this.#openHost(), condition, { timeout, timeoutAfterSkipping });
+    return waitFor(this.#hostOrThrow(), condition, { timeout, timeoutAfterSkipping });
   }
 
   #storeInMemory(): Store {
@@ -613,9 +613,9 @@ export class KafkaShore implements AsyncDisposable {
   async #inspect<T>(use: (inspector: Inspector) => Promise<T>): Promise<T> {
     await this.#work.catch(() => undefined);
     if (this.#crash) throw this.#crash;
-    // Waiting for the end of a failover costs no time with this clock.
+    // Waiting for the end of a failover costs no time with `clock: 'auto'`.
     if (this.#host.activity && !this.#host.isPaused) return this.#wait(querySucceeds('a broker', use));
-    const inspector = new Inspector(this.#openHost());
+    const inspector = new Inspector(this.#hostOrThrow());
     try {
       return await use(inspector);
     } finally {

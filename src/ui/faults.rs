@@ -21,7 +21,7 @@ pub struct FaultProps {
     pub faults: Faults,
     /// The other nodes, and their names.
     pub others: Vec<(i32, AttrValue)>,
-    /// Shows buttons that open the menus.
+    /// Whether each menu is a popover behind a button, instead of always visible.
     #[prop_or_default]
     pub is_collapsed: bool,
 }
@@ -49,7 +49,7 @@ pub fn FaultMenus(props: &FaultProps) -> Html {
         title: format!("Disk of {name}"),
         state: faults.disk.text(),
         has_fault: faults.disk != DiskState::Normal,
-        choices: disk(&ui, props),
+        choices: disk_choices(&ui, props),
     };
     let link_faults = faults.links_text();
     let links_menu = Menu {
@@ -58,12 +58,12 @@ pub fn FaultMenus(props: &FaultProps) -> Html {
         title: format!("Links of {name}"),
         state: if link_faults.is_empty() { "all up" } else { &link_faults },
         has_fault: !link_faults.is_empty(),
-        choices: links(&ui, props),
+        choices: link_choices(&ui, props),
     };
     html! {
         <>
             if !props.others.is_empty() {
-                { isolation(&ui, props) }
+                { isolation_button(&ui, props) }
             }
             { menu(props, disk_menu) }
             { menu(props, links_menu) }
@@ -116,7 +116,7 @@ pub fn power_action(node: &Node) -> (&'static str, Action) {
 }
 
 /// Cuts or heals the links to all other nodes.
-fn isolation(ui: &Ui, props: &FaultProps) -> Html {
+fn isolation_button(ui: &Ui, props: &FaultProps) -> Html {
     let of = LinkEnd::Node(NodeId(props.id));
     let is_isolated = props.faults.is_isolated;
     let (verb, action) =
@@ -135,7 +135,7 @@ fn isolation(ui: &Ui, props: &FaultProps) -> Html {
     }
 }
 
-fn disk(ui: &Ui, props: &FaultProps) -> Html {
+fn disk_choices(ui: &Ui, props: &FaultProps) -> Html {
     let choices = [
         (DiskState::Normal, "Normal", NodeAction::HealDisk),
         (DiskState::Slow, "Slow: each read and write takes time", NodeAction::SlowDisk { latency: SLOW_DISK }),
@@ -154,7 +154,7 @@ fn disk(ui: &Ui, props: &FaultProps) -> Html {
     html! { { for choices.into_iter().map(choice) } }
 }
 
-fn links(ui: &Ui, props: &FaultProps) -> Html {
+fn link_choices(ui: &Ui, props: &FaultProps) -> Html {
     let this_node = LinkEnd::Node(NodeId(props.id));
     let checkbox = |label: String, is_on: bool, action: LinkAction| {
         let ui = ui.clone();

@@ -2,7 +2,7 @@
 
 use shore_client::{Consumer, TopicPartition, TransactionState};
 
-/// The state of an actor, by its kind. Counters begin at the start of the actor.
+/// The state of an actor, by its kind. Counters are zero when the actor starts.
 #[derive(Clone, Debug)]
 #[expect(missing_docs, reason = "the names say it all")]
 pub enum ActorState {

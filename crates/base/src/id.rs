@@ -22,8 +22,8 @@ impl Uuid {
     /// Stands for "no id" in the protocol.
     pub const ZERO: Self = Self([0; 16]);
 
-    /// Draws a random (version 4) id. Like Kafka, it skips ids whose text starts with a dash, because a shell would
-    /// read them as options.
+    /// Draws a random (version 4) id. Like Kafka, it skips ids whose text starts with a dash, because command-line
+    /// tools would read them as options.
     pub fn random(random: &mut crate::Random) -> Self {
         loop {
             let mut bytes = [0; 16];

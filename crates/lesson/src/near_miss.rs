@@ -1,4 +1,4 @@
-//! Feedback for a typing error, such as `Tea` for `tea`. Without it, a task would stay open without a reason.
+//! Feedback for a typing error, such as `Tea` for `tea`. Without it, a task would stay open with no explanation.
 
 use shore_sim::{Action, AdminAction, ClientSpec};
 

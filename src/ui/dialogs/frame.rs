@@ -12,8 +12,8 @@ use crate::ui::browser;
 use crate::ui::context::use_ui;
 use crate::ui::drawer::terminal::CommandButton;
 
-/// Turns the filled-in form into a command. Without a command the dialog stays open. It is also called while the
-/// visitor edits the form, for the equivalent command line.
+/// Turns the filled-in form into a command. Without a command the dialog stays open, or opens `next`. The callback
+/// must have no side effects: it also runs after each edit and render, to show the equivalent command line.
 pub type OnSubmit = Callback<Form, Option<Command>>;
 
 #[derive(PartialEq, Properties)]

@@ -17,7 +17,7 @@ use super::browser;
 use super::context::{Ui, use_ui};
 use super::icons::{self, icon};
 
-/// Speeds in percent of real time. The fastest are upper limits.
+/// Speeds in percent of real time. A device may not reach the highest ones.
 const SPEEDS: [(u32, &str); 11] = [
     (5, "0.05×"),
     (10, "0.1×"),
@@ -145,7 +145,7 @@ fn clock_buttons(ui: &Ui, paused: bool, is_basic: bool) -> Html {
 /// The speed as a multiple of real time, if the cluster is clearly slower than the visitor has chosen.
 #[hook]
 fn use_actual_speed(clock: Clock) -> Option<f64> {
-    const MEASURED_MILLIS: f64 = 1_500.0;
+    const MEASUREMENT_MILLIS: f64 = 1_500.0;
     let now = browser::now_millis();
     // The real time and the clock at the start of the measurement.
     let start = use_mut_ref(|| (now, clock));
@@ -156,7 +156,7 @@ fn use_actual_speed(clock: Clock) -> Option<f64> {
     if was_interrupted {
         start.replace((now, clock));
         result.replace(None);
-    } else if now - since >= MEASURED_MILLIS {
+    } else if now - since >= MEASUREMENT_MILLIS {
         let speed = (clock.now_micros - old.now_micros) as f64 / 1_000.0 / (now - since);
         let is_too_slow = clock.percent > 100 && speed * 100.0 < 0.7 * f64::from(clock.percent);
         start.replace((now, clock));

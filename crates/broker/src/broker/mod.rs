@@ -6,6 +6,7 @@
 //! 2. `group` and `txn`, on the runtime in `coordinator`
 //! 3. `replica_manager`
 //! 4. `env`: the configs, the time, the metadata cache and the outputs
+//! 5. `replica`: the data of one partition
 
 mod apis;
 mod coordinators;
@@ -60,7 +61,7 @@ pub(crate) struct Broker {
     is_store_failing: bool,
 }
 
-/// The requests that API handlers hold. The other parts hold those that wait for them.
+/// The requests that API handlers hold. Other waiting requests, such as fetches, are in the part that serves them.
 #[derive(Clone, Default)]
 struct ParkedRequests {
     produces: Produces,

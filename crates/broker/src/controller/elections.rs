@@ -22,7 +22,7 @@ impl Controller {
         let is_valid_type = matches!(election, PREFERRED | UNCLEAN);
         let is_empty = request.topic_partitions.as_ref().is_some_and(Vec::is_empty);
         let mut response = ElectLeadersResponse::default();
-        let mut failed = ElectLeadersResponse::default();
+        let mut response_if_write_fails = ElectLeadersResponse::default();
         if request.timeout_ms <= 0 && !is_empty {
             // The request timed out before the controller could handle it.
             return self.respond(to, &refusal(to.version, &request, &(ErrorCode::RequestTimedOut, String::new())));
@@ -56,14 +56,14 @@ impl Controller {
                 let failed = elected.clone().and(Err(default_error(STORAGE_ERROR)));
                 partition_result(*partition, failed)
             });
-            failed.replica_election_results.push(election_result(&topic, storage_error.collect()));
+            response_if_write_fails.replica_election_results.push(election_result(&topic, storage_error.collect()));
             let results = results.into_iter().map(|(partition, elected)| partition_result(partition, elected));
             response.replica_election_results.push(election_result(&topic, results.collect()));
         }
         if let Err(error) = self.propose_atomically(&records, false) {
             return self.respond(to, &refusal(to.version, &request, &error));
         }
-        self.respond_when_committed(to, &response, &failed);
+        self.respond_when_committed(to, &response, &response_if_write_fails);
     }
 
     /// Returns the record that makes the preferred replica the leader. An unclean election takes any live replica.

@@ -47,7 +47,7 @@ const BROKER_THROTTLES: [&str; 3] = [
     "replica.alter.log.dirs.io.max.bytes.per.second",
 ];
 const TOPIC_THROTTLES: [&str; 2] = ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
-/// The log directory in a file that leaves the choice to the broker.
+/// The value in `log_dirs` that lets the broker choose the log directory.
 const ANY: &str = "any";
 
 type Assignment = BTreeMap<TopicPartition, Vec<i32>>;
@@ -172,7 +172,7 @@ fn generate(args: &Args, script: &mut Script) -> Result<(), Stop> {
         let rack = broker.rack.filter(|_| !args.has("disable-rack-aware")).unwrap_or_default();
         racks.entry(rack.into_string()).or_default().push(broker.node_id);
     }
-    // Neighbours in this order are in different racks.
+    // Take one broker from each rack in turn.
     let order: Vec<i32> =
         (0..wanted.len()).flat_map(|index| racks.values().filter_map(move |ids| ids.get(index).copied())).collect();
     let needed = current.values().map(Vec::len).max().unwrap_or(0);
@@ -267,7 +267,7 @@ fn execute(
     set_throttles(args, script, &current, target, &running)?;
     let mut call = calls::reassign(target.iter().map(|(tp, replicas)| (tp.clone(), Some(replicas.clone()))));
     call.request.allow_replication_factor_change = !args.has("disallow-replication-factor-change");
-    check(&script.try_call(call)?.outcomes, "Error reassigning partition(s):")?;
+    check_outcomes(&script.try_call(call)?.outcomes, "Error reassigning partition(s):")?;
     script.print(format!(
         "Successfully started partition reassignment{} for {}",
         plural(target.len()),
@@ -357,7 +357,7 @@ fn cancel(
         script.print("None of the specified partition reassignments are active.");
     } else {
         let reply = script.try_call(calls::reassign(active.iter().map(|tp| ((*tp).clone(), None))))?;
-        check(
+        check_outcomes(
             &reply.outcomes,
             &format!("Error cancelling partition reassignment{} for:", plural(reply.errors().count())),
         )?;
@@ -395,7 +395,7 @@ fn clear_throttles(args: &Args, script: &mut Script, target: &Assignment) -> Res
     Ok(())
 }
 
-fn check(outcomes: &[Outcome], heading: &str) -> Result<(), Failure> {
+fn check_outcomes(outcomes: &[Outcome], heading: &str) -> Result<(), Failure> {
     let errors = outcomes.iter().filter(|outcome| outcome.code != 0).map(|error| match error.partition {
         Some(number) => format!("\n{}-{number}: {}", error.name, error.text()),
         None => format!("\n{}", error.text()),

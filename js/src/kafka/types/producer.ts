@@ -47,7 +47,7 @@ export interface Message {
 interface SendOptions {
   /** -1: all in-sync replicas, 1: the leader, 0: no acknowledgement. */
   acks?: number;
-  /** How long the leader may wait for its followers. */
+  /** How long the leader may wait for its followers, in milliseconds. */
   timeout?: number;
   compression?: CompressionTypes;
 }

@@ -293,7 +293,7 @@ impl Simulation {
             (Purpose::Sync { generation }, GroupResponse::SyncGroup(response)) => {
                 if response.error_code == 0 {
                     let member = self.clients[client].member.clone();
-                    if is_waiting && !self.is_replaced(client) {
+                    if is_waiting && !self.is_unknown_member(client) {
                         let expected = format!("{generation}/{member}");
                         let actual = std::str::from_utf8(&response.assignment).expect("our own assignment");
                         // A restarted static member keeps the assignment of its old member id.
@@ -381,7 +381,7 @@ impl Simulation {
     }
 
     /// Whether the group no longer has the member id of this client.
-    fn is_replaced(&self, client: usize) -> bool {
+    fn is_unknown_member(&self, client: usize) -> bool {
         let client = &self.clients[client];
         let view = self.groups.view();
         let Some(group) = view.first() else { return true };
@@ -456,7 +456,7 @@ impl Simulation {
         }
     }
 
-    /// Runs without faults until the group is stable and all clients have an assignment of the same generation.
+    /// Runs without faults, then checks that the group is stable, all clients are in it, and a restart restores it.
     fn settle(&mut self) {
         for _ in 0..400 {
             self.finish_writes(true);

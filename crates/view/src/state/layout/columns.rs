@@ -85,9 +85,9 @@ pub struct Columns {
     pub width: f64,
 }
 
-/// Lays out topics by their priority. A topic never has more detail than the best one with a higher priority. With many
-/// brokers, only the selected topic and a few partitions have batches.
-/// If the topics do not fit, the stage must scroll.
+/// Lays out topics by their priority. A *tier* is the topics of one priority. If a tier shows batches, its highest
+/// level of detail is the limit for later tiers. With many brokers, only the selected topic and a few partitions have
+/// batches. If the topics do not fit, the stage must scroll.
 pub fn lay_out(topics: &[Demand], width: f64, has_many_brokers: bool) -> Vec<Columns> {
     let mut plan = Plan::smallest(topics, width);
     let mut order: Vec<usize> = (0..topics.len()).collect();
@@ -112,7 +112,7 @@ pub fn lay_out(topics: &[Demand], width: f64, has_many_brokers: bool) -> Vec<Col
             }
         }
         let best = tier.iter().map(|&topic| plan.details[topic]).max();
-        // A topic that is too wide for tapes takes nothing from the others.
+        // A tier that is too wide to show batches does not limit the later tiers.
         limit = best.filter(|best| *best > Detail::Marks).unwrap_or(limit);
     }
     let mut columns: Vec<Columns> = (0..topics.len()).map(|topic| plan.columns(topic)).collect();
