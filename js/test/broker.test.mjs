@@ -128,6 +128,20 @@ test('offsets in a transaction are committed with it', async () => {
   });
 });
 
+test('a commit does not overtake the offsets that were sent before it', async () => {
+  await shore.createTopic('hurried', { partitions: 1 });
+  const own = shore.kafka();
+  await connected(own.producer({ transactionalId: 'hurried' }), async (sender) => {
+    const transaction = await sender.transaction();
+    const topics = [{ topic: 'hurried', partitions: [{ partition: 0, offset: '7' }] }];
+    await Promise.all([transaction.sendOffsets({ consumerGroupId: 'hurried', topics }), transaction.commit()]);
+  });
+  const [topic] = await connected(own.admin(), (admin) =>
+    admin.fetchOffsets({ groupId: 'hurried', topics: ['hurried'] }),
+  );
+  assert.equal(topic.partitions[0].offset, '7');
+});
+
 test('a group is stable with members, empty without, and can then be deleted', async () => {
   await shore.createTopic('watched', { partitions: 1 });
   await send('watched', [{ value: 'one' }]);

@@ -64,6 +64,10 @@ export const share = {
     await broker(page, 3).getByRole('button', { name: 'Start' }).waitFor();
     await page.getByRole('button', { name: 'Share' }).click();
     const link = await dialog(page).getByLabel('Link to a new cluster').inputValue();
+    // As on a host without HTTPS.
+    await page.evaluate(() => Object.defineProperty(navigator, 'clipboard', { value: undefined }));
+    await dialog(page).getByRole('button', { name: 'Copy link' }).last().click();
+    await dialog(page).getByText('Select the text and copy it.').waitFor();
     await page.keyboard.press('Escape');
 
     // It opens beside the visitor's own cluster.

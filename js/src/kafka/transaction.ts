@@ -51,6 +51,8 @@ export class ProducerTransaction {
   }
 
   async end(type: 'commit' | 'abort'): Promise<void> {
+    // Otherwise the records could be committed without their offsets.
+    if (type === 'commit') await this.#sendingOffsets;
     await this.runStep({ type });
     this.hasEnded = true;
   }

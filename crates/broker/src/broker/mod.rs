@@ -103,7 +103,8 @@ impl Broker {
         broker
     }
 
-    /// Serves one request. If the request has to wait, it is parked under `id`.
+    /// Serves one request. If the request has to wait, it is parked under `id`. Returns its header, unless that is
+    /// unreadable or names an unknown API.
     pub fn serve(
         &mut self,
         id: RequestId,
