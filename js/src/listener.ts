@@ -4,7 +4,7 @@ import { InvalidOptionError, ListenError, messageOf } from './errors.js';
 import type { ClusterHost, Peer } from './host.js';
 import type { Listener, ListenOptions } from './types.js';
 
-/** The listener stops reading from a client that has not read this many bytes of its responses. */
+/** The listener stops reading from a client while more than this many response bytes are buffered for it. */
 const MAX_UNREAD_BYTES = 1 << 20;
 
 /** Listens on a port for the clients of one broker. */
@@ -72,13 +72,13 @@ function attach(host: ClusterHost, broker: number, socket: Socket, idleMillis: n
 function bind(server: Server, port: number, address: string): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', (error: NodeJS.ErrnoException) =>
-      reject(new ListenError(bindFailure(error, port, address), error)),
+      reject(new ListenError(describeBindFailure(error, port, address), error)),
     );
     server.listen(port, address, () => resolve());
   });
 }
 
-function bindFailure(error: NodeJS.ErrnoException, port: number, address: string): string {
+function describeBindFailure(error: NodeJS.ErrnoException, port: number, address: string): string {
   switch (error.code) {
     case 'EADDRINUSE':
       return `port ${port} on ${address} is in use by another program; choose another port, or 0 for a free one`;

@@ -5,7 +5,7 @@ export interface Transport {
   /** Copies the bytes. */
   write(connection: number, bytes: Uint8Array): void;
   disconnect(connection: number): void;
-  /** Whether the open connection keeps the process alive, as a TCP socket does. */
+  /** Sets whether the open connection keeps the process alive, as a TCP socket does. */
   hold(connection: number, isHeld: boolean): void;
 }
 

@@ -227,7 +227,8 @@ impl Log {
         self.epochs.epoch_at(offset)
     }
 
-    /// Returns the largest known epoch that is not above `epoch`, and its end offset. Both are -1 if there is none.
+    /// Returns the largest known epoch that is not above `epoch`, and its end offset. Both are -1 if `epoch` is -1 or
+    /// above all known epochs. An epoch below all known ones is returned unchanged, with the first one's start offset.
     pub fn end_offset_for_epoch(&self, epoch: i32) -> (i32, i64) {
         self.epochs.end_offset(epoch, self.end_offset)
     }
@@ -359,7 +360,7 @@ impl Log {
     pub(crate) fn assign_epoch(&mut self, epoch: i32, base_offset: i64) {
         // A follower's log can start within its first batch.
         let mut base_offset = base_offset.max(self.start_offset);
-        // A salvaged batch can have an epoch that is too high. It then counts as a batch of this epoch.
+        // A salvaged batch can have an epoch that is too high. The epoch cache then assigns that batch to `epoch`.
         let is_later_epoch = |other: i32| (0..other).contains(&epoch);
         let has_later_epoch = self.latest_epoch().is_some_and(is_later_epoch);
         if has_later_epoch && self.epochs.epoch_at(base_offset - 1).is_some_and(is_later_epoch) {

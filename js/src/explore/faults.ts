@@ -25,8 +25,8 @@ export interface PlannedFault {
 /**
  * - `send`: any send
  * - `handler`: the start of any handler
- * - `handler-send`: a send of a handler that is in no service
- * - `service-send`: a send of a service
+ * - `handler-send`: a send by a handler outside any service
+ * - `service-send`: a send by a service
  * - `service-step`: a call of a service, or the start of one of its handlers
  * - `shared-handler`: the start of a handler whose group has another consumer
  *
@@ -46,7 +46,7 @@ export interface FaultType {
 }
 
 /**
- * For each kind, the percentage of runs that have it, and its most faults in one run.
+ * For each kind, the percentage of runs that have it, and the maximum number of its faults in one run.
  *
  * @internal
  */

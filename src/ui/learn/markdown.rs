@@ -115,14 +115,14 @@ impl Renderer {
     fn prose(&mut self, text: &str) -> Html {
         let course = self.course.clone().unwrap_or_default();
         let mut nodes = Vec::new();
-        let mut done = 0;
-        let mut next = 0;
+        let mut rendered_end = 0;
+        let mut next_term_start = 0;
         let mut is_in_word = false;
         for (index, ch) in text.char_indices() {
             let is_word_start = !std::mem::replace(&mut is_in_word, ch.is_alphanumeric() || ch == '-');
-            let (node, length) = match (&text.as_bytes()[index..], is_word_start && index >= next) {
-                _ if index < done => continue,
-                // A number must not begin a line.
+            let (node, length) = match (&text.as_bytes()[index..], is_word_start && index >= next_term_start) {
+                _ if index < rendered_end => continue,
+                // The non-breaking space keeps a callout from wrapping to the start of a line.
                 ([b' ', b'[', digit @ b'1'..=b'3', b']', ..], _) => {
                     (html! { <>{ "\u{a0}" }{ callout(digit - b'0') }</> }, 4)
                 }
@@ -132,17 +132,17 @@ impl Renderer {
                         (self.term_button(&term.name, &text[index..index + length]), length)
                     }
                     found => {
-                        next = index + found.map_or(0, |(_, length)| length);
+                        next_term_start = index + found.map_or(0, |(_, length)| length);
                         continue;
                     }
                 },
                 _ => continue,
             };
-            nodes.extend([html! { { &text[done..index] } }, node]);
-            done = index + length;
-            next = done;
+            nodes.extend([html! { { &text[rendered_end..index] } }, node]);
+            rendered_end = index + length;
+            next_term_start = rendered_end;
         }
-        nodes.into_iter().chain([html! { { &text[done..] } }]).collect()
+        nodes.into_iter().chain([html! { { &text[rendered_end..] } }]).collect()
     }
 }
 

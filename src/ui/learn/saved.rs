@@ -8,10 +8,10 @@ use shore_view::state::Notes;
 
 use crate::ui::browser::{self, from_base64, to_base64};
 
-const FINISHED: &str = "kafka-shore lessons";
+const FINISHED_KEY: &str = "kafka-shore lessons";
 
 pub fn finished() -> Vec<String> {
-    browser::load(FINISHED).unwrap_or_default().split_whitespace().map(current_name).map(str::to_owned).collect()
+    browser::load(FINISHED_KEY).unwrap_or_default().split_whitespace().map(current_name).map(str::to_owned).collect()
 }
 
 pub fn add_finished(names: &[&str]) {
@@ -19,7 +19,7 @@ pub fn add_finished(names: &[&str]) {
     all.extend(names.iter().map(|name| (*name).to_owned()));
     all.sort();
     all.dedup();
-    browser::store(FINISHED, Some(&all.join(" ")));
+    browser::store(FINISHED_KEY, Some(&all.join(" ")));
 }
 
 pub fn notes(lesson: &str) -> Notes {
@@ -52,7 +52,7 @@ pub fn migrate_renamed_lessons() {
     }
 }
 
-/// Does not overwrite a value, because that is newer.
+/// Keeps an existing value at `to`, which is newer than the one at `from`.
 fn move_value(from: &str, to: &str) {
     let Some(value) = browser::load(from) else { return };
     if browser::load(to).is_none() {

@@ -18,7 +18,7 @@ const PAGE_SIZE: usize = 100;
 pub struct View {
     pub partition: Option<i32>,
     pub filter: RecordFilter,
-    /// Where the list begins. At the end, it shows the last records.
+    /// Where the list begins. With `SeekTarget::End`, the list shows the last records.
     pub from: SeekTarget,
     /// Shows new records as soon as they arrive.
     pub follow: bool,
@@ -77,7 +77,7 @@ pub struct ScrollMargin {
     pub below: f64,
 }
 
-/// More records are loaded when fewer than this are left, in multiples of the visible height.
+/// More records are loaded when a [`ScrollMargin`] falls below this value.
 const MIN_MARGIN: f64 = 1.5;
 
 #[derive(Default)]

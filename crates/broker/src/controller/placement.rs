@@ -13,10 +13,11 @@ use crate::image::MetadataImage;
 /// brokers within a rack. A partition's other replicas go to the following racks.
 struct Placer {
     random: Random,
-    /// In order of their names. Brokers without a rack are in a rack of their own.
+    /// Sorted by name until the first shuffle. All brokers without a rack share one unnamed rack.
     racks: Vec<Rack>,
     /// The rack of the next partition.
     start: usize,
+    /// The number of unfenced brokers.
     live: usize,
     /// The number of partitions placed since the last shuffle.
     placed: usize,
@@ -161,7 +162,7 @@ impl Controller {
         Ok(())
     }
 
-    /// Checks the replicas of a partition, whether or not one of their brokers is live.
+    /// Checks the replicas of a partition, whether or not one of their brokers is active.
     pub(super) fn check_replicas(&self, replicas: &[i32], factor: Option<usize>) -> Result<(), ApiError> {
         let invalid = |message: String| Err((ErrorCode::InvalidReplicaAssignment, message));
         if replicas.is_empty() {
@@ -191,7 +192,8 @@ impl Controller {
     }
 }
 
-/// Returns the record of a new partition. Its live replicas are in sync, and the first of them leads.
+/// Returns the record of a new partition. Its ISR has the replicas that are neither fenced nor in controlled shutdown,
+/// and the first of them leads.
 pub(super) fn partition_record(
     topic_id: Uuid,
     partition: i32,

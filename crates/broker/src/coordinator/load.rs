@@ -115,7 +115,7 @@ impl<M: StateMachine> Coordinator<M> {
         }
     }
 
-    /// Gives up the damaged batches before `next_offset`. Returns false if another replica may have them.
+    /// Skips the damaged batches before `next_offset`. Returns false if another replica may have them.
     fn skip_damage(
         &mut self,
         env: &mut Env,

@@ -1,6 +1,7 @@
 //! Collections that can roll back the changes of writes in flight, like Kafka's timeline data structures.
 //!
-//! Each change names the write with its record. A change without a write, as during a load, is committed at once.
+//! Each change carries the id of the write that contains its record. A change without a write, as during a load, is
+//! committed at once.
 
 use std::borrow::Borrow;
 use std::collections::{BTreeMap, VecDeque};
@@ -141,7 +142,8 @@ impl<K: Ord + Clone, V> TimelineMap<K, Versioned<V>> {
         self.entries.get(key)?.latest()
     }
 
-    /// For the parts of a value that are only in memory. No rollback undoes such a change.
+    /// For the parts of a value that are only in memory. The change applies to this version alone: it is lost if a
+    /// rollback discards the version or a write replaces it, and it survives other rollbacks.
     pub fn latest_mut<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<&mut V>
     where
         K: Borrow<Q>,

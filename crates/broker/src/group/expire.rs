@@ -21,7 +21,7 @@ use crate::coordinator::tombstone_batches;
 impl GroupCoordinator {
     pub(super) fn expire(&mut self) {
         for shard in self.shards.values_mut().filter(|shard| !shard.is_loading) {
-            let tombstones = shard.expired(&mut self.fx);
+            let tombstones = shard.collect_expired_tombstones(&mut self.fx);
             propose_tombstones(shard, &mut self.fx, &tombstones);
         }
         self.fx.schedule_retention();
@@ -36,7 +36,7 @@ impl GroupCoordinator {
         }
     }
 
-    /// Deletes the offsets of a loaded partition whose topics were deleted while the partition had no coordinator.
+    /// Deletes the offsets for topics that were deleted while this `__consumer_offsets` partition had no coordinator.
     pub fn delete_orphaned_offsets(&mut self, partition: i32, topics: &dyn Topics) {
         let Some(shard) = self.shards.get_mut(&partition) else { return };
         let is_orphaned = |key: &OffsetKey, stored: &StoredOffset| !stored.belongs_to(topics.topic_id(&key.topic));
@@ -49,7 +49,7 @@ impl GroupCoordinator {
 }
 
 impl Shard {
-    fn expired(&self, fx: &mut Effects) -> Vec<GroupRecord> {
+    fn collect_expired_tombstones(&self, fx: &mut Effects) -> Vec<GroupRecord> {
         let mut records = Vec::new();
         for group in self.state.groups.latest_values() {
             let before = records.len();

@@ -13,9 +13,9 @@ use shore_wire::messages::{LeaveGroupRequest, StrBytes};
 use super::{Observer, share};
 
 const STEP: Duration = Duration::from_millis(50);
-/// The start continues after this time, even if what it waits for has not happened.
+/// The longest wait in one phase of [`resume`], which then continues with the next phase.
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// Longer than the session of a broker. A partition has no leader after this time if it needs an absent broker.
+/// Longer than the broker session timeout, so a partition that still has no leader needs an absent broker.
 const ELECTION_TIMEOUT: Duration = Duration::from_secs(12);
 const ELECTION_STEP: Duration = Duration::from_millis(250);
 /// The time that a new coordinator gets to load its groups, and then to store that their members have left.
@@ -24,8 +24,8 @@ const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
 /// The actions that give a restarted cluster the same racks, faults and clients.
 pub fn actions(world: &World) -> Vec<Action> {
-    // While the browser's storage is full, the page fills all disks that have no other fault. The next visit finds that
-    // out by itself.
+    // While the browser's storage is full, the page fills all disks that have no other fault. Do not save those faults:
+    // the next visit detects a full storage again.
     let may_be_full_store = world.snapshot().nodes.iter().all(|node| node.disk_fault.is_some());
     let mut faults = share::fault_actions(world);
     faults.retain(|action| !(may_be_full_store && matches!(action, Action::Node(_, NodeAction::FillDisk))));

@@ -20,6 +20,7 @@ pub struct PromptProps {
     pub menu: Option<Menu>,
     /// `None` unless this is the current terminal.
     pub focus_requests: Option<u32>,
+    /// When this counter changes, `draft` replaces the content of the text area.
     pub insertions: u32,
 }
 
@@ -39,7 +40,7 @@ const BUTTONS: [(Key, &str); 5] =
     [(Key::Tab, "Tab"), (Key::Up, "Up"), (Key::Down, "Down"), (Key::Interrupt, "Ctrl-C"), (Key::EndOfInput, "Ctrl-D")];
 
 thread_local! {
-    /// Showing the tab again must not repeat a request, or the arrow keys could not move past this tab.
+    /// Showing the tab again must not repeat a focus request, or the arrow keys could not move past this tab.
     static HANDLED_FOCUS_REQUESTS: std::cell::Cell<u32> = const { std::cell::Cell::new(0) };
 }
 
@@ -156,7 +157,7 @@ fn key_of(event: &KeyboardEvent) -> Option<Key> {
         (true, "d" | "D") => Key::EndOfInput,
         (false, "Enter") => Key::Enter,
         (false, "Escape") => Key::Escape,
-        // In an empty line, Tab moves the focus, so that the terminal is no keyboard trap.
+        // In an empty line, Tab moves the focus, so that the terminal is not a keyboard trap.
         (false, "Tab") if !text.is_empty() => Key::Tab,
         (false, "ArrowUp") if !has_line_break(&text[..start]) => Key::Up,
         (false, "ArrowDown") if !has_line_break(&text[end..]) => Key::Down,
@@ -169,12 +170,12 @@ struct Keyboard {
     ui: Ui,
     field: NodeRef,
     props: PromptProps,
-    /// How far back in the history the input line is, and its text from before.
+    /// How far back in the history the input line is, and the draft from before the first recall.
     recalled: Rc<std::cell::RefCell<(usize, Rc<str>)>>,
 }
 
 impl Keyboard {
-    /// Returns whether the key had a meaning.
+    /// Returns whether the key was handled.
     fn press(&self, key: Key) -> bool {
         let PromptProps { view, menu, .. } = &self.props;
         let draft = self.text();

@@ -1,4 +1,4 @@
-//! ListOffsets returns the start and the end of the committed records.
+//! Checks that the earliest and latest offsets of ListOffsets lie between the log start and the high watermark.
 
 use shore_base::NodeId;
 use shore_wire::messages::{ListOffsetsRequest, ListOffsetsResponse};
