@@ -16,6 +16,11 @@ const DATA: Check = {
   isValid: (value) => typeof value === 'string' || ArrayBuffer.isView(value),
 };
 
+const ENCODING: Check = {
+  expected: 'utf8, latin1 or binary',
+  isValid: (value) => ['utf8', 'utf-8', 'latin1', 'binary'].includes(value as string),
+};
+
 /**
  * A connection to the cluster in this process, with the parts of `net.Socket` that Kafka clients use. Writes may
  * contain parts of frames or several frames. Each 'data' event has one response frame.
@@ -23,7 +28,7 @@ const DATA: Check = {
 export class ShoreSocket {
   readonly #transport: Transport;
   readonly #connection: number;
-  readonly #listeners = new Map<string, Set<Listener>>();
+  readonly #listeners = new Map<string, Map<Listener, { isOnce: boolean }>>();
   #open = true;
 
   constructor(transport: Transport, connection: number) {
@@ -40,10 +45,7 @@ export class ShoreSocket {
   }
 
   on(event: string, listener: Listener): this {
-    const listeners = this.#listeners.get(event);
-    if (listeners) listeners.add(listener);
-    else this.#listeners.set(event, new Set([listener]));
-    return this;
+    return this.#add(event, listener, { isOnce: false });
   }
 
   addListener(event: string, listener: Listener): this {
@@ -51,11 +53,14 @@ export class ShoreSocket {
   }
 
   once(event: string, listener: Listener): this {
-    const once = (...args: never[]): void => {
-      this.off(event, once);
-      listener(...args);
-    };
-    return this.on(event, once);
+    return this.#add(event, listener, { isOnce: true });
+  }
+
+  #add(event: string, listener: Listener, options: { isOnce: boolean }): this {
+    const listeners = this.#listeners.get(event) ?? new Map();
+    listeners.set(listener, options);
+    this.#listeners.set(event, listeners);
+    return this;
   }
 
   off(event: string, listener: Listener): this {
@@ -76,7 +81,10 @@ export class ShoreSocket {
   emit(event: string, ...args: unknown[]): boolean {
     const listeners = this.#listeners.get(event);
     if (!listeners || listeners.size === 0) return false;
-    for (const listener of [...listeners]) (listener as (...args: unknown[]) => void)(...args);
+    for (const [listener, { isOnce }] of [...listeners]) {
+      if (isOnce) listeners.delete(listener);
+      (listener as (...args: unknown[]) => void)(...args);
+    }
     return true;
   }
 
@@ -140,6 +148,7 @@ export class ShoreSocket {
 }
 
 function fromText(text: string, encoding: unknown): Uint8Array {
+  if (typeof encoding === 'string') check('the encoding', encoding, ENCODING);
   if (encoding !== 'binary' && encoding !== 'latin1') return new TextEncoder().encode(text);
   return Uint8Array.from(text, (character) => character.charCodeAt(0));
 }

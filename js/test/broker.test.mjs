@@ -241,3 +241,18 @@ test('fastForward works with files, and close ends it', async () => {
     rmSync(directory, { recursive: true, force: true });
   }
 });
+
+test('a socket can remove a listener of once(), and refuses an encoding that it lacks', () => {
+  const [host, port] = shore.brokers[0].split(':');
+  const socket = shore.socketFactory()({ host, port: Number(port), onConnect() {} });
+  const calls = [];
+  const removed = () => calls.push('removed');
+  socket.once('test', () => calls.push('kept'));
+  socket.once('test', removed);
+  socket.off('test', removed);
+  socket.emit('test');
+  socket.emit('test');
+  assert.deepEqual(calls, ['kept']);
+  assert.throws(() => socket.write('ff', 'hex'), InvalidOptionError);
+  socket.end();
+});
