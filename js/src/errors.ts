@@ -37,7 +37,7 @@ export interface StoreHolder {
   readonly description: string;
   readonly pid?: number;
   readonly host?: string;
-  /** When it was opened, in milliseconds since 1970. */
+  /** When the holder opened the store, in milliseconds since 1970. */
   readonly since?: number;
 }
 
@@ -116,7 +116,7 @@ export class ServiceCrashedError extends KafkaShoreError {
 
 /** The message of anything that was thrown. */
 export function messageOf(thrown: unknown): string {
-  // In Jest, the errors of Node's own modules are no instances of `Error`.
+  // In Jest, the errors of Node's own modules are not instances of `Error`.
   const message = (thrown as Error | null | undefined)?.message;
   return typeof message === 'string' ? message : String(thrown);
 }

@@ -42,7 +42,7 @@ struct Batch {
 #[derive(Clone)]
 pub(crate) struct Connection {
     broker: NodeId,
-    /// The Produce requests whose outcome is open, oldest first.
+    /// The Produce requests whose outcome is not yet known, oldest first.
     requests: VecDeque<Request>,
     closed_at: Option<Instant>,
 }
@@ -147,8 +147,9 @@ impl Ledger {
         name: PartitionName,
     ) -> Rc<[RecordId]> {
         let request = self.connections.get_mut(&conn).and_then(|connection| connection.find(correlation_id));
-        let is_appended = |batch: &&mut Batch| (&*batch.topic, batch.partition) == name && !batch.has_reached_log;
-        let Some(batch) = request.and_then(|request| request.batches.iter_mut().find(is_appended)) else {
+        let is_awaiting_append =
+            |batch: &&mut Batch| (&*batch.topic, batch.partition) == name && !batch.has_reached_log;
+        let Some(batch) = request.and_then(|request| request.batches.iter_mut().find(is_awaiting_append)) else {
             return Rc::default();
         };
         batch.has_reached_log = true;
@@ -189,13 +190,14 @@ impl Ledger {
         }
     }
 
+    /// Forgets a request once its response has reached the client.
     pub(crate) fn record_arrival(&mut self, conn: ConnId, frame: &Bytes) {
         if let Some(connection) = self.connections.get_mut(&conn) {
             connection.requests.retain(|request| Some(request.correlation_id) != response_correlation_id(frame));
         }
     }
 
-    /// A response that is on its way still arrives after a close, but not after `is_dropped`.
+    /// An in-flight response still arrives if the connection was closed, but not if it was dropped.
     pub(crate) fn break_connection(&mut self, now: Instant, conn: ConnId, is_dropped: bool) {
         let Some(connection) = self.connections.get_mut(&conn).filter(|connection| connection.closed_at.is_none())
         else {

@@ -14,8 +14,8 @@ use crate::buffers::Buffers;
 use crate::file_store::{FileStore, symbolic_link_error};
 use crate::serve::Failure;
 
-const CLUSTER_ID: &str = "cluster.id";
-const BROKERS: &str = "broker.ids";
+const CLUSTER_ID_FILE: &str = "cluster.id";
+const BROKER_IDS_FILE: &str = "broker.ids";
 
 /// A data directory, which stays locked until this value is dropped.
 pub struct Directory {
@@ -46,7 +46,7 @@ impl Directory {
             .open(path.join(".lock"))
             .map_err(directory_error)?;
         match lock.try_lock() {
-            Ok(()) => match posix_lock_holder(&lock).or_else(|| npm_lock_holder(path)) {
+            Ok(()) => match take_posix_lock_or_find_holder(&lock).or_else(|| npm_lock_holder(path)) {
                 None => Ok(Self { path: path.to_owned(), _lock: lock }),
                 Some(pid) => Err(Failure::Locked(format!("{} is in use by process {pid}", path.display()))),
             },
@@ -68,7 +68,7 @@ impl Directory {
         }
         let root = self.path.clone();
         let directory = node_directory(node_id);
-        Ok(Owner { node_id, cluster_id: self.cluster_id(new_id)?, root, directory })
+        Ok(Owner { node_id, cluster_id: self.read_or_create_cluster_id(new_id)?, root, directory })
     }
 
     /// Reads `meta.properties`, which only an Apache Kafka log directory has at its top level.
@@ -118,7 +118,7 @@ impl Directory {
 
     /// The brokers of the last start. A broker whose folder is lost still belongs to the cluster.
     pub fn last_brokers(&self) -> Vec<NodeId> {
-        let text = fs::read_to_string(self.path.join(BROKERS)).unwrap_or_default();
+        let text = fs::read_to_string(self.path.join(BROKER_IDS_FILE)).unwrap_or_default();
         text.lines().filter_map(|line| line.trim().parse().ok()).filter(|&id| id >= 0).map(NodeId).collect()
     }
 
@@ -128,7 +128,7 @@ impl Directory {
         if last == brokers || (last.is_empty() && brokers.len() == 1) {
             return Ok(());
         }
-        self.replace_file(BROKERS, &brokers.iter().map(|id| format!("{id}\n")).collect::<String>())
+        self.replace_file(BROKER_IDS_FILE, &brokers.iter().map(|id| format!("{id}\n")).collect::<String>())
     }
 
     fn replace_file(&self, name: &str, text: &str) -> Result<(), Failure> {
@@ -172,15 +172,15 @@ impl Directory {
         Ok(Owner { node_id: NodeId(node_id), cluster_id, root: root.to_owned(), directory: FileName::new(name) })
     }
 
-    fn cluster_id(&self, new_id: Uuid) -> Result<Uuid, Failure> {
-        let file = self.path.join(CLUSTER_ID);
+    fn read_or_create_cluster_id(&self, new_id: Uuid) -> Result<Uuid, Failure> {
+        let file = self.path.join(CLUSTER_ID_FILE);
         match fs::read_to_string(&file) {
             Ok(text) => Uuid::parse(text.trim())
                 .ok_or_else(|| Failure::Directory(format!("{} has no valid cluster id", file.display()))),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 // The nodes of an existing cluster would refuse to start with a new id.
                 let id = self.nodes()?.into_iter().find_map(|node| self.cluster_id_of(node)).unwrap_or(new_id);
-                self.replace_file(CLUSTER_ID, &format!("{id}\n"))?;
+                self.replace_file(CLUSTER_ID_FILE, &format!("{id}\n"))?;
                 Ok(id)
             }
             Err(error) => Err(directory_error(&file, &error)),
@@ -199,7 +199,7 @@ fn directory_error(path: &Path, error: &io::Error) -> Failure {
 
 /// Takes the POSIX lock, which Java uses. If another process holds it, returns that process's id.
 #[cfg(unix)]
-fn posix_lock_holder(lock: &File) -> Option<u32> {
+fn take_posix_lock_or_find_holder(lock: &File) -> Option<u32> {
     use nix::fcntl::{FcntlArg, fcntl};
     let whole_file = || nix::libc::flock {
         l_type: nix::libc::F_WRLCK as _,
@@ -216,7 +216,7 @@ fn posix_lock_holder(lock: &File) -> Option<u32> {
 
 /// On Windows, Java uses the same locks as the standard library.
 #[cfg(not(unix))]
-fn posix_lock_holder(_lock: &File) -> Option<u32> {
+fn take_posix_lock_or_find_holder(_lock: &File) -> Option<u32> {
     None
 }
 

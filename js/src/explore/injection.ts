@@ -8,7 +8,7 @@ import type { ServiceProcess } from '../service.js';
 import type { Injector } from './injector.js';
 import { describeConsumer, describeDelivery, nameOf } from './run-log.js';
 
-/** What the program does when a fault begins. The trigger determines which fields are set. */
+/** What the program is doing when a fault begins. The trigger determines which fields are set. */
 export interface Target {
   readonly client?: CoreClient;
   /** Whether the test has used the same producer for the same topic. */
@@ -25,9 +25,9 @@ type BrokerAction = (broker: number) => string;
 const OUTAGE_MILLIS = 5_000;
 /** Errors end after this time even if the producer has retries left. */
 const MAX_ERROR_MILLIS = 120_000;
-/** How much longer than its session a consumer is cut off. */
+/** How much longer than its session timeout a consumer is cut off. */
 const CUT_OFF_MARGIN_MILLIS = 5_000;
-/** How long partitions stay away, before the rebalance that returns them begins. */
+/** How long a consumer has no partitions before the next rebalance begins. */
 const MOVE_MILLIS = 1_000;
 /** How long a service lives on with a send that does not reach the broker. */
 const STUCK_SEND_MILLIS = 50;
@@ -44,7 +44,7 @@ export class Injection {
   readonly #host: ClusterHost;
   readonly #target: Target;
   readonly #ruleName: string;
-  /** `undefined` if the target has no client, or that has closed. */
+  /** `undefined` if the target has no client, or its client has closed. */
   readonly #clientName: string | undefined;
 
   constructor(injector: Injector, target: Target, ruleName: string) {
@@ -55,7 +55,7 @@ export class Injection {
     this.#clientName = injector.nameOf(target.client);
   }
 
-  /** Takes the partition's leader out for a while. No data is lost, because an outage waits for the last recovery. */
+  /** Begins an outage of the partition's leader. To avoid data loss, does nothing during or soon after another one. */
   beginLeaderOutage(what: string, begin: BrokerAction, end: BrokerAction): void {
     const leader = this.#leader();
     const isRecovering = this.#host.wall < this.#injector.outageEnd + OUTAGE_MILLIS;
@@ -63,7 +63,7 @@ export class Injection {
     if (!this.#act(begin(leader))) return;
     this.#injector.outageEnd = this.#host.wall + OUTAGE_MILLIS;
     this.#logEffect(`broker ${leader}, the leader of ${nameOf(this.#target.partition!)}, ${what}`);
-    // A broker that stops cleanly can take longer.
+    // A controlled shutdown can outlast the outage, so the repair is retried.
     const repair = (): void => {
       const isRepaired = this.#act(end(leader)) || this.#host.readyBrokers().includes(leader);
       if (!isRepaired) this.#injector.after(OUTAGE_MILLIS, repair);

@@ -7,7 +7,7 @@ import { runInNewContext } from 'node:vm';
 export { URL } from 'node:url';
 export { TextDecoder, TextEncoder } from 'node:util';
 
-// node:test also replaces the exports of the module, so they are copied now.
+// node:test also replaces the exports of node:timers, so they are copied when this module loads.
 export const { setTimeout, clearTimeout, setImmediate } = timers;
 export const performance = { now: realPerformance.now.bind(realPerformance) };
 export const Date: DateConstructor = runInNewContext('Date');

@@ -17,7 +17,7 @@ interface LockOwner {
 const HELD_KEY = Symbol.for('kafka-shore.directories');
 const globals = globalThis as { [HELD_KEY]?: Set<string> };
 globals[HELD_KEY] ??= new Set();
-/** Directories that this process has locked. All copies of this module in the process share the set. */
+/** The locked directories. Copies of this module share the set only if they have the same `globalThis`. */
 const HELD = globals[HELD_KEY];
 
 /**

@@ -25,7 +25,7 @@ pub fn SendRecord(props: &SendProps) -> Html {
     let onsubmit = {
         let error = error.setter();
         OnSubmit::from(move |form: Form| {
-            let record = record(&form);
+            let record = parse_record(&form);
             error.set(record.as_ref().err().cloned());
             Some(Action::Send(record.ok()?).into())
         })
@@ -76,7 +76,7 @@ pub fn SendRecord(props: &SendProps) -> Html {
     }
 }
 
-fn record(form: &Form) -> Result<RecordSpec, String> {
+fn parse_record(form: &Form) -> Result<RecordSpec, String> {
     let header = |line: &str| match line.split_once(':') {
         Some((name, value)) => Ok((name.trim().into(), value.trim().into())),
         None => Err(format!("The header \"{line}\" has no colon. Write it as name: value.")),

@@ -1,6 +1,8 @@
 //! Animates the requests and responses between clients and brokers, and the records that followers replicate. All are
 //! drawn on one canvas that covers the visible part of the stage, outside Yew's virtual DOM. The animation runs only
 //! while something moves.
+//!
+//! A *flight* is one animated message. It travels between two *anchors*: elements with a `data-anchor` name.
 
 mod flight;
 
@@ -49,9 +51,9 @@ struct Inner {
     flights: RefCell<Vec<Flight>>,
     /// The animation start time of each in-flight request. Its response starts after the request has arrived.
     requests: RefCell<BTreeMap<u64, f64>>,
-    /// The end of each follower's log, by the name of its element.
+    /// The end of each follower's log, by its anchor name.
     follower_ends: RefCell<BTreeMap<Rc<str>, i64>>,
-    /// The hues of each partition's newest batch, by the name of its leader's element.
+    /// The hues of each partition's newest batch, by its leader's anchor name.
     newest_hues: RefCell<BTreeMap<Rc<str>, KeyHues>>,
     colors: RefCell<Colors>,
     /// The visible part of the stage, in the coordinates of the stage.
@@ -198,7 +200,7 @@ impl Motion {
     fn update_layout(&self) -> Option<Anchors> {
         let stage = self.0.stage.borrow().cast::<Element>()?;
         self.update_visible(&stage);
-        let anchors = anchors(&stage);
+        let anchors = measure_anchors(&stage);
         self.0.flights.borrow_mut().retain_mut(|flight| flight.update_path(&anchors));
         Some(anchors)
     }
@@ -333,7 +335,7 @@ pub fn replica_anchor(topic: &str, partition: i32, broker: i32) -> Rc<str> {
 /// The elements of the stage between which requests travel, by their `data-anchor`.
 type Anchors = BTreeMap<Rc<str>, Rect>;
 
-fn anchors(stage: &Element) -> Anchors {
+fn measure_anchors(stage: &Element) -> Anchors {
     let origin = stage.get_bounding_client_rect();
     let mut anchors = Anchors::new();
     let Ok(found) = stage.query_selector_all("[data-anchor]") else { return anchors };

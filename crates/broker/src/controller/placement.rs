@@ -34,7 +34,7 @@ struct Rack {
 struct Ring {
     brokers: Vec<i32>,
     start: usize,
-    /// The number of replicas of the current partition.
+    /// How many of these brokers the current partition has taken.
     taken: usize,
 }
 

@@ -21,7 +21,7 @@ const NO_SESSION: i32 = 0;
 const INITIAL_EPOCH: i32 = 0;
 /// A full fetch without a session. It closes the current one.
 const FINAL_EPOCH: i32 = -1;
-/// A session that is idle for longer can be evicted for any new session.
+/// A session that is unused for longer can be evicted for any new session.
 const STALE_AFTER: Duration = Duration::from_secs(120);
 
 /// A topic that a fetch identifies by name or by id.
@@ -29,7 +29,7 @@ const STALE_AFTER: Duration = Duration::from_secs(120);
 pub(crate) struct RequestedTopic {
     /// Zero if the request has the name.
     pub id: Uuid,
-    /// The name at the time of the first request. Later, another topic can have this name.
+    /// The name when the broker first resolved the topic. Later, another topic can have this name.
     pub name: Option<Arc<str>>,
 }
 
@@ -198,7 +198,7 @@ impl FetchSessions {
         name_of: &dyn Fn(Uuid) -> Option<Arc<str>>,
     ) -> FetchContext {
         let uses_topic_ids = version >= FIRST_VERSION_WITH_TOPIC_IDS;
-        let requested = requested(request, uses_topic_ids, name_of);
+        let requested = requested_partitions(request, uses_topic_ids, name_of);
         if matches!(request.session_epoch, INITIAL_EPOCH | FINAL_EPOCH) {
             self.remove(request.session_id);
             return if request.session_epoch == FINAL_EPOCH {
@@ -357,8 +357,9 @@ impl FetchSessions {
         id
     }
 
-    /// Makes room for a new session: evicts an idle session, or one with a lower priority. A consumer's session cannot
-    /// evict one that is younger than [`STALE_AFTER`]. Returns whether there is room.
+    /// Makes room for a new session: evicts a stale session, or one with a lower priority. A session younger than
+    /// [`STALE_AFTER`] is evicted only if it is a consumer's and the new one is a follower's. Returns whether there is
+    /// room.
     fn evict(&mut self, now: Instant, new: Priority) -> bool {
         let Some(&(last_used, oldest)) = self.by_use.first() else { return false };
         if now.since(last_used) > STALE_AFTER {
@@ -482,7 +483,7 @@ impl Cached {
     }
 }
 
-fn requested(
+fn requested_partitions(
     request: &FetchRequest,
     uses_topic_ids: bool,
     name_of: &dyn Fn(Uuid) -> Option<Arc<str>>,

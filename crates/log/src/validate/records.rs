@@ -161,8 +161,8 @@ fn check_timestamp(
     let SentTimestampType::LogAppendTime { stays_compressed } = sent_type else { return None };
     // Kafka's message contains the Java class of the record. If a batch stays compressed, Kafka does not read keys and
     // values.
-    let (class, missing) = if stays_compressed { ("PartialDefaultRecord", -1) } else { ("DefaultRecord", 0) };
-    let size = |bytes: Option<&[u8]>| bytes.map_or(missing, |bytes| bytes.len() as i64);
+    let (class, null_size) = if stays_compressed { ("PartialDefaultRecord", -1) } else { ("DefaultRecord", 0) };
+    let size = |bytes: Option<&[u8]>| bytes.map_or(null_size, |bytes| bytes.len() as i64);
     Some(format!(
         "Invalid timestamp type in message {class}(offset={}, timestamp={timestamp}, key={} bytes, value={} bytes). \
          Producer should not set timestamp type to LogAppendTime.",

@@ -135,7 +135,7 @@ pub struct Summary {
     pub record_sets: Vec<RecordSet>,
     /// The partitions that a Fetch request asks for.
     pub requested: Vec<(TopicRef, i32)>,
-    /// The group, topic, key or transactional id.
+    /// The group, topic, key or transactional id. For an incremental Fetch that lists no topics, a note instead.
     pub name: Option<Rc<str>>,
     pub error: Option<Rc<str>>,
     /// A Produce request with `acks=0`.

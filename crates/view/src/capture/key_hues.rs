@@ -12,13 +12,13 @@ pub fn add_to_screen(screen: &mut Screen, ledger: &Ledger) {
         let topic = Rc::make_mut(topic);
         for partition in topic.partitions.iter_mut().map(Rc::make_mut) {
             for batch in &mut partition.batches {
-                batch.hues = of_batch(batch, &topic.name, partition.index, ledger);
+                batch.hues = batch_hues(batch, &topic.name, partition.index, ledger);
             }
         }
     }
 }
 
-fn of_batch(batch: &Batch, topic: &str, partition: i32, ledger: &Ledger) -> KeyHues {
+fn batch_hues(batch: &Batch, topic: &str, partition: i32, ledger: &Ledger) -> KeyHues {
     let hue = |offset| {
         let (_, entry) = ledger.record_at(topic, partition, offset)?;
         let (key, _) = entry.details.as_ref()?.content.as_ref()?;
