@@ -7,6 +7,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { Worker } from 'node:worker_threads';
 
 import { KafkaShore, StoreFailedError, StoreLockedError } from '../dist/node.js';
 import { connected, consume, kafka, producer } from './kafka.mjs';
@@ -142,6 +143,15 @@ test('opening a directory twice names this process', () =>
       return true;
     });
   }));
+
+test('a worker thread cannot open a directory of the main thread', () => {
+  const uri = `file://${join(base, 'threads')}`;
+  return withShore(uri, async () => {
+    const script = `import(${entry}).then(async ({ KafkaShore }) => (await KafkaShore.create('${uri}')).close())`;
+    const worker = new Worker(script, { eval: true });
+    await assert.rejects(once(worker, 'exit'), /in use by this process/);
+  });
+});
 
 test('opening a directory of another process names that process', async () => {
   const directory = join(base, 'other');

@@ -91,6 +91,8 @@ export const features = {
     await panel(page).getByRole('button', { name: 'Delete records' }).click();
     await fill(page, { 'Delete before offset': '999999' }, 'Delete');
     await waitForDialogError(page, 'OFFSET_OUT_OF_RANGE');
+    await dialog(page).getByRole('spinbutton').fill('-1');
+    await dialog(page).locator('input[name=offset]:invalid').waitFor();
     await dialog(page).getByRole('spinbutton').fill('2');
     await dialog(page).getByRole('button', { name: 'Delete', exact: true }).click();
     await waitForDialogClose(page);

@@ -127,10 +127,10 @@ function parseOwner(text: string): LockOwner | undefined {
   return undefined;
 }
 
-function isAlive({ pid, host }: LockOwner): boolean {
+function isAlive({ pid, host, since }: LockOwner): boolean {
   if (host !== os.hostname()) return true;
-  // Containers reuse process ids. `HELD` knows what this process has locked.
-  if (pid === process.pid) return false;
+  // Containers reuse process ids. A lock from after the start of this process belongs to another of its threads.
+  if (pid === process.pid) return since >= Date.now() - process.uptime() * 1_000;
   try {
     process.kill(pid, 0);
     return true;

@@ -157,7 +157,9 @@ pub fn DeleteRecords(props: &DeleteRecordsProps) -> Html {
     html! {
         <Frame title={format!("Delete records from {topic}-{index}")} action="Delete" danger=true {onsubmit}>
             <label class="field"><span>{ "Delete before offset" }</span>
-                <input type="number" name="offset" required=true value={offset.to_string()} oninput={oninput.clone()} />
+                // To Kafka, -1 means all records.
+                <input type="number" name="offset" required=true min="0" value={offset.to_string()}
+                    oninput={oninput.clone()} />
             </label>
             <input type="range" aria-label="Delete before offset" min={partition.log_start.to_string()}
                 max={partition.high_watermark.to_string()} value={offset.to_string()} {oninput} />

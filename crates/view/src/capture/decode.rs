@@ -63,7 +63,9 @@ fn request_text(api_key: i16, version: i16, body: Bytes) -> Option<String> {
         32 => DescribeConfigsRequest,
         37 => CreatePartitionsRequest,
         42 => DeleteGroupsRequest,
+        43 => ElectLeadersRequest,
         44 => IncrementalAlterConfigsRequest,
+        45 => AlterPartitionReassignmentsRequest,
         47 => OffsetDeleteRequest,
         60 => DescribeClusterRequest,
     )
@@ -96,7 +98,9 @@ fn response_text(api_key: i16, version: i16, frame: Bytes) -> Option<String> {
         32 => DescribeConfigsResponse,
         37 => CreatePartitionsResponse,
         42 => DeleteGroupsResponse,
+        43 => ElectLeadersResponse,
         44 => IncrementalAlterConfigsResponse,
+        45 => AlterPartitionReassignmentsResponse,
         47 => OffsetDeleteResponse,
         60 => DescribeClusterResponse,
     )
