@@ -45,7 +45,7 @@ export function groupHasConsumed(host: ClusterHost, group: string): Condition<vo
       const transactions = await inspector.transactions();
       if (transactions.some(({ state }) => state === 'PrepareCommit')) return undefined;
       if (await mayHaveLag(host, inspector, group)) return undefined;
-      // A handler may commit before its work.
+      // A handler may commit its offset before it has finished its work.
       const isBusy = host.consumersOf(group).some((consumer) => consumer.batchesInProgress().length > 0);
       return isBusy ? undefined : { result: undefined };
     },

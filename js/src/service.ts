@@ -13,7 +13,7 @@ import { kafkaOf } from './kafka/kafka.js';
 import type { Session } from './kafka/session.js';
 import type { Service, ServiceContext } from './types.js';
 
-const RESTART_MILLIS = 100;
+const RESTART_DELAY_MILLIS = 100;
 /** A service whose `start` has thrown this often in a row is not started again. */
 const MAX_FAILED_STARTS = 10;
 
@@ -25,10 +25,10 @@ export class Supervisor<T = unknown> {
   readonly #name: string;
   readonly #start: (context: ServiceContext) => T | Promise<T>;
   #process!: ServiceProcess;
-  /** Resolves when the current `start` has. */
+  /** Resolves when the current `start` has resolved. */
   #ready = new Deferred<{ process: ServiceProcess; value: T }>();
   #isReady = false;
-  /** The rejections of the pending `call`s. */
+  /** The `reject` functions of the pending `call`s. */
   readonly #calls = new Set<(error: Error) => void>();
   #starts = 0;
   #failedStarts = 0;
@@ -53,7 +53,7 @@ export class Supervisor<T = unknown> {
       },
       call: (use) => callUntilStopped(currentCaller(), () => this.#call(use)),
       crash: () => this.#process.crash(),
-      stop: () => this.#giveUp(this.#stoppedError()),
+      stop: () => this.#endAndRejectCalls(this.#stoppedError()),
     };
   }
 
@@ -63,7 +63,7 @@ export class Supervisor<T = unknown> {
     return !this.#isReady && this.groups.has(group) && !hasRejoined;
   }
 
-  /** Ends the service with its cluster. Pending calls stay pending, because their test is over. */
+  /** Ends the service for good. Pending calls stay pending: if the cluster has closed, their test is over. */
   end(reason: Error = this.#stoppedError()): void {
     if (this.#stopReason) return;
     this.#stopReason = reason;
@@ -94,7 +94,7 @@ export class Supervisor<T = unknown> {
     this.#host.programErrors.set(source, message);
     this.#failedStarts += 1;
     if (this.#failedStarts >= MAX_FAILED_STARTS) {
-      this.#giveUp((error as Error | undefined) ?? new Error(`${source} threw ${error}.`));
+      this.#endAndRejectCalls((error as Error | undefined) ?? new Error(`${source} threw ${error}.`));
       return;
     }
     // `explore` has the error in its report.
@@ -112,14 +112,14 @@ export class Supervisor<T = unknown> {
     // The process can still be in the middle of a statement. What it does up to its next call happens before the
     // release, or it could take a lock that nobody frees.
     void this.#host.startTimer(0).done.then(() => process.release());
-    const pause = runAs(TEST, () => this.#host.sleep(RESTART_MILLIS, 'work'));
+    const pause = runAs(TEST, () => this.#host.sleep(RESTART_DELAY_MILLIS, 'work'));
     const restart = (): void => {
       if (!this.#stopReason) this.#startProcess();
     };
     pause.then(restart, () => this.end());
   }
 
-  #giveUp(error: Error): void {
+  #endAndRejectCalls(error: Error): void {
     this.end(error);
     this.#interruptCalls(error);
     this.#ready.reject(error);
@@ -132,7 +132,7 @@ export class Supervisor<T = unknown> {
   #interruptCalls(error: Error): void {
     if (this.#isReady) {
       this.#ready = new Deferred();
-      // There may be no further call.
+      // Avoids an unhandled rejection if no call awaits this promise.
       this.#ready.promise.catch(() => undefined);
     }
     this.#isReady = false;
@@ -199,7 +199,7 @@ export class ServiceProcess {
     });
   }
 
-  /** Aborts the signal. What its listeners start belongs to the outside world, and goes on. */
+  /** Aborts the signal. Its listeners run as the test, so the work that they start outlives this process. */
   release(): void {
     runAs(TEST, () => this.#controller.abort(new ServiceCrashedError(this.name)));
   }

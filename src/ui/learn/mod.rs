@@ -40,7 +40,7 @@ pub struct LearnProps {
     pub view: LearnView,
 }
 
-/// The name of a lesson begins with this if the rest of it is the lesson's text, in base64.
+/// The name prefix of a lesson from the editor. The rest of the name is the lesson's text, in base64.
 const OWN_LESSON: char = '~';
 
 #[component]
@@ -54,7 +54,7 @@ pub fn Learn(props: &LearnProps) -> Html {
     let content = match (use_course(true), &props.view) {
         (None, _) => html! { <p class="muted" role="status">{ "Loading the lessons" }</p> },
         (Some(Err(reason)), _) => html! { <p class="form-error" role="alert">{ reason }</p> },
-        (Some(Ok(course)), LearnView::Lesson(name, view)) => match lesson_file(&course, name) {
+        (Some(Ok(course)), LearnView::Lesson(name, view)) => match lesson_text(&course, name) {
             Some(file) => return html! { <LessonPage key={&**name} {name} {file} view={view.clone()} /> },
             None => html! {
                 <>
@@ -75,7 +75,7 @@ pub fn Learn(props: &LearnProps) -> Html {
     html! { <><Bar><div class="group push"><ThemeButton /></div></Bar><main class="learn">{ content }</main></> }
 }
 
-fn lesson_file(course: &Course, name: &str) -> Option<Rc<str>> {
+fn lesson_text(course: &Course, name: &str) -> Option<Rc<str>> {
     match name.strip_prefix(OWN_LESSON) {
         Some(encoded) => Some(String::from_utf8_lossy(&browser::from_base64(encoded)).into()),
         None => course.lesson(name).map(|entry| entry.file.as_str().into()),

@@ -85,7 +85,7 @@ fn NodePanel(props: &NodeProps) -> Html {
             </div>
             { facts(&props.rows) }
             if node.is_broker {
-                { rack(&ui, props) }
+                { rack_controls(&ui, props) }
             }
             <FaultMenus ..props.faults.clone() />
             { events::list(&props.events) }
@@ -93,9 +93,9 @@ fn NodePanel(props: &NodeProps) -> Html {
     }
 }
 
-const RACKS: [&str; 3] = ["a", "b", "c"];
+const SUGGESTED_RACKS: [&str; 3] = ["a", "b", "c"];
 
-fn rack(ui: &Ui, props: &NodeProps) -> Html {
+fn rack_controls(ui: &Ui, props: &NodeProps) -> Html {
     let id = NodeId(props.node.id);
     let current = props.node.rack.as_deref();
     let onchange = {
@@ -105,9 +105,10 @@ fn rack(ui: &Ui, props: &NodeProps) -> Html {
             ui.command(Action::Node(id, NodeAction::SetRack { rack }));
         })
     };
-    let racks: BTreeSet<&str> = props.racks.iter().filter_map(|rack| rack.name.as_deref()).chain(RACKS).collect();
-    let own = props.racks.iter().find(|rack| rack.name == props.node.rack);
-    let [up, down] = [false, true].map(|are_down| own.map(|rack| rack.broker_ids(are_down)).unwrap_or_default());
+    let racks: BTreeSet<&str> =
+        props.racks.iter().filter_map(|rack| rack.name.as_deref()).chain(SUGGESTED_RACKS).collect();
+    let own_rack = props.racks.iter().find(|rack| rack.name == props.node.rack);
+    let [up, down] = [false, true].map(|are_down| own_rack.map(|rack| rack.broker_ids(are_down)).unwrap_or_default());
     html! {
         <>
             <label class="field"><span>{ "Rack" }</span>

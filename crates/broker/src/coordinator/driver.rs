@@ -26,7 +26,7 @@ pub struct Coordinator<M: StateMachine> {
     pub(super) paused_loads: BTreeMap<PartitionId, CoordinatorLoad>,
 }
 
-/// What the broker does with each of its coordinators. A coordinator ignores what concerns the topic of another.
+/// The broker's interface to its coordinators. Each ignores the notices that are meant for another coordinator.
 pub trait AnyCoordinator {
     fn handle_notice(&mut self, env: &mut Env, manager: &mut ReplicaManager, notice: &CoordinatorNotice);
 

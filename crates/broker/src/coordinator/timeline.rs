@@ -183,7 +183,7 @@ impl<K: Ord + Clone, V> TimelineMap<K, Versioned<V>> {
         self.entries.values_mut().filter_map(Versioned::latest_mut)
     }
 
-    /// The values that a write has set. It must be the newest write in flight.
+    /// The values that `write` has set. `write` must be the newest write in flight.
     pub fn values_set_by(&self, write: WriteId) -> impl Iterator<Item = &V> {
         let changes = self.changes.iter().rev().take_while(move |(id, _)| *id == write);
         changes.filter_map(|(_, key)| self.latest(key))

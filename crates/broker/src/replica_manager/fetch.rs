@@ -50,7 +50,7 @@ pub(super) struct ParkedFetch {
     /// With a negative limit, all reads fail.
     max_bytes: i32,
     deadline: Instant,
-    /// How many bytes have become readable since the fetch started to wait.
+    /// The bytes of the last read, plus those that have become readable since.
     accumulated_bytes: u64,
     /// Whether the fetch completes even with fewer than `min_bytes`.
     is_due: bool,
@@ -200,7 +200,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Rereads the partitions of a parked fetch, because one of them has new records.
+    /// Rereads the partitions of a parked fetch, for example because one has new records or the fetch is due.
     pub(super) fn retry_fetch(&mut self, env: &mut Env, request: RequestId) {
         if let Some(parked) = self.parked_fetches.get(&request)
             && !parked.is_loading
@@ -216,8 +216,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Counts new readable bytes of a partition for a fetch that waits. If the last stable offset has moved, the fetch
-    /// reads again, because not all new bytes may be committed.
+    /// Counts new readable bytes of a partition for a fetch that waits. A `read_committed` fetch does not count them,
+    /// because they may be in open transactions. It reads again when the last stable offset has advanced.
     pub(super) fn advance_fetch(&mut self, env: &mut Env, request: RequestId, bytes: u64, has_lso_advanced: bool) {
         let Some(parked) = self.parked_fetches.get_mut(&request) else { return };
         if parked.read_committed {
@@ -314,7 +314,7 @@ impl ReplicaManager {
                         is_urgent |= has_records && partition.log.rolls_between(requested.fetch_offset, end);
                         result
                     }
-                    // Without this limit, a request could load more than fits into its response.
+                    // Loads count toward the limit, or a request could load more than fits into its response.
                     Err(ranges) => {
                         let load_bytes: u64 = ranges.iter().map(|range| range.len).sum();
                         bytes += load_bytes as usize;
@@ -451,7 +451,7 @@ fn convert_to_message_set(result: &mut FetchedPartition, requested: &RequestedPa
 
 /// Reads one partition within `remaining_bytes` bytes. With `is_first`, one batch may exceed the limit. Also returns
 /// how many bytes count for the limit: Kafka cuts within a batch, so a partition with more records uses up its whole
-/// limit.
+/// limit. `Err` has the ranges that must be loaded first; a Kafka error is an `Ok` with an error code.
 fn read_partition(
     partition: &Partition,
     requested: &RequestedPartition,

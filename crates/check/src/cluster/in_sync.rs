@@ -52,8 +52,8 @@ struct State {
     removed: BTreeSet<i32>,
     /// Compaction has begun to rewrite batches.
     is_cleaned: bool,
-    /// A replica has deleted the records before this offset. If it leads, its followers cannot compare theirs, and
-    /// delete them with the next response.
+    /// A replica has deleted the records before this offset. If that replica leads, its followers cannot compare
+    /// those records with the leader's, and delete them after the next fetch response.
     deleted_before: i64,
 }
 
@@ -119,7 +119,7 @@ impl InSyncChecker {
         Some(Committed { end: state.committed?.end, replicas })
     }
 
-    /// Whether a reassignment may have deleted this broker's replica, even if another one has added it again.
+    /// Whether a reassignment may have deleted this broker's replica, even if a later reassignment has added it again.
     pub fn was_removed(&self, partition: &str, node: NodeId) -> bool {
         self.partitions.values().any(|state| state.name == partition && state.removed.contains(&node.0))
     }
@@ -146,24 +146,25 @@ impl InSyncChecker {
             }
             NodeEvent::TopicDeleted { id, .. } => self.partitions.retain(|(topic, _), _| topic != id),
             NodeEvent::CleaningBegan { topic, partition, .. } => {
-                let key = self.key_on(world, node, topic, *partition)?;
+                let key = self.resolve_key(world, node, topic, *partition)?;
                 self.partitions.get_mut(&key)?.is_cleaned = true;
             }
             NodeEvent::LogStartMoved { topic, partition, to, .. } => {
-                let key = self.key_on(world, node, topic, *partition)?;
+                let key = self.resolve_key(world, node, topic, *partition)?;
                 let state = self.partitions.get_mut(&key)?;
                 state.deleted_before = state.deleted_before.max(*to);
             }
             NodeEvent::HighWatermarkMoved { topic, partition, to, .. } => {
-                return self.check_commit(world, node, self.key_on(world, node, topic, *partition)?, *to);
+                return self.check_commit(world, node, self.resolve_key(world, node, topic, *partition)?, *to);
             }
             _ => {}
         }
         None
     }
 
-    /// A broker that is behind may mean an earlier topic with the same name. It can also have crashed in this step.
-    fn key_on(&self, world: &World, node: NodeId, topic: &str, partition: i32) -> Option<Partition> {
+    /// Resolves a topic name with the broker's own metadata, which may still have an earlier topic of that name. Falls
+    /// back to the controller's topic id if the broker has crashed in this step.
+    fn resolve_key(&self, world: &World, node: NodeId, topic: &str, partition: i32) -> Option<Partition> {
         let topic_id = match world.node(node) {
             Some(node) => node.partition(topic, partition)?.topic_id,
             None => *self.topics.get(topic)?,

@@ -23,7 +23,7 @@ struct NodeEntry {
 
 impl Nodes {
     /// Refreshes the views. A node that is down or starting keeps its last view, which reflects its disk.
-    /// `internal_partitions` includes the partitions of internal topics.
+    /// The views include the partitions of internal topics only if `internal_partitions` is set.
     pub fn update(&mut self, snapshot: &Snapshot, world: &World, internal_partitions: bool) {
         for node in &snapshot.nodes {
             let view = world.node(node.id).map(|node| node.view_with(internal_partitions));
@@ -35,12 +35,12 @@ impl Nodes {
             };
             self.0.insert(node.id, Rc::new(new));
         }
-        self.add_changes_of_controller(world);
+        self.apply_controller_changes(world);
     }
 
-    /// While no broker runs, only the controller knows which of them it has fenced, and what became of their
+    /// While no broker runs, only the controller knows which brokers it has fenced, and what became of their
     /// partitions.
-    fn add_changes_of_controller(&mut self, world: &World) -> Option<()> {
+    fn apply_controller_changes(&mut self, world: &World) -> Option<()> {
         let broker = self.newest_broker().filter(|broker| !broker.is_running())?;
         let controllers = self.0.values().filter(|entry| entry.is_running() && entry.is_active_controller());
         let controller = controllers.max_by_key(|entry| entry.view.controller.epoch)?;

@@ -48,6 +48,7 @@ impl StoreLock {
         requested?;
         match JsFuture::from(granted).await {
             Err(error) if is_timeout(&error) => Ok(None),
+            // Any other rejection counts as a page without Web Locks.
             Ok(_) | Err(_) => Ok(Some(Self { release })),
         }
     }

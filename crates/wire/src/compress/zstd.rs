@@ -7,8 +7,8 @@ use super::{Codec, CompressError, corrupt};
 /// The levels that Kafka allows. They are clamped to the narrower range of our compressor.
 const KAFKA_LEVELS: std::ops::RangeInclusive<i32> = -131_072..=22;
 const DEFAULT_LEVEL: i32 = 3;
-const FASTEST: i32 = -7;
-const STRONGEST: i32 = 4;
+const MIN_ZRIP_LEVEL: i32 = -7;
+const MAX_ZRIP_LEVEL: i32 = 4;
 
 /// The maximum uncompressed size of a block.
 const MAX_BLOCK_SIZE: usize = 128 * 1024;
@@ -20,7 +20,7 @@ pub(super) fn compress(bytes: &[u8], level: Option<i32>) -> Result<Vec<u8>, Comp
     if !KAFKA_LEVELS.contains(&level) {
         return Err(CompressError::BadLevel { codec: Codec::Zstd, level });
     }
-    zrip::compress(bytes, level.clamp(FASTEST, STRONGEST)).map_err(|error| corrupt(Codec::Zstd, error))
+    zrip::compress(bytes, level.clamp(MIN_ZRIP_LEVEL, MAX_ZRIP_LEVEL)).map_err(|error| corrupt(Codec::Zstd, error))
 }
 
 pub(super) fn decompress(bytes: &[u8], max_size: usize) -> Result<Vec<u8>, CompressError> {

@@ -9,14 +9,15 @@ use super::Group;
 /// Assigns partitions if subscriptions differ. The counterpart of Java's `GeneralAssignmentBuilder`.
 pub(super) struct General<'a> {
     group: &'a Group<'a>,
+    /// The partitions of each member.
     shares: Vec<Vec<usize>>,
     owner: Vec<Option<usize>>,
-    /// The members that can still gain or lose partitions, ordered by number of partitions and then by id.
+    /// The partition count and index of each *active* member: one that can still gain or lose partitions.
     by_size: BTreeSet<(usize, usize)>,
     /// The owner of a partition in a generation before the last one.
     previous_owner: BTreeMap<usize, usize>,
     /// Whether a member had partitions of a topic that it no longer subscribes to.
-    revoked: bool,
+    has_revoked: bool,
     /// The source and destination of moved partitions.
     moves: BTreeMap<usize, (usize, usize)>,
 }
@@ -24,11 +25,11 @@ pub(super) struct General<'a> {
 impl<'a> General<'a> {
     pub fn new(group: &'a Group<'a>) -> Self {
         let mut shares = group.owned.clone();
-        let mut revoked = false;
+        let mut has_revoked = false;
         for (member, share) in shares.iter_mut().enumerate() {
             share.retain(|partition| {
                 let keeps = group.subscribes_to(member, *partition);
-                revoked |= !keeps;
+                has_revoked |= !keeps;
                 keeps
             });
         }
@@ -52,7 +53,7 @@ impl<'a> General<'a> {
                 }
             }
         }
-        Self { group, shares, owner, by_size, previous_owner, revoked, moves: BTreeMap::new() }
+        Self { group, shares, owner, by_size, previous_owner, has_revoked, moves: BTreeMap::new() }
     }
 
     pub fn balance(mut self) -> Vec<Vec<usize>> {
@@ -73,13 +74,13 @@ impl<'a> General<'a> {
         all.retain(|partition| movable.contains(partition));
         unassigned.retain(|partition| movable.contains(partition));
         for member in 0..self.group.members.len() {
-            let has_all = self.shares[member].len() >= self.largest_share(member);
+            let has_all = self.shares[member].len() >= self.max_share_size(member);
             if has_all && !self.shares[member].iter().any(|partition| movable.contains(partition)) {
                 self.by_size.remove(&(self.shares[member].len(), member));
             }
         }
         let before_reassignment = self.shares.clone();
-        if !self.revoked {
+        if !self.has_revoked {
             self.reassign(&unassigned);
         }
         let moved = self.reassign(&all);
@@ -100,7 +101,7 @@ impl<'a> General<'a> {
     }
 
     /// The number of partitions in all topics that a member subscribes to.
-    fn largest_share(&self, member: usize) -> usize {
+    fn max_share_size(&self, member: usize) -> usize {
         let topics: BTreeSet<&String> = self.group.members[member].topics.iter().collect();
         topics.iter().filter_map(|topic| self.group.counts.get(*topic)).map(|count| *count as usize).sum()
     }
@@ -114,7 +115,7 @@ impl<'a> General<'a> {
             return true;
         }
         !self.by_size.iter().any(|&(size, member)| {
-            size != self.largest_share(member)
+            size != self.max_share_size(member)
                 && (0..self.group.partitions.len()).any(|partition| {
                     let owner = self.owner[partition].filter(|owner| *owner != member && self.is_active(*owner));
                     self.group.subscribes_to(member, partition)
@@ -168,6 +169,7 @@ impl<'a> General<'a> {
             (*direction == (receiver, source) && self.group.topic(*moved) == topic).then_some(*moved)
         };
         let candidates: Vec<usize> = self.moves.iter().filter_map(reverse_move).collect();
+        // Java takes the first element of a `HashSet`, so this reproduces `TopicPartition.hashCode`.
         let hash = |moved: &usize| {
             let tp = &self.group.partitions[*moved];
             let number = 31_i32.wrapping_add(tp.partition).wrapping_mul(31);
