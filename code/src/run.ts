@@ -30,7 +30,7 @@ export class Run {
   }
 
   stop(): void {
-    // Once the program is registered with the cluster, the frame must notify it before the program ends.
+    // Once the program is registered with the cluster, the frame must notify the cluster before the program ends.
     if (this.#port) this.#port.postMessage('stop');
     else this.end({ kind: 'stopped', text: 'Stopped' });
   }

@@ -3,11 +3,12 @@ import type { Program } from './program.js';
 import { Run } from './run.js';
 import { isEnd } from './sandbox/messages.js';
 
-/** `status` is the exit status, with the last output. */
+/** Receives a program's output. Only the last call has `status`, the exit status. */
 export type OnOutput = (line: string | undefined, isError: boolean, status?: number) => void;
 
 /**
- * There is no package.json, so a script means the file that tutorials give it: `produce:user` is `producer-user.ts`.
+ * Finds a program by file name or npm script name. There is no package.json, so scripts follow the convention of
+ * tutorials: `produce:user` is `producer-user.ts`.
  */
 export function findFile(programs: Program[], wanted: string): Program | undefined {
   const exact = programs.find(({ name }) => name === wanted);

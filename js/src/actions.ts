@@ -48,7 +48,7 @@ export function actionMethods(execute: (action: string) => Promise<void>): Actio
   return methods as unknown as Actions;
 }
 
-/** Rules have the names of kafkajs for their filters. */
+/** The action that adds a rule. `clientId`, `broker` and `probability` become `client`, `node` and `chance`. */
 export function ruleText(method: keyof Actions, options: RuleOptions, name: string): string {
   const { client, node, chance, name: _, ...otherChecks } = checksOf(method);
   const checks = { ...otherChecks, clientId: client, broker: node, probability: PROBABILITY };

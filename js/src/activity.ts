@@ -1,5 +1,5 @@
 // With `clock: 'auto'`, `Activity` counts the program's pending calls and its running handlers. The host skips to the
-// world's next event while a call is pending and every handler awaits one.
+// world's next event while a call is pending and every running handler has a pending call.
 import { TEST, callUntilStopped, followsAwaits, isStopped, never, runAs, type Caller } from './caller.js';
 import type { CoreClient } from './kafka/core-client.js';
 import type { Member } from './kafka/member.js';
@@ -20,7 +20,7 @@ export interface Handler {
   readonly incarnation: Incarnation;
   readonly delivery: Delivery;
   isRunning: boolean;
-  /** A crash has interrupted it. */
+  /** Whether a crash has interrupted the handler. */
   isStopped: boolean;
   pendingCalls: number;
 }
@@ -39,12 +39,12 @@ export interface RunningConsumer {
   readonly sessionTimeout: number;
   /** The subscribed topics, with their `fromBeginning` setting. */
   readonly topics: ReadonlyMap<string, boolean>;
-  /** Where it has started to read partitions without a committed offset, by `topic-partition`. */
+  /** Where the consumer has started to read partitions without a committed offset, by `topic-partition`. */
   readonly startOffsets: ReadonlyMap<string, number>;
-  /** Its member of the group. A restart has a new one. */
+  /** The consumer's current group member. Each restart creates a new member. */
   member(): Pick<Member, 'id' | 'lastHeartbeat' | 'client'> | undefined;
   batchesInProgress(): readonly BatchInProgress[];
-  /** Ends it at once. Returns the handlers that it has interrupted. */
+  /** Ends the consumer at once. Returns the interrupted handlers. */
   kill(options: { restarts: boolean }): Handler[];
 }
 
@@ -84,7 +84,7 @@ export interface Transaction {
   isOld(): boolean;
 }
 
-/** How many real milliseconds the clock waits for the owner of an old transaction. Then it counts as abandoned. */
+/** For how many real milliseconds an old transaction can keep the clock from skipping. */
 const TRANSACTION_WAIT_MILLIS = 2_000;
 
 /**
@@ -120,11 +120,11 @@ export class Activity {
     this.#onChange = onChange;
   }
 
-  /** Whether the clock may skip: usually, when a call is pending and every running handler has one. */
+  /** Whether the clock may skip: usually, when a call is pending and every running handler has a pending call. */
   get waitsForCluster(): boolean {
     if (this.#calls.size === 0 || this.#waitsForTransaction()) return false;
-    // A handler without a call may wait for a lock whose holder has one. `explore` cannot wait for its faults in real
-    // time.
+    // A handler without a pending call may wait for a lock whose holder waits for the cluster. `explore` skips anyway,
+    // because its faults would take too long in real time.
     if (this.observer && [...this.#calls].some((call) => call.isWork)) return true;
     return [...this.#running].every((handler) => handler.pendingCalls > 0);
   }
@@ -191,7 +191,10 @@ export class Activity {
     this.#calls.clear();
   }
 
-  /** An owner without a pending call may be waiting for a database. Skipping time would expire its transaction. */
+  /**
+   * Whether an old transaction keeps the clock from skipping. An owner without a pending call may be waiting for a
+   * database, and skipping time would expire its transaction.
+   */
   #waitsForTransaction(): boolean {
     for (const [transaction, since] of this.#transactions) {
       const { owner } = transaction;

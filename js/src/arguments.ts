@@ -50,7 +50,7 @@ export function check<T>(what: string, value: T, { expected, isValid }: Check): 
   throw new InvalidOptionError(`${what} is ${expected}, not ${format(value)}`);
 }
 
-/** Every option may be missing. */
+/** Throws if an option is unknown or invalid. No option is required. */
 export function checkOptions<T extends object>(options: T, checks: { readonly [Name in keyof T]-?: Check }): T {
   check('the argument with the options', options, OBJECT);
   for (const [name, value] of Object.entries(options)) {
@@ -66,7 +66,7 @@ export function readConfigs(configs: object): Record<string, string> {
   return Object.fromEntries(entries);
 }
 
-/** The error suggests the name that was probably meant. */
+/** Throws unless `name` is in `names`. The error suggests a similar name if there is one. */
 export function checkName(what: string, name: unknown, names: readonly string[]): void {
   const text = check(`the name of the ${what}`, name, TEXT) as string;
   if (names.includes(text)) return;

@@ -69,7 +69,7 @@ async function serve(options: ServeOptions): Promise<void> {
 
 async function runActions(): Promise<void> {
   const host = await newestCluster();
-  // The process ends with the cluster. A file has no `unref`, and ends by itself.
+  // The process ends with the cluster. If stdin is a file, it has no `unref`, but ends by itself.
   process.stdin.unref?.();
   for await (const line of createInterface({ input: process.stdin })) {
     if (line.trim() === '') continue;
@@ -81,7 +81,7 @@ async function runActions(): Promise<void> {
   }
 }
 
-/** Returns its part of the ready line. */
+/** Opens the REST proxy's port if `--http` is set. Returns the text to append to the `shore ready` line. */
 async function serveHttp({ httpPort, httpCredentials }: ServeOptions): Promise<string> {
   if (httpPort === null) return '';
   const credentials = httpCredentials ?? { user: 'shore', password: randomBytes(16).toString('hex') };

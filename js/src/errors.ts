@@ -1,4 +1,4 @@
-/** The base of all errors of this package. `code` identifies the kind of error. */
+/** The base of this package's errors, except the `KafkaJS` errors of clients. `code` identifies the kind of error. */
 export class KafkaShoreError extends Error {
   readonly code: string;
 
@@ -41,7 +41,7 @@ export interface StoreHolder {
   readonly since?: number;
 }
 
-/** Another cluster has the store open. Two clusters would destroy it. */
+/** Another cluster has the store open. Two writers would corrupt the store. */
 export class StoreLockedError extends KafkaShoreError {
   readonly uri: string;
   readonly holder: StoreHolder;

@@ -54,7 +54,7 @@ export interface Timer {
 const MAX_CLOSE_MILLIS = 1_000;
 /** Yield to the event loop after this many early iterations, or a loop of awaited sends would starve I/O and timers. */
 const MAX_EARLY_ITERATIONS = 32;
-/** After this time without a call, clients that keep the process alive are named. */
+/** After this time without a call, a warning names the clients that keep the process alive. */
 const IDLE_WARNING_MILLIS = 5_000;
 
 /** Connects one cluster in the wasm core to sockets and timers. */
@@ -110,7 +110,7 @@ export class ClusterHost implements ClusterCallbacks {
     this.#events = events;
   }
 
-  /** Starts a node on the store, and resolves when it serves clients. `wall` sets its clock. */
+  /** Starts the nodes on the store, and resolves when they serve clients. `wall` sets the wall clock. */
   async boot(options: NodeOptions, wall = Date.now() + this.#wallOffsetMillis): Promise<void> {
     await this.#store.waitUntilIdle();
     this.#booting = new Deferred();
@@ -162,7 +162,7 @@ export class ClusterHost implements ClusterCallbacks {
     this.#discardNodes();
   }
 
-  /** Ends all connections and the node, as if the process had been killed. */
+  /** Ends all connections and nodes, as if the process had been killed. */
   kill(): void {
     this.#outage ??= new Deferred();
     this.#endConnections();
@@ -372,7 +372,7 @@ export class ClusterHost implements ClusterCallbacks {
     return connection;
   }
 
-  /** Copies the bytes. */
+  /** Passes a copy of a client's bytes to the cluster. */
   write(connection: number, bytes: Uint8Array): void {
     if (!this.#connections.has(connection)) return;
     this.#call((cluster) => cluster.receive(connection, bytes));
@@ -499,11 +499,11 @@ export class ClusterHost implements ClusterCallbacks {
 
   #iterate(hasSlept: boolean): number | undefined {
     this.#iterations += 1;
-    // The cluster's own work must not count as that of the caller which has scheduled it.
+    // The cluster's own work must not be attributed to the caller that has scheduled the iteration.
     return runAs(TEST, () => this.#call((cluster) => cluster.runIteration(hasSlept)));
   }
 
-  /** Without `millis`, until the next input. */
+  /** Without `millis`, sleeps until the next input. */
   #startSleep(millis: number | undefined): void {
     if (this.activity) this.#sleepTime.start();
     if (millis === undefined) return;

@@ -146,8 +146,8 @@ export class Inspector {
       return Number(listed!.offset);
     };
     const queries = [listOffset(BEGINNING)];
-    // A new leader refuses this query while its end could be below that of the old one. The error makes the caller
-    // retry, which costs no time with `clock: 'auto'`.
+    // A new leader refuses this query while its high watermark could be below the old leader's. The error makes the
+    // caller retry, which costs no time with `clock: 'auto'`.
     if (this.#client.host.activity) queries.push(listOffset(END));
     const [logStart] = await Promise.all(queries);
     const records: StoredRecord[] = [];

@@ -55,7 +55,7 @@ export const node: Platform = {
   },
   asyncContext: <T>() => context as AsyncContext<T>,
   catchRejections(claim) {
-    // Node calls all listeners, and that of a test runner would fail the test.
+    // Node calls all listeners, and a test runner's listener would fail the test.
     const others = realProcess.listeners('unhandledRejection');
     const listener = (reason: unknown, promise: Promise<unknown>): void => {
       if (claim(reason)) return;

@@ -21,7 +21,7 @@ export interface Platform {
   asyncContext?<T>(): AsyncContext<T>;
   /** Until the returned function is called, unhandled rejections that `claim` accepts do not reach the runtime. */
   catchRejections(claim: (reason: unknown) => boolean): () => void;
-  /** Prints a line if nothing but our own sleeps keeps the process alive. Returns whether it has. */
+  /** Prints a line if nothing but our own sleeps keeps the process alive. Returns whether it has printed. */
   warnIfOtherwiseIdle?(line: string): boolean;
   /** Writes a file, by default in the directory for temporary files. Returns its path. */
   saveFile?(directory: string | undefined, name: string, bytes: Uint8Array): string;

@@ -4,7 +4,7 @@ import type { Fault } from './types.js';
 interface Rule {
   /** The last count from the core, which forgets its rules when the nodes stop. */
   hits: number;
-  /** Set as long as `takeUnused` has to report the rule if it has no hits. */
+  /** What `takeUnused` returns if the rule has no hits. Cleared by `remove` and `takeUnused`. */
   description: string | undefined;
 }
 

@@ -1,8 +1,8 @@
 // `shore.service`: a part of the program that crashes and restarts like a process.
 //
 // Each start of a service owns the clients that it creates. A crash closes them, and their calls never settle
-// (`caller.ts`), which stops the service's code at its next `await`. This needs no `AsyncLocalStorage`. Node uses that
-// only to find the owner of `new Kafka()` and `shore.sleep()`.
+// (`caller.ts`), which stops the service's code at its next `await`. This needs no `AsyncLocalStorage`. In Node,
+// `AsyncLocalStorage` also finds the owner of calls such as `new Kafka()` and `shore.sleep()`.
 import type { Handler, RunningConsumer } from './activity.js';
 import { FUNCTION, MILLIS, OBJECT, check } from './arguments.js';
 import { TEST, callUntilStopped, currentCaller, runAs } from './caller.js';
@@ -186,7 +186,7 @@ export class ServiceProcess {
     };
   }
 
-  /** Returns the handlers that it has interrupted. */
+  /** Kills the consumers and aborts the clients of this process. Returns the interrupted handlers. */
   end(): Handler[] {
     if (this.hasEnded) return [];
     this.hasEnded = true;

@@ -491,7 +491,7 @@ export class KafkaShore implements AsyncDisposable {
       this.#stopForgottenConsumers('restore');
       this.#reportUnusedRules();
       this.#host.kill();
-      // Clients of other packages stamp records with the real time, which brokers refuse if it is far ahead of theirs.
+      // Other packages' clients use the real time, and brokers refuse timestamps far ahead of the cluster's clock.
       const wall = this.#options.seed === undefined ? Math.max(snapshot.now, Date.now()) : snapshot.now;
       await this.#bootFresh(wall);
       const session = sessionOf(this.#host);

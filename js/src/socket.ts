@@ -2,7 +2,7 @@ import { check, type Check } from './arguments.js';
 
 /** The cluster that a socket is connected to. */
 export interface Transport {
-  /** Copies the bytes. */
+  /** Passes a copy of the bytes to the cluster. */
   write(connection: number, bytes: Uint8Array): void;
   disconnect(connection: number): void;
   /** Sets whether the open connection keeps the process alive, as a TCP socket does. */

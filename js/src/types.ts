@@ -76,7 +76,7 @@ export interface ListenOptions {
 export interface TopicOptions {
   /** By default the broker's `num.partitions`. */
   readonly partitions?: number;
-  /** The number of replicas. By default that of the brokers, but at most 3. */
+  /** The number of replicas. By default the number of brokers, but at most 3. */
   readonly replication?: number;
   readonly configs?: Readonly<Record<string, string | number | boolean>>;
 }
@@ -129,8 +129,8 @@ export interface GroupControl {
 /** The clients of this package that have one `clientId`. */
 export interface ClientControl {
   /**
-   * Drops their connections and uncommitted progress, ignores the results of their running handlers, and restarts the
-   * consumers. These get their partitions back when their old sessions have expired.
+   * Drops the clients' connections and uncommitted progress, ignores the results of their running handlers, and
+   * restarts the consumers. The consumers get partitions again when their old sessions have expired.
    */
   crash(): void;
 }
@@ -156,7 +156,7 @@ export interface Service<T = unknown> {
    * Rejects with a `ServiceCrashedError` if the service crashes before `use` has finished.
    */
   call<Result>(use: (started: T) => Result | Promise<Result>): Promise<Result>;
-  /** Ends its clients with their pending sends, aborts its signal, and calls `start` again 100 ms later. */
+  /** Ends the service's clients with their pending sends, aborts its signal, and calls `start` again 100 ms later. */
   crash(): void;
   /** Like `crash`, but without a restart. */
   stop(): void;
@@ -209,7 +209,7 @@ export interface TransactionState {
 /** One of the brokers of a cluster, for failure tests. */
 export interface BrokerControl {
   readonly id: number;
-  /** Ends the broker like a killed process. Its connections break, and another broker takes over its partitions. */
+  /** Ends the broker like a killed process. Its connections break, and in-sync followers, if any, take over. */
   kill(): void;
   /** Stops the broker cleanly, after it has handed over its partitions. */
   stop(): void;

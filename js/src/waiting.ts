@@ -182,7 +182,7 @@ export function describeProgram(host: ClusterHost): string {
 async function withDeadline<T>(host: ClusterHost, deadline: number, work: Promise<T>): Promise<T | undefined> {
   const expired = new Deferred<undefined>();
   let timer: ReturnType<typeof setTimeout> | undefined;
-  // That clock can be slower than the real one, so one timer may not be enough.
+  // `timeoutClock` can be slower than the real one, so one timer may not be enough.
   const checkDeadline = (): void => {
     const remaining = deadline - host.timeoutClock;
     if (remaining > 0) timer = setTimeout(checkDeadline, remaining);

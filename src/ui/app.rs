@@ -36,7 +36,7 @@ pub const STORE: &str = "kafka-shore";
 /// The number of events in one announcement for screen readers.
 const MAX_ANNOUNCED: usize = 3;
 
-/// The part of the cluster that the page shows. Switching between them does not touch the cluster.
+/// The part of the cluster that the page shows. Switching views does not affect the cluster.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub enum PageView {
     #[default]

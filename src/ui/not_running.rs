@@ -16,7 +16,7 @@ use super::site::Route;
 #[derive(PartialEq, Properties)]
 pub struct NotRunningProps {
     pub worker_state: WorkerState,
-    /// The cluster is that of a lesson or of a link, so nothing here may touch the stored one.
+    /// The cluster belongs to a lesson or a link, so no button here may change the stored cluster.
     pub is_temporary: bool,
 }
 

@@ -27,7 +27,7 @@ pub struct OtherTabs {
 }
 
 impl OtherTabs {
-    /// `None` if the browser has no channels.
+    /// Listens for messages from other tabs. `None` if the browser has no `BroadcastChannel`.
     pub fn listen(store: &str, on_message: impl Fn(TabMessage) + 'static) -> Option<Self> {
         let channel = BroadcastChannel::new(store).ok()?;
         let listener = EventListener::new(&channel, "message", move |event| {

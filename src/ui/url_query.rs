@@ -23,7 +23,7 @@ pub fn current_params() -> QueryParams {
 pub enum HistoryEntry {
     /// The back button undoes the change.
     Push,
-    /// The back button leaves the page.
+    /// The back button skips the change.
     Replace,
 }
 

@@ -14,7 +14,7 @@ use super::browser;
 use super::drawer::code;
 use super::other_tabs::{OtherTabs, TabMessage};
 
-/// After this many crashes the cluster is not started again until the visitor asks for it.
+/// The maximum number of automatic restarts after crashes. Only the visitor can start the cluster after that.
 const MAX_RESTARTS: u32 = 3;
 
 thread_local! {
@@ -47,7 +47,7 @@ struct RunningWorker {
 }
 
 impl WorkerLink {
-    /// The link to the suspended Sandbox, or else a new one.
+    /// The link to the suspended Sandbox if there is one and `start` is the stored cluster. Otherwise a new link.
     pub fn for_cluster(store: &str, start: &Start) -> Rc<Self> {
         if let Some(suspended) = SUSPENDED.with_borrow_mut(|link| link.take_if(|_| *start == Start::Stored)) {
             return suspended;
@@ -71,7 +71,7 @@ impl WorkerLink {
         })
     }
 
-    /// Starts the worker and passes its messages to `on_message`.
+    /// Starts or resumes the worker, and passes its messages to `on_message`.
     pub fn start(&self, start: Start, on_message: impl Fn(Msg) + 'static) {
         *self.on_message.borrow_mut() = Box::new(on_message);
         if self.is_suspended() { self.send(&ToWorker::Resume) } else { self.spawn(start) }
@@ -107,7 +107,7 @@ impl WorkerLink {
     pub fn take_over(&self) {
         self.is_taking_over.set(true);
         self.tell_other_tabs(TabMessage::TakeOver);
-        // That tab may have been closed, so do not wait for its reply.
+        // The other tab may have been closed, so do not wait for its reply.
         self.restart(Start::Stored);
     }
 
@@ -136,7 +136,7 @@ impl WorkerLink {
     /// Sends a command. Returns the id that its response will have.
     pub fn command(&self, command: Command) -> u32 {
         if command == Command::SaveToSandbox {
-            // Its worker holds the lock of the store.
+            // Stop the suspended Sandbox, whose worker holds the lock of the store.
             if let Some(sandbox) = SUSPENDED.take() {
                 sandbox.stop();
             }
@@ -201,7 +201,7 @@ impl WorkerLink {
             running.worker.set_onmessage(None);
             running.worker.set_onerror(None);
             running.worker.terminate();
-            // One of its closures may be running now, so drop them later.
+            // One of the worker's callbacks may be running now, so drop them later.
             wasm_bindgen_futures::spawn_local(async move { drop(running) });
         }
     }

@@ -107,7 +107,7 @@ impl Mirror {
     }
 }
 
-/// Shared bytes never change, so their addresses tell whether files differ without reading them.
+/// The path, address and length of each file. Shared bytes never change, so these detect changes without a read.
 fn identities(files: &ShellFiles) -> impl Iterator<Item = (&String, *const u8, usize)> {
     files.iter().map(|(path, bytes)| (path, bytes.as_ptr(), bytes.len()))
 }

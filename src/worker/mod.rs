@@ -5,8 +5,8 @@
 //! tab. If IndexedDB has no space, the worker rolls the iteration back and marks the world's disks as full.
 //!
 //! Beside the disks, the worker stores the actions that recreate the racks, faults and clients, and the files of the
-//! terminals. `crates/view/src/capture/restore.rs` applies them after a reload. Only one tab can have the store.
-//! Another tab can ask it to end its worker (`src/ui/other_tabs.rs`).
+//! terminals. `crates/view/src/capture/restore.rs` applies the actions after a reload. Only one tab can own the store.
+//! Another tab can ask the owner to end its worker (`src/ui/other_tabs.rs`).
 //!
 //! While the visitor is in a lesson, the Sandbox's worker stays alive with its clock stopped (`src/ui/worker_link.rs`).
 

@@ -87,7 +87,7 @@ pub async fn open_shared(brokers: i32, script: &str) -> Result<Opened, String> {
     Ok(Opened { layout: Layout::new(brokers), script, ..open_in_memory(reason).await })
 }
 
-/// Replaces the cluster in a store by this one.
+/// Replaces the cluster in the store `name` with the cluster of `world`.
 pub async fn replace_stored_cluster(name: &str, world: &World) -> Result<(), String> {
     let Opened { mirror, layout, memory_only, .. } = open(name).await.map_err(|error| match error {
         StartError::Locked { .. } => "Your sandbox is open in another tab. Close that tab first.".to_owned(),
@@ -113,7 +113,7 @@ pub async fn replace_stored_cluster(name: &str, world: &World) -> Result<(), Str
     written
 }
 
-/// Starts a new cluster with its script, or else the stored one.
+/// Starts the stored cluster or, if the store is empty and not full, a new cluster with its script.
 pub fn start(opened: &Opened, is_full: bool) -> Result<Started, String> {
     let Opened { mirror, layout, script, .. } = opened;
     if mirror.store().bytes() > 0 || is_full {
@@ -137,7 +137,7 @@ fn start_stored(Opened { mirror, layout, .. }: &Opened, is_full: bool) -> Result
     world.set_wall(wall_time_now());
     let actions = mirror.actions();
     for mut config in configs(layout, mirror.store()) {
-        // With its rack in its config, a broker does not restart for the action.
+        // Put the rack into the config, so that the restored `SetRack` action does not restart the broker.
         config.static_configs.extend(actions.iter().filter_map(|action| match action {
             Action::Node(node, NodeAction::SetRack { rack }) if *node == config.node_id => {
                 Some((RACK_CONFIG.to_owned(), rack.clone()?))

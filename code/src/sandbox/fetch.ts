@@ -23,7 +23,7 @@ export function fetchOf(host: ClusterHost): typeof fetch {
   };
 }
 
-/** Snippets leave the URL to the reader. Without this check, the client fails with an error that does not say so. */
+/** Upstash's client, with a clear error for an invalid URL, such as the placeholder in a copied snippet. */
 class Kafka extends upstash.Kafka {
   constructor(config: ConstructorParameters<typeof upstash.Kafka>[0]) {
     if (!/^https?:\/\//i.test(config?.url)) {

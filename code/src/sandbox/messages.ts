@@ -13,7 +13,7 @@ export interface Start {
 export const OUTPUTS = ['info', 'warn', 'error', 'note'] as const;
 export const ENDS = ['finished', 'failed', 'stopped'] as const;
 
-/** An entry of a program's output. One of `ENDS` is the last. */
+/** An entry of a program's output. An entry whose kind is in `ENDS` ends the output. */
 export interface Entry {
   readonly kind: (typeof OUTPUTS)[number] | (typeof ENDS)[number];
   readonly text: string;

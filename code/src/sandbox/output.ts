@@ -62,7 +62,7 @@ export function fail(error: unknown, line?: number): void {
   end({ kind: 'failed', text: textOf([error]), line: lineOf(error) ?? line });
 }
 
-/** The frame terminates the worker when it gets this entry. */
+/** Sends the program's last entry, which makes the frame terminate the worker. */
 export function end(entry: Entry): void {
   finishTickOutput();
   postMessage(entry);

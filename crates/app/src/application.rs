@@ -48,12 +48,12 @@ pub trait Application: DynClone + Any {
         None
     }
 
-    /// Ends the part of the application that owns such a client. Returns false if that is not possible.
+    /// Ends the part of the application that owns an announced client. Returns false if that is not possible.
     fn signal_client(&mut self, _now: Instant, _id: ClientId, _signal: Signal) -> bool {
         false
     }
 
-    /// Completes the error "CLIENT belongs to ..." for an action that such a client does not support.
+    /// Completes the error "CLIENT belongs to ..." for an action that an announced client does not support.
     fn describe_client_owner(&self) -> &'static str {
         "an application; stop that instead"
     }

@@ -77,7 +77,7 @@ impl Clients {
         self.open.get(&id).map(|open| &open.client)
     }
 
-    /// Includes the clients that are still closing.
+    /// The open clients, including those that are still closing.
     pub fn all(&mut self) -> impl Iterator<Item = &mut AnyClient> {
         self.open.values_mut().map(|open| &mut open.client)
     }

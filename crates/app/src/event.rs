@@ -11,7 +11,8 @@ use shore_client::{ClientError, ConsumerEvent, ProducerEvent, SendId, SendProgre
 pub enum ActorEvent {
     /// Records were passed to the producer. `first` is the number of the first one.
     Produced { topic: String, first: u64, values: Vec<Bytes>, keys: Vec<Option<Bytes>> },
-    /// Only from clients with [`tracks_records`](shore_client::ClientConfig::tracks_records).
+    /// A producer queued or transmitted records. Only from clients with
+    /// [`tracks_records`](shore_client::ClientConfig::tracks_records).
     Sending(SendProgress),
     /// The records with these numbers were acknowledged. `base_offset` is the offset of the first one, or -1 if the
     /// broker did not return it: with `acks=0`, and for a duplicate that it no longer remembers.
@@ -53,7 +54,7 @@ pub enum ActorEvent {
 pub enum SendFailure {
     /// The error of a client in this process.
     Client(ClientError),
-    /// The message of a program that runs elsewhere.
+    /// The error message of a program that runs elsewhere.
     Reported(String),
     /// The producer has ended without a result.
     Abandoned,

@@ -16,7 +16,7 @@ pub struct Context<'a> {
     pub host: &'a dyn Host,
 }
 
-/// Describes the cluster on request, because few runs of an application need that.
+/// Describes the cluster on request, because most calls of an application do not need the description.
 pub trait Host: LogDirectories {
     /// The settings for new clients. Their random seed depends on `name`.
     fn environment(&self, name: &str) -> Environment;

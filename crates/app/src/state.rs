@@ -75,7 +75,7 @@ pub struct PartitionSnapshot {
     pub partition: i32,
     /// The next offset to read. `None` until the consumer knows it.
     pub position: Option<i64>,
-    /// How many offsets are left to read. `None` until the consumer knows that.
+    /// How many offsets are left to read. `None` while the consumer does not know its lag.
     pub lag: Option<i64>,
 }
 

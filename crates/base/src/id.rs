@@ -10,7 +10,7 @@ impl fmt::Display for NodeId {
     }
 }
 
-/// The id of a connection. The host assigns it and never reuses it.
+/// The id of a connection. The host or client that assigns an id never reuses it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConnId(pub u64);
 

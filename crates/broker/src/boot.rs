@@ -14,7 +14,7 @@ use crate::image::{MetadataImage, assigned_directory, is_reserved_directory};
 use crate::node_config::{NodeConfig, Role};
 use crate::quorum::{Election, MetadataRecovery, RecoveredMetadata, RecoveryStep};
 
-/// Listing -> Reading -> Recovering. After a disk error, the boot retries the current stage's store call.
+/// A node's boot: Listing -> Reading -> Recovering. After a disk error, it retries the current stage's store call.
 #[derive(Clone)]
 pub(crate) struct Boot {
     node: Arc<NodeConfig>,
@@ -81,7 +81,7 @@ const MAX_STATE_FILE_BYTES: u64 = 16 << 20;
 /// What the boot has read from the disk.
 pub(crate) struct DiskState {
     pub directory_id: Uuid,
-    /// The topics in the node's own metadata log. It is synced before their directories are created.
+    /// The topics in the node's own metadata log. That log is synced before a topic's directories are created.
     pub topic_ids: BTreeMap<Arc<str>, Uuid>,
     pub clean_epoch: i64,
     /// The files of each partition directory.
@@ -217,10 +217,11 @@ impl Boot {
         Ok(Booted { metadata, image, election, disk, ops })
     }
 
-    /// Apache Kafka supports several log directories, this node has one. A partition whose files are in another
-    /// directory must not start empty here.
+    /// Fails if a replica of this node is assigned to another log directory, because it must not start empty here.
+    /// Apache Kafka supports several log directories, but this node has only one.
     fn check_directories(&self, image: &MetadataImage, directory_id: Uuid) -> Result<(), String> {
-        // Any other node may have fetched its metadata log to a new disk, and can fetch its partitions too.
+        // Unless it is the only voter, a node may have fetched its metadata log to a new disk, and can fetch its
+        // partitions too.
         if !self.node.has_role(Role::Controller) || self.node.voters().len() > 1 {
             return Ok(());
         }
@@ -302,7 +303,7 @@ impl StateFiles {
     }
 }
 
-/// Returns the value of a field in JSON that Kafka has written.
+/// Returns the value of a non-negative integer field in JSON that Kafka has written.
 fn json_number(text: &str, field: &str) -> Option<i64> {
     let (_, rest) = text.split_once(&format!("\"{field}\":"))?;
     let digits = rest.trim_start().split(|digit: char| !digit.is_ascii_digit()).next();

@@ -78,7 +78,7 @@ pub struct ConnectionView {
     pub conn: ConnId,
     pub role: Role,
     pub client_host: Arc<str>,
-    /// The number of requests behind the one in service.
+    /// The number of requests that are not in service yet.
     pub waiting: usize,
     /// Whether a request is in service.
     pub is_serving: bool,

@@ -43,14 +43,14 @@ pub enum Event {
     AppendRefused { topic: Arc<str>, partition: i32, error: ErrorCode, message: String },
     /// The high watermark advanced in a partition that this broker leads.
     HighWatermarkMoved { topic: Arc<str>, partition: i32, from: i64, to: i64 },
-    /// The log start offset advanced, because of retention or DeleteRecords.
+    /// The log start offset advanced, because of retention, the memory ceiling or DeleteRecords.
     LogStartMoved { topic: Arc<str>, partition: i32, from: i64, to: i64 },
     /// The log cleaner started to clean a log.
     CleaningBegan { topic: Arc<str>, partition: i32, range: CleanableRange },
     /// The log cleaner finished a log.
     LogCleaned { topic: Arc<str>, partition: i32, cleaned: Cleaned },
-    /// The running broker applied the metadata of a topic of which it had no replica. The topic is new, or a
-    /// reassignment has added this broker.
+    /// The running broker applied the metadata of a topic of which it had no open replica. Typically the topic is new,
+    /// or a reassignment has added this broker.
     TopicCreated { topic: Arc<str>, id: Uuid, partitions: i32 },
     /// This broker applied the deletion of a topic.
     TopicDeleted { topic: Arc<str>, id: Uuid },

@@ -158,9 +158,9 @@ impl MetadataImage {
         }
     }
 
-    /// The records of a snapshot: applied to an empty image, they and the [`Self::control_records`] give this one.
+    /// The records of a snapshot. Applied to an empty image, they and the [`Self::control_records`] rebuild this image.
     pub fn records(&self) -> impl Iterator<Item = MetadataRecord> {
-        // No field can be forgotten here.
+        // The pattern is exhaustive, so that a new field cannot be forgotten.
         let Self {
             features,
             brokers,
@@ -227,7 +227,7 @@ impl MetadataImage {
         }
     }
 
-    /// Whether the log lists several voters. It lists none before `kraft.version` 1.
+    /// Whether the log lists several voters. Before `kraft.version` 1, the log has no list of voters.
     pub fn has_several_voters(&self) -> bool {
         // An array's length is encoded plus one.
         matches!(self.voters.as_deref(), Some([_, _, 3..=u8::MAX, ..]))
@@ -290,7 +290,7 @@ impl MetadataImage {
         self.brokers.get(&broker).and_then(|broker| broker.log_dirs.first().copied()).unwrap_or(Uuid::ZERO)
     }
 
-    /// Whether a broker has registered with this log directory. Every broker has the special ones, except the lost one.
+    /// Whether a broker has registered with this log directory. Reserved ids other than `LOST_DIRECTORY` always count.
     pub fn has_directory(&self, broker: i32, directory: Uuid) -> bool {
         let is_registered = |broker: &BrokerRegistration| broker.log_dirs.contains(&directory);
         directory != LOST_DIRECTORY

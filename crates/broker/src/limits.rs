@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use shore_wire::codec::DecodeError;
 
-/// The response repeats the state of an entry each time that the request names it.
+/// How often a request may name one entry. The response repeats the entry's state each time.
 const MAX_REPEATS: usize = 8;
 /// Longer than every valid topic name.
 const MAX_QUOTED_BYTES: usize = 300;

@@ -14,14 +14,15 @@ pub(crate) type LogEnds = BTreeMap<PartitionId, LogEnd>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct LogEnd {
-    /// The partition's current leader epoch. It has no leader, so the log cannot change during this epoch.
+    /// The partition's current leader epoch. The partition has no leader, so the log cannot change during this epoch.
     pub leader_epoch: i32,
     /// The leader epoch of the last record, or -1 if the log has no records.
     pub last_epoch: i32,
     pub offset: i64,
     /// The log may have lost committed records that its followers would then truncate.
     pub is_incomplete: bool,
-    /// The log knows that it has lost the batches from `offset` on. As the leader, it does not use their offsets again.
+    /// The log is known to have lost the batches from `offset` on. If this replica leads, it does not reuse their
+    /// offsets.
     pub has_lost_end: bool,
     pub is_damaged: bool,
     /// The leader epochs that begin at or after the replica's high watermark, with their start offsets.
@@ -36,7 +37,7 @@ impl LogEnd {
     }
 }
 
-/// Apache Kafka numbers its tags from 0.
+/// The tag of the report. It is far above Apache Kafka's tags, which are numbered from 0.
 const TAG: u32 = 10_000;
 
 pub(crate) fn encode(ends: &LogEnds) -> TaggedFields {

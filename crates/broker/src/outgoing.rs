@@ -64,8 +64,8 @@ pub(crate) struct RequestTag {
     pub number: u32,
 }
 
-/// Batches items for other nodes. One request to each node is in flight; the items that arrive meanwhile share the next
-/// one.
+/// Batches items for other nodes. At most one request to each node is in flight; the items that arrive meanwhile share
+/// the next request.
 #[derive(Clone, Debug)]
 pub(crate) struct Batcher<T> {
     waiting: BTreeMap<i32, Vec<T>>,
@@ -84,7 +84,7 @@ impl<T> Batcher<T> {
         self.waiting.entry(node).or_default()
     }
 
-    /// Takes the items of the next request, unless one is in flight.
+    /// Takes the items of the next request to a node, unless a request to that node is in flight.
     pub fn take_next(&mut self, node: i32) -> Option<Vec<T>> {
         if self.in_flight.contains_key(&node) { None } else { self.waiting.remove(&node) }
     }

@@ -21,7 +21,7 @@ pub(crate) struct ReplyTo {
     pub request: RequestId,
     pub version: i16,
     pub correlation_id: i32,
-    /// A broker has forwarded the request of a client. The response returns in an envelope, too.
+    /// Set if a broker has forwarded the request of a client. The response then returns in an envelope too.
     envelope: Option<Envelope>,
 }
 
@@ -100,8 +100,8 @@ impl ReplyTo {
         envelope.frame(&contents)
     }
 
-    /// Ends a request that cannot be decoded. If a broker forwarded it, the connection stays open. Otherwise the broker
-    /// would retry the request and block the requests of other clients.
+    /// Ends a request that cannot be decoded. If a broker forwarded it, the connection stays open: after a disconnect,
+    /// the broker would retry the request and block the requests of other clients.
     pub fn refuse_unreadable(self, error: &DecodeError) -> End {
         match self.envelope {
             Some(envelope) => envelope.refuse(ErrorCode::UnsupportedVersion),
@@ -109,7 +109,8 @@ impl ReplyTo {
         }
     }
 
-    /// Rejects a request with NOT_CONTROLLER, or closes the connection if the API has no such error.
+    /// Rejects a forwarded request, or a broker's own request, with NOT_CONTROLLER. Other requests close the
+    /// connection.
     pub fn refuse(self, api: ApiKey) -> End {
         macro_rules! refusal {
             ($Response:ty) => {{

@@ -8,7 +8,7 @@ pub(crate) const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 const INTERNAL_TOPICS: [&str; 3] = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC, "__share_group_state"];
 const MAX_NAME_LEN: usize = 249;
 
-/// Whether only brokers may write to the topic.
+/// Whether the topic is internal, so that ordinary clients cannot write to it.
 pub fn is_internal(name: &str) -> bool {
     INTERNAL_TOPICS.contains(&name)
 }

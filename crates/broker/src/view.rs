@@ -111,11 +111,11 @@ pub struct LogView {
     pub producers: Vec<ProducerView>,
     /// The offsets of the producer snapshots.
     pub snapshots: Vec<i64>,
-    /// Aborted transactions with records in these batches.
+    /// Aborted transactions with records in `batches`.
     pub aborted: Vec<AbortedTransaction>,
     /// `None` for a log that is not compacted.
     pub cleaning: Option<CleaningView>,
-    /// The number of fetches that wait for records of this partition.
+    /// The number of consumer fetches that wait for records of this partition.
     pub waiting_fetches: usize,
 }
 

@@ -73,7 +73,7 @@ fn members_have_no_lag(actors: Vec<ActorSnapshot>, node: &NodeView) -> bool {
     })
 }
 
-/// All groups that have members.
+/// All groups that have members, each with the topics that its members read.
 pub(crate) fn subscriptions(world: &World) -> Vec<GroupTopics> {
     let mut subscriptions: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for Member { subscription: (group, topics), .. } in members(world.snapshot().actors) {

@@ -69,7 +69,8 @@
 //! - All invariants end with a loss that Apache Kafka's design allows in these runs: an unclean election after the last
 //!   leader has lost its files, or the loss of the disk with the last intact copy of a flipped batch. The run counts
 //!   it, and then only requires that the replicas become equal.
-//! - Bits flip only in batches, and not in their leader epochs. `crates/sim/tests/it/damage.rs` has the rest.
+//! - Bits flip only in batches, and in a leader epoch only if both neighbouring batches have the same epoch.
+//!   `crates/sim/tests/it/damage.rs` tests other damage.
 //! - Requests between nodes are not checked, only their effects.
 //! - 11 skips transactional requests, which may wait before they append.
 //! - 18 skips partitions that a request takes from its fetch session.

@@ -18,7 +18,7 @@ pub struct RunReport {
     pub spec: RunSpec,
     /// The first violation, and others from the same simulation step.
     pub violations: Vec<Violation>,
-    /// Runs with the same hash are identical. A cluster run has one only with [`RunSpec::with_trace`].
+    /// Runs with the same hash are identical. A cluster run has a hash only with [`RunSpec::with_trace`].
     pub trace_hash: Option<u64>,
     /// When the run ended.
     pub virtual_time: Instant,
@@ -34,7 +34,7 @@ pub struct RunReport {
     pub committed_records: ReadRecords,
     /// The setup, crashes, elections and the lines that the nodes have logged.
     pub log: Vec<String>,
-    /// The lines behind the hash. Empty without [`RunSpec::with_trace`].
+    /// The lines from which `trace_hash` is computed. Empty without [`RunSpec::with_trace`].
     pub trace: Vec<String>,
     /// Empty without [`RunSpec::with_trace`].
     pub events: Vec<Event>,

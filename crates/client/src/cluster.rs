@@ -39,7 +39,7 @@ pub struct Cluster {
     pub cluster_id: Option<String>,
     /// The id of the node that the metadata names as the controller.
     pub controller: i32,
-    /// The controllers instead, if the client connects to them.
+    /// The host and port of each broker by id, or of each controller if the client connects to controllers.
     pub brokers: BTreeMap<i32, (String, u16)>,
     /// Why the controllers are unknown, such as an address that belongs to a broker.
     pub(crate) controllers_error: Option<ClientError>,

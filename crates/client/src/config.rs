@@ -21,7 +21,7 @@ pub struct ClientConfig {
     /// `socket.connection.setup.timeout.ms`.
     pub connection_setup_timeout: Duration,
     pub metadata_max_age: Duration,
-    /// `allow.auto.create.topics`. A producer always creates topics.
+    /// `allow.auto.create.topics`. A producer always allows topic creation.
     pub allow_auto_create_topics: bool,
     /// Limits the versions of individual APIs, to behave like an older client.
     pub newest_versions: Vec<(ApiKey, i16)>,

@@ -29,7 +29,7 @@ impl ClientError {
         ErrorCode::from_code(code).map_or(Self::UnknownCode(code), Self::Broker)
     }
 
-    /// `None` unless a broker has responded with a known error code.
+    /// The Kafka error code, if this is a `Broker` error.
     pub fn code(&self) -> Option<ErrorCode> {
         match self {
             Self::Broker(code) => Some(*code),

@@ -6,7 +6,7 @@ use shore_sim::SendFailure;
 
 /// A record that was duplicated, lost or given up on.
 pub struct Incident {
-    /// When that happened.
+    /// When the record was duplicated, lost or given up on. For `Outcome::NeverStored`, when it was sent.
     pub at: Instant,
     /// A line of the report.
     pub text: String,

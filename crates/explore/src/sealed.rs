@@ -113,7 +113,7 @@ impl SealedCluster {
         Some(found.map_or(-1, |offset| offset.offset))
     }
 
-    /// The bytes of a file that the page opens.
+    /// Encodes the run as a recording that the page can open.
     pub fn recording(&self) -> Result<Vec<u8>, String> {
         Recording::new(self.setup.clone(), &self.timeline).encode()
     }

@@ -6,8 +6,8 @@ use shore_base::Random;
 /// Draws the faults of one kind as part of a *swarm*: `percent` of the seeds enable the kind, with up to `max_faults`
 /// faults. This finds bugs that need many faults of a few kinds, which other faults would hide.
 ///
-/// Returns their number, and a random stream for their details. Each kind has its own, so that a new kind leaves the
-/// others unchanged.
+/// Returns the number of faults, and a random stream for their details. Each kind has its own stream, so that a new
+/// kind leaves the others unchanged.
 pub fn draw_faults(seed: u64, kind: &str, percent: u64, max_faults: u64) -> (u64, Random) {
     let mut random = Random::stream(seed, kind);
     let count = if random.percent(percent) { 1 + random.below(max_faults) } else { 0 };
@@ -27,7 +27,7 @@ pub fn shrink<T: Clone>(items: Vec<T>, fails: impl Fn(&[T]) -> bool) -> Vec<T> {
 pub struct Shrinker<T> {
     /// The fewest items that are known to fail.
     pub items: Vec<T>,
-    /// Each attempt costs a whole run, so large chunks are removed first.
+    /// How many items the next attempt removes. Each attempt costs a whole run, so large chunks come first.
     chunk: usize,
     start: usize,
     has_shrunk: bool,

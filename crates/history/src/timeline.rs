@@ -373,7 +373,8 @@ impl<W: Watcher> Timeline<W> {
         }
     }
 
-    /// Evicts the checkpoint whose neighbours are closest together, or else the oldest branch.
+    /// Evicts the checkpoint whose neighbours are closest together. If no checkpoint has two neighbours, evicts the
+    /// oldest branch other than the current one.
     fn evict_checkpoint(&mut self) {
         let gaps = self.branches.iter().enumerate().flat_map(|(branch, Branch { checkpoints, .. })| {
             let steps = |index: usize| checkpoints[index].world.steps();

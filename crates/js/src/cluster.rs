@@ -56,7 +56,7 @@ extern "C" {
     fn fast_forwarded(this: &ClusterCallbacks);
 }
 
-/// Clients may connect and send while no node runs. The next node that is ready serves them.
+/// A cluster that JavaScript drives. Clients may connect and send before it has booted. Their input is queued.
 ///
 /// Most methods only queue an input. [`Cluster::run_iteration`] does the work and invokes the callbacks, which may call
 /// any other method. After a panic the object must not be used again. Other clusters are not affected.
@@ -261,7 +261,7 @@ impl Cluster {
         }
     }
 
-    /// The wall clock, in milliseconds since 1970. `undefined` if no node runs.
+    /// The wall clock, in milliseconds since 1970. `undefined` before `boot` and after `kill`.
     pub fn wall(&self) -> Option<f64> {
         self.state.borrow().host.as_ref().map(|host| host.wall().as_millis() as f64)
     }
@@ -346,7 +346,7 @@ impl State {
         }
     }
 
-    /// Applies `change` to a connection, and closes the connection if it fails.
+    /// Applies `change` to a connection, and closes the connection if `change` fails.
     fn update(&mut self, connection: u32, change: impl FnOnce(&mut Connection, &mut Host) -> Result<(), String>) {
         let Some(client) = self.connections.get_mut(&connection) else { return };
         let Some(host) = &mut self.host else { return };

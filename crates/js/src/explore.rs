@@ -30,7 +30,7 @@ impl Cluster {
         Ok(to_js(&Incidents(rows.collect())))
     }
 
-    /// The name by which actions find a client. `undefined` if it is closed.
+    /// The name by which actions find a client. `undefined` if the client is closed or the cluster is not sealed.
     #[wasm_bindgen(js_name = nameOfClient)]
     pub fn name_of_client(&self, client: u32) -> Option<String> {
         self.with_host(|host| host.name_of_client(client).map(str::to_owned)).ok()?
@@ -49,7 +49,7 @@ impl Cluster {
     }
 }
 
-/// Returns a random number for each fault of a kind that a seed has.
+/// Draws how many faults of this kind the run with this seed gets, and returns a random number for each fault.
 #[wasm_bindgen(js_name = drawFaults)]
 pub fn draw_faults(seed: f64, kind: &str, percent: u32, max_faults: u32) -> Vec<f64> {
     let (count, mut random) = search::draw_faults(seed as u64, kind, percent.into(), max_faults.into());

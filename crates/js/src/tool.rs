@@ -21,7 +21,7 @@ use crate::values::to_js;
 #[wasm_bindgen]
 pub struct ToolProcess {
     process: Process,
-    /// By the number that JavaScript knows.
+    /// Keyed by the socket number that JavaScript uses.
     sockets: BTreeMap<u32, (ClientId, ConnId, FrameSplitter)>,
     last_socket: u32,
     closed: Vec<u32>,

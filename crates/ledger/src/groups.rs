@@ -67,7 +67,7 @@ pub struct Lag {
     /// The next offset that the group will read: the position of the partition's consumer, or else the committed
     /// offset.
     pub position: i64,
-    /// The offsets from there to the high watermark.
+    /// The number of offsets from `position`, or from a later log start offset, to the high watermark.
     pub lag: i64,
 }
 
@@ -175,7 +175,7 @@ impl Ledger {
         self.add_recent_batch(now, RateOwner::Group(group_name), count);
     }
 
-    /// A consumer that crashes has not handled the records that it was still working on.
+    /// Marks the records that a crashed consumer was still working on as interrupted instead of handled.
     pub(crate) fn interrupt_consumer(&mut self, now: Instant, name: &str) {
         let Some(client) = self.clients.values_mut().find(|client| *client.name == *name) else { return };
         let Some(consumption) = &mut client.consumption else { return };
@@ -191,7 +191,7 @@ impl Ledger {
         }
     }
 
-    /// Forgets offsets that no longer have their records. A new leader gives them to other records.
+    /// Forgets that groups have handled these offsets, whose records are gone. A new leader may reuse the offsets.
     pub(crate) fn forget_handled(&mut self, (topic, partition): PartitionName, offsets: Range<i64>) {
         let key = (topic.into(), partition);
         for progress in self.groups.values_mut().filter_map(|group| group.partitions.get_mut(&key)) {

@@ -47,7 +47,7 @@ impl Keys {
         keys.len() <= MAX_KEYS && keys.iter().all(|known| known.preview != *key)
     }
 
-    /// The first keys get the hues in order. Later ones reuse the hue that is least used in their partition.
+    /// Gives a key the hue that it has in another topic, or else the hue that is least used in its partition.
     pub fn add(&mut self, topic: &str, preview: Preview, partition: i32) {
         let all = || self.0.values().flatten();
         let uses = |hue: &u8| {

@@ -8,7 +8,7 @@
 //! - `producing`: from a producer's `send` to the leader's log, and back
 //! - `partitions`: which records are in the leader's log, through elections, retention and compaction
 //! - `groups`: what consumers have handled, and their lag
-//! - `metrics`: the same over time
+//! - `metrics`: throughput, latency and lag over time
 //!
 //! A producer reports which records are in a request, and a broker reports which request it has appended. The
 //! correlation id connects the two. After each election, the ledger compares its entries with the new leader's log, by
@@ -54,7 +54,7 @@ pub use self::records::{
 pub struct Ledger {
     records: Records,
     topics: BTreeMap<Rc<str>, TopicLedger>,
-    /// The ids of the topics that were deleted last. A broker that is behind can still become a leader of one.
+    /// The ids of recently deleted topics. A broker with old metadata can still become a leader of their partitions.
     deleted_topics: VecDeque<Uuid>,
     keys: Rc<Keys>,
     groups: BTreeMap<Rc<str>, GroupLedger>,
@@ -87,7 +87,7 @@ struct Client {
 pub const RATE_WINDOW: Duration = Duration::from_secs(10);
 const RATE_RESOLUTION: Duration = Duration::from_millis(100);
 
-/// A client and a group can have the same name.
+/// Whose rate is measured. A client and a group can have the same name.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum RateOwner {
     Client(Rc<str>),

@@ -131,7 +131,7 @@ impl Traffic {
         entry(&mut self.end_to_end_latencies, group).add(latency);
     }
 
-    /// Gauges add up over topics, but not over time, so `combine` decides.
+    /// Adds the traffic of `other`. `combine` merges the gauges: the sum over topics, or the maximum over time.
     fn merge(&mut self, other: &Self, combine: fn(i64, i64) -> i64) {
         self.written += other.written;
         self.handled += other.handled;

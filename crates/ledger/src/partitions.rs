@@ -82,7 +82,7 @@ const MAX_LOSSES: usize = 200;
 const MAX_LOSS_PAUSE: Duration = Duration::from_secs(5);
 
 impl PartitionLedger {
-    /// The record at an offset of the leader's log. `None` if the ledger tracks none there.
+    /// The record at an offset of the leader's log. `None` if the ledger tracks no record at that offset.
     pub fn record_at(&self, offset: i64) -> Option<RecordId> {
         self.appends.get(offset).map(|append| append.record)
     }
@@ -177,8 +177,8 @@ impl Ledger {
         }
     }
 
-    /// A leader uses the offsets of rolled back records again in the same epoch, so only the content tells which record
-    /// a new leader has there.
+    /// Restores the rolled back records that a new leader has. Their offsets may have been reused in the same epoch, so
+    /// this compares the contents.
     fn restore_rolled_back(&mut self, world: &World, now: Instant, name: PartitionName, log: &Log) {
         let Some(partition) = self.partition(name.0, name.1) else { return };
         let candidates = partition.rolled_back.iter().filter(|(offset, append)| has(log, *offset, append));
@@ -243,7 +243,7 @@ impl Ledger {
         self.roll_back(now, broker, name, base_offset);
         let Some(topic) = self.topics.get_mut(name.0) else { return };
         let Some(partition) = topic.partitions.get_mut(&name.1) else { return };
-        // A leader that crashed in the same step may have stored the batch. The next election shows whether it has.
+        // A leader that crashed in the same step may have stored the batch. The next leader's log decides.
         let replica = replica(world, broker, name);
         // A broker that is cut off still appends to a topic that has been deleted and created again.
         if replica.is_some_and(|(topic_id, _)| topic_id != partition.topic_id) {
@@ -318,7 +318,7 @@ impl Ledger {
         self.records.add_event(&ids, now, &RecordEvent::Replicated);
     }
 
-    /// `epochs` are those of the log before the truncation.
+    /// Adds a `Truncated` event to the orphans that a replica has removed. `epochs` are from before the truncation.
     pub(crate) fn record_truncation(
         &mut self,
         now: Instant,
@@ -336,7 +336,7 @@ impl Ledger {
         self.records.add_event(&ids, now, &RecordEvent::Truncated { broker });
     }
 
-    /// After a failed write, a leader removes the records that are not on its disk.
+    /// Rolls back the records that a leader has removed from its logs after a failed write.
     pub(crate) fn record_failed_write(&mut self, world: &World, now: Instant, broker: NodeId) {
         let mut ends = Vec::new();
         for (topic, ledger) in &self.topics {
@@ -424,7 +424,7 @@ impl Ledger {
         self.record_removal(now, compacted, &RecordEvent::Compacted);
     }
 
-    /// Every broker reports a deletion, also of an earlier topic with the same name.
+    /// Forgets a topic if its id matches. Every broker reports a deletion, also of an earlier topic with this name.
     pub(crate) fn record_deleted_topic(&mut self, now: Instant, name: &str, id: Uuid) {
         let is_deleted = |partition: &PartitionLedger| partition.topic_id == id;
         let Some(topic) = self.topics.get(name).filter(|topic| topic.partitions.values().any(is_deleted)) else {

@@ -116,7 +116,7 @@ impl Ledger {
         }
     }
 
-    /// Programs do not report keys and values, because their requests have them.
+    /// Reads the missing keys and values from a Produce request. Programs do not report them separately.
     fn add_missing_contents(&mut self, batches: &[Batch], body: Bytes, version: i16) {
         let lacks_content = |id: &RecordId| {
             let details = self.records.get(*id).and_then(|entry| entry.details.as_ref());
@@ -156,7 +156,7 @@ impl Ledger {
         batch.records.clone()
     }
 
-    /// With `acks=0` there is no response, so a request ends with its appends.
+    /// Forgets a request with `acks=0` once all its batches are appended, because it gets no response.
     pub(crate) fn finish_if_unconfirmed(
         &mut self,
         now: Instant,
@@ -197,7 +197,7 @@ impl Ledger {
         }
     }
 
-    /// An in-flight response still arrives if the connection was closed, but not if it was dropped.
+    /// Abandons the pending requests of a connection. A response in flight still arrives, unless `is_dropped`.
     pub(crate) fn break_connection(&mut self, now: Instant, conn: ConnId, is_dropped: bool) {
         let Some(connection) = self.connections.get_mut(&conn).filter(|connection| connection.closed_at.is_none())
         else {
@@ -259,7 +259,7 @@ impl Ledger {
         }
     }
 
-    /// The records of a producer that is gone get no result any more.
+    /// Fails the unfinished records of a producer that is gone.
     pub(crate) fn abandon_sends(&mut self, now: Instant, actor: ActorId) {
         let Some(client) = self.clients.get(&actor) else { return };
         let numbers: Vec<u64> = client.sends.unfinished.iter().map(|(number, _)| number as u64).collect();

@@ -20,7 +20,7 @@ const MAX_DETAILED: i64 = 10_000;
 const MAX_UNUSUAL: usize = 1_000;
 /// The ledger follows this many of the newest records. Older ones stay in the counts as they were last seen.
 const MAX_TRACKED: i64 = 100_000;
-/// The same for records whose producer still waits for a result. A producer's buffer holds fewer.
+/// Replaces `MAX_TRACKED` while the oldest tracked record has no result. A producer's buffer holds fewer records.
 const MAX_UNFINISHED: i64 = 500_000;
 /// A consumer that reads a record again and again must not grow its history for ever.
 const MAX_EVENTS: usize = 40;
@@ -44,7 +44,7 @@ pub struct Records {
 pub struct Stream {
     pub producer: Rc<str>,
     pub topic: Rc<str>,
-    /// Of the last request.
+    /// The `acks` of the last request.
     pub acks: Option<Acks>,
     pub counts: Counts,
     pub newest: RecordId,
@@ -67,7 +67,7 @@ pub struct RecordEntry {
     pub(crate) was_appended: bool,
     /// How often the record is in the leader's log, including copies that were compacted or deleted since.
     pub(crate) copies: u16,
-    /// The same without those.
+    /// Like `copies`, without the copies that were compacted or deleted.
     pub(crate) remaining_copies: u16,
     pub(crate) was_compacted: bool,
     pub is_aborted: bool,
@@ -89,7 +89,7 @@ pub(crate) enum SendResult {
 /// The content and the history of a record.
 #[derive(Clone, Debug, Default)]
 pub struct Details {
-    /// `None` for a record of a program until it is in a request.
+    /// The key and the value. `None` for a record of a program until the record is in a request.
     pub content: Option<(Option<Preview>, Option<Preview>)>,
     /// Everything after the send, in order.
     pub events: Vec<(Instant, RecordEvent)>,
@@ -225,7 +225,7 @@ pub struct Counts {
     pub failed: i64,
     /// Records that are in the leader's log.
     pub in_log: i64,
-    /// Records that retention, compaction or a deletion removed from it.
+    /// Records that retention, compaction or a deletion removed from the leader's log.
     pub removed: i64,
     pub acknowledged_then_lost: i64,
     pub sent_then_lost: i64,
@@ -390,7 +390,6 @@ impl RecordEntry {
         }
     }
 
-    /// Whether the producer has reported an error.
     /// What has gone wrong when groups have handled the record.
     pub fn handling(&self) -> Option<Handling> {
         let events = self.details.iter().flat_map(|details| &details.events);
@@ -498,7 +497,7 @@ impl Preview {
         Self { bytes: bytes[..bytes.len().min(MAX_PREVIEW_BYTES)].into(), len: bytes.len() }
     }
 
-    /// Whether this is the preview of these bytes, or of bytes that they are a preview of.
+    /// Whether `bytes` have this preview. Ignores the full length, so `bytes` can be a preview too.
     pub(crate) fn is_of(&self, bytes: &[u8]) -> bool {
         *self.bytes == bytes[..bytes.len().min(MAX_PREVIEW_BYTES)]
     }

@@ -43,7 +43,7 @@ pub struct Entry {
 /// A question in the review of a chapter.
 #[derive(Debug, PartialEq)]
 pub struct Question {
-    /// Its answers do not include the explanations.
+    /// The question and its answers, without the explanations.
     pub choice: Choice,
     /// One for each answer.
     pub explanations: Vec<String>,
@@ -54,13 +54,13 @@ pub struct Question {
 pub struct Term {
     /// The heading of the entry.
     pub name: String,
-    /// Other words for it.
+    /// Other words for the term.
     pub aliases: Vec<String>,
     /// Two or three sentences in CommonMark.
     pub definition: String,
-    /// The name of the lesson that teaches it.
+    /// The name of the lesson that teaches the term.
     pub lesson: String,
-    /// It is so frequent that lessons link it only where they introduce it.
+    /// The term is so frequent that lessons link it only where they introduce it.
     pub is_basic: bool,
 }
 

@@ -20,7 +20,7 @@ pub struct Lesson {
     pub(crate) pages: Vec<PageTemplate>,
     /// The tasks of each step.
     pub(crate) tasks: Vec<Vec<Task>>,
-    /// They apply during all tasks.
+    /// The failures that apply during all tasks.
     pub(crate) failures: Vec<Failure>,
 }
 
@@ -44,7 +44,7 @@ pub struct LessonText {
 /// The title of a lesson and the directives below it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Header {
-    /// The concept.
+    /// The concept that the lesson teaches.
     pub title: String,
     /// The subtitle, which the lesson answers.
     pub question: String,
@@ -65,7 +65,7 @@ pub struct Header {
 /// What a step asks of the learner.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StepText {
-    /// The learner must answer it before the tasks appear.
+    /// A question that the learner must answer before the tasks appear.
     pub prediction: Option<Choice>,
     /// They are done in this order.
     pub tasks: Vec<TaskText>,
@@ -91,7 +91,7 @@ pub struct ConfigNote {
     pub owner: String,
     /// Kafka's name, such as `linger.ms`.
     pub name: String,
-    /// The default in Apache Kafka or its Java client. A test compares it.
+    /// The default in Apache Kafka or its Java client.
     pub default: String,
 }
 
@@ -339,7 +339,7 @@ fn expect_section<'a>(
     }
 }
 
-/// Parses actions. Each is the end of a line.
+/// Parses actions. Each comes with the line that it ends, for the position of an error.
 fn script<'a>(actions: impl Iterator<Item = (Line<'a>, &'a str)>) -> Result<Vec<ScriptLine>, LessonError> {
     let actions: Vec<_> = actions.collect();
     let text = actions.iter().fold("shore-script 1".to_owned(), |text, (_, action)| text + "\n" + action);

@@ -31,9 +31,9 @@ pub struct Progress {
     until: Vec<Goal>,
     task_failures: Vec<Failure>,
     lesson_failures: Vec<Failure>,
-    /// The learner's last action during the current task.
+    /// The time of the learner's last action during the current task.
     acted_at: Option<Instant>,
-    /// The feedback on that action, if it had a typing error.
+    /// The feedback on the learner's last action, if it had a typing error.
     near_miss: Option<String>,
     report: ProgressReport,
     step_started_at: Instant,
@@ -73,7 +73,7 @@ pub struct Solver {
     taken: ((usize, usize), usize),
 }
 
-/// In real time. No task takes this long, unless the learner has changed something that the lesson does not expect.
+/// The real time after which a task counts as stalled, probably by a change that the lesson does not expect.
 const STALL_TIME: Duration = Duration::from_secs(45);
 const STALL_NOTICE: &str = "If you have done this and nothing happens, another change is in the way. Press *Reset*.";
 
@@ -189,7 +189,8 @@ impl Progress {
         is_done
     }
 
-    /// A step must not begin with a failure, because rewinding to its start would only repeat that failure.
+    /// During a step's last task, the failure with which the next step would begin. It must be reported now, because
+    /// rewinding to the start of the next step would only repeat it.
     fn failure_of_next_step(&self, cluster: &ClusterState) -> Option<String> {
         let is_last_task = self.report.task + 1 == self.lesson.tasks[self.report.step].len();
         let mut next = self.lesson.tasks.get(self.report.step + 1).filter(|_| is_last_task)?[0].clone();

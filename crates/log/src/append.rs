@@ -163,7 +163,7 @@ impl Log {
         };
         self.commit(&batches, Bytes::copy_from_slice(&records[..size]), now);
         if ends_with_jump {
-            // No checksum covers the base offset, so only the snapshot tells recovery that this one is right.
+            // No checksum covers the base offset, so only the snapshot tells recovery that the jump is not damage.
             self.checkpoint();
         }
         Ok(Appended {
@@ -193,7 +193,7 @@ impl Log {
         let size = batches.iter().map(|(batch, _)| u64::from(batch.size)).sum();
         let max_timestamp = batches.iter().map(|(batch, _)| batch.max_timestamp).max().unwrap_or(-1);
         if self.should_roll(size, last.last_offset, max_timestamp, now) {
-            // Fetched batches may skip compacted offsets. Between two segments, recovery would report these as lost.
+            // Fetched batches may skip compacted offsets. Between segments, recovery would report such a gap as lost.
             let can_roll_at_end = self.active().size > 0 && last.last_offset - self.end_offset <= i32::MAX.into();
             self.roll(if can_roll_at_end { self.end_offset } else { first.base_offset }, now);
         }

@@ -45,7 +45,7 @@ pub struct OffsetCheckpoint {
 }
 
 impl OffsetCheckpoint {
-    /// `partition` is the name of its directory, such as `orders-0`.
+    /// The offset of a partition. `partition` is its directory name, such as `orders-0`.
     pub fn get(&self, partition: &str) -> Option<i64> {
         self.offsets.get(partition).copied()
     }

@@ -108,7 +108,7 @@ impl Log {
         self.kept.0.iter().any(KeptFile::is_of_current_repair)
     }
 
-    /// Returns the ops that delete the segments that were set aside, as far as the log has their records again.
+    /// Returns the ops that delete each segment that was set aside and whose records the log has again.
     pub fn delete_replaced_files(&mut self) -> Vec<StoreOp> {
         let files = std::mem::take(&mut self.kept.0);
         let (replaced, kept): (Vec<_>, Vec<_>) = files
@@ -120,7 +120,8 @@ impl Log {
         ops
     }
 
-    /// Logs whose last record has the same leader epoch agree in all earlier records.
+    /// Whether the log has the records before `end` again, or starts after them. Logs whose last record has the same
+    /// leader epoch agree in all earlier records.
     fn has_records_before(&self, end: EpochEnd) -> bool {
         let is_same_epoch = self.epoch_at(end.offset - 1) == Some(end.epoch);
         end.offset <= self.start_offset || (end.offset <= self.durable_end && is_same_epoch)
@@ -249,7 +250,7 @@ impl KeptSearch {
         }
     }
 
-    /// `None` if all files have been searched.
+    /// The range to load next, or `None` if all files have been searched.
     pub fn next_read(&self) -> Option<ReadRange> {
         let cursor = self.cursors.last()?;
         Some(ReadRange { file: cursor.file.entry.file.clone(), position: cursor.position, len: cursor.read_len })
@@ -358,7 +359,7 @@ impl Cursor {
         self.next_offset = Some(header.last_offset + 1);
     }
 
-    /// `bytes` are the loaded bytes from the cursor's position on.
+    /// Parses the file at the cursor's position. `bytes` are the loaded bytes from there on.
     fn content(&self, bytes: &[u8]) -> Content {
         let remaining = self.file.entry.len.saturating_sub(self.position);
         let Some(header) = bytes.first_chunk() else {

@@ -185,7 +185,7 @@ impl Log {
         self.durable_end
     }
 
-    /// All in-sync replicas have the records below this offset, so consumers may read them.
+    /// The end of the records that consumers may read. On a leader, it follows the slowest in-sync replica.
     pub fn high_watermark(&self) -> i64 {
         self.high_watermark
     }

@@ -96,7 +96,7 @@ pub struct SeekPath {
 }
 
 impl Log {
-    /// `None` if the offset is not in the log, or if its segment is not in memory.
+    /// How a read finds `offset`. `None` if the offset is not in the log, or if its segment is not in memory.
     pub fn seek_path(&self, offset: i64) -> Option<SeekPath> {
         let index = self.segment_at(offset);
         let segment = &self.segments[index];

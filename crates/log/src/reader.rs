@@ -112,8 +112,8 @@ impl SegmentReader<'_> {
             if !batch.crc_matches() || !self.is_in_order(position, &header, next)? {
                 break;
             }
-            // No checksum covers the epoch. A follower that got another one than the leader's epoch cache has would
-            // truncate the batch and fetch it again, for ever.
+            // No checksum covers the epoch. If it differed from the leader's epoch cache, a follower would truncate the
+            // batch and fetch it again, for ever.
             if let Some(epoch) = self.epochs.epoch_at(header.last_offset).filter(|epoch| *epoch != header.leader_epoch)
             {
                 let corrected = corrected.get_or_insert_with(|| bytes.to_vec());

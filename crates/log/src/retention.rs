@@ -93,7 +93,7 @@ impl Log {
     }
 
     /// Deletes the oldest segment and its files at once, to free memory on a host without a disk. Returns its size, or
-    /// `None` if it has records that are not committed or not stored.
+    /// `None` if it must stay, for example because its records are not all stored and below the high watermark.
     pub fn delete_oldest_segment(&mut self, now: WallTime) -> Option<u64> {
         let size = self.segments[0].size;
         let mut is_first = true;

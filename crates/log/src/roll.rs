@@ -25,7 +25,7 @@ impl Log {
         if active.relative(last_offset).is_none() {
             return true;
         }
-        // The new segment would get the same file, and deleting the empty one would delete its records.
+        // A new segment would share the empty segment's file, so deleting the empty one would delete the new records.
         if active.size == 0 {
             return false;
         }

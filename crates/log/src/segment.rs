@@ -254,7 +254,7 @@ impl Segment {
         }
     }
 
-    /// Sets an index that was loaded. A damaged index is replaced by an empty one, so reads search the whole segment.
+    /// Sets a loaded index. A damaged index is replaced by an empty one, so reads search the whole segment.
     pub fn set_index(&mut self, kind: FileKind, bytes: &[u8]) {
         if let Indexes::OnDisk { .. } = self.indexes {
             self.indexes = Indexes::InMemory { offsets: Index::default(), times: Index::default() };

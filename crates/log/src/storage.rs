@@ -41,7 +41,7 @@ impl FileName {
         self.0.rsplit('/').next().unwrap_or(&self.0)
     }
 
-    /// Whether the path is valid and stays inside the store. Backends reject all others.
+    /// Whether the path is valid and stays inside the store. Backends reject all other paths.
     pub fn is_well_formed(&self) -> bool {
         self.0.split('/').all(|part| !matches!(part, "" | "." | "..") && !part.contains(['\0', '\\']))
     }

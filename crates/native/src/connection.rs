@@ -125,15 +125,15 @@ impl Connection {
             && (self.in_flight.requests.is_empty() && self.outbound.bytes() == 0)
     }
 
-    /// The reason to close the connection, if the client has exceeded a time limit. Empty if it is not worth a log
-    /// line.
+    /// The reason to close the connection, if the client has exceeded a time limit. The reason is empty if it is not
+    /// worth a log line.
     pub fn timeout_reason(&self, now: Instant, max_idle: Option<Duration>) -> Option<String> {
         if let FirstRequest::Started(since) = self.first_request
             && now.duration_since(since) > FIRST_REQUEST_TIMEOUT
         {
             return Some(format!("its first request is incomplete after {} s", FIRST_REQUEST_TIMEOUT.as_secs()));
         }
-        // A client that has closed only its side may still read. One that is gone must not keep its slot for days.
+        // A half-closed client may still read, but a client that is gone must not keep its connection for days.
         let half_closed_timeout = max_idle.map_or(FIRST_REQUEST_TIMEOUT, |max| max.min(FIRST_REQUEST_TIMEOUT));
         if self.is_read_closed && now.duration_since(self.last_active) > half_closed_timeout {
             return Some(String::new());

@@ -223,7 +223,7 @@ impl FileStore {
         }
     }
 
-    /// The dirty ones among a directory and its subdirectories.
+    /// The dirty directories at or below `path`.
     fn dirty_directories_below(&self, path: &Path) -> Vec<PathBuf> {
         let from_path = self.dirty_directories.range(path.to_owned()..);
         from_path.take_while(|dirty| dirty.starts_with(path)).cloned().collect()
@@ -407,7 +407,7 @@ fn write_at(file: &mut File, position: u64, parts: &[&Bytes]) -> io::Result<()> 
 fn remove_directory_atomically(path: &Path) -> io::Result<()> {
     let deleted = path.with_file_name(DELETED_DIRECTORY);
     if deleted != path {
-        // A kill may have left it behind.
+        // A kill during an earlier deletion may have left this directory behind.
         if deleted.exists() {
             fs::remove_dir_all(&deleted)?;
         }

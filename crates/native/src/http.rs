@@ -25,7 +25,7 @@ pub struct Http {
 }
 
 struct Caller {
-    /// Does not block while its request is pending.
+    /// In non-blocking mode while the request is pending, so that the host can check whether the client has gone.
     socket: Arc<TcpStream>,
     responder: Sender<HttpResponse>,
 }
@@ -58,7 +58,8 @@ impl Http {
         Ok(Self { port, requests, pending: HashMap::new(), last_number: 0 })
     }
 
-    /// Call this before the world gets other input, so that no record goes to a client that has already gone.
+    /// Passes new requests to the world, and cancels the requests of disconnected clients. Call this before the world
+    /// gets other input, so that no record goes to such a client.
     pub fn pass_requests(&mut self, world: &mut World) {
         for (request, caller) in self.requests.try_iter() {
             self.last_number = self.last_number.wrapping_add(1);
@@ -80,7 +81,7 @@ impl Http {
         let _ = self.pending.remove(&number).map(|caller| caller.responder.send(response));
     }
 
-    /// The world that had the pending requests is gone.
+    /// Fails the pending requests with status 503, because their world is gone.
     pub fn abandon(&mut self) {
         self.pending.clear();
     }
@@ -96,7 +97,8 @@ impl Server {
     }
 }
 
-/// A new connection replaces the oldest anonymous one, so that strangers cannot block the port.
+/// Serves a connection on a new thread. At the connection limit, closes the oldest anonymous connection first, so that
+/// clients without credentials cannot block the port.
 fn accept(socket: io::Result<TcpStream>, server: &Arc<Server>) {
     let Ok(socket) = socket.map(Arc::new) else {
         // The process has probably run out of file descriptors.

@@ -71,7 +71,7 @@ impl Store {
     }
 }
 
-/// Calls that arrive while the thread works are passed to it as one batch.
+/// The thread that executes a node's store calls. Calls that arrive while it is busy form the next batch.
 pub struct FileThread {
     calls: Sender<Vec<StoreCall>>,
     replies: Receiver<Vec<StoreReply>>,

@@ -136,7 +136,7 @@ impl Driver {
         }
     }
 
-    /// Returns whether there was any.
+    /// Passes the next bytes, an error or the end of standard input to the tool. Returns whether it passed anything.
     fn pass_input(&mut self, stdin: &Receiver<io::Result<Vec<u8>>>) -> bool {
         if !self.process.wants_input() {
             return false;
@@ -215,7 +215,7 @@ fn exit_if_blocked(write_steps: &AtomicU32) {
     }
 }
 
-/// Files cannot be polled, so a thread reads the input. The channel closes at its end.
+/// Files cannot be polled, so a thread reads the input. The channel closes at the end of the input.
 fn read_stdin(waker: Arc<Waker>) -> Receiver<io::Result<Vec<u8>>> {
     let (sender, receiver) = sync_channel(4);
     std::thread::spawn(move || {

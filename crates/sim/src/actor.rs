@@ -101,7 +101,8 @@ impl Actors {
         self.by_id.range(ActorId::FIRST_BUILT_IN..).map(|(id, actor)| (*id, actor))
     }
 
-    /// Skips the clients of programs, which can have any name, even that of the cluster's own admin client.
+    /// Finds an actor by name. Skips the built-in actors and each `ProgramApp`, which can have any name, even that of
+    /// the cluster's own admin client.
     pub fn find(&self, name: &str) -> Option<ActorId> {
         let (id, _) = self.iter().find(|(_, actor)| actor.name == name && actor.app::<ProgramApp>().is_none())?;
         Some(id)

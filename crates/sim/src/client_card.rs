@@ -5,7 +5,7 @@ use shore_client::{AnyClient, SendProgress};
 
 use crate::actor::ActorId;
 
-/// The page shows each consumer in a group.
+/// The group name for a consumer without a group, because the page shows every consumer within a group.
 const NO_GROUP: &str = "no group";
 
 #[derive(Clone)]

@@ -317,8 +317,8 @@ impl ModelDisk {
     }
 
     /// Simulates a power loss. The disk keeps all synced writes, and a part of the others. The operating system writes
-    /// each file on its own, so every file loses a different number of its last writes. The first one that is lost may
-    /// be torn.
+    /// each file on its own, so each file loses a random number of its last writes. A part of the first lost append may
+    /// remain.
     pub fn lose_power(&mut self, random: &mut Random) {
         self.kill(random);
         let unsynced = core::mem::take(&mut self.dirty);

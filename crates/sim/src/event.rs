@@ -85,13 +85,13 @@ pub enum EventKind {
     ActorAdded { actor: ActorId, name: String },
     /// An event inside an actor.
     Actor { actor: ActorId, event: ActorEvent },
-    /// The actor that was just added is the proxy for a program's consumer.
+    /// The actor that was just added is a consumer of a program, or a consumer that an application has opened.
     ProgramConsumerAdded { name: String, group: String },
     /// A network event has reached a proxy. The host forwards it to the program.
     Arrived { program: ProgramId, client: u32, arrival: Arrival },
     /// An action has killed a client of a program, and the program with it.
     ProgramCrashed { program: ProgramId },
-    /// The REST proxy has responded to a program's request with this number.
+    /// An HTTP endpoint, such as the REST proxy, has responded to a program's request with this number.
     HttpResponded { program: ProgramId, number: u32, response: HttpResponse },
     /// A terminal wants the page to run a file of the Code tab. Without a file, it wants that run to stop.
     TerminalProgram { process: ProcessId, file: Option<String> },

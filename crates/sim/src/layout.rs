@@ -119,7 +119,7 @@ pub fn choose_controllers(brokers: &[NodeId], stored: &[StoredNode]) -> Result<V
         // No quorum has formed yet, or all metadata logs are lost.
         return Ok(voters);
     }
-    // A new cluster may have been killed before its first commit. A partition shows that there was one.
+    // A new cluster may have been killed before its first metadata commit. A partition proves such a commit.
     let may_be_new = !stored.iter().any(StoredNode::has_partitions);
     let has_state = |node: &StoredNode| listed.is_none() || !node.quorum_state.is_empty();
     let is_intact = |node: &StoredNode| has_state(node) && (may_be_new || node.has_metadata());
@@ -136,7 +136,7 @@ pub fn choose_controllers(brokers: &[NodeId], stored: &[StoredNode]) -> Result<V
     Ok(voters)
 }
 
-/// The list of voters that most nodes have. No checksum covers it.
+/// The most common list of voters in the `quorum-state` files. They have no checksum, so one may be damaged.
 fn stored_voters(stored: &[StoredNode]) -> Option<Vec<NodeId>> {
     let parse = |node: &StoredNode| -> Option<Vec<NodeId>> {
         let entries = node.quorum_state.split(r#""voterId":"#).skip(1);

@@ -1,7 +1,7 @@
 //! Connections and the links they run over.
 //!
-//! Messages within the world are delayed by the latency of their link and stay in order. Connections from outside have
-//! no link: their requests reach the node at once.
+//! Messages are delayed by the latency of their link, and stay in order within their connection. The host's own
+//! connections have no link. Outside clients bypass their link until the first link fault or rule.
 
 use std::collections::BTreeMap;
 
@@ -55,7 +55,7 @@ pub(crate) enum Client {
     Inside { endpoint: Endpoint, local_id: LocalId, link_owner: Endpoint },
 }
 
-/// How an actor or a node identifies one of its connections. Each of its clients numbers its own.
+/// How an actor or a node identifies one of its connections. Each client numbers its connections separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct LocalId {
     pub conn: ConnId,
@@ -81,7 +81,7 @@ const MAX_BYTES_IN_TRANSIT: usize = 32 << 20;
 
 /// Sender and receiver of messages.
 pub(crate) type Route = (Endpoint, Endpoint);
-/// The direction is that within the connection, if the message has one.
+/// A message that a cut link holds back, with its direction and its cause. An HTTP message has no direction.
 type HeldMessage = (Option<Direction>, Pending, Option<EventId>);
 
 #[derive(Clone)]
@@ -98,8 +98,8 @@ pub(crate) struct Links {
     responses_left: BTreeMap<(Endpoint, Option<Endpoint>), u64>,
     /// The size of the requests from outside that have not reached their node yet. Has no entries of 0.
     bytes_in_transit: BTreeMap<ConnId, usize>,
-    /// Whether any link has ever had a fault. Until then, messages of outside clients skip the queue, which saves a
-    /// copy of each response.
+    /// Whether there has ever been a link fault or a rule. Until then, messages of outside clients skip the queue,
+    /// which saves a copy of each response.
     pub has_had_faults: bool,
     random: Random,
 }
@@ -220,7 +220,7 @@ impl Links {
         queue.push(*last_arrival, pending, cause);
     }
 
-    /// Like [`Self::send`], for a message that shares its connection with no other.
+    /// Like [`Self::send`], for a message with a connection of its own, so that its order does not matter.
     pub fn send_unordered(
         &mut self,
         queue: &mut Queue,
@@ -278,7 +278,7 @@ impl Links {
         }
     }
 
-    /// The connections between two endpoints, whichever opened them, or all connections of the first one.
+    /// The connections between two endpoints, whichever opened them. Without `other`, all connections of `one`.
     pub fn between(&self, one: Endpoint, other: Option<Endpoint>) -> Vec<ConnId> {
         let is_match =
             |connection: &Connection| connection.endpoints().is_some_and(|route| connects(route, one, other));
@@ -296,7 +296,7 @@ impl Links {
         route.is_some_and(|route| self.count_response(route))
     }
 
-    /// Counts the response to a request on this route. Returns whether [`Self::drop_at_response`] has named it.
+    /// Counts a response on this route. Returns whether its connection breaks, as set by [`Self::drop_at_response`].
     pub fn count_response(&mut self, (client, server): Route) -> bool {
         let breaks_for_server = self.count_down(client, Some(server));
         let breaks_for_all = self.count_down(client, None);

@@ -23,7 +23,7 @@ pub(crate) struct NodeSlot {
     pub conns: BTreeMap<LocalId, ConnId>,
     /// Whether the crash planned by `crash-in-calls` is a power loss.
     pub crash_is_power_loss: bool,
-    /// The node starts again when it has stopped, to read a new static config.
+    /// The node starts again when it has stopped: in a rolling restart, or to read a new static config.
     pub is_restarting: bool,
 }
 
@@ -149,7 +149,8 @@ impl NodeSlot {
         self.update_durability();
     }
 
-    /// With [`Durability::Memory`], no response waits for the store. A fault of the host's store would go unnoticed.
+    /// Makes responses wait for the host's store while it has a fault. With [`Durability::Memory`] they would not wait,
+    /// and the fault would go unnoticed.
     fn update_durability(&mut self) {
         let has_fault = matches!(&self.disk, NodeDisk::External(disk) if disk.fault.is_some());
         let durability = match self.config.durability {

@@ -19,7 +19,7 @@ pub trait Observer: DynClone + Any {
 dyn_clone::clone_trait_object!(Observer);
 
 impl World {
-    /// Also subscribes to events. From now on, new clients report the progress of each record.
+    /// Sets the observer and subscribes to events. From now on, new clients report the progress of each record.
     pub fn set_observer(&mut self, observer: impl Observer) {
         self.subscribe();
         self.observer = Some(Box::new(observer));

@@ -60,7 +60,7 @@ pub enum NodeState {
 pub struct ActorSnapshot {
     pub id: ActorId,
     pub name: String,
-    /// The client's current settings. `None` for the admin client and for the clients of programs.
+    /// The client's current settings. `None` for the admin client and for the clients of programs and tools.
     pub spec: Option<ClientSpec>,
     pub state: ActorState,
 }

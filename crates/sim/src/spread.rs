@@ -44,8 +44,8 @@ struct Move {
     to: i32,
 }
 
-/// Finds a move that spreads a partition over more racks. Otherwise finds one from a full broker to an empty one, until
-/// they differ by at most one replica or the racks allow no more.
+/// Finds a move that spreads a partition over more racks. Otherwise finds a move to a broker with at least two fewer
+/// replicas of the topic, which keeps the spread over the racks.
 fn next_move(partitions: &[&mut Vec<i32>], totals: &BTreeMap<i32, usize>, racks: &Racks) -> Option<Move> {
     let count = |broker: i32| partitions.iter().filter(|replicas| replicas.contains(&broker)).count();
     let mut loads: Vec<(usize, usize, i32)> = totals.iter().map(|(&id, &total)| (count(id), total, id)).collect();

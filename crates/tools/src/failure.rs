@@ -15,7 +15,7 @@ pub(crate) enum Stop {
     Usage(String),
     UnknownOption(String),
     Failed(Box<Failure>),
-    /// The tool has said all that it has to say.
+    /// Exits with this status. The tool has already printed its output.
     Exit(u8),
 }
 
@@ -24,7 +24,7 @@ pub(crate) struct Failure {
     /// The Java exception. Empty if only the message is printed.
     pub class: String,
     pub message: String,
-    /// The broker has reported the error.
+    /// The Kafka error code, if the failure corresponds to one. The tool or its client may have chosen the code.
     pub code: Option<ErrorCode>,
     /// Java's admin client wraps the errors of calls in an `ExecutionException`.
     pub is_wrapped: bool,

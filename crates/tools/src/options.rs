@@ -38,7 +38,7 @@ pub(crate) enum Run {
 /// A line of [`Tool::options`].
 #[derive(Clone, Copy)]
 pub(crate) struct OptionSpec {
-    /// With its dashes. A subcommand has none.
+    /// The name as it is typed: with dashes for an option, without them for a subcommand.
     pub name: &'static str,
     pub value: &'static str,
     pub about: &'static str,
@@ -181,7 +181,8 @@ impl Args {
         Ok(args)
     }
 
-    /// Kafka's tools ignore such a word. It is nearly always a mistake, often a dash that a blog has typeset.
+    /// The error for a word that is no option, value or subcommand. Kafka's tools ignore such a word, but it is nearly
+    /// always a mistake, often a typographic dash copied from a blog.
     fn reject_stray_word(&self, word: &str) -> Stop {
         if word.starts_with(['–', '—']) {
             return Failure::terse(format!(
@@ -205,7 +206,7 @@ impl Args {
         self.given.iter().filter(move |(given, _)| *given == name).filter_map(|(_, value)| value.as_deref())
     }
 
-    /// The value of an option that may be given only once.
+    /// The value of a single-valued option. Fails if its first two occurrences have different values.
     pub fn value(&self, name: &str) -> Result<Option<&str>, Stop> {
         let mut values = self.values(name);
         match (values.next(), values.next()) {

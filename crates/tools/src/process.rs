@@ -15,7 +15,7 @@ use crate::script::ScriptJob;
 /// A running tool. To drive it, pass it inputs, call `poll` until that returns `None`, and wait until `next_wake`.
 #[derive(Clone)]
 pub struct Process {
-    /// `None` if the command line was invalid.
+    /// `None` if there was nothing to run, as with an invalid command line or `--help`.
     job: Option<Box<dyn Job>>,
     io: Io,
     /// The exit status, once the job has ended. The process then waits for its clients to close.
@@ -79,7 +79,8 @@ pub(crate) struct Io {
 pub(crate) const INTERRUPTED: u8 = 130;
 const BROKEN_PIPE: u8 = 141;
 
-/// The host stops reading the standard input while this much of it is unprocessed.
+/// The host stops reading the standard input while this much of it is unprocessed, unless the job still waits for a
+/// delimiter.
 const MAX_STDIN_BYTES: usize = 4 << 20;
 const WARNING_INTERVAL: Duration = Duration::from_secs(5);
 

@@ -11,10 +11,11 @@ use crate::failure::{Failure, Stop};
 use crate::options::Args;
 use crate::process::Io;
 
-/// Not `bootstrap.controllers`, because a properties file must not send a producer or a consumer there.
+/// The property key for the controllers' addresses. It is not `bootstrap.controllers`, because a properties file must
+/// not connect a producer or a consumer to the controllers.
 const CONTROLLERS: &str = "--bootstrap-controller";
 
-/// Reading a property removes it, so that the tool can warn about the remaining ones.
+/// Java properties. Reading a property removes it, so that the tool can warn about the unused properties.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Properties(pub BTreeMap<String, String>);
 
@@ -70,7 +71,8 @@ impl Properties {
         Ok(self.number(key)?.map(|millis: u64| Duration::from_millis(millis.min(1 << 40))))
     }
 
-    /// Names become parts of other strings, such as member ids, so their limit is far below that of the protocol.
+    /// Takes a name, such as a group id, and checks its length. Names become parts of other strings, such as member
+    /// ids, so their limit is far below that of the protocol.
     fn name(&mut self, key: &str) -> Result<Option<String>, Stop> {
         match self.take(key) {
             Some(name) if name.len() > 1_000 => Err(invalid(key, "", "It has more than 1,000 bytes")),

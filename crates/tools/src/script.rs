@@ -183,7 +183,7 @@ impl ScriptJob {
             self.journal.options = CallOptions { retry_for: timeout, timeout };
         }
         let config = properties.client_config(&format!("kafka-{}", self.args.tool.name), io)?;
-        // The file of this command is a controller's whole configuration.
+        // For `add-controller`, the file is a controller's whole configuration, so unused properties are expected.
         if !self.args.has("add-controller") {
             properties.warn_about_unused(io);
         }

@@ -3,7 +3,7 @@
 /// A heading and the smallest width of its column.
 pub(crate) type Column<'a> = (&'a str, usize);
 
-/// Each column grows by its longest cell plus `margin`. `separator` stands between the columns.
+/// Formats a table. A column is wide enough for its heading, its minimum width, and its longest cell plus `margin`.
 pub(crate) fn table(columns: &[Column], rows: &[Vec<String>], margin: usize, separator: &str) -> String {
     let width = |(index, (heading, min)): (usize, &Column)| {
         rows.iter().map(|row| row[index].chars().count() + margin).fold(heading.len().max(*min), usize::max)

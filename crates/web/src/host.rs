@@ -24,7 +24,7 @@ use crate::store::Store;
 
 /// The virtual time per iteration of a deterministic cluster, so that time also advances if the program is never idle.
 const ITERATION_TIME: Duration = Duration::from_micros(50);
-/// How much virtual time one [`Host::skip`] may cover. The end of a tracked action is only noticed between two.
+/// How much virtual time one [`Host::skip`] may cover. A tracked action's end is only noticed between skips.
 const MAX_SKIP: Duration = Duration::from_millis(100);
 /// How much virtual time a store call may take during a fast-forward.
 const MAX_STORE_TIME: Duration = Duration::from_millis(500);
@@ -351,7 +351,7 @@ impl Host {
         }
         let wait = self.next_due().map_or(Duration::MAX, |due| due.since(self.world.now()));
         Some(match self.since_jump {
-            // Only a sleep lets the clock jump, so there must be one.
+            // The clock jumps only after a sleep, so the sleep must not be zero.
             Some(since_jump) => self.pace.sleep(wait.saturating_sub(since_jump).max(ITERATION_TIME), false),
             None => self.pace.sleep(wait, has_clients),
         })

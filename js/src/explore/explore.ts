@@ -63,7 +63,7 @@ export class ExploreError extends KafkaShoreError {
   declare readonly replay: string;
   /** The number of faults that the failure needs. */
   declare readonly faults: number;
-  /** The file that opens the run on the page. Without it, as in browsers, `recording` has its bytes. */
+  /** The file that opens the run on the page, if it could be written. `recording` always has the file's bytes. */
   declare readonly file: string | undefined;
   declare readonly recording: Uint8Array;
 
@@ -103,7 +103,7 @@ const CLUSTER_CONFIG = {
   'offsets.topic.num.partitions': 3,
   'transaction.state.log.num.partitions': 3,
 };
-/** How often a failure is repeated if its runs differ. */
+/** The maximum number of repetitions of a failed run that is not deterministic. */
 const REPETITIONS = 10;
 /** After this time no further repetition begins, so that the report comes before a test runner gives up. */
 const REPETITION_MILLIS = 3_000;
@@ -168,7 +168,7 @@ class Search {
     const { runs = 100, seed: firstSeed = 1 } = this.#options;
     const allKinds = Object.keys(KINDS) as FaultKind[];
     const kinds = [...new Set(this.#options.faults ?? allKinds)];
-    // The first run has no faults. It counts the triggers for the others.
+    // The first run has no faults. It counts the triggers for the later runs.
     let first: Injector | undefined;
     let faults = 0;
     for (let index = 0; index < runs; index += 1) {
@@ -264,7 +264,7 @@ class Search {
     return new ExploreError(message, error, { replay, faults: fired.length, file, recording });
   }
 
-  /** A file that cannot be written must not hide the failure. */
+  /** Writes the recording to a file. Returns a write error as `problem`, so that it does not hide the test failure. */
   #save({ seed, recording }: Failure): { file?: string; problem?: string } {
     const checksum = recording.reduce((sum, byte) => (Math.imul(sum, 31) + byte) >>> 0, 0).toString(16);
     const name = `seed-${seed}-${checksum}.shore-run`;
@@ -309,7 +309,7 @@ class Search {
     const watchdog = new Watchdog(injector, timeout);
     watchdog.expired.catch(endWith('Then the run was stopped'));
     shore.on('error', endWith('Then the cluster failed'));
-    // Such a rejection ends a real process. Here it would end the test runner, without a report.
+    // An unhandled rejection ends a real process. Here it would end the test runner, without a report.
     this.#claimRejection = (error) => {
       const caller = injector.findCaller(error);
       if (caller?.process) caller.process.crash(`nothing handled the error of a call: ${messageOf(error)}`);

@@ -55,7 +55,7 @@ export class Injection {
     this.#clientName = injector.nameOf(target.client);
   }
 
-  /** Begins an outage of the partition's leader. To avoid data loss, does nothing during or soon after another one. */
+  /** Begins an outage of the partition's leader, except during or soon after another outage, which could lose data. */
   beginLeaderOutage(what: string, begin: BrokerAction, end: BrokerAction): void {
     const leader = this.#leader();
     const isRecovering = this.#host.wall < this.#injector.outageEnd + OUTAGE_MILLIS;
@@ -89,7 +89,7 @@ export class Injection {
     this.#logEffect(`the response to the next Produce of ${this.#clientName} was lost`, hasHit);
   }
 
-  /** Lasts until the program has seen an error, or has crashed. */
+  /** Fails the target's sends to its topic until the target sees an error or crashes, or `MAX_ERROR_MILLIS` pass. */
   failSends(error: string, { isApplied }: { isApplied: boolean }): void {
     const { client, isShared, partition, process, consumer } = this.#target;
     const { topic } = partition!;
@@ -198,7 +198,7 @@ export class Injection {
 
   /**
    * Crashes between a handler and its commit. The crash of a standalone consumer does not reset the program's own locks,
-   * so it waits until no handler runs that could hold one.
+   * so the crash waits until none of the consumer's handlers could hold a lock.
    */
   crashAfterHandler(): void {
     const consumer = this.#target.consumer!;

@@ -60,7 +60,7 @@ export class Injector implements Observer {
     return (this.counts.get('send') ?? 0) + (this.counts.get('handler') ?? 0);
   }
 
-  /** The faults of these kinds that the program has given no chance. */
+  /** Describes the faults of these kinds that the program cannot trigger, each with the reason. */
   describeSkipped(kinds: readonly FaultKind[]): string[] {
     const skipped = [];
     const has = (trigger: Trigger): boolean => this.counts.has(trigger);
@@ -186,13 +186,13 @@ export class Injector implements Observer {
     this.log.add(`the service ${name} started again`);
   }
 
-  /** Makes waits outlast a fault of this duration, and the session that it may leave behind. */
+  /** Extends waits by a fault's duration plus a session timeout, because the fault may leave a dead group member. */
   allowRecovery(millis = 0): void {
     const activity = this.host.activity!;
     activity.faultsEndAt = Math.max(activity.faultsEndAt, this.host.wall + millis + this.sessionTimeout);
   }
 
-  /** Does nothing if the run is over by then. */
+  /** Calls `run` after this time on the cluster's clock, unless the test run is over by then. */
   after(millis: number, run: () => unknown): void {
     void this.host.startTimer(millis).done.then(() => {
       if (this.host.activity!.observer === this) run();

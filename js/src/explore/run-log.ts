@@ -35,7 +35,7 @@ export class RunLog {
   readonly #owners = new Map<string, RunningConsumer>();
   /** The handlers that have worked after more than a session timeout without a heartbeat. */
   readonly #overdue = new Set<Handler>();
-  /** By the key of their last record, until that is delivered again. */
+  /** Keyed by the handler's last record. An entry is removed when that record is delivered again. */
   readonly #interruptions = new Map<string, Interruption>();
   /** The temporary producers that have made one send for a producer of the program, and when they existed. */
   readonly #aliases: { alias: string; name: string; from: number; to: number }[] = [];
@@ -166,7 +166,7 @@ function formatLine({ at, text }: Line): string {
   return `${seconds.padStart(8)} s  ${text}`;
 }
 
-/** Shows the first different lines of each kind. The last of them counts the rest. */
+/** Of lines that differ only in their numbers, keeps the first few and appends how many were left out. */
 function summarize(lines: readonly string[]): string[] {
   const kindOf = (line: string): string => line.trim().replace(/\d+/g, '');
   const kinds = new Map<string, { shown: string[]; hidden: number }>();

@@ -8,7 +8,7 @@ const SKIP_MILLIS = 10_000;
 const MAX_SKIPPED_MILLIS = 300_000;
 /** A handler that takes this many real milliseconds probably waits for another consumer, and not for real I/O. */
 const STALL_MILLIS = 1_000;
-/** How much the time counts in which the simulator works, so that a slow machine does not fail a correct program. */
+/** Only this fraction of the simulator's work counts towards the timeout, so that a slow machine fails no test. */
 const SIMULATION_WEIGHT = 0.1;
 const CRASH_HINT =
   ' The calls of a crashed service never return. Use service.call() for requests, and its signal for locks.';

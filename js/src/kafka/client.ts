@@ -5,7 +5,7 @@ import { Session, type Context, type Listener } from './session.js';
 type Method = (...args: unknown[]) => Promise<void>;
 
 const SYNCHRONOUS_METHODS = ['on', 'logger', 'isIdempotent', 'pause', 'resume', 'paused', 'seek'];
-/** If a service called these on a client from outside, that client would survive its crashes. */
+/** A service may call these methods only on its own clients. Any other client would survive the service's crash. */
 const OWNER_METHODS = ['connect', 'run'];
 const CLOSING_METHODS = ['disconnect', 'stop'];
 

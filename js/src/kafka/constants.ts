@@ -15,8 +15,8 @@ export function builtInCodec(): never {
 }
 
 /**
- * All four codecs are built in. Programs for kafkajs register theirs here; a producer then logs that it does not use
- * them.
+ * All four codecs are built in. If a program for kafkajs registers its own codec here, a producer ignores that codec
+ * and logs a message.
  */
 // biome-ignore lint/suspicious/noExplicitAny: kafkajs declares this type.
 export const CompressionCodecs: Record<Exclude<CompressionTypes, CompressionTypes.None>, () => any> = {

@@ -40,7 +40,7 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
   #host: ClusterHost | undefined;
   #runner: Runner | undefined;
   #started: Promise<void> | undefined;
-  /** The settings of the last `run`, until `stop`. A consumer restarts only if they are still the same. */
+  /** The settings of the last `run`, until `stop`. A pending restart is dropped if this field has changed. */
   #runConfig: ConsumerRunConfig | undefined;
   #restartTimer: Timer | undefined;
 

@@ -66,7 +66,7 @@ export function kafkaOf(config: Partial<KafkaConfig>, host: ClusterHost): Kafka 
 }
 
 /**
- * For the admin calls of the package itself.
+ * Creates a session for the package's own admin calls.
  *
  * @internal
  */

@@ -29,7 +29,7 @@ export interface LoggerEntryContent {
 export type logCreator = (level: logLevel) => (entry: LogEntry) => void;
 
 /**
- * While `explore` searches, the logs of its runs would bury the result.
+ * `explore` mutes the clients' console logs while it searches, because they would bury the result.
  *
  * @internal
  */

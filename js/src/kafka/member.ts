@@ -33,7 +33,7 @@ type EventOf<Type> = Extract<ClientEvent, { type: Type }>;
 
 /** The id of the call that waits for the first assignment. Commits count from 0. */
 const JOIN_CALL = -1;
-/** How often a heartbeat without a response is tried again. The core reports neither an unsent nor a lost one. */
+/** The retry interval for a heartbeat without a response. The core does not report unsent or lost heartbeats. */
 const HEARTBEAT_RETRY_MILLIS = 100;
 
 /** A member of a group: its partitions, their offsets, and its consumer in the core. */
@@ -60,7 +60,7 @@ export class Member {
   #joinStartedAt = 0;
   #isStopping = false;
   #isAborted = false;
-  /** One for each caller that waits for a heartbeat. */
+  /** One retry timer for each caller that waits for a heartbeat. */
   readonly #heartbeatTimers = new Set<Timer>();
   #sentCommits = 0;
   #completedCommits = 0;
@@ -133,7 +133,7 @@ export class Member {
     }
   }
 
-  /** Returns the next records. A pending rebalance proceeds once there are none. */
+  /** Returns the next records. A pending rebalance proceeds once no records are left. */
   poll(): FetchedRecords[] {
     const bytes = this.#client!.use((cluster, id) => cluster.pollRecords(id));
     return bytes ? decodeRecords(bytes) : [];
@@ -170,7 +170,7 @@ export class Member {
     return seeks;
   }
 
-  /** Without `partitions`, for the whole topic. */
+  /** Without `partitions`, applies to the whole topic. */
   setPaused(topic: string, partitions: readonly number[] | undefined, isPaused: boolean): void {
     if (partitions) {
       const paused = this.#paused.get(topic) ?? { all: false, overrides: new Map() };

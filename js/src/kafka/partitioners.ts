@@ -44,7 +44,7 @@ const hasLeader = ({ leader }: { leader: number }): boolean => leader >= 0;
 const DefaultPartitioner = partitionerWith(murmur2);
 
 export const Partitioners = {
-  /** Chooses the same partitions as Kafka's clients in other languages. */
+  /** Chooses the same partition for a key as Kafka's Java client. */
   DefaultPartitioner,
   /** The default of kafkajs before version 2. */
   LegacyPartitioner: partitionerWith(legacyMurmur2),
@@ -57,7 +57,7 @@ function bytesOf(key: Uint8Array | string): Uint8Array {
   return globalThis.Buffer?.from(String(key)) ?? encoder.encode(key);
 }
 
-/** The hash that Kafka's clients use for keys. */
+/** The hash that Kafka's Java client uses for keys. */
 function murmur2(bytes: Uint8Array): number {
   const factor = 0x5bd1e995;
   const words = bytes.length & ~3;

@@ -45,7 +45,7 @@ interface SendArgs {
 type ClientSource = Pick<LazyClient, 'current' | 'get'>;
 type SentBatch = [partition: number, baseOffset: number, logAppendTime: number, logStartOffset: number];
 
-/** A producer with more retries is meant to outlast any outage, so `explore` does not use them up. */
+/** A producer with more retries is meant to outlast any outage, so `explore` keeps its backoffs. */
 const MAX_RETRIES_WITHOUT_BACKOFF = 100;
 const DEFAULT_TRANSACTION_TIMEOUT = 60_000;
 
@@ -321,7 +321,7 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
     });
   }
 
-  /** The core reports a retriable error only after its last retry. */
+  /** Wraps a retriable error in `KafkaJSNumberOfRetriesExceeded`, because the core has already given up retrying. */
   #wrapError(error: KafkaJSProtocolError, earlierTimeouts: number): Error {
     if (!error.retriable || error instanceof KafkaJSConnectionClosedError) return error;
     const isDeliveryTimeout = error.type === undefined;

@@ -71,7 +71,7 @@ export class Runner {
     await this.member.leave();
   }
 
-  /** Ends at once, and ignores the results of the handlers. Returns those that it has interrupted. */
+  /** Ends at once, and ignores the results of the handlers. Returns the interrupted handlers. */
   kill(): Handler[] {
     this.#isRunning = false;
     this.incarnation.hasCrashed = true;
@@ -108,7 +108,7 @@ export class Runner {
     });
   }
 
-  /** Waits before the next attempt, or throws if there is none. */
+  /** Waits before the next attempt, or throws if the error is not retriable or no retries are left. */
   async #prepareRetry(thrown: unknown): Promise<void> {
     const isObject = typeof thrown === 'object' && thrown !== null;
     const error = (isObject ? thrown : new Error(String(thrown))) as KafkaJSProtocolError;
@@ -143,7 +143,7 @@ export class Runner {
     return this.#isRunning && !this.member.isRebalancing && !this.member.failure;
   }
 
-  /** Processes the records of some partitions. Those that the handlers do not finish are read again. */
+  /** Processes the records of some partitions. Records that the handlers do not finish are read again. */
   async #process(fetched: FetchedRecords[]): Promise<void> {
     const errors: unknown[] = [];
     const queue = fetched.values();

@@ -31,7 +31,7 @@ export interface Context {
 export interface ClusterSource {
   /** The cluster that a client would use now, if there is one. */
   peek(): ClusterHost | undefined;
-  /** Starts one otherwise. */
+  /** Like `peek`, but starts a cluster if none exists. */
   find(): Promise<ClusterHost>;
 }
 
@@ -108,7 +108,7 @@ export class Session {
     return host ? host.track(call, 'work', this.context.process) : call();
   }
 
-  /** Tests shut their services down at the end. That must succeed even if a crash has got there first. */
+  /** Runs `disconnect` or `stop`. Unlike `track`, resolves even if the service has crashed, so a test can clean up. */
   trackClosing(close: () => Promise<void>): Promise<void> {
     const { process } = this.context;
     if (!process || !this.#host) return this.track(close);
@@ -169,7 +169,7 @@ export class Session {
     return client;
   }
 
-  /** `timeout` is the broker-side timeout, in milliseconds. */
+  /** Makes an admin call. `timeout` is the broker-side timeout, in milliseconds. */
   async call<T>(call: core.AdminCall, timeout = 5_000): Promise<T> {
     const admin = this.#admin.current ?? (await this.#admin.get());
     const retryFor = Math.max(totalRetryTime(this.context.retry), MIN_RETRY_TIME);
@@ -231,8 +231,8 @@ export class Session {
   }
 
   /**
-   * Converts a request to its form in events and errors. The core builds a request when it can send it, so none is ever
-   * pending.
+   * Converts a request to its form in events and errors. The core builds a request when it can send it, so
+   * `pendingDuration` is always 0.
    */
   describeRequest({ nodeId: _, ...request }: core.SentRequest): Payloads['REQUEST_TIMEOUT'] {
     const apiName = request.apiName === 'FindCoordinator' ? 'GroupCoordinator' : request.apiName;

@@ -144,7 +144,7 @@ export class FileStore implements Files {
     return entries.sort(([a], [b]) => (a < b ? -1 : 1));
   }
 
-  /** The lock of the store does not cover the target of a link, and a rename cannot cross file systems. */
+  /** Throws for a symbolic link: the store's lock does not cover its target, and renames cannot cross file systems. */
   async #statUnlessLink(name: string): Promise<Stats | undefined> {
     const stats = await orIfMissing(fs.lstat(this.#path(name)), undefined);
     if (!stats?.isSymbolicLink()) return stats;
@@ -227,7 +227,7 @@ export class FileStore implements Files {
       await open?.handle.datasync();
       this.#dirtyFiles.delete(file);
     }
-    // The directory is lost if its entry in a parent is.
+    // Parent directories are synced too, because losing the entry in a parent loses the whole directory.
     const target = this.#path(directory) + path.sep;
     for (const dirty of this.#dirtyDirectories) {
       const isTargetOrAbove = target.startsWith(dirty + path.sep);

@@ -365,7 +365,7 @@ fn consumer_fields(spec: &ConsumerSpec) -> Html {
     }
 }
 
-/// An empty field is no limit.
+/// The field for the records per second. An empty field means no limit.
 fn pace_field(records_per_second: u64) -> Html {
     let value = if records_per_second == 0 { String::new() } else { records_per_second.to_string() };
     html! {

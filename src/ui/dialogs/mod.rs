@@ -135,7 +135,7 @@ fn use_preset<T: 'static>(pick: impl Fn(&Action) -> Option<T>) -> Rc<Option<T>> 
     use_memo((), |()| presets?.iter().find_map(pick))
 }
 
-/// A client without a name gets a free one.
+/// Clears the name of a new client if that name is taken. A client without a name gets an unused one.
 fn without_taken_name(mut action: Action, app: &App) -> Action {
     if let Action::Add(client) = &mut action
         && app.screen.client(client.name()).is_some()

@@ -103,7 +103,7 @@ pub struct TopicFieldProps {
     #[prop_or("Topic")]
     pub label: &'static str,
     pub topics: Vec<Rc<str>>,
-    /// The initial choice; the first topic if there is none.
+    /// The initial choice. The first topic is the default.
     pub selected: Option<Rc<str>>,
     #[prop_or_default]
     pub onchange: Callback<Rc<str>>,

@@ -75,7 +75,7 @@ pub fn NewTopic(props: &NewTopicProps) -> Html {
             overrides.set(rows(next_number(&overrides), preset));
         })
     };
-    // The broker has the last word, but the visitor should not have to submit to see the problem.
+    // The broker validates the name too, but the visitor should not have to submit to see the problem.
     let is_allowed = |character: char| character.is_ascii_alphanumeric() || "._-".contains(character);
     let is_invalid = name.trim().len() > 249 || !name.trim().chars().all(is_allowed);
     html! {

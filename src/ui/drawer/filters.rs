@@ -25,7 +25,7 @@ pub(super) fn of_tab(ui: &Ui, props: &HeadProps) -> Html {
 
 fn record_filters(ui: &Ui, props: &HeadProps) -> Html {
     let filter = &props.filter;
-    // The normal state is quiet: a filter appears with its first record.
+    // To keep the bar short, a filter appears only if a record matches it or the visitor has chosen it.
     let is_shown = |outcome: &OutcomeFilter| {
         *outcome == OutcomeFilter::All || *outcome == filter.outcome || outcome.count(&props.counts) > 0
     };

@@ -179,7 +179,7 @@ fn use_row_count(scroll: &NodeRef) -> (usize, Callback<Event>) {
         let scrolled = scrolled.setter();
         Callback::from(move |event: Event| {
             let rows = f64::from(event.target_unchecked_into::<Element>().scroll_top()) / ROW_HEIGHT;
-            // Whoever scrolls at all may want to go far, so the list doubles.
+            // A visitor who scrolls may want to go far, so draw at least twice the rows that have scrolled past.
             scrolled.set(if rows > 0.0 { (rows as usize * 2).next_power_of_two().max(32) } else { 0 });
         })
     };

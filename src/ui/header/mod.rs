@@ -21,7 +21,7 @@ pub struct HeaderProps {
     pub is_ready: bool,
     /// The cluster belongs to a lesson or a shared link, not to the sandbox.
     pub is_temporary: bool,
-    /// `None` for a cluster that is not stored.
+    /// `None` in a lesson, which has no storage menu.
     pub storage: Option<Rc<Storage>>,
     pub worker_state: WorkerState,
 }

@@ -10,7 +10,7 @@ use crate::ui::browser::query_all;
 
 const CALLOUT: &str = "data-callout";
 const HIGHLIGHT: &str = "data-highlight";
-/// Elements come and go, for example when a panel opens.
+/// The interval at which the marks are updated. Elements come and go, for example when a panel opens.
 const REFRESH_MILLIS: u32 = 150;
 
 /// Numbers the `callouts`, and highlights the last of `highlights` that is on the page.
@@ -31,7 +31,7 @@ pub fn use_callouts(callouts: Vec<Option<String>>, highlights: Vec<String>) {
             mark(HIGHLIGHT, highlighted.map(|element| (element, 1)).as_slice());
             let first = highlighted.or(numbered.first().map(|(element, _)| *element));
             if let Some(element) = first.filter(|element| revealed.as_ref() != Some(*element)) {
-                // The first one wins if they do not all fit.
+                // Scroll to the first element last, so that it is visible even if the others do not fit.
                 for (other, _) in numbered.iter().rev() {
                     reveal(other);
                 }

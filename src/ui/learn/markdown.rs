@@ -150,7 +150,7 @@ fn is_shell(tag: &Tag) -> bool {
     matches!(tag, Tag::CodeBlock(CodeBlockKind::Fenced(language)) if &**language == "sh")
 }
 
-/// Empty lines separate the commands of a code block.
+/// A button for each command of a code block. Empty lines separate the commands.
 fn commands(text: &str) -> Html {
     text.split("\n\n").map(|command| html! { <CommandButton command={command.trim().to_owned()} /> }).collect()
 }

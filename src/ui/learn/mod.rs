@@ -91,7 +91,7 @@ struct LessonProps {
 
 #[component]
 fn LessonPage(props: &LessonProps) -> Html {
-    // The saved run changes while the lesson is open, which must not restart it.
+    // The saved run changes while the lesson is open. Read it only once, so that the lesson does not restart.
     let start = use_memo((), |()| Start::Lesson { file: props.file.clone(), saved: saved::run(&props.name) });
     html! { <Page start={(*start).clone()} view={props.view.clone()} lesson={props.name.clone()} /> }
 }

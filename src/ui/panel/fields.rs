@@ -13,7 +13,7 @@ pub struct FieldsProps {
     pub total_bytes: u64,
 }
 
-/// Hovering over a field highlights its bytes.
+/// A table of fields above a hex dump. Hovering over a field highlights its bytes.
 #[component]
 pub fn Fields(props: &FieldsProps) -> Html {
     let highlighted = use_state(|| None::<(u32, u32)>);

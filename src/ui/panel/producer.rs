@@ -50,7 +50,7 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
         ("Last error", producer.last_error.as_deref().unwrap_or("none").to_owned()),
     ];
     let spec = match props.client.as_deref() {
-        // The console has no topic of its own.
+        // The producer that sends the visitor's own records has no topic, and no settings to show.
         Some(ClientSpec::Producer(spec)) if !spec.topic.is_empty() => Some(spec),
         _ => None,
     };

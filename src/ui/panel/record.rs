@@ -20,7 +20,7 @@ pub fn record(app: &App, topic: &Rc<str>, partition: i32, offset: i64) -> Html {
     let content = match details {
         Some(Details::Record(record)) if (record.partition, record.offset) == (partition, offset) => html! {
             <>
-                // Beside a lesson, the panel is low, and the stage already shows the key and the value.
+                // The history comes first in a lesson: the panel is short, and the stage shows the key and the value.
                 { history(record.is_marker() || app.lesson.is_none()) }
                 <RecordView topic={topic.clone()} record={record.clone()} {format} />
                 { history(record.is_marker() || app.lesson.is_some()) }
@@ -42,7 +42,8 @@ struct RetryProps {
     high_watermark: Option<i64>,
 }
 
-/// After a restart, a record becomes readable only when the leader has learned the high watermark again.
+/// Repeats the query when the high watermark changes. After a restart, a record becomes readable only when the leader
+/// has learned the high watermark again.
 #[component]
 fn Retry(props: &RetryProps) -> Html {
     use_query(props.query.clone(), props.high_watermark);

@@ -94,7 +94,7 @@ fn partition_row(ui: &Ui, topic: &Topic, partition: &Partition) -> Html {
 #[derive(PartialEq, Properties)]
 pub struct ConfigsProps {
     pub topic: Rc<Topic>,
-    /// `None` while no broker runs. The overrides in `topic` are shown instead.
+    /// `None` until a running broker has provided the configs. The overrides in `topic` are shown instead.
     pub configs: Option<Rc<Vec<Config>>>,
 }
 

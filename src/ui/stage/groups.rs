@@ -84,7 +84,7 @@ fn lag_text(lag: i64) -> String {
 
 fn total_lag(members: &[Rc<Member>]) -> Html {
     let lags = members.iter().flat_map(|member| &member.assignment).filter_map(|assigned| assigned.lag);
-    // During a rebalance, no member has a position.
+    // There is no lag while no member has a position, as during an eager rebalance.
     let Some(lag) = lags.reduce(|sum, lag| sum + lag) else { return Html::default() };
     html! { <span class={classes!("total-lag", (lag > 0).then_some("behind"))}>{ lag_text(lag) }</span> }
 }

@@ -64,7 +64,7 @@ pub fn Stage(props: &StageProps) -> Html {
     let last_sent = screen.producers.iter().find_map(|producer| producer.last_sent.as_ref());
     let shows_transactions = !screen.transactions.is_empty() && !ui.guide.is_limited;
     let member_count: usize = screen.groups.iter().map(|group| group.members.len()).sum();
-    // In a lesson, the cards of consumers are evidence, unless the rebalances need their room.
+    // In a lesson, the learner must see the consumers' full cards, unless the rebalances need that room.
     let has_many_consumers =
         if ui.guide.is_limited { ui.guide.shows(Control::Rebalances) } else { screen.groups.len() >= 3 };
     let is_crowded = producers.len() >= 4 || has_many_consumers || screen.brokers().count() >= 5;

@@ -73,7 +73,7 @@ pub fn LogOverview(props: &OverviewProps) -> Html {
             <>{ for tape.segments.iter().zip(ends).map(segment) }</>
             <>{ for tape.kept.iter().map(|&(from, to)| span("kept", from, to)) }</>
             <>{ for overview.labels.iter().map(label) }</>
-            // Stopping the press keeps the page updating during a drag.
+            // Keep `defer_during_clicks` from seeing the press: the page must update during a drag.
             <input type="range" aria-label={format!("First offset on the tape of {}", props.name)}
                 min={overview.axis.0.to_string()} max={overview.axis.1.to_string()} value={value.to_string()} {oninput}
                 onpointerdown={Callback::from(|event: PointerEvent| event.stop_propagation())} />

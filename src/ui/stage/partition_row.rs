@@ -37,10 +37,10 @@ pub struct PartitionRowProps {
     /// Empty for a healthy partition.
     pub status: String,
     pub width: f64,
-    /// No heading above the row names the topic.
+    /// The title includes the topic, because no heading above the row names it.
     pub with_topic: bool,
     pub selection: Option<Selection>,
-    /// In a topic with too many keys for colours, only this key has one.
+    /// The key of the selected record. In a topic with too many keys for colours, only this key has a colour.
     pub selected_key: Option<Rc<str>>,
     pub jumps: u32,
 }
@@ -112,7 +112,7 @@ pub fn PartitionRow(props: &PartitionRowProps) -> Html {
     }
 }
 
-/// Of the newest batch.
+/// The average record size in the newest batch, as text.
 fn bytes_per_record(partition: &Partition) -> Option<String> {
     let batch = partition.batches.last()?;
     Some(format!("{} bytes per record", batch.bytes / batch.records.max(1)))
@@ -223,7 +223,7 @@ fn label(offset: i64, content: &RecordText, is_marker: bool, note: &str) -> Stri
     text::join_non_empty([&record, note])
 }
 
-/// A triangle in front of the record that each consumer reads next. Only the first one has room for a label.
+/// A triangle in front of the record that each consumer reads next. Only the first triangle has a label.
 fn positions(consumers: &[ConsumerPosition], tape: &RecordTape) -> Html {
     let on_tape = consumers.iter().filter_map(|consumer| Some((consumer, tape.index_of(consumer.offset)?)));
     let position = |(number, (consumer, index)): (usize, (&ConsumerPosition, usize))| {

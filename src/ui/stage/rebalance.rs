@@ -21,7 +21,7 @@ const MIN_WINDOW_MICROS: u64 = 2_000_000;
 pub fn recent(screen: &Screen, group: &str, guide: &Guide) -> Option<(Rc<Rebalance>, u64)> {
     let now = screen.clock.now_micros;
     let last = last(screen, |rebalance| *rebalance.group == *group).filter(|_| guide.shows(Control::Rebalances))?;
-    // A lesson keeps the learner's rebalances on the stage, and hides those of its start.
+    // A lesson keeps the learner's rebalances on the stage, and hides the rebalances of its start script.
     let is_shown = |end| {
         if guide.is_limited { last.start_micros >= screen.history.begin_micros } else { end + SHOWN_MICROS > now }
     };

@@ -85,7 +85,7 @@ pub struct RecordLoader {
     pub list: RecordList,
     /// The query that has no response yet, with its id.
     pending: Option<(u32, Load)>,
-    /// The cluster's jump count when that query was sent. A restart increases the count, so the loader stops waiting
+    /// The cluster's jump count when `pending` was sent. A restart increases the count, so the loader stops waiting
     /// for a worker that has crashed.
     pending_jumps: u32,
     /// The view and the jump count for which the list was loaded.
@@ -111,7 +111,7 @@ struct LogState {
     starts: Offsets,
     /// The first dirty offsets of the log cleaner.
     clean: Offsets,
-    /// A new leader may have lost records.
+    /// The leader epochs. A new leader may have lost records.
     epochs: Offsets,
 }
 

@@ -17,7 +17,7 @@ pub struct RowProps {
     pub record: Rc<Record>,
     pub format: Format,
     pub selected: bool,
-    /// The Tab key reaches only one row. The arrow keys move between them.
+    /// The Tab key reaches only one row. The arrow keys move between rows.
     pub is_tab_stop: bool,
     pub onfocus: Callback<(i32, i64)>,
 }

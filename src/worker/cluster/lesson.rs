@@ -32,7 +32,7 @@ const INSTANT: Duration = Duration::from_micros(1);
 const MAX_SAVED_BYTES: usize = 100_000;
 
 impl Cluster {
-    /// Runs the cluster of a lesson in memory. Ignores a saved run that is from another version of it.
+    /// Runs the cluster of a lesson in memory. Ignores a saved run with another version or another start script.
     pub async fn start_lesson(file: &str, saved: Option<&[u8]>) -> Result<Self, String> {
         let lesson = Rc::new(Lesson::parse(file).map_err(|error| error.to_string())?);
         let saved = saved.and_then(|bytes| Recording::decode(bytes).ok());
@@ -110,7 +110,7 @@ impl Inner {
         Ok(())
     }
 
-    /// The learner has taken over the clock.
+    /// Gives the learner control of the clock: a pause no longer counts as the lesson's, and "Show me" stops.
     pub(super) fn release_clock(&mut self) {
         self.lesson.is_pausing = false;
         self.lesson.solver = None;

@@ -67,7 +67,7 @@ struct Inner {
     pace: Pace,
     speed: Speed,
     is_paused: bool,
-    /// The page shows another cluster.
+    /// The page does not show this cluster, so its clock is stopped.
     is_suspended: bool,
     /// The cluster runs at full speed until these goals are reached.
     until: Option<Condition>,
@@ -265,7 +265,7 @@ impl Cluster {
         });
     }
 
-    /// The page is ready to draw.
+    /// Records that the page is ready to draw, and sends it an update when one is due.
     pub fn request_frame(&self) {
         self.0.borrow_mut().screen.is_requested = true;
         self.update_screen();
@@ -313,7 +313,7 @@ impl Cluster {
         self.schedule_iteration(inner, Duration::ZERO);
     }
 
-    /// The browser reports how much space this site uses.
+    /// Takes the browser's estimate of this site's storage, unless the cluster is in memory only.
     pub fn set_storage_estimate(&self, used: u64, quota: u64, persisted: bool) {
         let storage = &mut self.0.borrow_mut().screen.storage;
         if storage.memory_only.is_none() {

@@ -15,7 +15,7 @@ use web_sys::{MessageEvent, MessagePort};
 
 use super::{Cluster, Inner};
 
-/// How far the cluster runs ahead of a program. At a high speed, the program's sessions would expire otherwise.
+/// How far the cluster may run ahead of a program. At a high speed, the program's sessions would expire otherwise.
 const MAX_LEAD: Duration = Duration::from_millis(250);
 /// The cluster does not wait for a program that is silent for this long. It may be in an endless loop.
 const RESPONSE_TIMEOUT_MICROS: u64 = 1_000_000;

@@ -66,7 +66,7 @@ export class KafkaClient extends EventEmitter {
   }
 }
 
-/** An exception in the callback ends the program, as it does in Node. */
+/** Passes a promise's outcome to a Node-style callback. An exception in the callback ends the program, as in Node. */
 export function withCallback<T>(promise: Promise<T>, callback: Callback<T> | undefined): void {
   void promise.then(
     (result) => callback?.(null, result),

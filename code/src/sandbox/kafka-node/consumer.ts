@@ -21,7 +21,7 @@ const DEFAULTS = {
   keyEncoding: 'utf8',
 };
 
-/** Reads the partitions that it is given. It joins no group, and only keeps its offsets in one. */
+/** Reads the partitions that it is given. It commits offsets for `groupId`, but does not join that group. */
 export class Consumer extends EventEmitter {
   readonly options: typeof DEFAULTS;
   /** The next offset of each partition. */

@@ -12,7 +12,7 @@ use crate::request::{RequestContext, Served};
 
 /// A request that the group coordinator handles.
 pub(crate) trait GroupRequest: KafkaRequest {
-    /// An error closes the connection.
+    /// Checks that the request cannot cause a huge response. An error closes the connection.
     fn check_limits(&self) -> Result<(), DecodeError> {
         Ok(())
     }

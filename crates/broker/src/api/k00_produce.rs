@@ -1,14 +1,15 @@
 //! Produce (key 0): appends batches to partitions.
 //!
 //! With acks=0 there is no response, and an error closes the connection. With acks=1 the response waits until the
-//! batches are durable, with acks=-1 until all in-sync replicas have them. With a single replica there is no
-//! difference.
+//! batches are durable, with acks=-1 until all in-sync replicas have them. With a single replica, acks=1 and acks=-1
+//! are equivalent.
 //!
 //! A request has one batch per partition. Before version 3 it has a message set of format 0 or 1 instead, which may be
 //! empty; the log converts it to a batch. zstd needs version 7. From version 13 on, topics are identified by id.
 //!
 //! The first batch of a transaction in a partition waits until the transaction coordinator has confirmed that the
-//! partition is in the transaction (up to version 11), or has added it (from version 12 on, KIP-890).
+//! partition is in the transaction (up to version 11, unless verification is disabled), or has added the partition
+//! (from version 12 on, KIP-890).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -109,7 +110,7 @@ pub(crate) fn handle(
     })
 }
 
-/// Appends the valid batches. Parks the request if they are not durable yet.
+/// Appends the valid batches. Parks the request until they are as durable as its `acks` requires.
 pub(super) fn produce(
     env: &mut Env,
     replicas: &mut Replicas,

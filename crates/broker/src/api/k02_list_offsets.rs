@@ -38,7 +38,7 @@ const CONSUMER: i32 = -1;
 /// The replica id of debugging tools, which may also query followers.
 const DEBUGGING_REPLICA: i32 = -2;
 
-/// The maximum response size. A request can repeat a partition with many segments any number of times.
+/// The maximum response size in version 0. A request can repeat a partition with many segments any number of times.
 const MAX_V0_RESPONSE_BYTES: usize = 16 << 20;
 
 /// The ListOffsets requests that wait for a load.

@@ -2,7 +2,7 @@
 //!
 //! An empty list asks for all topics in version 0, null in later versions. From version 12 on, a request can ask for
 //! topic ids; then all names in it are ignored. A missing topic is created if the broker and the request allow it
-//! (requests before version 4 always do). The request waits until the topic exists.
+//! (requests before version 4 always do). The request then waits briefly for the topic, see `topic_creation.rs`.
 
 use std::collections::BTreeSet;
 

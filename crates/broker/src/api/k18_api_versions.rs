@@ -83,8 +83,8 @@ fn version_range((key, versions): (ApiKey, Versions)) -> ApiVersion {
     range
 }
 
-/// Whether a client's software name or version is valid: letters, digits, dots and dashes, with a letter or digit at
-/// both ends.
+/// Whether a client's software name and version are both valid: letters, digits, dots and dashes, with a letter or
+/// digit at both ends.
 fn has_valid_software_name(request: &ApiVersionsRequest) -> bool {
     [&request.client_software_name, &request.client_software_version].iter().all(|name| {
         let name = name.as_bytes();

@@ -1,4 +1,4 @@
-//! DeleteTopics (key 20): the broker forwards it to the controller.
+//! DeleteTopics (key 20): the broker forwards the request to the controller, unless `delete.topic.enable` is false.
 
 use bytes::Bytes;
 use shore_wire::codec::DecodeError;

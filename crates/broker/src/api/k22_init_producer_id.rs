@@ -42,7 +42,7 @@ pub(crate) fn handle(
     if (request.producer_id == -1) != (request.producer_epoch == -1) {
         return Ok(Served::Response(encode_response(&ctx, Err(ErrorCode::InvalidRequest))));
     }
-    // The coordinator may need a new producer id for the transactional id, so there must be one.
+    // The request may need a new producer id, so it waits if no unused id is left.
     let is_refused = request.transactional_id.as_deref() == Some("");
     if transactions.runtime().fx.shared.producer_ids.unused.is_empty() && !is_refused {
         id_requests.parked.insert(ctx.id, ParkedProducerId { ctx, request });

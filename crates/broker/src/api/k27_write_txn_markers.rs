@@ -42,7 +42,7 @@ struct Slot {
     producer_id: i64,
     topic: Arc<str>,
     partition: i32,
-    /// The partition, if the marker was appended.
+    /// The partition, while the request waits for this marker.
     id: Option<PartitionId>,
     error: ErrorCode,
 }

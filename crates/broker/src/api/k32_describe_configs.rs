@@ -25,7 +25,7 @@ use crate::protocol::text;
 use crate::request::{RequestContext, Served};
 use crate::topic_name;
 
-/// The limit for resources other than topics. Any name is a group with configs, so their number has no other bound.
+/// The maximum number of non-topic resources in a request. Any name is a valid group, so there is no other bound.
 const MAX_OTHER_RESOURCES: usize = 10_000;
 
 pub(crate) fn handle(env: &Env, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
@@ -102,7 +102,7 @@ fn describe(cluster: &Cluster, request: &DescribeConfigsRequest) -> DescribeConf
     response
 }
 
-/// An empty list of names asks for all configs, as null does.
+/// Whether the request asks for this config. An empty or null list of names asks for all configs.
 fn is_requested(resource: &DescribeConfigsResource, name: &str) -> bool {
     match &resource.configuration_keys {
         Some(keys) if !keys.is_empty() => keys.iter().any(|key| key.as_bytes() == name.as_bytes()),
@@ -210,7 +210,7 @@ fn topic_entry(cluster: &Cluster, config: &'static TopicConfig, overrides: Optio
 }
 
 /// The possible sources of a broker config: the per-broker dynamic config, the cluster-wide one, the static config, and
-/// Kafka's default. If the config is set, the same config in coarser units follows.
+/// Kafka's default. The same config in coarser units is included only after the first value of `name` itself.
 fn broker_synonyms(cluster: &Cluster, name: &'static str) -> Vec<Synonym> {
     let dynamic = cluster.dynamic();
     let lookup = |configs: Option<&ConfigMap>, name: &str| configs.and_then(|configs| configs.get(name)).cloned();
@@ -269,7 +269,7 @@ fn default_broker_entries(cluster: &Cluster) -> Vec<Entry> {
         .collect()
 }
 
-/// A group config falls back to a broker config with a longer name, or to its own default.
+/// Describes a group config. It falls back to the corresponding broker config, or to its own default.
 fn group_entry(cluster: &Cluster, config: &'static GroupConfig, overrides: Option<&ConfigMap>) -> Entry {
     let mut synonyms = match config.synonym {
         Some(name) => broker_synonyms(cluster, name),

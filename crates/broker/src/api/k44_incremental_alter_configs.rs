@@ -26,7 +26,8 @@ use crate::request::{RequestContext, Served};
 /// A request after the checks of the broker.
 #[derive(Clone, Debug)]
 pub(crate) struct PreparedAlteration {
-    /// The resources with their results. `Ok` until the controller returns an error.
+    /// The resources with their results. A resource that has passed the broker's checks can still fail in the
+    /// controller.
     resources: Vec<(Alteration, Result<(), ApiError>)>,
 }
 
@@ -136,7 +137,7 @@ fn check_broker_id(env: &Env, name: &str) -> Result<(), ApiError> {
     }
 }
 
-/// This broker has no loggers, so there is no log level to change.
+/// Rejects every change of a log level, because this broker has no loggers.
 fn check_loggers(env: &Env, alteration: &Alteration) -> Result<(), ApiError> {
     check_broker_id(env, &alteration.resource_name)?;
     match alteration.changes.first() {

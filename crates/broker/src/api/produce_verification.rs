@@ -184,8 +184,8 @@ fn verification_retry_timeout(env: &Env) -> Duration {
     max_backoff.min(env.settings.millis("request.timeout.ms"))
 }
 
-/// The error code for the Produce response. Old clients get NOT_ENOUGH_REPLICAS for transient errors, because they
-/// retry it.
+/// Converts a verification error for the Produce response. Most transient errors become NOT_ENOUGH_REPLICAS, which even
+/// old clients retry.
 fn append_error(error: ErrorCode, support: TransactionSupport) -> (ErrorCode, Option<String>) {
     match error {
         ErrorCode::InvalidTxnState => (error, Some("Partition was not added to the transaction".to_owned())),

@@ -3,7 +3,7 @@
 //!
 //! Apache Kafka responds to these requests at once with UNKNOWN_TOPIC_OR_PARTITION or COORDINATOR_NOT_AVAILABLE, and
 //! clients back off and retry. Here the request waits until the topics exist, then runs again from the start.
-//! It does not wait for a topic that was just deleted, because its client probably checks that the topic is gone.
+//! A request does not wait for a topic that was just deleted: its client probably checks that the topic is gone.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;

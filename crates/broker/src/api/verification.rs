@@ -21,7 +21,7 @@ const VERIFICATION_VERSION: i16 = 5;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Verifier {
-    /// By transaction coordinator.
+    /// The queued and in-flight verifications, by the broker id of their transaction coordinator.
     verifications: Batcher<Verification>,
 }
 

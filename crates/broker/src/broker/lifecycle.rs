@@ -81,8 +81,8 @@ impl Broker {
         self.env.output(BrokerOutput::Fail(format!("the controller refuses to register broker {id}: {problem}")));
     }
 
-    /// Whether the other process with this broker's id must be alive. After a kill, it is this broker's own
-    /// predecessor, whose session will expire.
+    /// Whether the registration has been refused as a duplicate for so long that the other process must be alive. Until
+    /// then, that process may be this broker's killed predecessor, whose session will expire.
     fn has_waited_for_other_process(&mut self) -> bool {
         let timeout = self.env.settings.millis("initial.broker.registration.timeout.ms");
         let timeout = timeout.max(self.env.settings.interval("broker.session.timeout.ms").saturating_mul(2));
@@ -144,7 +144,7 @@ impl Broker {
         leaderless.map(log_end).collect()
     }
 
-    /// Gives up the leadership of partitions while the store fails.
+    /// Records whether the store fails. While it does, heartbeats ask for fencing if another broker is live.
     pub fn set_store_failing(&mut self, is_failing: bool) {
         if std::mem::replace(&mut self.is_store_failing, is_failing) != is_failing && self.env.is_running() {
             self.heartbeat();

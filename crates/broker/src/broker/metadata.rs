@@ -18,7 +18,7 @@ impl Broker {
         Ok(())
     }
 
-    /// Replaces the image by that of a snapshot, because the records up to it are gone.
+    /// Replaces the image with a snapshot's image, because the log lacks the records before the snapshot.
     pub fn load_snapshot(&mut self, snapshot: &MetadataReplay) {
         let changes = self.env.metadata.load_snapshot(snapshot);
         self.apply_changes(changes);

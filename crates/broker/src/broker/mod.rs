@@ -74,7 +74,7 @@ struct ParkedRequests {
 }
 
 impl Broker {
-    /// `epoch` is that of the quorum. It makes the random ids differ between starts.
+    /// `epoch` is the quorum's epoch. It seeds the random ids, so that they differ between starts in different epochs.
     pub fn new(
         node: Arc<NodeConfig>,
         settings: Arc<Settings>,
@@ -103,8 +103,8 @@ impl Broker {
         broker
     }
 
-    /// Serves one request. If the request has to wait, it is parked under `id`. Returns its header, unless that is
-    /// unreadable or names an unknown API.
+    /// Serves one request. If the request has to wait, it is parked under `id`. Returns the request's context, unless
+    /// its header is unreadable or names an API that is not served.
     pub fn serve(
         &mut self,
         id: RequestId,
@@ -229,7 +229,7 @@ impl Broker {
         }
     }
 
-    /// Only the part that holds the request acts.
+    /// Handles the timer of a parked request. Only the part that holds the request acts.
     fn handle_deadline(&mut self, request: RequestId) {
         let Self { env, manager, parked, .. } = self;
         manager.finish_fetch(env, request);
@@ -240,7 +240,7 @@ impl Broker {
         parked.unverified_produces.retry(env, &mut manager.replicas, &mut self.verifier, &mut parked.produces, request);
     }
 
-    /// Passes on the notices of the parts, and then those that each of them causes.
+    /// Handles the queued notices depth first: the notices that a notice causes precede the next queued notice.
     fn handle_notices(&mut self) {
         for queued in self.env.take_notices() {
             self.handle_notice(queued.notice);
@@ -286,7 +286,7 @@ impl Broker {
         }
     }
 
-    /// The request is either a TxnOffsetCommit or a Produce request.
+    /// Continues a TxnOffsetCommit or Produce request after the verification of its partitions.
     fn continue_verified(&mut self, request: RequestId, unverified: Unverified) {
         let Self { env, manager, coordinators, parked, .. } = self;
         parked.unverified_commits.resume(

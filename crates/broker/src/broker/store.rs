@@ -84,8 +84,8 @@ impl Broker {
     }
 }
 
-/// Lets a read find the damage if another program has deleted one of its files. Removes the ranges of the other files
-/// from `purpose`, so that the read loads them again.
+/// Returns empty bytes for a file that another program has deleted, so that the read detects the damage. Removes the
+/// ranges of the other files from `purpose`, so that the read loads them again.
 fn read_missing_file_as_empty(purpose: &mut LoadFor, error: &StoreError) -> Option<Vec<Bytes>> {
     let StoreError::NotFound(file) = error else { return None };
     let count = match purpose {

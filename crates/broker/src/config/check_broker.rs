@@ -160,7 +160,7 @@ fn check_connections(settings: &Settings) -> Result<(), String> {
     Ok(())
 }
 
-/// `[host]:[count]` pairs.
+/// Checks that `max.connections.per.ip.overrides` is a list of `host:count` pairs.
 fn check_overrides(text: &str) -> Result<(), String> {
     const NAME: &str = "max.connections.per.ip.overrides";
     let mut invalid = Vec::new();
@@ -180,7 +180,7 @@ fn check_overrides(text: &str) -> Result<(), String> {
     if invalid.is_empty() { Ok(()) } else { Err(format!("{NAME} contains invalid addresses : {}", invalid.join(","))) }
 }
 
-/// Checks the static configs that a broker starts with. Dynamic configs need not pass.
+/// Checks the static configs that a broker starts with. These checks do not apply to dynamic configs.
 pub(super) fn check_startup_configs(settings: &Settings) -> Result<(), String> {
     let value = |config: &TopicConfig| topic_value(config, None, Dynamic::default(), settings).0;
     check_topic_configs(&TOPIC_CONFIGS.iter().map(|config| (config.name.to_owned(), value(config))).collect())?;

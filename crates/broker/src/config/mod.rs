@@ -163,7 +163,8 @@ pub(crate) struct Dynamic<'a> {
 }
 
 impl<'a> Dynamic<'a> {
-    /// Skips invalid values. Apache Kafka's controller stores them if a request bypasses the brokers.
+    /// Returns the dynamic value of a config and its source. Skips invalid values, which Apache Kafka's controller
+    /// stores if a request bypasses the brokers.
     pub fn get(self, name: &str) -> Option<(&'a str, Source)> {
         let lookup = |configs: Option<&'a ConfigMap>, source| {
             let value = configs?.get(name).filter(|value| check_broker_config(name, value).is_ok())?;
@@ -241,7 +242,8 @@ impl Settings {
         std::time::Duration::from_millis(self.long(name).max(0) as u64)
     }
 
-    /// Like [`Settings::millis`], for a time after which work repeats. With 0, the virtual clock would never advance.
+    /// Like [`Settings::millis`], but at least 1 ms. If work repeated after 0 ms, the virtual clock would never
+    /// advance.
     pub fn interval(&self, name: &str) -> std::time::Duration {
         self.millis(name).max(std::time::Duration::from_millis(1))
     }

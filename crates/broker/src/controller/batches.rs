@@ -1,8 +1,8 @@
 //! How the controller's records become batches of the metadata log, within Apache Kafka's limits for a batch.
 //!
-//! The records of a client's request are one batch, so they are committed together or not at all. A request that needs
-//! more is refused. Changes that the cluster cannot do without, such as fencing a broker, are split into several
-//! batches. After a failover, the log can end between any two of them.
+//! The records of a client's request are normally one batch, so they are committed together or not at all. A request
+//! whose records do not fit is refused. Changes that the cluster cannot do without, such as fencing a broker, are split
+//! into as many batches as they need. After a failover, the log can end between any two of these batches.
 
 use shore_wire::batch::{BATCH_HEADER, BatchBuilder, BatchOptions};
 use shore_wire::error::ErrorCode;

@@ -1,6 +1,6 @@
 //! Chooses a leader when no replica is known to have all committed records, as after a crash of all brokers.
 //!
-//! Apache Kafka elects the last leader. If that one has lost records, the other replicas delete them too. This
+//! Apache Kafka elects the last leader. If the last leader has lost records, the other replicas delete them too. This
 //! controller also waits for the last leader, but then compares the logs of all running replicas, as KIP-966 proposes.
 
 use std::cmp::Reverse;
@@ -45,8 +45,8 @@ pub(super) fn best_replica(candidates: &[Candidate<'_>], last_leader: i32, can_w
     best.or((!can_wait).then_some(baseline)).map(|candidate| candidate.broker)
 }
 
-/// The live replica that the others are compared with. Unless it has lost records, the last leader has the most. If its
-/// disk is new, any replica with an old disk is better.
+/// The live replica that the others are compared with: normally the last leader, which has the most records unless it
+/// has lost some. If the last leader's disk is new, any replica with an old disk is better.
 fn baseline<'a>(candidates: &'a [Candidate<'a>], last_leader: i32) -> Option<&'a Candidate<'a>> {
     let has_old_disks = candidates.iter().any(|candidate| !candidate.is_replaced);
     let mut useful = candidates.iter().filter(|candidate| !(candidate.is_replaced && has_old_disks));

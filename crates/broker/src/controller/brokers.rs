@@ -35,7 +35,7 @@ pub(super) struct Session {
     metadata_offset: i64,
     /// During a controlled shutdown: the broker can stop once all others have applied the log up to this offset.
     shutdown_offset: Option<i64>,
-    /// The report in the last heartbeat. `None` if the broker sends no reports.
+    /// The log ends that the last heartbeat has reported. `None` if the broker sends no reports.
     log_ends: Option<LogEnds>,
 }
 
@@ -66,9 +66,10 @@ enum State {
 /// An event that can change the leaders and in-sync replicas of a broker's partitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Change {
-    /// The broker can lead again. With `None`, only the brokers that are active already can.
+    /// The broker can lead again. With `None`, no broker joins, and leaderless partitions elect among the active
+    /// brokers.
     Joins(Option<i32>),
-    /// Elections may have waited for this report.
+    /// A broker has reported the log ends of its leaderless partitions. Elections may have waited for this report.
     ReportsLogEnds,
     Leaves(i32),
     /// The broker was killed and may have lost records.
@@ -256,8 +257,8 @@ impl Controller {
         self.propose(&records);
     }
 
-    /// Elects leaders for the partitions that have none but could have one. They are left over if a failover cuts the
-    /// batches of `fence` or `unfence` short.
+    /// Elects leaders for leaderless partitions that have an electable replica. Such partitions remain if a failover
+    /// loses the last batches of `fence` or `unfence`.
     pub(super) fn elect_missing_leaders(&mut self) {
         self.propose(&self.leadership_records(Change::Joins(None)));
     }

@@ -90,7 +90,8 @@ impl Controller {
     }
 }
 
-/// Apache Kafka returns the same error, but adds the first 10,000 partitions.
+/// The error if the new partitions do not fit into one batch. Apache Kafka returns the same error, but adds the first
+/// 10,000 partitions.
 fn too_many_partitions() -> ApiError {
     (ErrorCode::UnknownServerError, String::new())
 }

@@ -13,7 +13,7 @@ pub(super) enum Election {
     Clean,
     /// Like `Clean`, but the preferred replica has precedence over the current leader.
     Preferred,
-    /// Like `Clean`, but any live replica is better than none, although committed records can be lost.
+    /// Like `Clean`, but elects any live replica as a last resort, although committed records can be lost.
     Unclean,
 }
 
@@ -32,7 +32,7 @@ pub(super) struct PartitionChange<'a> {
     pub election: Election,
     /// A broker that was not shut down cleanly, and may have lost records.
     pub unclean_replica: Option<i32>,
-    /// The replica to elect if none is known to be complete.
+    /// The replica to elect if no replica is known to have all committed records.
     pub best_replica: Option<i32>,
     /// A replica and its new log directory.
     pub new_directory: Option<(i32, Uuid)>,
@@ -182,7 +182,8 @@ pub(super) fn without(replicas: &[i32], removed: &[i32]) -> Vec<i32> {
     replicas.iter().copied().filter(|replica| !removed.contains(replica)).collect()
 }
 
-/// The last known leader is recorded when a partition loses its leader, and cleared when it has a leader again.
+/// Returns the new `last_known_elr`, if it changes: the old leader when a partition loses its leader, and an empty list
+/// when the partition has a leader again.
 fn last_known_leader(old: &PartitionRecord, new_leader: Option<i32>) -> Option<Vec<i32>> {
     let has_last_known = old.last_known_elr.as_ref().is_some_and(|replicas| !replicas.is_empty());
     match new_leader? {

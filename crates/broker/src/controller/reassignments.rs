@@ -105,7 +105,8 @@ impl Controller {
         adding.sort();
         removing.sort();
         change.replicas = [&target[..], &removing].concat();
-        // As in Apache Kafka, replicas that an earlier reassignment adds or removes stay if the new one has none.
+        // As in Apache Kafka, an empty `adding` or `removing` list does not replace the list of an earlier
+        // reassignment.
         if !adding.is_empty() {
             change.adding = adding;
         }

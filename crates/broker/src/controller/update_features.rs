@@ -126,7 +126,8 @@ impl Controller {
         Ok(Some(MetadataRecord::FeatureLevel { name: name.to_owned(), level }))
     }
 
-    /// With eligible leader replicas, min.insync.replicas is set once for all brokers. Returns the records for that.
+    /// Returns the records that set min.insync.replicas cluster-wide and remove its per-broker overrides, as eligible
+    /// leader replicas require.
     fn unify_min_insync_replicas(&self) -> Vec<MetadataRecord> {
         const NAME: &str = "min.insync.replicas";
         let set = |resource_name: &str, value: Option<&str>| {

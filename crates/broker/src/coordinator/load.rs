@@ -66,7 +66,7 @@ impl<M: StateMachine> Coordinator<M> {
         }
     }
 
-    /// Replays the records in memory, and asks the store for the others.
+    /// Replays the records that are in memory, and loads the remaining records from the store.
     pub(super) fn continue_load(&mut self, env: &mut Env, manager: &mut ReplicaManager, mut load: CoordinatorLoad) {
         self.update_clock(env);
         let partition = load.id.partition;

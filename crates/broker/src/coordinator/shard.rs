@@ -105,8 +105,8 @@ impl<M: StateMachine> Shard<M> {
     }
 }
 
-/// Encodes the records of a batch, unless a string is too long or they exceed any sensible `max.message.bytes`. Each
-/// key can repeat a group id, so the records can be a thousand times as large as their request.
+/// Encodes the records of a batch, unless a string is too long or the keys exceed any sensible `max.message.bytes`.
+/// Each key can repeat a group id, so the records can be a thousand times as large as their request.
 fn encode<M: StateMachine>(records: &[M::Record]) -> Option<Records> {
     const MAX_KEY_BYTES: usize = 16 << 20;
     let mut key_bytes = 0;

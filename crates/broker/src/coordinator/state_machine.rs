@@ -26,7 +26,7 @@ pub trait StateMachine: Timeline + Clone + 'static {
     const LOADS_COMMITTED_STATE: bool;
     /// Whether a committed write fails if the ISR has shrunk below `min.insync.replicas` since the append.
     const CHECKS_ISR_AFTER_APPEND: bool;
-    /// The base sequence of the batches, in which Apache Kafka's coordinators differ.
+    /// The base sequence of the coordinator's batches. Apache Kafka's coordinators use different values.
     const BASE_SEQUENCE: i32;
 
     /// The broker configs of the coordinator.

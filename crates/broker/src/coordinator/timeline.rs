@@ -142,8 +142,8 @@ impl<K: Ord + Clone, V> TimelineMap<K, Versioned<V>> {
         self.entries.get(key)?.latest()
     }
 
-    /// For the parts of a value that are only in memory. The change applies to this version alone: it is lost if a
-    /// rollback discards the version or a write replaces it, and it survives other rollbacks.
+    /// The newest value, for changing its parts that are only in memory. A change applies to this version alone: it is
+    /// lost if a rollback discards the version or a write replaces the version, and it survives other rollbacks.
     pub fn latest_mut<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<&mut V>
     where
         K: Borrow<Q>,

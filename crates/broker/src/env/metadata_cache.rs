@@ -29,7 +29,7 @@ impl MetadataCache {
         self.end_offset
     }
 
-    /// The current image, without a borrow of the cache. Holding it would make the next change copy it.
+    /// The current image, without a borrow of the cache. While the `Arc` is held, a change has to copy the image.
     pub fn image(&self) -> Arc<MetadataImage> {
         self.image.clone()
     }
@@ -47,7 +47,7 @@ impl MetadataCache {
         Ok(changes)
     }
 
-    /// Replaces the image by that of a snapshot, because the records up to it are gone.
+    /// Replaces the image with a snapshot's image, because the log lacks the records before the snapshot.
     pub fn load_snapshot(&mut self, snapshot: &MetadataReplay) -> Changes {
         let old = std::mem::replace(&mut self.image, Arc::new(snapshot.image.clone()));
         self.end_offset = snapshot.next_offset;
@@ -81,7 +81,7 @@ pub(crate) struct Changes {
     pub topics: BTreeSet<Uuid>,
     /// Deleted topics with their names and numbers of partitions.
     pub removed: Vec<(Uuid, Arc<str>, i32)>,
-    /// Whether a broker config changed. Any topic can depend on it.
+    /// Whether any topic may have changed, because a broker config changed or a snapshot was loaded.
     pub all_configs: bool,
 }
 

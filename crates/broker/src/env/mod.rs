@@ -48,8 +48,8 @@ pub(crate) struct Env {
 #[derive(Clone)]
 pub(crate) struct QueuedNotice {
     pub notice: Notice,
-    /// The outputs up to the next notice. They wait until this one is handled, so that all outputs leave the broker in
-    /// the order of their causes.
+    /// The outputs between this notice and the next. They wait until this notice is handled, so that all outputs leave
+    /// the broker in the order of their causes.
     pub later_outputs: Vec<BrokerOutput>,
 }
 
@@ -80,7 +80,7 @@ impl Env {
         self.node.node_id.0
     }
 
-    /// The epoch of the registration. `None` before the first one.
+    /// The broker epoch. `None` until the broker is registered, and while it registers again.
     pub fn epoch(&self) -> Option<i64> {
         self.registration.lifecycle.epoch()
     }

@@ -25,7 +25,7 @@ pub(crate) enum Notice {
     RecoveryFinished,
     /// The cleaner has replaced the files of a load, so its reader must look up the records again.
     LoadOutdated(LoadFor),
-    /// The transaction coordinator has verified the partitions of a request, except for these.
+    /// The verification of a request's partitions has ended. `unverified` has the partitions that failed it.
     Verified {
         request: RequestId,
         unverified: Unverified,

@@ -24,7 +24,7 @@ pub const TOPIC_ID_VERSION: i16 = 10;
 
 impl GroupCoordinator {
     /// Handles OffsetCommit. `request` has both the name and the id of each topic, whatever its version, and only
-    /// partitions that exist. `response` contains the results of the others.
+    /// partitions that exist. `response` already has the errors of the unknown partitions.
     pub fn commit_offsets(
         &mut self,
         caller: &Caller<'_>,

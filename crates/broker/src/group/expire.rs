@@ -114,7 +114,7 @@ impl RetentionClock {
         match (&group.protocol_type, group.state.name()) {
             (None, _) => Some(Self::SinceCommit),
             (Some(_), StateName::Empty) => Some(group.since.map_or(Self::SinceCommit, Self::Since)),
-            // Only offsets of topics that the group no longer subscribes to.
+            // In a stable group, only the offsets of topics that the group no longer subscribes to expire.
             (Some(_), StateName::Stable) if group.uses_consumer_protocol() && group.subscribed.is_some() => {
                 Some(Self::SinceCommit)
             }

@@ -131,7 +131,8 @@ impl VisibleOffsets<'_> {
         topics
     }
 
-    /// The offsets of a deleted topic are still stored if the write of their tombstones has failed.
+    /// The offset that the request may see. Hides the offsets of a deleted topic, which are still stored if the write
+    /// of their tombstones has failed.
     fn value<'a>(&self, slot: &'a Versioned<StoredOffset>, topic_id: Option<Uuid>) -> Option<&'a StoredOffset> {
         let stored = if self.stable { slot.latest() } else { slot.committed() };
         stored.filter(|stored| stored.belongs_to(topic_id))

@@ -116,7 +116,8 @@ impl From<OffsetCommitValue> for StoredOffset {
 }
 
 impl StoredOffset {
-    /// Whether the offset was committed for the topic that has its name now. `None` if there is no such topic.
+    /// Whether the offset was committed for the topic with this id. `topic_id` is `None` if the topic does not exist.
+    /// An offset without a topic id matches any existing topic.
     pub fn belongs_to(&self, topic_id: Option<Uuid>) -> bool {
         topic_id.is_some_and(|id| self.topic_id == Uuid::ZERO || self.topic_id == id)
     }

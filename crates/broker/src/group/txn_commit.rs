@@ -25,8 +25,8 @@ use crate::protocol::merge_by_key;
 use crate::request::RequestId;
 
 impl GroupCoordinator {
-    /// Handles TxnOffsetCommit. `request` has only partitions that exist. `response` contains the results of the
-    /// others.
+    /// Handles TxnOffsetCommit. `request` has only partitions that exist. `response` already has the errors of the
+    /// unknown partitions.
     pub fn commit_offsets_in_transaction(
         &mut self,
         caller: &Caller<'_>,

@@ -79,7 +79,7 @@ impl Group {
         }
     }
 
-    /// Cancels the timers of an empty group. The group returns if its tombstone is rolled back.
+    /// Cancels the timers of an empty group. The group is restored if its tombstone is rolled back.
     pub fn prepare_deletion(&mut self, fx: &mut Effects) {
         match self {
             Self::Classic(group) => group.cancel_pending_joins(fx),

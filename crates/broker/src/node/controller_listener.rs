@@ -102,7 +102,7 @@ fn serve_received(
     Ok(None)
 }
 
-/// Describes the controllers. Brokers and tools find the active one with it.
+/// Describes the controllers. Brokers and tools use the response to find the active controller.
 fn describe_cluster(quorum: &Quorum, node: &NodeConfig, request: &DescribeClusterRequest) -> DescribeClusterResponse {
     if let Some(refusal) = refuse_endpoint_type(request.endpoint_type, CONTROLLER_ENDPOINT) {
         return refusal;

@@ -90,7 +90,7 @@ pub enum Output {
     /// The node has stopped, because its files or its cluster's metadata belong to another node, cluster or release or
     /// are damaged, or because the controller refuses its registration.
     BootFailed { reason: String },
-    /// The reply to [`Input::Stop`]: the logs are closed and stored.
+    /// The reply to [`Input::Stop`]: the logs are closed, and stored unless the store fails.
     Stopped,
 }
 
@@ -112,7 +112,7 @@ pub struct Node {
     outputs: VecDeque<Output>,
 }
 
-/// Longer than a broker session timeout, which a start after a crash may have to wait for.
+/// When a slow start is first logged: later than the broker session timeout, which a start after a crash may wait for.
 const FIRST_START_REPORT: Duration = Duration::from_secs(12);
 const START_REPORT_INTERVAL: Duration = Duration::from_secs(60);
 
@@ -143,7 +143,7 @@ struct Machines {
 }
 
 impl Phase {
-    /// The controller and the broker, once the node has booted.
+    /// The quorum, the controller and the broker. `None` while the node boots, and after it has stopped.
     fn machines(&self) -> Option<&Machines> {
         match self {
             Self::Running(machines) | Self::Stopping { machines, .. } => Some(machines),
@@ -205,7 +205,7 @@ impl Node {
         }
     }
 
-    /// The config with which the node was started.
+    /// The node's config. Only its durability can change after the start.
     pub fn config(&self) -> &NodeConfig {
         &self.config
     }
@@ -287,8 +287,8 @@ impl Node {
         self.view_with(true)
     }
 
-    /// Like [`Self::view`], but omits the partitions of internal topics unless `internal_partitions` is set. There are
-    /// a hundred of them, and the UI rarely shows them.
+    /// Like [`Self::view`], but omits the partitions of internal topics unless `internal_partitions` is set. By default
+    /// there are up to a hundred of them, and the UI rarely shows them.
     pub fn view_with(&self, internal_partitions: bool) -> NodeView {
         let mut view = NodeView {
             node_id: self.config.node_id,
@@ -573,7 +573,8 @@ impl Node {
     fn close_logs(&mut self, clean_epoch: Option<i64>) {
         if let Phase::Stopping { machines, is_fenced: is_fenced @ false } = &mut self.phase {
             *is_fenced = true;
-            // The file of a clean shutdown promises that no record is lost, so it must not reach the disk before them.
+            // The clean shutdown file promises that no record is lost, so it must not reach the disk before the
+            // records.
             let sync = StoreOp::Sync { directory: self.config.directory.clone() };
             let clean_epoch = clean_epoch.filter(|_| !machines.broker.iter().any(Broker::has_unrecovered_logs));
             let file = clean_epoch.map(|epoch| clean_shutdown_file(&self.config.directory, epoch));

@@ -18,7 +18,7 @@ const LOOPBACK_HOST: &str = "127.0.0.1";
 enum Address {
     Loopback(Role),
     Remote(String, u16),
-    /// The broker is not registered.
+    /// The broker is not registered, or the voter or the quorum leader is not known.
     Unknown,
 }
 

@@ -72,7 +72,7 @@ impl Store {
 
 impl Node {
     /// Whether the host should pass no more requests until the store has replied. Records stay in memory until they are
-    /// stored, and a producer with acks=0 does not wait for that. Each load holds the memory of a response.
+    /// stored, and a producer with acks=0 does not wait for the store. Each load holds the memory of a response.
     pub fn has_store_backlog(&self) -> bool {
         (self.store.in_flight.is_some() && self.store.request_bytes > MAX_BACKLOG_BYTES)
             || self.store.loads.len() >= MAX_LOADS
@@ -83,8 +83,8 @@ impl Node {
         self.store.failing.is_some()
     }
 
-    /// Lists the directories that no pending op of `other_ops` can change any more. A partition has one listing in
-    /// flight, because the broker would act on the second one although it has changed the files after the first.
+    /// Lists the directories that no pending op of `other_ops` can change any more. A partition has at most one listing
+    /// in flight: the broker changes the files after the first listing, so a second listing would be stale.
     pub(super) fn start_listings(&mut self) {
         let Store { listings, other_ops, in_flight, loads, .. } = &mut self.store;
         let pending_ops = other_ops.iter().chain(in_flight.iter().flat_map(|write| &write.other_ops));
@@ -100,7 +100,8 @@ impl Node {
         }
     }
 
-    /// Starts a write, unless one is in flight. Returns whether this changed anything.
+    /// Starts a write, unless a write is in flight or the retry backoff is running. Returns whether it has marked
+    /// records as durable or stored without a write, which can give the broker more work.
     pub(super) fn flush(&mut self) -> bool {
         let Some(Machines { quorum, broker, .. }) = self.phase.machines_mut() else { return false };
         let made_progress =
@@ -114,8 +115,8 @@ impl Node {
         let (election, election_op) = quorum.unstored_election().unzip();
         let mut metadata_ops = quorum.take_ops();
         metadata_ops.extend(election_op);
-        // Other nodes rely on this node's votes and metadata records, and its own logs on their topics and leader
-        // epochs. So these must survive a power loss.
+        // Votes and metadata records must survive a power loss: other nodes rely on them, and this node's own logs rely
+        // on the topics and leader epochs in the records.
         if !metadata_ops.is_empty() {
             metadata_ops.push(StoreOp::Sync { directory: quorum.log.directory().clone() });
         }
@@ -198,10 +199,10 @@ impl Node {
         self.limit_memory();
     }
 
-    /// Removes the failed write, and everything appended after it, from the logs. Other writes are repeated later.
+    /// Rolls back the logs after a failed write. The write's `other_ops` are repeated after a backoff.
     fn handle_store_failure(&mut self, write: Write, error: &StoreError) {
         self.report_store_failure(error.to_string());
-        // Until the retry, requests that need the store fail.
+        // No write starts until `retry_at`.
         self.store.other_ops.splice(0..0, write.other_ops);
         self.store.cleaner_call = self.store.cleaner_call.or(write.cleaner_call);
         self.store.retry_at = Some(self.now + BACKOFF);

@@ -52,7 +52,7 @@ impl Election {
 /// requests.
 const MAX_EPOCHS_PER_SECOND: i32 = 10;
 
-/// The highest epoch that a request may have until a time.
+/// The highest epoch that a request may have before `until`.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct EpochLimit {
     epoch: i32,
@@ -266,7 +266,7 @@ impl Quorum {
             }
             return false;
         }
-        // An epoch has one leader, but the known one can come from a forged request.
+        // An epoch has only one leader, but the leader that this node knows may come from a forged request.
         if epoch == current.epoch
             && current.leader != Some(self.id())
             && let Some(leader) = leader.filter(|&leader| current.leader != Some(leader))

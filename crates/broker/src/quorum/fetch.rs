@@ -61,7 +61,7 @@ impl Quorum {
     }
 
     /// Whether there are records for a fetch, or a later high watermark. Only durable records count: after a store
-    /// failure, the leader would roll back the others and reuse their offsets.
+    /// failure, the leader would roll back the records that are not durable and reuse their offsets.
     fn has_updates(&self, fetch: &ParkedFetch) -> bool {
         fetch.from < self.log.durable_end() || fetch.known_high_watermark < self.known_high_watermark()
     }

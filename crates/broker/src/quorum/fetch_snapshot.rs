@@ -28,8 +28,8 @@ impl Download {
 }
 
 impl Quorum {
-    /// Returns the snapshot that a node must fetch first, if this node cannot continue its log or cannot tell where it
-    /// diverges.
+    /// Returns the snapshot that a fetching node must download first, if this node cannot continue the fetching node's
+    /// log or cannot tell where that log diverges.
     pub(super) fn snapshot_to_fetch(&self, end_offset: i64, last_epoch: i32) -> Option<SnapshotId> {
         let oldest = self.snapshots.oldest_in_memory();
         // For an empty log, the snapshot is the faster way.
@@ -116,8 +116,9 @@ impl Quorum {
         request
     }
 
-    /// Adds a chunk to the download. `None` if the request was lost. After any problem, the download is dropped, and
-    /// the next Fetch finds the leader and its snapshot again. Fails if this node cannot read the snapshot.
+    /// Adds a chunk to the download. `response` is `None` if the request was lost. After any problem, the download is
+    /// dropped, and the next Fetch finds the leader and its snapshot again. Fails if this node cannot read the
+    /// snapshot.
     pub(super) fn handle_fetch_snapshot_response(
         &mut self,
         mut download: Download,

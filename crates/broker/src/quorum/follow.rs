@@ -19,7 +19,8 @@ use crate::protocol::to_wire;
 #[derive(Clone, Debug)]
 pub(super) struct Fetcher {
     request_state: RequestState,
-    /// Whether the last fetch failed. The next one then goes to another voter, which may know another leader.
+    /// Whether the last fetch failed. The next fetch then goes to a voter chosen round-robin, which may know another
+    /// leader.
     has_failed: bool,
     /// A counter that selects the voters round-robin.
     round_robin: usize,
@@ -32,7 +33,7 @@ impl Fetcher {
         Self { request_state: RequestState::Waiting { until: now }, has_failed: false, round_robin: 0, download: None }
     }
 
-    /// Begins to fetch from another leader.
+    /// Makes the next fetch due at once, and abandons the request in flight and any snapshot download.
     pub fn restart(&mut self, now: Instant) {
         self.request_state = RequestState::Waiting { until: now };
         self.has_failed = false;
@@ -125,8 +126,8 @@ impl Quorum {
         }
     }
 
-    /// Appends the records of a response. `None` if the request was lost. Fails if the leader does not have records
-    /// that this node knows to be committed.
+    /// Appends the records of a response. `response` is `None` if the request was lost. Fails if the leader does not
+    /// have records that this node knows to be committed.
     fn handle_fetch_response(&mut self, voter: i32, response: Option<FetchResponse>) -> Result<(), String> {
         let before = self.election;
         let fetched =

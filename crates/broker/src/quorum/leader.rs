@@ -17,7 +17,7 @@ use crate::protocol::text;
 
 #[derive(Clone, Debug)]
 pub(super) struct Leader {
-    /// The end of the log when the epoch began. Older records are only committed together with one of this epoch.
+    /// The end of the log when the epoch began. Older records are only committed together with a record of this epoch.
     start: i64,
     /// The voters that have fetched since the check quorum timer was last reset.
     fetched: BTreeSet<i32>,

@@ -4,7 +4,8 @@
 //! and all other nodes fetch them. Records are committed once a majority of the voters has stored them. Only then are
 //! they applied by brokers, and only then does the controller respond to the requests that proposed them.
 //!
-//! Snapshots of the committed state replace the oldest records. A node that is too far behind fetches the leader's.
+//! Snapshots of the committed state replace the oldest records. A node that is too far behind fetches the leader's
+//! snapshot.
 //!
 //! A node starts from its latest snapshot. It stores a fetched snapshot, and reopens its log as it would after a crash
 //! (`recovery`).
@@ -264,7 +265,7 @@ impl Quorum {
         &self.committed
     }
 
-    /// Returns the state in a fetched snapshot, if the log lacks the records from `offset` to it.
+    /// Returns the state in a fetched snapshot, if the log lacks the records between `offset` and the snapshot.
     pub fn snapshot_after(&self, offset: i64) -> Option<&MetadataReplay> {
         Some(&self.committed).filter(|committed| committed.next_offset > offset.max(self.high_watermark()))
     }
@@ -486,9 +487,9 @@ macro_rules! in_metadata_topic {
 }
 use in_metadata_topic;
 
-/// Builds the response to a Vote, BeginQuorumEpoch or EndQuorumEpoch request. `$outcome` handles its partition
-/// `$requested`. All these responses have the same fields, an error and the leader with its address, but types of their
-/// own.
+/// Builds the response to a Vote, BeginQuorumEpoch or EndQuorumEpoch request. `$outcome` handles the request's
+/// partition, `$requested`. These responses have different types but the same fields: an error, and the leader with its
+/// address.
 macro_rules! election_response {
     ($quorum:expr, $request:expr, $message:ident::$Response:ident, $requested:ident => $outcome:expr) => {{
         let mut response = $Response::default();

@@ -222,7 +222,7 @@ fn damage(log: &Log, offset: i64) -> String {
     )
 }
 
-/// Snapshots decide which records are deleted, so the log itself has no retention.
+/// The config of the metadata log. It has no retention, because snapshots decide which records are deleted.
 pub(super) fn log_config() -> LogConfig {
     LogConfig {
         retention_ms: -1,

@@ -33,7 +33,7 @@ pub(crate) struct Snapshot {
     pub id: SnapshotId,
     pub size: u64,
     /// The contents, unless the snapshot is older than the one that the log was opened with. The log is in memory from
-    /// the first snapshot that has them.
+    /// the oldest snapshot with contents on.
     pub bytes: Option<Bytes>,
     pub created_at: WallTime,
     pub stored_at: Instant,
@@ -44,7 +44,7 @@ pub(crate) struct Snapshot {
 #[derive(Clone, Debug)]
 struct PendingSnapshot {
     snapshot: Snapshot,
-    /// Whether it comes from the leader. It then replaces the log.
+    /// Whether the snapshot comes from the leader. Such a snapshot replaces the log.
     is_fetched: bool,
     is_in_flight: bool,
 }
@@ -60,7 +60,8 @@ struct Limits {
 
 /// How long the records before a new snapshot stay, so that a node that is one fetch behind does not need the snapshot.
 const TRIM_DELAY: Duration = Duration::from_secs(1);
-/// A snapshot that does not fit on the disk makes the other ops of its store call fail, so it is rarely retried.
+/// The backoff after a failed write. It is long, because a snapshot that does not fit on the disk makes the other ops
+/// of its store call fail too.
 const RETRY_BACKOFF: Duration = Duration::from_secs(10);
 
 impl Quorum {

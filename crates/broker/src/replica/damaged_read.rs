@@ -84,8 +84,9 @@ impl DamagedRead<'_> {
     }
 }
 
-/// The followers of a damaged log salvage batches, and no checksum covers their leader epochs. An epoch that is too
-/// high would pass the usual comparison.
+/// The epoch with which to check a fetch for divergence: its last fetched epoch, capped at a damaged log's own epoch if
+/// that epoch is known. Followers of a damaged log salvage batches, whose leader epochs no checksum covers, and an
+/// epoch that is too high would pass the usual comparison.
 pub(crate) fn epoch_to_compare(log: &Log, requested: &RequestedPartition) -> i32 {
     let end = requested.fetch_offset;
     let is_known = log.damaged_from().is_some() && end <= log.trusted_end() && !log.has_lost_epoch_before(end);

@@ -32,9 +32,9 @@ pub(crate) struct Leadership {
 
 #[derive(Clone, Debug, Default)]
 struct Follower {
-    /// The epoch of the broker that sent the last fetch. -1 if it sent none.
+    /// The broker epoch in the follower's last fetch. -1 before the first fetch, or if the fetch had no epoch.
     broker_epoch: i64,
-    /// The offset of the last fetch. -1 if this leader knows none.
+    /// The offset of the last fetch. -1 until the follower has fetched from this leader.
     end_offset: i64,
     /// The start of the follower's log. -1 if this leader does not know it.
     log_start: i64,
@@ -44,14 +44,14 @@ struct Follower {
     caught_up_at: Option<Instant>,
     /// The offset of the last fetch that has failed because the leader's batch is damaged.
     blocked_at: Option<i64>,
-    /// How many fetches in a row have failed there.
+    /// How many fetches in a row have failed at `blocked_at`.
     blocked_fetches: u32,
-    /// Where the follower's kept files continue after that batch.
+    /// Where the follower's kept files continue after the batch at `blocked_at`.
     next_kept_offset: Option<i64>,
 }
 
-/// After its first failed fetch, a follower searches its kept files for the batch. Only if it keeps asking, it has
-/// none.
+/// After this many failed fetches of a damaged batch, the leader assumes that the follower lacks the batch too. A
+/// follower searches its kept files after the first failure.
 const MAX_BLOCKED_FETCHES: u32 = 3;
 
 /// The time, config and metadata that decide which followers are in sync.
@@ -134,13 +134,13 @@ impl Leadership {
         self.awaits_metadata = false;
     }
 
-    /// Keeps the change until newer metadata arrives.
+    /// Keeps the pending ISR without sending it again, until newer metadata arrives.
     pub fn await_metadata(&mut self) {
         self.awaits_metadata = true;
     }
 
-    /// The records from `log_end` on are gone, for example after a failed write. They can be from before this epoch,
-    /// and no follower could then reach its start.
+    /// Handles the loss of the records from `log_end` on, for example after a failed write. If some of them precede
+    /// this epoch, the epoch start moves back, because no follower could reach it otherwise.
     pub fn roll_back(&mut self, log_end: i64) {
         self.epoch_start = self.epoch_start.min(log_end);
     }
@@ -175,8 +175,8 @@ impl Leadership {
         self.pending.as_ref().filter(|_| !self.awaits_metadata).cloned()
     }
 
-    /// Records the offset of a follower's fetch. `leader_end` is the end of the leader's log. Returns false if a newer
-    /// broker with the same id has fetched before.
+    /// Records the offset of a follower's fetch. `leader_end` is the end of the leader's log. Returns false if the
+    /// broker is not a follower, or if a newer broker with the same id has fetched before.
     pub fn record_fetch(
         &mut self,
         (replica, broker_epoch): (i32, i64),
@@ -201,7 +201,8 @@ impl Leadership {
         true
     }
 
-    /// Records that a follower needs the damaged batch at `offset`. Returns whether all do now, so that it is lost.
+    /// Records that a follower needs the damaged batch at `offset`. Returns true if the batch newly counts as lost,
+    /// because all followers keep asking for it.
     pub fn record_blocked_fetch(&mut self, replica: i32, offset: i64, next_kept_offset: Option<i64>) -> bool {
         let Some(follower) = self.followers.get_mut(&replica) else { return false };
         if follower.blocked_at.replace(offset) != Some(offset) {
@@ -219,7 +220,7 @@ impl Leadership {
         self.lost_batches.insert(offset, end.unwrap_or(i64::MAX)).is_none()
     }
 
-    /// How far a follower at `offset` may skip the damage that begins at `damaged_from`. `None` if it must not.
+    /// How far a follower at `offset` may skip the damage that begins at `damaged_from`. `None` if it must not skip.
     pub fn skip_limit(&self, damaged_from: i64, offset: i64) -> Option<i64> {
         let (_, &end) = self.lost_batches.range(damaged_from..=offset).next_back()?;
         (offset < end).then_some(end)

@@ -4,7 +4,7 @@
 use bytes::Bytes;
 use shore_wire::messages::{TaggedField, TaggedFields};
 
-/// Apache Kafka numbers its tags from 0.
+/// The tag of the field. It is far above Apache Kafka's tags, which are numbered from 0.
 const TAG: u32 = 10_000;
 
 pub(crate) fn encode(offset: i64) -> TaggedFields {

@@ -22,7 +22,7 @@ pub(crate) struct PartitionId {
 /// A request or a coordinator's write that waits until the records before an offset are stored or committed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Waiter {
-    /// A Produce request. `slot` is the index of the partition in the response.
+    /// A Produce request. `slot` is the index of the partition among the partitions that the request waits for.
     Produce { request: RequestId, slot: usize },
     /// A write of the coordinator with this topic. With `checks_isr`, it needs `min.insync.replicas` at its commit too.
     Coordinator { topic: &'static str, write: WriteId, checks_isr: bool },
@@ -51,8 +51,8 @@ pub(crate) struct Partition {
     pub topic: Arc<str>,
     pub id: PartitionId,
     pub log: Log,
-    /// The checkpointed high watermark, if the log ends before it or has lost its directory. It stays in the checkpoint
-    /// until the partition has a leader, so that a restart does not hide the loss from the election.
+    /// The checkpointed high watermark, if the log ends before that offset or has lost its directory. The offset stays
+    /// in the checkpoint until the partition has a leader, so that a restart does not hide the loss from the election.
     pub lost_high_watermark: Option<i64>,
     pub leader_id: i32,
     pub leader_epoch: i32,
@@ -74,7 +74,7 @@ pub(crate) struct Partition {
     durable_bytes: u64,
 }
 
-/// Sorted by the offset that they wait for.
+/// Waiters, sorted by the offset that they wait for.
 #[derive(Clone, Debug, Default)]
 struct Waiters(VecDeque<(i64, Waiter)>);
 
@@ -164,7 +164,8 @@ impl Partition {
         self.leadership = Some(Leadership::new(record, self.log.end_offset(), now, before));
     }
 
-    /// Follows another leader, or none. Returns the waiters, which this broker can no longer serve.
+    /// Becomes a follower, even if the partition has no leader. Returns the waiters, which this broker can no longer
+    /// serve.
     pub fn follow(&mut self, record: &PartitionRecord) -> Vec<Waiter> {
         self.leader_id = record.leader;
         self.leader_epoch = record.leader_epoch;
@@ -194,7 +195,7 @@ impl Partition {
         self.awaiting_commit.take_until(self.log.high_watermark())
     }
 
-    /// Checks the leader epoch in a client's request. -1 means that the client has none.
+    /// Checks the leader epoch in a client's request. A negative epoch skips the check.
     pub fn check_epoch(&self, epoch: i32) -> Result<(), ErrorCode> {
         match epoch {
             ..0 => Ok(()),
@@ -287,8 +288,8 @@ impl Partition {
         self.log.durable_end() < extent.end
     }
 
-    /// Marks the log as durable up to `extent`. Returns the waiters for that, and the number of bytes that became
-    /// durable.
+    /// Marks the log as durable up to `extent`. Returns the waiters that awaited the store for these records, and the
+    /// number of bytes that became durable.
     pub fn mark_durable(&mut self, extent: Extent) -> (Vec<Waiter>, u64) {
         self.log.mark_durable(extent.end);
         let new_bytes = extent.bytes.saturating_sub(self.durable_bytes);
@@ -301,7 +302,8 @@ impl Partition {
         self.log.mark_stored(extent.end);
     }
 
-    /// Truncates the log to its durable end, because a store call failed. Returns the waiters for the removed records.
+    /// Handles a failed store call, after which the log normally ends at its durable end. Returns all waiters, unless
+    /// the log keeps its records to retry their write.
     pub fn roll_back(&mut self) -> Vec<Waiter> {
         self.log.store_failed();
         if self.log.durable_end() < self.log.end_offset() {

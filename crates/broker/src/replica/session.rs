@@ -1,8 +1,8 @@
 //! Incremental fetch sessions (KIP-227). The first request of a session lists all partitions. Later requests have only
 //! changes, and later responses leave out partitions without changes.
 //!
-//! A follower fetches thousands of partitions, few of which change. So its session marks partitions as idle, and a
-//! fetch reads only the others.
+//! A follower can fetch thousands of partitions, few of which change. So its session marks unchanged partitions as
+//! idle, and a fetch skips them.
 
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ const FIRST_VERSION_WITH_TOPIC_IDS: i16 = 13;
 const NO_SESSION: i32 = 0;
 /// A full fetch that opens a session.
 const INITIAL_EPOCH: i32 = 0;
-/// A full fetch without a session. It closes the current one.
+/// A full fetch without a session. It closes the session that the request names.
 const FINAL_EPOCH: i32 = -1;
 /// A session that is unused for longer can be evicted for any new session.
 const STALE_AFTER: Duration = Duration::from_secs(120);
@@ -42,7 +42,7 @@ pub(crate) struct RequestedPartition {
     pub topic: RequestedTopic,
     pub partition: i32,
     pub fetch_offset: i64,
-    /// -1 if the client has none.
+    /// -1 if the client does not know the leader epoch.
     pub current_leader_epoch: i32,
     pub last_fetched_epoch: i32,
     pub log_start_offset: i64,
@@ -115,7 +115,7 @@ pub(crate) struct Followed<'a> {
     pub requested: &'a RequestedPartition,
     /// The high watermark and the log start offset of the last response.
     pub sent: (i64, i64),
-    /// If the partition is idle, the time of the last fetch. That fetch has not read it.
+    /// If the partition is idle, the time of the session's last fetch, which has skipped the partition.
     pub idle_fetch: Option<Instant>,
 }
 
@@ -245,7 +245,7 @@ impl FetchSessions {
         }
     }
 
-    /// Lets `is_idle` decide for each follower that fetches a partition whether its fetches can skip it.
+    /// For each follower that fetches a partition, lets `is_idle` decide whether its fetches can skip the partition.
     pub fn update_idle(&mut self, id: PartitionId, mut is_idle: impl FnMut(Followed<'_>) -> bool) {
         for session in &self.of_followers {
             let session = self.sessions.get_mut(session).expect("the session exists");

@@ -102,7 +102,7 @@ impl Cleaner {
         self.continue_round(env, replicas, repairs);
     }
 
-    /// The log with the highest dirty ratio, if the ratio exceeds the log's limit.
+    /// The log with the highest dirty ratio among the logs that need cleaning.
     fn dirtiest_log(&self, env: &Env, replicas: &Replicas) -> Option<(PartitionId, CleanableRange)> {
         let mut dirtiest_log: Option<(PartitionId, CleanableRange)> = None;
         for partition in replicas.iter() {
@@ -121,7 +121,7 @@ impl Cleaner {
         dirtiest_log
     }
 
-    /// The dirty ratio of a compacted log. During a round, the ratio at the start of the round.
+    /// The cleanable range of a compacted log. During a round, the range at the start of the round.
     pub fn view(&self, env: &Env, partition: &Partition) -> Option<CleaningView> {
         if let Some(round) = self.round.as_ref().filter(|round| round.id == partition.id) {
             return Some(CleaningView { range: *round.cleaning.range(), is_in_progress: true });
@@ -299,8 +299,8 @@ fn schedule_tick(env: &mut Env, bytes: u64) {
     env.set_timer(env.now + pause.max(MIN_TICK_INTERVAL), Timer::Cleaner);
 }
 
-/// Runs retention for compacted logs. As in Kafka this happens more often than for other logs. Returns whether
-/// there are any.
+/// Runs retention for compacted logs. As in Kafka, this happens more often than for other logs by default. Returns
+/// whether the broker has any compacted logs.
 fn maintain_compacted(env: &mut Env, replicas: &mut Replicas) -> bool {
     let is_compacted = |partition: &&Partition| partition.log.config().cleanup_policy.compact;
     let ids: Vec<PartitionId> = replicas.iter().filter(is_compacted).map(|partition| partition.id).collect();

@@ -47,7 +47,7 @@ pub(super) struct ParkedFetch {
     /// The id and epoch of the broker that fetches as a follower. The id is -1 for a consumer.
     replica: (i32, i64),
     min_bytes: u64,
-    /// With a negative limit, all reads fail.
+    /// With a negative limit, each read that would return records fails.
     max_bytes: i32,
     deadline: Instant,
     /// The bytes of the last read, plus those that have become readable since.

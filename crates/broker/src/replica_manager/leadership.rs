@@ -165,7 +165,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Fails the requests that wait for a partition, because another broker now leads it.
+    /// Fails the waiters of a partition and completes its waiting fetches, because another broker or no broker now
+    /// leads it.
     fn fail_waiting_requests(&mut self, env: &mut Env, id: PartitionId, waiters: Vec<Waiter>) {
         let Some(partition) = self.replicas.get(id) else { return };
         let fetches: Vec<_> = partition.fetches.iter().copied().chain(self.follower_fetches_of(id)).collect();

@@ -132,7 +132,7 @@ impl ReplicaManager {
         self.retention.limit_memory(env, &mut self.replicas);
     }
 
-    /// Asks the store for ranges of files, unless the cleaner is replacing these.
+    /// Asks the store for ranges of files. Defers the load while the cleaner replaces segments of the same log.
     pub fn load(&mut self, env: &mut Env, purpose: LoadFor, reads: Vec<ReadRange>) {
         if self.cleaner.must_defer_load(&self.replicas, &reads) {
             self.cleaner.defer_load(purpose);

@@ -30,7 +30,7 @@ pub(super) struct Reopening {
     set_aside: Option<SetAside>,
     /// The leader lacks committed records, so this replica may have their last copy.
     removes_committed_records: bool,
-    /// The base offset of the first segment. If that one is gone, another program has deleted it.
+    /// The base offset of the first segment. If that segment is missing later, another program has deleted it.
     first_segment: Option<i64>,
 }
 
@@ -184,15 +184,15 @@ impl ReplicaManager {
     fn is_foreign_log(&self, env: &Env, id: PartitionId, topic: &str, log: &Log) -> bool {
         match log.topic_id() {
             Some(found) => found != id.topic,
-            // A repair will replace it.
+            // A repair will replace the log.
             None if is_of_unknown_topic(env, id, log) => false,
             // A power loss can take `partition.metadata`, but not the topic's record in the metadata log.
             None => self.directories.topic_ids.get(topic).is_some_and(|known| *known != id.topic),
         }
     }
 
-    /// Unless the log has the id of a deleted topic, `partition.metadata` may just be damaged, so the segments move to
-    /// a directory that Apache Kafka would call stray.
+    /// Removes the directory of a log that seems to belong to another topic. Unless the log has the id of a deleted
+    /// topic, `partition.metadata` may just be damaged, so the segments first move to a stray directory.
     fn remove_foreign_log(&mut self, env: &mut Env, id: PartitionId, log: &Log) {
         let directory = log.directory().clone();
         let is_deleted = log.topic_id().is_some_and(|found| self.directories.deleted_topics.contains(&found));
@@ -214,7 +214,8 @@ impl ReplicaManager {
         env.store([StoreOp::DeleteDirectory { directory }]);
     }
 
-    /// The checkpoints have names instead of topic ids, so their offsets may be those of the other topic.
+    /// Removes the checkpointed offsets of a foreign log. Checkpoints have names instead of topic ids, so these offsets
+    /// may belong to the other topic.
     fn forget_foreign_offsets(&mut self, env: &mut Env, id: PartitionId, directory: &FileName, may_be_current: bool) {
         let high_watermark = self.replicas.recorded_high_watermark(directory.base_name());
         self.replicas.forget_checkpoints(directory.base_name());

@@ -3,10 +3,10 @@
 //! A damaged replica fetches its records again. It must not be elected while it lacks them, so it takes four steps:
 //! 1. It assigns itself to the directory [`LOST_DIRECTORY`]. The controller removes it from the ISR and from the
 //!    eligible leader replicas, and elects another leader if necessary.
-//! 2. Once the metadata log shows that and the leader responds, it sets its segments aside as kept files, from the
-//!    first damaged one on. The leader may be damaged too, and then `salvage` takes the batches from these files.
+//! 2. Once the metadata log shows the assignment and the leader responds, the replica sets its segments aside as kept
+//!    files, from the first damaged one on. If the leader is damaged too, `salvage` takes the batches from these files.
 //! 3. It assigns itself to its real directory, and joins the ISR when it has caught up.
-//! 4. It deletes the kept files if it has their records again. Otherwise it keeps them for good, and says so.
+//! 4. It deletes the kept files if it has their records again. Otherwise it keeps them permanently, and logs a message.
 //!
 //! A replica on a new disk only takes the third step. If no other replica is in sync, a damaged one stays as it is,
 //! unless it has lost the end of its log or some of its leader epochs.
@@ -100,7 +100,8 @@ impl ReplicaManager {
         self.reopen(env, id, offsets, Some(set_aside));
     }
 
-    /// The records may belong to a deleted topic, so no repair may take a batch from them.
+    /// Moves the segments of a log without a topic id to a stray directory, and reopens the log empty. The records may
+    /// belong to a deleted topic, so no repair may take a batch from them.
     fn remove_unidentified_log(&mut self, env: &mut Env, id: PartitionId) {
         let Some(log) = self.replicas.get(id).map(|partition| &partition.log) else { return };
         let directory = log.directory().clone();
@@ -149,7 +150,7 @@ impl Repairs {
         }
     }
 
-    /// Schedules the next step for a replica, if it has one. Called whenever its log or its metadata has changed.
+    /// Schedules a replica's next repair step, if it needs repair. Called when its damage, leader or metadata changes.
     pub(super) fn check_replica(&mut self, env: &mut Env, replicas: &Replicas, id: PartitionId) {
         if next_repair_step(env, replicas, id).is_some() && self.partitions.insert(id) {
             env.set_timer(env.now, Timer::Repair);
@@ -167,8 +168,8 @@ impl Repairs {
     }
 }
 
-/// Once all followers need a damaged batch, no replica has it. They then get the records after it, because they
-/// could otherwise never join the ISR.
+/// Records that a follower's fetch has failed at a damaged batch. Once all followers keep asking for the batch, no
+/// replica has it. The followers then skip the batch, because they could otherwise never join the ISR.
 pub(super) fn record_blocked_fetch(
     env: &mut Env,
     replicas: &mut Replicas,
@@ -207,13 +208,13 @@ pub(super) fn is_relied_on(env: &Env, id: PartitionId) -> bool {
     record.isr.contains(&env.id()) || eligible.contains(&env.id())
 }
 
-/// Whether the partition has no leader, and this broker was its last one.
+/// Whether the partition has no leader, and this broker was its last leader.
 pub(super) fn is_last_leader(env: &Env, id: PartitionId) -> bool {
     let record = env.metadata.partition(id.topic, id.partition);
     record.is_some_and(|record| record.last_known_elr.as_deref() == Some(&[env.id()]))
 }
 
-/// Says why a partition stays offline although its last leader is back.
+/// Logs why a partition may stay offline if this broker was its last leader and may have lost records.
 pub(super) fn log_waiting_election(env: &mut Env, replicas: &Replicas, id: PartitionId) {
     let partition = replicas.get(id).filter(|partition| partition.is_replicated && partition.is_incomplete());
     if let Some(partition) = partition.filter(|_| is_last_leader(env, id)) {

@@ -12,7 +12,7 @@ use crate::env::Env;
 use crate::event::Event;
 use crate::replica::{Awaits, Extent, Partition, PartitionId, Waiter};
 
-/// Clones of a node share each partition until one of them changes it.
+/// The open partitions of this broker. Clones of a node share each partition until one clone changes it.
 #[derive(Clone, Debug)]
 pub(crate) struct Replicas {
     /// The log directory.
@@ -31,7 +31,8 @@ pub(crate) struct Replicas {
     start_offsets: OffsetCheckpoint,
     /// Whether `start_offsets` differs from the file.
     has_unsaved_start_offsets: bool,
-    /// Whether an entry was removed. After a power loss, a later topic with the same name must not get it.
+    /// Whether an entry may have been removed from `start_offsets`. The removal must survive a power loss, or a later
+    /// topic with the same name would get the old start offset.
     must_sync_start_offsets: bool,
 }
 

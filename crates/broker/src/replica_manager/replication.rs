@@ -1,7 +1,7 @@
 //! Followers: fetch the records of partitions from their leaders, and truncate logs that differ from the leader's.
 //!
-//! One fetch to each leader is in flight. The next one follows when the fetched records are stored, because the leader
-//! treats everything before the fetch offsets as stored.
+//! At most one fetch to each leader is in flight. The next fetch follows when the fetched records are stored, because
+//! the leader treats everything before the fetch offsets as stored.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -361,8 +361,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Removes the records from `end` on. If that is before the start of the log, the leader may have records that this
-    /// replica has deleted, so the log starts again from the beginning.
+    /// Removes the records from `end` on. If `end` is before the log start offset, the leader may have records that
+    /// this replica has deleted, so the log starts again at offset 0.
     fn truncate(&mut self, env: &mut Env, id: PartitionId, end: i64) {
         let Some(start) = self.replicas.get(id).map(|partition| partition.log.start_offset()) else { return };
         let offsets = if start <= end { start..end } else { 0..0 };

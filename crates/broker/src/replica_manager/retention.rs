@@ -13,11 +13,11 @@ use crate::topic_name;
 
 /// How many partitions retention checks in one step.
 const PARTITIONS_PER_STEP: usize = 64;
-/// A memory limit is checked whenever this fraction of it has been stored.
+/// A memory limit is checked each time that `limit / CHECKS_PER_LIMIT` bytes have been stored.
 const CHECKS_PER_LIMIT: u64 = 32;
-/// A small cache is checked less often than that.
+/// Keeps a small cache from being checked after every write.
 const MIN_BYTES_BETWEEN_CACHE_CHECKS: u64 = 1 << 20;
-/// A fetch response can take this fraction of a memory limit.
+/// Caps a fetch response at `limit / FETCHES_PER_LIMIT` bytes of a memory limit, but not below `MIN_FETCH_LIMIT_BYTES`.
 const FETCHES_PER_LIMIT: u64 = 8;
 const MIN_FETCH_LIMIT_BYTES: u64 = 8 << 20;
 

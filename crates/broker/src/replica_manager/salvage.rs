@@ -53,8 +53,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Another follower may have salvaged the batch. It cannot pass it on as the leader if it waits for a later batch
-    /// that only this replica has.
+    /// Asks the other followers for the next batch, which one of them may have salvaged. That follower cannot become
+    /// the leader and pass the batch on while it waits for a later batch that only this replica has.
     fn fetch_from_peers(&self, env: &mut Env, id: PartitionId) {
         let Some(record) = env.metadata.partition(id.topic, id.partition) else { return };
         let Some(position) = self.replicas.get(id).map(Position::of) else { return };
@@ -119,7 +119,8 @@ impl ReplicaManager {
         self.salvages.get(&id).filter(|salvage| salvage.search.offset == offset)
     }
 
-    /// Returns false if there is nothing to search, or if the next batch has been searched for already.
+    /// Starts a search in the kept files for the next batch. Returns false if there is nothing to search, or if the
+    /// search for this batch has already ended.
     fn start_salvage(&mut self, env: &mut Env, id: PartitionId) -> bool {
         let Some(partition) = self.replicas.get(id).filter(|partition| partition.log.has_repair_files()) else {
             return false;

@@ -1,7 +1,8 @@
 //! Handles the directories of partitions that were deleted or moved away while the broker was down.
 //!
 //! If the metadata log was lost or restored from a backup, such a directory can have the only copy of its records, and
-//! its name can belong to another topic by now. So it is deleted only if its topic id is known to be deleted.
+//! its name can belong to another topic by now. So its records are deleted only if its topic id is known to be deleted,
+//! or if the directory's deletion had already begun.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -24,12 +25,13 @@ pub(crate) struct StartupDirectories {
     pub(super) unopened: BTreeMap<String, Vec<FileEntry>>,
     /// Topics with directories in `unopened` whose deletion the broker has seen while it caught up.
     pub(super) deleted_topics: BTreeSet<Uuid>,
-    /// The topics in the node's own metadata log. It is synced before their directories are created.
+    /// The topics in the node's own metadata log. That log is synced before a topic's directories are created.
     pub(super) topic_ids: BTreeMap<Arc<str>, Uuid>,
 }
 
 impl StartupDirectories {
-    /// Called once the broker has opened its partitions.
+    /// Deletes, moves or reports the directories that no partition uses. Called once the broker has opened its
+    /// partitions.
     pub fn check_strays(&mut self, env: &mut Env, replicas: &mut Replicas) {
         let mut names = Vec::new();
         let mut reads = Vec::new();
@@ -109,7 +111,7 @@ impl StartupDirectories {
     }
 }
 
-/// Moves files out of the directory of a partition that is assigned to other brokers, before that is deleted.
+/// Moves files of a partition that is assigned to other brokers to a stray directory, before `directory` is deleted.
 pub(super) fn rescue_files(env: &mut Env, directory: &FileName, topic_id: Uuid, files: Vec<FileName>) {
     if !files.is_empty() {
         let stray = move_to_stray_directory(env, directory, topic_id, files);

@@ -53,7 +53,7 @@ impl Effects {
         self.schedule(Timer::ExpireIds, self.config.expire_interval);
     }
 
-    /// Checks run at multiples of their interval, and only while there is something to check.
+    /// Schedules a check for the next multiple of its interval. Checks run only while there is something to check.
     fn schedule(&mut self, timer: Timer, interval: Duration) {
         let step = u64::try_from(interval.as_millis()).unwrap_or(u64::MAX).max(1);
         let next = (self.now.as_millis() / step + 1).saturating_mul(step);

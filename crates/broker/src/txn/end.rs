@@ -121,7 +121,7 @@ impl Shard {
     }
 }
 
-/// A new producer id if the current one has no epochs left. Otherwise -1.
+/// A new producer id if `version` bumps the epoch and the current id has no epochs left. Otherwise -1.
 fn next_producer_id(
     fx: &mut Effects,
     metadata: &TransactionMetadata,
@@ -160,7 +160,8 @@ impl TransactionMetadata {
     }
 
     /// Validates EndTxn from clients with KIP-890. A retry has the epoch before the last bump, a new request the
-    /// current one. An abort is always allowed, because the client may be unsure whether its transaction began.
+    /// current epoch. An abort needs no open transaction, because the client may be unsure whether its transaction
+    /// began.
     fn end_v2(&self, is_pending: bool, request: &EndTxnRequest) -> Decision {
         use TransactionState::{
             CompleteAbort, CompleteCommit, Dead, Empty, Ongoing, PrepareAbort, PrepareCommit, PrepareEpochFence,

@@ -81,7 +81,8 @@ impl TxnCoordinator {
     }
 }
 
-/// Partitions without a result get their markers again. Without a readable response, these are all partitions.
+/// The result for each partition of `markers`. A partition gets NETWORK_EXCEPTION if the response is lost or omits it,
+/// so that its marker is sent again.
 fn marker_results(markers: &Markers, response: Option<&WriteTxnMarkersResponse>) -> Vec<(Arc<str>, i32, ErrorCode)> {
     let missing = markers.partitions.iter().map(|partition| (partition.clone(), ErrorCode::NetworkException));
     let mut results: BTreeMap<(Arc<str>, i32), ErrorCode> = missing.collect();

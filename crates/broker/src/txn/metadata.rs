@@ -76,8 +76,8 @@ impl TransactionMetadata {
         Self { previous_producer_id: self.producer_id, state, ..self.clone() }
     }
 
-    /// Bumps the epoch. `expected` is `None` for a new producer, and the current epoch of one that recovers from an
-    /// error.
+    /// Bumps the epoch. `expected` is `None` for a new producer. A producer that recovers from an error passes its
+    /// current epoch.
     pub fn increment_epoch(&self, timeout_ms: i32, expected: Option<i16>, now: i64) -> Result<Self, ErrorCode> {
         if self.is_epoch_exhausted() {
             return Err(ErrorCode::UnknownServerError);
@@ -125,7 +125,7 @@ impl TransactionMetadata {
     }
 
     /// Decides the outcome: `state` is PrepareCommit or PrepareAbort. `next_producer_id` is the id for the next
-    /// transaction if the current one has no epochs left, else -1. `is_empty` means that no transaction is open.
+    /// transaction if the current id has no epochs left, else -1. `is_empty` means that no transaction is open.
     pub fn prepare_end(
         &self,
         state: TransactionState,
@@ -237,7 +237,8 @@ impl TransactionMetadata {
     }
 }
 
-/// Producers never get the largest epoch, so that the coordinator can always fence them with one more bump.
+/// Whether a producer id has no epochs left. Producers never get the largest epoch, so that the coordinator can always
+/// fence them with one more bump.
 pub(super) fn is_exhausted(epoch: i16) -> bool {
     epoch >= i16::MAX - 1
 }

@@ -10,7 +10,7 @@
 //! 1. InitProducerId gives the producer an id and an epoch (Empty).
 //! 2. AddPartitionsToTxn adds the first partition (Ongoing).
 //! 3. EndTxn decides the outcome (PrepareCommit or PrepareAbort). The outcome cannot change after that.
-//! 4. The coordinator sends a marker to each partition. Once all partitions have theirs, the transaction is complete
+//! 4. The coordinator sends a marker to each partition. Once all markers are written, the transaction is complete
 //!    (CompleteCommit or CompleteAbort).
 //!
 //! With KIP-890 (transaction version 2) each transaction ends with an epoch bump, so that a late request of one

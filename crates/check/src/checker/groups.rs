@@ -44,9 +44,9 @@ pub(crate) struct Claim {
 
 #[derive(Clone, Copy, Debug)]
 struct Session {
-    /// The member's last request. The session timeout starts here at the latest.
+    /// When the member was last active. The session timeout starts at this time at the latest.
     last_request: Instant,
-    /// The last successful heartbeat. The session timeout starts here at the earliest.
+    /// When the last successful heartbeat arrived. The session timeout starts at this time at the earliest.
     last_heartbeat: Option<Instant>,
     session_timeout: Duration,
     rebalance_timeout: Duration,
@@ -330,7 +330,8 @@ impl GroupChecker {
         broken
     }
 
-    /// A cooperative rebalance takes two generations. In the first one, the partitions that move have no owner.
+    /// Whether an incomplete assignment is excused. A cooperative rebalance takes two generations, and in the first the
+    /// partitions that move have no owner. Stuck groups are excused too, and are recorded in `stuck`.
     fn is_rebalancing(&mut self, now: Instant, group: &GroupView, is_incomplete: bool) -> bool {
         let name = &*group.group;
         let previous = self.incomplete.remove(name).filter(|(generation, _)| *generation == group.generation);

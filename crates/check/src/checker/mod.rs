@@ -267,8 +267,8 @@ impl Checker {
         }
     }
 
-    /// Invariant 48: a compacted topic keeps its oldest records, unless retention or a request deletes them. Other
-    /// topics also lose them to the memory ceiling.
+    /// Invariant 48: a compacted topic keeps its oldest records, unless retention or a request deletes them. In other
+    /// topics, the memory ceiling may also delete the oldest records.
     fn check_trimmed_topic(&mut self, topic: &str, partition: i32, start: i64) -> Option<BrokenInvariant> {
         let changes = self.wire.topics.changes(topic);
         if (changes.compacted || is_internal(topic)) && !changes.trimmed {

@@ -22,7 +22,7 @@ impl NodeChecker {
         self.starts += 1;
     }
 
-    /// After a restart the high watermarks start again from a lower offset.
+    /// Forgets the high watermarks, because they can be lower after a restart.
     pub fn clear_node_state(&mut self) {
         self.high_watermarks.clear();
     }
@@ -92,8 +92,8 @@ fn check_offsets(topic: &str, partition: i32, log: &LogView, is_leader: bool) ->
     })
 }
 
-/// Invariant 43: the last stable offset is where the first transaction starts that has no committed marker. Without one
-/// it is the high watermark.
+/// Invariant 43: the last stable offset is the start of the first transaction without a marker below the high
+/// watermark. If there is no such transaction, it equals the high watermark.
 fn check_last_stable_offset(topic: &str, partition: i32, log: &LogView) -> Option<BrokenInvariant> {
     let (expected, is_exact) = match stable_offset_of_batches(log, log.high_watermark) {
         Some(expected) => (expected, true),
@@ -125,7 +125,7 @@ fn stable_offset_of_batches(log: &LogView, markers_end: i64) -> Option<i64> {
     let first = log.batches.first().map_or(log.end_offset, |batch| batch.base_offset);
     let has_gap = log.batches.windows(2).any(|pair| pair[0].last_offset + 1 < pair[1].base_offset)
         || log.batches.last().is_some_and(|last| last.last_offset + 1 < log.end_offset);
-    // The producer state cannot know a damaged batch. No consumer gets past it.
+    // A damaged batch is missing from the producer state, and no consumer gets past that batch.
     let is_complete = first == 0 && log.start_offset == 0 && !has_gap && !log.is_damaged;
     if !is_complete || log.cleaning.is_some() {
         return None;

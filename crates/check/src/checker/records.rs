@@ -153,7 +153,7 @@ impl RecordChecker {
         }
     }
 
-    /// Producers retry their requests until they succeed, unless that is impossible.
+    /// Reports a failed send, unless the producer could not have succeeded by retrying.
     fn check_failure(
         &self,
         topics: &Topics,
@@ -229,7 +229,7 @@ impl RecordChecker {
         broken
     }
 
-    /// Invariant 26 holds while the topic's number of partitions stays the same.
+    /// Invariant 26: records with the same key are in the same partition, unless the topic has grown or was deleted.
     fn check_key(
         &mut self,
         topics: &Topics,

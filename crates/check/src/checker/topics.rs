@@ -29,8 +29,8 @@ pub(crate) struct Changes {
     /// Retention or DeleteRecords may delete the oldest records.
     pub trimmed: bool,
     pub compacted: bool,
-    /// The topic may have refused a batch because of its size, and then accepted a later one. As with Apache Kafka, the
-    /// first one can no longer be written.
+    /// `max.message.bytes` was set, so the topic may have refused a batch and then accepted a later one. As with Apache
+    /// Kafka, the refused batch can then no longer be written.
     pub has_size_limit: bool,
     /// Transactions wrote markers, so some offsets have no record.
     pub has_markers: bool,
@@ -76,7 +76,7 @@ impl Topics {
         self.changes.entry(topic.to_owned()).or_default()
     }
 
-    /// Returns false if the topic is known already, or was deleted: each broker reports it at its own time.
+    /// Returns false if this topic id was added before. Each broker reports the topic, perhaps even after its deletion.
     pub fn add(&mut self, topic: &str, id: Uuid) -> bool {
         let is_new = self.names.insert(id, topic.to_owned()).is_none();
         if is_new {

@@ -99,7 +99,7 @@ impl TransactionLogChecker {
         }
     }
 
-    /// The request's epoch and the newest one, if the coordinator can tell that the request's is fenced.
+    /// The request's producer epoch and the newest epoch, if the coordinator can tell that the producer is fenced.
     pub fn fenced_epoch(&self, request: &EndTxnRequest, version: i16) -> Option<(i16, i16)> {
         let newest = *self.epochs.get(&request.producer_id)?;
         // If the successor ends a transaction without a bump, the coordinator's state is the same as after this
@@ -163,9 +163,10 @@ impl TransactionLogChecker {
 }
 
 impl CommittedFetch {
-    /// Invariant 44. The response may list later transactions too: the broker chooses the list before it truncates the
-    /// records to the size limit. It may lack one without records in the response: a replica that began at the leader's
-    /// log start offset has never seen the records before it. For the same reason, it may list a later first offset.
+    /// Invariant 44: the response lists the aborted transactions. It may list later transactions too: the broker
+    /// chooses the list before it truncates the records to the size limit. It may omit a transaction that has no
+    /// records in the response, or list a later first offset: a replica that began at the leader's log start offset has
+    /// never seen the earlier records.
     fn check(&self, aborted: &[AbortedTransaction], batches: &BTreeMap<i64, Batch>) -> Option<BrokenInvariant> {
         let relevant = aborted.iter().filter(|aborted| aborted.marker_offset >= self.first_offset);
         let has_records = |aborted: &&AbortedTransaction| {
@@ -231,7 +232,8 @@ fn aborted_transactions(batches: &BTreeMap<i64, Batch>) -> Option<Vec<AbortedTra
     Some(aborted)
 }
 
-/// Invariant 45: once a log has a batch or a marker with a producer's new epoch, it takes none with an older epoch.
+/// Invariant 45: after a transactional batch or marker with a producer's new epoch, a log accepts no transactional
+/// batch with an older epoch of that producer.
 fn check_producer_epochs(log: &PartitionKey, batches: &BTreeMap<i64, Batch>) -> Option<BrokenInvariant> {
     let mut epochs: BTreeMap<i64, i16> = BTreeMap::new();
     for (offset, batch) in batches.iter().filter(|(_, batch)| batch.is_transactional) {

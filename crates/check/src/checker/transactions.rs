@@ -189,7 +189,7 @@ impl TransactionChecker {
             let is_valid = match transaction.outcome {
                 Outcome::Committed => is_complete,
                 Outcome::Committing => is_complete || read == 0 || self.was_retried(transaction),
-                // If some of the records are there, a later transaction wrote them again.
+                // Checked by invariant 42: these records may be read only if another transaction wrote them too.
                 Outcome::Open | Outcome::Aborted => true,
             };
             if !is_valid {

@@ -19,7 +19,7 @@ pub(super) struct AgreementChecker {
     controllers: BTreeMap<i32, NodeId>,
     /// The newest epoch that each node has known.
     epochs: BTreeMap<NodeId, i32>,
-    /// The same, but only when the node had stored all its changes. A restart may lose a later epoch.
+    /// Like `epochs`, but updated only when the node has stored all its changes. A restart may lose a later epoch.
     stored_epochs: BTreeMap<NodeId, i32>,
     /// The batches below the high watermark of any replica, by base offset.
     committed: BTreeMap<Partition, BTreeMap<i64, BatchHeader>>,
@@ -67,7 +67,7 @@ impl AgreementChecker {
         broken
     }
 
-    /// Invariants 3 and 12.
+    /// Invariants 3 and 12: a leader epoch has one leader, the leader is in the ISR, and the ISR consists of replicas.
     fn check_leader(
         &mut self,
         partition_name: &str,

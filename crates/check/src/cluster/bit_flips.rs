@@ -1,8 +1,8 @@
 //! Flips bits in the segments of brokers that are down, and checks invariant 56: a repair never removes the last intact
 //! copy of a batch.
 //!
-//! A batch is flipped only while another broker has an intact copy. So a correct cluster loses no record by that, and
-//! the other invariants expect all of them.
+//! A batch is flipped only while another broker has an intact copy. So a flip alone makes a correct cluster lose no
+//! record, and the other invariants still expect all records.
 
 use std::ops::Range;
 
@@ -49,8 +49,8 @@ struct FlippedBatch {
 }
 
 impl BitFlips {
-    /// Flips a bit of a committed batch. `seed` chooses them. Returns the batch's offset, or `None` if there is no
-    /// suitable batch.
+    /// Flips a bit of a committed batch. `seed` chooses the batch and the bit. Returns the batch's offset, or `None` if
+    /// there is no suitable batch.
     pub fn flip(
         &mut self,
         world: &mut World,
@@ -100,7 +100,7 @@ impl BitFlips {
         }
         let mut damaged = bytes.to_vec();
         let field = FIELDS[random.below(FIELDS.len() as u64) as usize].clone();
-        // Only two neighbours with the right leader epoch always correct a wrong one (docs/FIDELITY.md).
+        // A wrong leader epoch is sure to be corrected only if both neighbours have the right epoch (docs/FIDELITY.md).
         let confirms_epoch = |other: &BatchView<'_>| {
             let is_neighbour = other.next_offset() == offset || other.base_offset() == next_offset;
             let has_same_epoch = other.bytes()[LEADER_EPOCH] == batch.intact[LEADER_EPOCH];

@@ -1,8 +1,7 @@
 //! Invariant 7: each in-sync replica really holds the committed records, and so does each eligible leader replica.
 //!
 //! The invariant looks into the replicas' logs at every acknowledgement, every rise of a high watermark and every
-//! change of a partition. The controller says which replicas count, because it is the one that elects a leader from
-//! them.
+//! change of a partition. It uses the controller's ISR and ELR, because the controller elects the leader from them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -41,7 +41,7 @@ const TIMEOUT_MS: i32 = 30_000;
 const GROUP: i8 = 32;
 
 impl Request {
-    /// `topics` are those that the broker knows.
+    /// Encodes the Kafka requests to send. `topics` are the topics that the receiving broker knows.
     pub fn frames(self, topics: &[TopicView]) -> Vec<Bytes> {
         match self {
             Self::MoveLeaders { seed } => {

@@ -27,9 +27,9 @@ pub(super) struct Setup {
     pub durability: Durability,
     pub session_timeout: Duration,
     pub has_changing_topic: bool,
-    /// For each broker.
+    /// The limit applies to each broker separately.
     pub memory_ceiling_bytes: Option<u64>,
-    /// For each broker. With a small cache, fetches and coordinators load their records from the disk.
+    /// The cache size of each broker. With a small cache, fetches and coordinators load their records from the disk.
     cache_bytes: Option<u64>,
     configs: Vec<(&'static str, &'static str)>,
 }
@@ -110,7 +110,7 @@ impl Setup {
         [SOURCE, COPY].into_iter().chain(optional.into_iter().flatten()).collect()
     }
 
-    /// The producers run for about as long as the faults.
+    /// The actions that add the clients. The producers run for about as long as the faults.
     pub fn clients(&self) -> Vec<Action> {
         let [north, south, bank, copier, one, two] = CLIENTS;
         let producer = |name: &str, per_second: u64| ProducerSpec {

@@ -103,7 +103,7 @@ struct Swarm<'a> {
 
 impl Swarm<'_> {
     /// Cuts the links of a broker one after the other, and heals them in another order. All this happens within one
-    /// session timeout, so the broker stays in the cluster while it misses what happens there.
+    /// session timeout, so the broker stays in the cluster while it misses metadata changes and records.
     fn burst(&mut self) {
         let node = self.pick(&self.setup.brokers);
         let start = self.millis(500..20_000);
@@ -198,7 +198,7 @@ impl Swarm<'_> {
         self.act_on_node(node, time, NodeAction::ReplaceDisk, NodeAction::Start);
     }
 
-    /// Unless writes are synced, a broker loses records that it has reported as stored.
+    /// Unless writes are synced, a broker can lose records that it has reported as stored.
     fn lose_power(&mut self) {
         let (node, time) = self.fault(&self.setup.nodes());
         self.act_on_node(node, time, NodeAction::LosePower, NodeAction::Start);
@@ -309,8 +309,8 @@ impl Swarm<'_> {
         }
     }
 
-    /// Damages two batches on one broker, and one of them on each of two others. If the first one leads, each
-    /// follower needs a batch that only the other one has.
+    /// Damages two batches on one broker, and a different one of the two on each of two other brokers. If the broker
+    /// with both damaged batches leads, each follower needs a batch that only the other follower has.
     fn flip_overlapping_bits(&mut self) {
         let [first, second, last, ..] = self.shuffled_brokers()[..] else { return };
         let partition = format!("{SOURCE}-{}", self.random.below(PARTITIONS as u64));
@@ -445,7 +445,7 @@ impl Swarm<'_> {
         (node, time)
     }
 
-    /// Chooses one of these nodes and a point in time.
+    /// Chooses one of these nodes and a point in time. About half of the times fall within an earlier fault.
     fn aim(&mut self, nodes: &[NodeId]) -> (NodeId, Duration) {
         let node = self.pick(nodes);
         if self.faults.is_empty() || self.random.percent(50) {
@@ -453,7 +453,7 @@ impl Swarm<'_> {
         }
         let (other, time) = one_of(&mut self.random, &self.faults);
         let is_same_node = nodes.contains(&other) && self.random.percent(40);
-        // The recovery from a fault belongs to it.
+        // The range includes the start of the recovery from the earlier fault.
         let at = self.within(time.start..time.end + Duration::from_millis(500));
         (if is_same_node { other } else { node }, at)
     }

@@ -68,8 +68,8 @@ fn random_client(plan: &mut Plan<'_>) -> LinkEnd {
     LinkEnd::Client(plan.clients[index].clone())
 }
 
-/// Slows the disk down. Once or twice the disk is full, fails or accepts no writes for a while. Meanwhile responses are
-/// lost, so that clients retry what the disk may have stored.
+/// In some runs, slows the disk down. In some runs, the disk is full, fails or accepts no writes for a while, once or
+/// twice. Meanwhile responses are lost, so that clients retry what the disk may have stored.
 fn plan_disk_faults(plan: &mut Plan<'_>, node: NodeId) {
     if plan.percent(40) {
         let latency = plan.millis(1..50);

@@ -152,7 +152,7 @@ impl Run<SingleNode> {
         self.act(Action::Node(NODE, NodeAction::HealDisk))
     }
 
-    /// Adds a member to each group that waits for a rebalance.
+    /// Runs until the cluster is idle. Adds a member to each stuck group, to start the rebalance that the group needs.
     fn wait_until_idle(&mut self) -> Outcome {
         let end = self.world.now() + MAX_RECOVERY_TIME;
         let mut rebalanced: BTreeSet<String> = BTreeSet::new();

@@ -8,7 +8,7 @@ pub struct Settings {
     /// The disk call at which the first crash happens; 1 is the first call. `None` picks a random one. Later crashes
     /// happen at random calls.
     pub crash_at_call: Option<u64>,
-    /// The run fails if this is too weak for the kind of crash.
+    /// The run can fail if the durability is too weak for the kind of crash.
     pub durability: Durability,
     /// The same for all crashes of the run.
     pub crash: Crash,

@@ -76,7 +76,7 @@ impl ConfigResource {
         Self { kind, name: name.into() }
     }
 
-    /// Only a broker itself knows its configs.
+    /// Where to send config requests for this resource. Only a broker itself knows its configs.
     pub fn route(&self) -> Route {
         match self.name.parse() {
             Ok(broker) if matches!(self.kind, Self::BROKER | Self::BROKER_LOGGER) => Route::Broker(broker),
@@ -111,7 +111,7 @@ pub fn delete_topics(names: &[String]) -> Call<DeleteTopicsRequest> {
     Call::new(Route::Controller, message!(DeleteTopicsRequest { topic_names, timeout_ms: TIMEOUT_MS }))
 }
 
-/// Adds partitions, up to `count`. `replicas` has the brokers of each new one, or is empty.
+/// Adds partitions, up to `count`. `replicas` has the brokers of each new partition, or is empty.
 pub fn create_partitions(topic: &str, count: i32, replicas: Vec<Vec<i32>>) -> Call<CreatePartitionsRequest> {
     let assignment = |broker_ids| message!(CreatePartitionsAssignment { broker_ids });
     let assignments = (!replicas.is_empty()).then(|| replicas.into_iter().map(assignment).collect());

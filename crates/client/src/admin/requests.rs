@@ -15,7 +15,7 @@ use crate::network::{Network, Target, decode};
 
 /// A request that the admin client can send.
 pub trait AdminRequest: RequestResponsePair<Response: Clone + Send + Sync + 'static> + Send + Sync + 'static {
-    /// Newer versions identify topics or groups in another way.
+    /// The newest version to send. Newer versions of some APIs identify topics or groups in another way.
     const MAX_VERSION: i16 = i16::MAX;
 
     /// Collects all error codes of a response, including 0.

@@ -106,7 +106,7 @@ impl Consumer {
             self.commits.needed = false;
             return;
         }
-        // Without a generation, the coordinator would take the commit of a removed member for that of a tool.
+        // Without a generation, the coordinator would accept a removed member's commit as if a tool had sent it.
         if !self.topics.is_empty() && self.generation < 0 && !self.commits.explicit.is_empty() {
             return self.fail_commit(ClientError::Broker(ErrorCode::UnknownMemberId));
         }
@@ -219,7 +219,7 @@ impl Consumer {
         Some((due, "auto.commit.interval.ms"))
     }
 
-    /// The newest version that can identify these topics: without a topic id, it has to be one that uses names.
+    /// The newest version that can identify these topics. If a topic id is unknown, the version must use names.
     pub(super) fn newest_version_for<'a>(&self, mut topics: impl Iterator<Item = &'a str>) -> i16 {
         match topics.all(|topic| !self.network.cluster.topic_id(topic).is_zero()) {
             true => TOPIC_ID_VERSION,

@@ -36,7 +36,7 @@ pub struct ConsumerConfig {
     pub fetch_max_wait: Duration,
     pub fetch_max_bytes: i32,
     pub max_partition_fetch_bytes: i32,
-    /// Limits the decompressed records that wait for the owner. The consumer fetches the others again later.
+    /// Limits the decompressed records that wait for the owner. Records beyond the limit are fetched again later.
     pub max_buffered_bytes: Option<usize>,
     /// `partition.assignment.strategy`, in order of preference. If all assignors are cooperative, the member keeps its
     /// partitions during a rebalance. If the list is empty, the owner assigns the partitions: see

@@ -177,7 +177,7 @@ impl Consumer {
         }
     }
 
-    /// Subtracts the memory of the new records from `room`.
+    /// Buffers the fetched records of a partition, or handles its error. Subtracts their memory from `room`.
     fn handle_partition(&mut self, tp: &TopicPartition, requested: i64, data: PartitionData, room: &mut usize) {
         let backoff = self.network.backoff(1);
         let has_batches = data.records.as_ref().is_some_and(|batches| !batches.is_empty());

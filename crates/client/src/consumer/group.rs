@@ -174,7 +174,7 @@ impl Consumer {
         matches!(self.membership, Membership::Stable | Membership::Assigned(_) | Membership::Syncing)
     }
 
-    /// Whether the coordinator accepts commits. It does not while the group rebalances.
+    /// Whether the member may send a commit. It may not between its JoinGroup request and the SyncGroup response.
     pub(super) fn may_commit(&self) -> bool {
         !matches!(
             self.membership,

@@ -105,7 +105,7 @@ impl Consumer {
         }
     }
 
-    /// The timeout for JoinGroup and SyncGroup. The broker may respond only after all members have sent theirs.
+    /// The timeout for JoinGroup and SyncGroup, whose responses may wait for the requests of other members.
     fn rebalance_request_timeout(&self) -> Duration {
         (self.config.rebalance_timeout() + Duration::from_secs(5)).max(self.config.client.request_timeout)
     }

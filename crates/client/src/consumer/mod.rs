@@ -128,7 +128,7 @@ pub enum ConsumerEvent {
     NoOffset {
         tp: TopicPartition,
     },
-    /// An error that the consumer cannot recover from.
+    /// An operation failed. The consumer retries after an error in a partition's fetch. Most other errors are fatal.
     Failed {
         what: &'static str,
         error: ClientError,

@@ -41,7 +41,7 @@ pub(crate) enum NetworkEvent<T> {
     Failed { purpose: T },
     /// A connection has closed, or could not be opened. `ClusterChanged` follows.
     Disconnected(Target),
-    /// The client needs a broker that even fresh metadata does not list, because it is fenced.
+    /// The client needs a broker that even fresh metadata does not list, for example because the broker is fenced.
     Unlisted(i32),
     /// The metadata or a connection changed. Requests that had to wait may be possible now.
     ClusterChanged,
@@ -82,7 +82,7 @@ struct TargetState {
     failures: u32,
     /// Backoff: do not dial before this time.
     not_before: Instant,
-    /// The client needs this connection. Without it, the client does not connect again.
+    /// The client needs this connection. Otherwise it does not dial again after the backoff.
     needed: bool,
 }
 
@@ -479,7 +479,7 @@ impl<T> Connection<T> {
     }
 }
 
-/// Fails if a broker could not read the request. It would close the connection, and the client would retry for ever.
+/// Fails if a broker could not decode the request. The broker would disconnect, and the client would retry for ever.
 fn check_limits<M: KafkaRequest>(frame: &Frame, version: i16) -> Result<(), ClientError> {
     // The size of a Produce request comes from its records, which are too many to read twice.
     if frame.len() <= MAX_STRING_BYTES || M::API_KEY == ProduceRequest::API_KEY {

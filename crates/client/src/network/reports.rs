@@ -48,7 +48,7 @@ pub enum ReportKind {
         size: u32,
     },
     TimedOut(RequestInfo),
-    /// The client has failed to connect to a broker that it needs, or to every broker that it knows.
+    /// The client has failed to connect to a broker that it needs, or to every bootstrap address.
     Unreachable,
     /// This many batches wait because too many requests are in flight.
     QueueSize(u32),

@@ -26,8 +26,8 @@ pub struct ProducerConfig {
     pub retries: u32,
     /// Overrides the client's retry backoff for batches.
     pub batch_backoff: Option<Backoff>,
-    /// As in kafkajs, the retries of a batch do not affect later batches. Without `idempotence`, these overtake it
-    /// during its backoff. With `idempotence`, they do not fail because it has run out of retries.
+    /// As in kafkajs, the retries of a batch do not affect later batches. Without `idempotence`, later batches overtake
+    /// a batch during its backoff. With `idempotence`, they do not fail when an earlier batch runs out of retries.
     pub has_independent_retries: bool,
     /// `max.block.ms`: how long a record may wait for its topic's metadata.
     pub max_block: Duration,

@@ -1,5 +1,5 @@
-//! The producer. It collects records in a batch per partition and sends the batches to the leaders. Retries keep the
-//! order and do not duplicate records.
+//! The producer. It collects records in a batch per partition and sends the batches to the leaders. With idempotence,
+//! retries keep the order and do not duplicate records.
 //!
 //! - `partitioner`, `batch`, `queue`: the records that are not delivered yet
 //! - `sender`, `results`: requests to the leaders, and the handling of their responses
@@ -62,7 +62,7 @@ pub struct SendId(pub u64);
 #[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum ProducerEvent {
     /// The record `records[i]` has the offset `base_offset + i`. The offsets are -1 if the broker did not report them:
-    /// with `acks=0`, and for a batch that the broker already had.
+    /// with `acks=0`, and after DUPLICATE_SEQUENCE_NUMBER.
     Delivered {
         topic: String,
         partition: i32,

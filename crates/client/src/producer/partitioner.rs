@@ -2,7 +2,7 @@
 
 use shore_base::Random;
 
-/// The hash that all Kafka clients use for keys, so that a key always goes to the same partition.
+/// The hash that Kafka's Java producer uses for keys, so that both producers send a key to the same partition.
 fn murmur2(data: &[u8]) -> i32 {
     const M: u32 = 0x5bd1_e995;
     let mut hash = 0x9747_b28c_u32 ^ data.len() as u32;
@@ -32,7 +32,7 @@ pub fn key_hash(key: &[u8]) -> i32 {
     murmur2(key) & i32::MAX
 }
 
-/// Chooses the partition of records without a key: the same one until it has received `batch.size` bytes, then another.
+/// Chooses the partition of records without a key: a random partition, chosen again after each `batch.size` bytes.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Sticky {
     partition: Option<i32>,
@@ -53,7 +53,7 @@ impl Sticky {
         }
     }
 
-    /// Counts the bytes for the current partition. When they fill a batch, the next record goes to another partition.
+    /// Counts the bytes for the current partition. When they fill a batch, the partition is chosen again.
     pub fn add_bytes(&mut self, bytes: u64, batch_size: u64) {
         self.bytes += bytes;
         if self.bytes >= batch_size {

@@ -1,8 +1,8 @@
 //! The batches of one partition, in order, and their sequence numbers.
 //!
 //! A batch gets its sequence number when it is first sent, and keeps it for retries, because a batch whose response was
-//! lost may already be in the log. A batch stays in the queue until its result is known. A retry waits until all
-//! earlier batches have a result.
+//! lost may already be in the log. A batch stays in the queue until its result is known. With idempotence, a retry
+//! waits until all earlier batches have a result.
 
 use std::collections::VecDeque;
 
@@ -34,8 +34,8 @@ impl PartitionQueue {
     }
 
     /// Whether the batch is within a window of `limit` batches that starts at the oldest batch without a result.
-    /// Brokers recognize only the last five batches of a producer as retries, and a new leader may acknowledge others
-    /// while the old one does not respond.
+    /// Brokers recognize only the last five batches of a producer as retries, and a new leader may acknowledge later
+    /// batches while the old leader does not respond.
     pub fn is_within_window(&self, index: usize, limit: u32) -> bool {
         let oldest = self.batches.front().and_then(|batch| batch.number);
         let number = self.batches[index].number.unwrap_or(self.next_number);
@@ -133,8 +133,8 @@ impl PartitionQueue {
         self.next_sequence != self.acknowledged
     }
 
-    /// Restarts the sequence numbers with a new producer id and epoch, also for batches that already have one. Without
-    /// an `identity`, these batches lose their numbers.
+    /// Restarts the sequence numbers with a new producer id and epoch, also for batches that are already numbered.
+    /// Without an `identity`, these batches lose their numbers.
     pub fn reset_sequences(&mut self, identity: Option<(i64, i16)>) {
         self.identity = identity;
         self.next_sequence = 0;

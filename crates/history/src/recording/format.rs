@@ -17,7 +17,7 @@ use shore_sim::ParseActionError;
 use shore_sim::remote::{Message, ProgramId, Report, Reports};
 use shore_sim::{format_script, parse_script};
 
-/// A link must not exhaust the memory of a tab.
+/// Limits the nodes of a recording, so that a shared link cannot exhaust the memory of a tab.
 const MAX_NODES: usize = 32;
 /// About 30 years. Later times could overflow.
 const MAX_MICROS: u64 = 1 << 50;

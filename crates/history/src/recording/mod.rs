@@ -17,7 +17,7 @@ use shore_sim::ScriptLine;
 use shore_sim::World;
 use shore_sim::{Disk, DiskModel};
 
-/// Increases whenever the same inputs give another run. A test compares it with the hash of a fixed run.
+/// Increases whenever the same inputs give a different run. A test with the hash of a fixed run enforces that.
 pub const VERSION: u32 = 5;
 
 /// A run that can be replayed.

@@ -125,7 +125,7 @@ impl Cluster {
         })?
     }
 
-    /// Sends a heartbeat if one is due. Between two calls of `pollRecords`, nothing else does.
+    /// Sends a heartbeat if one is due. Between two calls of `pollRecords`, the consumer sends no other heartbeats.
     pub fn heartbeat(&self, consumer: u32) {
         self.with_consumer(consumer, |consumer, now| consumer.heartbeat(now));
     }
@@ -165,7 +165,7 @@ impl Cluster {
         });
     }
 
-    /// Commits at least one offset. The event `committed` follows.
+    /// Commits `offsets`, which must not be empty. The event `committed` follows.
     pub fn commit(&self, consumer: u32, offsets: Vec<Ts<OffsetEntry>>) -> Result<(), String> {
         let commits = offsets.into_iter().map(|offset| from_js(offset).map(OffsetEntry::into_commit));
         let commits = commits.collect::<Result<_, _>>()?;

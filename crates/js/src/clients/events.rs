@@ -49,7 +49,7 @@ pub enum Notification {
         protocol: String,
         partitions: Vec<JsTopicPartition>,
     },
-    /// The group has no committed offset for a partition, so the consumer starts here.
+    /// The group has no committed offset for a partition, so the consumer starts at `offset`.
     StartsAt {
         partition: JsTopicPartition,
         offset: f64,
@@ -105,7 +105,7 @@ pub struct SentRequest {
 }
 
 impl ClientEvent {
-    /// `None` if JavaScript does not need the event. `start` is the wall clock at the start of the world.
+    /// Converts an event, unless JavaScript does not need it. `start` is the wall clock at the start of the world.
     pub fn of(event: ProgramEvent, start: WallTime) -> Option<Self> {
         Some(match event {
             ProgramEvent::Producer(event) => Self::from_producer_event(event)?,

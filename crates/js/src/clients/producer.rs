@@ -90,7 +90,7 @@ impl Cluster {
             compression: compression.ok_or("compression must be one of CompressionTypes")?,
             timeout: duration(timeout),
         };
-        // The cluster's wall clock can lag behind the one with which the program compares the timestamps.
+        // The cluster's wall clock can lag behind `Date.now()`, with which programs compare timestamps.
         let follows_real_time = self.state.borrow().host.as_ref().is_some_and(|host| host.follows_real_time());
         let earliest = if follows_real_time { js_sys::Date::now() as i64 } else { 0 };
         Ok(self.start_calls(producer, |producer, clock| {

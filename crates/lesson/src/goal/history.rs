@@ -56,7 +56,7 @@ impl History {
         }
     }
 
-    /// What the start script of a lesson has done must not count for the learner.
+    /// Resets the actions, crashes, starts and Produce errors, so that the start script does not count for the learner.
     pub fn forget_actions(&mut self) {
         self.actions.clear();
         self.crashed.clear();

@@ -58,7 +58,7 @@ pub(crate) enum Value {
 
 /// Waits for goals outside a lesson, as "Run until" does.
 pub struct Condition {
-    /// As it is written in the lesson.
+    /// The text from which the goals were parsed.
     pub text: String,
     goals: Vec<Goal>,
     history: History,
@@ -78,7 +78,7 @@ impl Condition {
         Ok(Self { text: text.to_owned(), goals, history, next_check: world.now() })
     }
 
-    /// Takes the events since the last call. Checks the goals only at intervals.
+    /// Whether all goals hold, given the events since the last call. Returns false between two periodic checks.
     pub fn holds(&mut self, world: &World, events: &[Event]) -> bool {
         for event in events {
             self.history.observe(event);
@@ -91,7 +91,7 @@ impl Condition {
     }
 }
 
-/// Must be called regularly, because some goals must hold for a while, or hold only briefly.
+/// Whether all goals hold. Call this regularly, because some goals must hold for a while, or hold only briefly.
 pub(crate) fn all_hold(goals: &mut [Goal], cluster: &ClusterState) -> bool {
     // Each goal must see each check, so this does not stop at the first one that fails.
     goals.iter_mut().map(|goal| goal.holds(cluster)).filter(|holds| !holds).count() == 0
@@ -160,7 +160,7 @@ impl Value {
         Self::Number(count.try_into().unwrap_or(i64::MAX) as f64)
     }
 
-    /// A number if the text is one. `None` is the text `none`.
+    /// Parses a number if possible, and otherwise keeps the text. `None` becomes the text `none`.
     fn parse(value: Option<impl ToString>) -> Self {
         let text = value.map_or("none".to_owned(), |value| value.to_string());
         text.parse().ok().filter(|number: &f64| number.is_finite()).map_or(Self::Text(text), Self::Number)

@@ -32,9 +32,9 @@ pub(crate) struct Record<'a> {
     pub offset: i64,
     pub key: Option<Bytes>,
     pub value: Option<Bytes>,
-    /// Its transaction has not ended.
+    /// The record is at or above the last stable offset, so it is in or behind an open transaction.
     pub is_open: bool,
-    /// `None` if the ledger no longer has its details.
+    /// `None` if the ledger does not track the record.
     pub entry: Option<&'a RecordEntry>,
 }
 
@@ -108,7 +108,7 @@ impl<'a> ClusterState<'a> {
         self.views.iter().filter(|view| view.is_ready).flat_map(|view| &view.groups)
     }
 
-    /// A consumer that has crashed is still a member of its group for a while.
+    /// Whether an actor or a group member has this name. A crashed consumer stays in its group for a while.
     pub fn has_client(&self, name: &str) -> bool {
         self.actors.iter().any(|actor| actor.name == name)
             || self.groups().flat_map(|group| &group.members).any(|member| *member.client_id == *name)

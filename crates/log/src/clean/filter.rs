@@ -192,7 +192,8 @@ pub(crate) fn map_keys(
     Ok(true)
 }
 
-/// Fails at a record whose offset is out of order. As in Apache Kafka, an append corrects only compressed batches.
+/// Iterates over the records, and fails at a record whose offset is out of order. As in Apache Kafka, an append
+/// corrects the offsets only in compressed batches.
 fn ordered_records<'a>(
     batch: &BatchView<'_>,
     records: &'a batch::Records<'_>,

@@ -417,7 +417,8 @@ impl Cleaning {
         }
     }
 
-    /// No checksum covers the base offset. With a wrong one, an older record would replace the latest one of its key.
+    /// Checks that a batch's offsets are in order, because no checksum covers the base offset. With a wrong base
+    /// offset, an older record could replace the latest record of its key.
     fn check_offsets(&mut self, view: &BatchView<'_>, segment: &Segment, position: u64) -> Result<(), CleanError> {
         let earliest = if position == 0 { segment.base_offset } else { self.next_offset };
         let base_offset = view.base_offset();

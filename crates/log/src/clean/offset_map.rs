@@ -66,7 +66,7 @@ impl OffsetMap {
         (slot.offset >= 0).then_some(slot.offset)
     }
 
-    /// Sets the offset of a key. It must be higher than all previous offsets.
+    /// Sets the offset of a key. The offset must be higher than all previous offsets.
     pub fn insert(&mut self, key: &[u8], offset: i64) {
         if self.len >= self.slots.len() / 4 * 3 && self.slots.len() < self.max_slots {
             self.grow();

@@ -56,7 +56,7 @@ pub(super) fn replace_ops(log: &Log, new: &Segment, group: &[i64]) -> Vec<StoreO
         let file = file(kind);
         ops.push(StoreOp::Rename { from: add_suffix(&file, CLEANED_SUFFIX), to: add_suffix(&file, SWAP_SUFFIX) });
     }
-    // The new files overwrite those of the first segment. The others are deleted.
+    // The new files overwrite those of the first segment. The other segments are deleted.
     for file in other_files(log, group) {
         let to = add_suffix(&file, DELETED_SUFFIX);
         ops.push(StoreOp::Rename { from: file, to });

@@ -64,8 +64,8 @@ impl ProducerStates {
         }
     }
 
-    /// In version 2, the marker of a transaction must have a larger epoch than its records. A retried marker finds no
-    /// open transaction and is appended again.
+    /// In transaction version 2, a marker must have a larger epoch than the records of its transaction. A retried
+    /// marker finds no open transaction and is appended again.
     fn check_marker_epoch(&self, batch: &BatchHeader, transaction_version: i16) -> Result<(), ProducerError> {
         let id = batch.producer_id;
         let epoch = batch.producer_epoch;

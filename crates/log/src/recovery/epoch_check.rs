@@ -79,7 +79,7 @@ impl Recovery {
         self.checkpointed_epochs.as_ref().filter(|_| !self.epoch_check.is_rebuilding)
     }
 
-    /// Prepares another scan without the checkpoint, if a batch has contradicted it. Returns whether it has.
+    /// Prepares a scan without the checkpoint, once, if a batch has contradicted it. Returns whether to scan again.
     pub(super) fn begin_epoch_rebuild(&mut self) -> bool {
         if self.epoch_check.contradiction.is_none() || self.epoch_check.is_rebuilding {
             return false;
@@ -91,8 +91,8 @@ impl Recovery {
         true
     }
 
-    /// An epoch that only one header has may be wrong. If it were too high, this log would look more complete than the
-    /// other replicas.
+    /// Trusts an epoch that contradicts the checkpoint only if a neighbouring batch has it too. With an epoch that is
+    /// too high, this log would look more complete than the other replicas.
     pub(super) fn check_rebuilt_epochs(&mut self) {
         let Some(header) = self.epoch_check.contradiction else { return };
         let offsets = self.log.segments[0].base_offset..self.log.end_offset;
@@ -105,7 +105,8 @@ impl Recovery {
         }
     }
 
-    /// Compaction skips offsets too, so only those of a damaged log count.
+    /// Tells a damaged log which skipped offsets have no known epoch. Compaction skips offsets too, so only ranges that
+    /// end after the first damage count.
     pub(super) fn report_unknown_epochs(&mut self) {
         let Some(damaged_from) = self.log.damaged_from() else { return };
         let skipped = self.epoch_check.skipped.drain(..);

@@ -41,7 +41,7 @@ pub(super) struct Tail {
 const TAIL_BYTES: u64 = 8 << 10;
 
 impl Recovery {
-    /// Starts a search for each closed segment. A compacted log needs none, because its gaps mean nothing.
+    /// Starts a search for each closed segment, except in a compacted log, where gaps are normal.
     pub(super) fn start_tails(&self) -> Vec<Tail> {
         let closed = if self.log.config.cleanup_policy.compact { 0 } else { self.log.segments.len() - 1 };
         let tail = |segment: usize| {
@@ -92,7 +92,7 @@ impl Recovery {
                 }
                 return None;
             };
-            // The time index has no checksum, and retention would delete the segment early if it were too old.
+            // The time index has no checksum. With too old a timestamp, retention would delete the segment early.
             if header.max_timestamp > segment.max_timestamp {
                 segment.max_timestamp = header.max_timestamp;
                 segment.max_timestamp_offset = header.last_offset;

@@ -99,7 +99,7 @@ pub struct Recovery {
 pub struct RecoveryReport {
     /// How much of the segments the recovery had to check.
     pub scanned_bytes: u64,
-    /// The number of bytes that were removed because they were incomplete or damaged.
+    /// The number of bytes that were removed because they were incomplete, damaged or after the truncation offset.
     pub truncated_bytes: u64,
     /// The number of segments that were deleted as a whole.
     pub truncated_segments: usize,

@@ -199,7 +199,7 @@ impl Recovery {
     }
 
     /// Adds a batch whose base offset is wrong, which the checksum does not show, with its real offsets. Returns false
-    /// for any other batch. The offset is wrong if the batch would fit exactly between its neighbours at another one.
+    /// for any other batch. The offset is wrong if the batch fits exactly between its neighbours at another offset.
     fn add_misnumbered_batch(&mut self, index: usize, batch: &[u8], after: &[u8]) -> bool {
         let offset = self.log.segments[index].end_offset;
         let is_scan_start = self.is_at_index_entry(index);
@@ -235,7 +235,7 @@ impl Recovery {
         if !self.is_after_damaged_batch && after.len() >= BATCH_HEADER && header_of(after).is_none() {
             return true;
         }
-        // If there is no room before the next batch, the offset of that one is wrong.
+        // If there is no room before the next batch, the next batch has the wrong offset.
         let leaves_room = |next: &i64| next - end_offset > header.last_offset - header.base_offset;
         let next_batch = header_of(after).map(|next| next.base_offset).filter(leaves_room);
         let next_segment = self.log.segments.get(index + 1).map(|segment| segment.base_offset);
@@ -261,7 +261,7 @@ impl Recovery {
         self.check_for_lost_marker(offset);
     }
 
-    /// Called where the scan finds no intact batch at `offset`.
+    /// Records that a marker may be lost, if a transaction is open at `offset`, where the scan finds no intact batch.
     fn check_for_lost_marker(&mut self, offset: i64) {
         let is_in_transaction = self.log.producers.first_unstable_offset(i64::MAX).is_some();
         self.log.damage.may_lack_marker |= is_in_transaction && offset >= self.snapshot;

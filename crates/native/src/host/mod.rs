@@ -41,7 +41,7 @@ const BUFFERS_EXPIRE_AFTER: Duration = Duration::from_secs(2);
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 /// While the unsent responses exceed `queued.max.request.bytes`, a client must read something within this time.
 const UNREAD_TIMEOUT: Duration = Duration::from_secs(2);
-/// If they exceed that limit by this factor, the host does not wait for the timeout.
+/// If the unsent responses exceed `queued.max.request.bytes` by this factor, the host skips `UNREAD_TIMEOUT`.
 const UNSENT_FACTOR: usize = 3;
 /// How long the node may take to stop.
 const STOP_TIMEOUT: Duration = Duration::from_secs(30);
@@ -478,8 +478,8 @@ impl<'a> Host<'a> {
         }
     }
 
-    /// Frees the responses of clients that have read nothing for `half_closed_timeout`, until the rest is within the
-    /// limit.
+    /// Closes the connections whose clients have read nothing for `half_closed_timeout`, until the unsent responses are
+    /// within `queued.max.request.bytes`.
     fn close_unread_connections(&mut self, half_closed_timeout: Duration) {
         let limit = self.resources.limits.max_queued_bytes;
         if self.request_bytes.unsent <= limit {

@@ -95,13 +95,13 @@ impl World {
         Ok(())
     }
 
-    /// The ends to which this one has a link.
+    /// The endpoints to which `end` has a link.
     fn neighbours(&self, end: Endpoint) -> Vec<Endpoint> {
         let all = self.node_endpoints().chain(self.client_endpoints());
         all.filter(|other| self.has_link(end, *other)).collect()
     }
 
-    /// Clients can still reach an isolated node.
+    /// The endpoints from which `isolate` cuts `end` off. Clients can still reach an isolated node.
     fn isolated_from(&self, end: Endpoint) -> Vec<Endpoint> {
         let mut others = match end {
             Endpoint::Node(_) => self.node_endpoints().collect(),

@@ -23,7 +23,7 @@ pub struct FieldInfo {
     pub is_required: bool,
 }
 
-/// The parser is the only place that knows the fields, so this runs it on the examples.
+/// Describes each action. Only the parser knows the fields, so this parses the examples to find them.
 pub fn actions() -> impl Iterator<Item = ActionInfo> {
     Action::verbs().map(|(verb, about)| {
         let example = examples_of(verb).next().unwrap_or_else(|| panic!("add a line for {verb} to `EXAMPLES`"));
@@ -49,8 +49,8 @@ impl FieldInfo {
     }
 }
 
-/// At least one for each verb, except for applications, which have their own. Some fields are only read together with
-/// others, so an example must have those.
+/// At least one line for each verb. The verbs of applications are in `AppSpec::EXAMPLES` instead. If a field is only
+/// read when another field is set, an example must set that other field.
 const EXAMPLES: &[&str] = &[
     "create-topic name=orders partitions=3 replication=1 config.retention.bytes=1000",
     "delete-topic name=orders",

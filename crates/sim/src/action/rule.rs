@@ -28,11 +28,11 @@ pub struct Rule {
     pub times: Times,
     /// The probability that the rule hits a matching request.
     pub chance_percent: u32,
-    /// The world gives a rule without a name the first free one.
+    /// The world numbers a rule without a name: `rule-1`, `rule-2` and so on.
     pub name: Option<String>,
 }
 
-/// With `is_applied`, the broker executes the request before it fails.
+/// What a rule does to a request. With `is_applied`, the broker executes the request before it fails.
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[expect(missing_docs, reason = "the names say it all")]
 pub enum RuleEffect {

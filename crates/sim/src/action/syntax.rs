@@ -169,7 +169,7 @@ fn take_string(text: &str, is_delimiter: fn(char) -> bool) -> Result<(String, &s
 /// A line that is being written.
 pub(crate) struct Line {
     text: String,
-    /// Why the first string that is too long cannot be used.
+    /// The error for the first string that is too long.
     length_error: Option<String>,
 }
 

@@ -122,7 +122,7 @@ impl World {
         }
     }
 
-    /// A client would wait until its timeout for a partition that does not exist.
+    /// Refuses an action on an unknown partition, for which a client would wait until its timeout.
     fn check_partition(&self, action: &Action) -> Result<(), String> {
         let knows = |topic: &str, partition| self.running_nodes().any(|node| node.knows_partition(topic, partition));
         let (topic, partition) = match action {
@@ -178,7 +178,7 @@ impl World {
         }
     }
 
-    /// Returns whether the failed boot is the result of a tracked action.
+    /// Fails the tracked action that waits for this node to start. Returns false if there is no such action.
     pub(crate) fn track_boot_failure(&mut self, node: NodeId, reason: &str) -> bool {
         let mut all = self.tracked.pending.values_mut();
         let tracked = all.find(|action| action.error.is_none() && action.is_waiting_for(&Condition::NodeReady(node)));

@@ -23,7 +23,7 @@ pub(crate) trait AppSpec: Sized {
     /// The prefix of the generated name, if the action gives none.
     fn name_prefix(&self) -> String;
 
-    /// `files` are those that the last application with this name has left.
+    /// Creates the application, with the `files` that the last application with this name has left.
     fn start(self, client: ClientConfig, files: &LocalFiles, now: Instant) -> Self::App;
 
     /// The current settings of a running application.
@@ -56,7 +56,7 @@ macro_rules! applications {
                 match self { $(Self::$variant(spec) => spec.name(),)* }
             }
 
-            /// Also sets what defaults to the name.
+            /// Sets the name, and the settings that default to it, such as a processor's `transactional.id`.
             pub fn set_name(&mut self, name: String) {
                 match self { $(Self::$variant(spec) => spec.set_name(name),)* }
             }
@@ -73,7 +73,7 @@ macro_rules! applications {
                 match self { $(Self::$variant(spec) => Box::new(spec.start(client, files, now)),)* }
             }
 
-            /// `None` for an application that no action adds.
+            /// The current settings of an application. `None` for a kind that no action adds.
             pub(crate) fn of(app: &dyn Any) -> Option<Self> {
                 $(if let Some(app) = app.downcast_ref() {
                     return Some(Self::$variant(<$spec>::of(app).clone()));
@@ -85,7 +85,7 @@ macro_rules! applications {
                 match self { $(Self::$variant(_) => concat!("restart-", $kind),)* }
             }
 
-            /// Returns `None` unless the verb of the line is `prefix` and a kind.
+            /// Reads the settings from a line. Returns `None` unless the verb is `prefix` followed by a kind.
             pub(crate) fn read_after(prefix: &str, fields: &mut Fields) -> Result<Option<Self>, ParseActionError> {
                 match fields.verb().strip_prefix(prefix) {
                     $(Some($kind) => Ok(Some(Self::$variant(<$spec>::read(fields)?))),)*

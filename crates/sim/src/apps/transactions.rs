@@ -23,7 +23,7 @@ pub(crate) struct TransactionDriver {
     sent_offsets: (String, Vec<(TopicPartition, i64)>),
     /// The transaction will be aborted on purpose, once all its records are in the log.
     will_abort: bool,
-    /// The number of records in the open transaction.
+    /// The number of records in the open transaction, or else in the last one.
     pub records: u64,
     pub committed: u64,
     pub aborted: u64,
@@ -95,7 +95,7 @@ impl TransactionDriver {
         }
     }
 
-    /// Whether the producer can be closed without leaving a transaction open.
+    /// Whether the producer has failed for good or is still initializing, so that it has no transaction to end.
     pub fn can_close(&self) -> bool {
         self.has_failed || self.pending_call == Some(TransactionCall::Init)
     }

@@ -113,8 +113,7 @@ impl World {
         uplink.reports.drain(..uplink.reports.len().min(MAX_REPORTS)).collect()
     }
 
-    /// Whether the program has an open client, a consumer that waits for its restart, or reports that it has not sent
-    /// yet.
+    /// Whether the program has an open client, unsent reports, or a pending timer, such as for a consumer's restart.
     pub fn has_more_to_report(&self) -> bool {
         self.next_due().is_some()
             || self.uplink.as_ref().is_some_and(|uplink| !uplink.reported.is_empty() || !uplink.reports.is_empty())

@@ -43,12 +43,13 @@ impl World {
         }
     }
 
-    /// Half of the limit is left for the requests that queue behind the delayed ones.
+    /// Whether a rule may delay another request. Half of the limit is left for requests behind the delayed ones.
     pub(super) fn has_room_for_delay(&self) -> bool {
         self.held_bytes() <= MAX_HELD_BYTES / 2
     }
 
-    /// Does nothing if the delay of this timer has ended early.
+    /// Releases the held requests of a connection if their delay is over. Ignores the timer of a delay that ended
+    /// early.
     pub(crate) fn end_delay(&mut self, conn: ConnId) {
         let now = self.now;
         if self.held_requests(conn).is_some_and(|held| held.release_at.is_some_and(|at| at <= now)) {

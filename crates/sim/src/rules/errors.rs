@@ -55,12 +55,12 @@ pub(super) fn has_part(request: &Bytes, scope: &Scope) -> bool {
     split_request(request, scope).is_some_and(|(injector, _)| injector.has_failed_part)
 }
 
-/// Returns `None` if no part remains, or if the request has a version that cannot be encoded.
+/// The request without the selected parts. `None` if no part remains, or if its version cannot be encoded.
 pub(super) fn remove_parts(request: &Bytes, scope: &Scope) -> Option<Bytes> {
     split_request(request, scope)?.1
 }
 
-/// Adds the errors to the broker's response. Without one, all parts fail.
+/// Adds the errors to the broker's response. If `response` is `None`, all parts fail.
 pub(super) fn respond(request: &Bytes, response: Option<Bytes>, scope: &Scope, error: ErrorCode) -> Option<Frame> {
     let (head, body) = decode_request_head(request).ok()?;
     (find(ApiKey::from_key(head.api_key)?)?.respond)(&head, body, response, Injector::new(&head, scope, error))
@@ -111,7 +111,7 @@ fn decode<R: KafkaRequest>(head: &RequestHead, body: Bytes) -> Option<R> {
     }
 }
 
-/// The codec lacks this version, because its meaning differs from that of the next. Its errors mean the same.
+/// The codec lacks ListOffsets version 0, whose meaning differs from version 1. Both have the same errors.
 fn is_list_offsets_0(head: &RequestHead) -> bool {
     (head.api_key, head.api_version) == (ApiKey::ListOffsets.key(), 0)
 }
@@ -156,7 +156,7 @@ impl Injector {
         Self { scope, version, code, has_failed_part: false, has_other_part: false }
     }
 
-    /// Whether the scope selects this part.
+    /// Returns whether the scope selects this part, and notes the result in `has_failed_part` or `has_other_part`.
     fn fails(&mut self, group: Option<&str>, topic: Option<(&str, Uuid)>, partition: Option<i32>) -> bool {
         let scope = &self.scope;
         let is_topic = |wanted: &str| topic.is_some_and(|(name, id)| name == wanted || Some(id) == scope.topic_id);

@@ -30,7 +30,7 @@ use crate::world::World;
 pub const HOST_CLIENT_ID: &str = "shore-inspector";
 /// Ended rules keep their counts until this many rules exist.
 const MAX_RULES: usize = 1_000;
-/// On links without latency, a client that retries at once would otherwise keep the clock from advancing.
+/// The delay of an injected error. Without it and without link latency, immediate retries would stop the clock.
 const ERROR_LATENCY: Duration = Duration::from_millis(1);
 
 #[derive(Clone)]
@@ -248,7 +248,7 @@ impl World {
 }
 
 impl RuleState {
-    /// Returns whether the match is a hit.
+    /// Counts a matching request. Returns whether the rule hits it.
     fn count_match(&mut self, random: &mut Random) -> bool {
         if self.skipped < self.rule.skip {
             self.skipped += 1;

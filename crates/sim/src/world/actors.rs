@@ -53,7 +53,7 @@ impl World {
     pub(crate) fn unused_name(&self, client_id: &str, is_admin: bool) -> String {
         let mut base = client_id[..client_id.floor_char_boundary(MAX_NAME_BYTES)].to_owned();
         if is_admin {
-            // An admin client has no card, so it leaves the plain name to a client that has one.
+            // An admin client has no card, so it leaves the plain name to a producer or a consumer.
             base.push_str("-admin");
         }
         let mut name = base.clone();

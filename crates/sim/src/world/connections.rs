@@ -199,7 +199,7 @@ impl World {
         let node = connection.node;
         let was_dropped = connection.dropped;
         let was_closed = core::mem::replace(&mut connection.is_node_closed, true);
-        // Otherwise the client has yet to notice that the connection is closed.
+        // The connection stays until the client has noticed the close too.
         if connection.is_client_closed {
             self.links.remove(conn);
         }

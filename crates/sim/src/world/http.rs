@@ -110,7 +110,7 @@ impl World {
     /// Sends the request or the response of an exchange over its link.
     fn transmit(&mut self, id: RequestId) {
         let exchange = &self.http.exchanges[&id];
-        // Like Kafka requests from outside, these have no link until there is a link fault.
+        // Like Kafka requests from outside, the host's HTTP messages bypass the link until a link fault or a rule.
         if exchange.sender == Sender::Host && !self.links.has_had_faults {
             return self.deliver_http(id);
         }
@@ -163,7 +163,7 @@ impl World {
             exchange.is_cancelled = true;
             let service = exchange.service;
             let (from, to) = exchange.route();
-            // The host keeps a connection until it has a response, so that must not wait for a link to heal.
+            // The host keeps a connection until it has a response, so the response must not wait for a link to heal.
             if self.links.is_cut((from, to)) || self.links.is_cut((to, from)) {
                 self.break_exchange(id);
             } else {
@@ -179,7 +179,7 @@ impl World {
         self.drive_actor(service);
     }
 
-    /// Fails the exchanges between two endpoints, or all exchanges of the first one.
+    /// Fails the exchanges between two endpoints. Without `other`, fails all exchanges of `one`.
     pub(crate) fn break_http_connections(&mut self, one: Endpoint, other: Option<Endpoint>) {
         for id in self.http.find(|exchange| connects(exchange.route(), one, other)) {
             self.break_exchange(id);

@@ -212,7 +212,7 @@ impl World {
     }
 
     /// Runs one simulation step: advances to the next scheduled item and handles it. Returns the time, or `None` if
-    /// nothing is due.
+    /// nothing is scheduled.
     pub fn step(&mut self) -> Option<Instant> {
         let (at, due) = self.queue.pop(Instant::MAX)?;
         self.now = self.now.max(at);
@@ -245,7 +245,7 @@ impl World {
         }
     }
 
-    /// Whether [`Self::poll`] has something to do.
+    /// Whether outputs are queued for [`Self::poll`]. Does not count the responses to `POST /actions`.
     pub fn has_outputs(&self) -> bool {
         !self.outputs.is_empty()
     }

@@ -37,8 +37,8 @@ impl World {
         self.drive_node(node, Input::Stop);
     }
 
-    /// Stops all nodes cleanly. [`WorldOutput::ShutDown`] follows. The controller stops last, because brokers need it
-    /// until they have stopped.
+    /// Stops all nodes cleanly. [`WorldOutput::ShutDown`] follows. The controllers stop last, because the brokers need
+    /// them to shut down.
     pub fn shut_down(&mut self) {
         self.is_shutting_down = true;
         self.rolling_restart = None;

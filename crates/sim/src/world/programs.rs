@@ -55,7 +55,7 @@ impl World {
         }
     }
 
-    /// Delivers an output to the direct client that owns its connection. Returns it if there is no such client.
+    /// Delivers an output to the direct client that owns its connection. Without such a client, returns the output.
     pub(super) fn divert_to_direct_client(&mut self, output: WorldOutput) -> Option<WorldOutput> {
         let (WorldOutput::Respond { conn, .. } | WorldOutput::Close { conn, .. }) = &output else {
             return Some(output);

@@ -161,7 +161,7 @@ fn default_levels<'a>(metadata: i16) -> impl Iterator<Item = (&'a str, i16)> {
     FEATURES.into_iter().map(move |(name, level, since)| (name, if metadata >= since { level } else { 0 }))
 }
 
-/// `3.7` and `3.7.1` mean the last level of that release.
+/// Returns the `metadata.version` level of a release. `3.7` and `3.7.1` mean the last level of 3.7.
 fn parse_release(text: &str) -> Result<i16, Failure> {
     let prefix = format!("{}-", text.split('.').take(2).collect::<Vec<_>>().join("."));
     let index = RELEASES.iter().rposition(|name| *name == text || name.starts_with(&prefix));

@@ -74,7 +74,7 @@ fn is_consumer_group(group: &ListedGroup) -> bool {
     ["", "consumer"].contains(&group.protocol_type.as_str())
 }
 
-/// The partitions of these topics, or of all. A missing topic has none.
+/// The partitions of these topics, or of all topics if `topics` is `None`. Missing topics are left out.
 pub(crate) fn partitions(script: &mut Script, topics: Option<&[String]>) -> Result<Partitions, Stop> {
     Ok(partitions_of(script.try_call(calls::metadata(topics))?.message))
 }
@@ -102,7 +102,7 @@ pub(crate) fn list_offsets(
     }
     let call = |partitions: &[TopicPartition]| calls::list_offsets(partitions, timestamp, Isolation::ReadUncommitted);
     let replies = script.try_call_all(by_leader.iter().map(|(leader, led)| call(led).via(Route::Broker(*leader))))?;
-    // A call for a single partition follows its leader.
+    // Retries each failed partition separately, because a call for a single partition follows its leader.
     let errors = replies.iter().flat_map(|reply| reply.errors());
     let moved = errors.filter_map(|error| Some(TopicPartition::new(&error.name, error.partition?)));
     let retried = script.call_all(moved.map(|tp| call(&[tp])))?;

@@ -28,7 +28,7 @@ pub(super) fn describe(script: &mut Script, entities: &[Entity]) -> Result<(), S
     let users = name.map(|name| vec![message!(UserName { name: name.into() })]);
     let reply =
         script.try_call(Call::new(Route::AnyBroker, message!(DescribeUserScramCredentialsRequest { users })))?;
-    // A user without credentials has an error.
+    // The result for a user without credentials has an error code.
     for user in reply.message.results.iter().filter(|user| user.error_code == 0) {
         let credentials = MECHANISMS.iter().filter_map(|(name, number)| {
             let credential = user.credential_infos.iter().find(|credential| credential.mechanism == *number)?;

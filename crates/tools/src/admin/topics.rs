@@ -163,7 +163,8 @@ fn matching_topics(args: &Args, metadata: MetadataResponse) -> Result<Topics, St
     Ok(topics.filter(is_chosen).collect())
 }
 
-/// Fails if the command names a topic and none matches. Also returns the running brokers.
+/// Returns the matching topics and the running brokers. Fails if the command names a topic and no topic matches, unless
+/// `--if-exists` is given.
 fn existing_topics(args: &Args, script: &mut Script) -> Result<(Topics, Vec<i32>), Stop> {
     let metadata = script.try_call(calls::metadata(None))?.message;
     let brokers = metadata.brokers.iter().map(|broker| broker.node_id).collect();
@@ -256,7 +257,8 @@ fn describe_partitions(
     Ok(found)
 }
 
-/// For brokers before Kafka 3.8, which cannot report eligible leader replicas.
+/// Describes the partitions from a Metadata response, which lacks the eligible leader replicas. This is the fallback
+/// for brokers without DescribeTopicPartitions.
 fn from_metadata(topics: &Topics) -> BTreeMap<String, Vec<Partition>> {
     let convert = |(name, topic): (&String, &MetadataResponseTopic)| {
         let partitions = topic.partitions.iter().cloned().map(|old| {

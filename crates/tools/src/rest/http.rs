@@ -48,7 +48,8 @@ pub fn parse_request(bytes: &[u8], credentials: &Credentials) -> Result<Option<(
     Ok(Some((request, head_bytes + length)))
 }
 
-/// The site comes first, so that another site cannot make the browser ask for the password.
+/// Checks the request's site, and then its credentials. In this order, another site cannot make the browser ask for the
+/// password.
 pub fn check_sender(request: &HttpRequest, credentials: &Credentials) -> Result<(), HttpResponse> {
     check_site(request)?;
     credentials.check(request.header("Authorization"))

@@ -154,7 +154,7 @@ impl Instances {
         self.remove(context, &name, &error);
     }
 
-    /// Returns whether this was a request that waited for records.
+    /// Removes a `consume` request that waits for records. Returns whether `id` was such a request.
     pub fn cancel(&mut self, id: RequestId) -> bool {
         self.0.values_mut().any(|instance| instance.waiting.extract_if(.., |(waiting, _)| *waiting == id).count() > 0)
     }
@@ -265,7 +265,7 @@ impl Instance {
         }
     }
 
-    /// A commit beyond the position skips records, such as one that is too large for a response.
+    /// Seeks to a committed offset beyond the position, so that a client can skip a record that is too large.
     fn skip_to(&mut self, context: &mut Context, tp: &TopicPartition, offset: i64) {
         let consumer = context.clients.consumer(self.consumer);
         if consumer.position(tp).is_some_and(|position| position < offset) {

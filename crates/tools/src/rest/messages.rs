@@ -89,7 +89,7 @@ impl Message {
     }
 }
 
-/// An upper bound, without the topic.
+/// An upper bound for the size of a record as JSON, without the topic name.
 fn record_json_bytes(record: &ConsumedRecord) -> usize {
     const RECORD_SYNTAX: usize = 140;
     const HEADER_SYNTAX: usize = 24;

@@ -3,8 +3,8 @@
 //! `request` turns HTTP into operations. `queries` has those that only send admin calls, and `instances` the consumers,
 //! which live between requests. `messages` builds the responses with records. A host with a TCP port uses `http`.
 //!
-//! Requests reach it from `--http`, from `curl` in a terminal, and from the `fetch` of a program. Each host with an
-//! HTTP port calls `rest::http::check_site`, which refuses what a web site makes a browser send.
+//! Requests reach the proxy from `--http`, from `curl` in a terminal, and from the `fetch` of a program. Each host with
+//! an HTTP port calls `rest::http::check_site`, which refuses what a web site makes a browser send.
 
 pub mod http;
 mod instances;
@@ -31,7 +31,7 @@ use self::request::{InstanceCall, NewRecord, Operation};
 use crate::failure::{Failure, Stop};
 use crate::script::Journal;
 
-/// The proxy opens its clients when a request needs them.
+/// The REST proxy, as an application. It opens its clients when a request needs them.
 #[derive(Clone)]
 pub struct RestProxy {
     context: Context,
@@ -59,9 +59,9 @@ pub struct Credentials {
 /// A request with a larger body gets the status 413.
 const MAX_BODY_BYTES: usize = 4 << 20;
 const MAX_PENDING_REQUESTS: usize = 1_000;
-/// Each can return a megabyte.
+/// Limits the partitions in all pending fetches together, because each partition can return a megabyte.
 const MAX_PENDING_FETCHES: usize = 128;
-/// A fetch does not wait in the broker, because it would block all other calls on its connection.
+/// The pause before an empty fetch is repeated. Waiting in the broker would block all other calls on the connection.
 const FETCH_INTERVAL: Duration = Duration::from_millis(200);
 /// A record of this size fits into a batch of Kafka's default limit.
 const MAX_RECORD_BYTES: usize = 1_000_000;
@@ -117,7 +117,8 @@ impl RestProxy {
             && pending.chain([operation]).map(fetches).sum::<usize>() <= MAX_PENDING_FETCHES
     }
 
-    /// Each operation begins with admin calls, which at least check that its topics exist.
+    /// Runs the admin calls with which operations begin, such as the check that their topics exist. Once the calls of
+    /// an operation are done, responds or continues the operation.
     fn run_queries(&mut self) {
         for (id, (operation, mut journal)) in core::mem::take(&mut self.queries) {
             let context = &mut self.context;
@@ -345,7 +346,7 @@ impl From<Failure> for HttpResponse {
 }
 
 impl Credentials {
-    /// `authorization` is the value of that header.
+    /// Compares the value of a request's `Authorization` header with these credentials.
     fn check(&self, authorization: Option<&str>) -> Result<(), HttpResponse> {
         let (scheme, token) = authorization.and_then(|value| value.split_once(' ')).unwrap_or_default();
         let given = BASE64_STANDARD.decode(token.trim()).unwrap_or_default();

@@ -73,7 +73,7 @@ fn named_partitions(operation: &Operation) -> BTreeSet<TopicPartition> {
     }
 }
 
-/// A client would wait for a missing topic until its timeout.
+/// Fails if a named topic or partition is missing. A client would otherwise wait for it until its timeout.
 fn check_exist(script: &mut Script, named: &BTreeSet<TopicPartition>) -> Result<(), Stop> {
     if named.is_empty() {
         return Ok(());

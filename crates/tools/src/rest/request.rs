@@ -220,7 +220,7 @@ fn body<T: DeserializeOwned + Default>(request: &HttpRequest) -> Parsed<T> {
     serde_json::from_slice(&request.body).map_err(|error| invalid(format!("The body is invalid: {error}.")))
 }
 
-/// The body has one item, a list of items, or nothing.
+/// Parses a body that has one item, a list of items, or nothing.
 fn list<T: DeserializeOwned>(request: &HttpRequest) -> Parsed<Vec<T>> {
     match request.body.trim_ascii().starts_with(b"[") {
         true => body(request),

@@ -21,7 +21,7 @@ pub(super) enum Launch {
     },
     Tool(&'static Tool, Vec<String>),
     Kcat(Vec<String>),
-    /// With the contents of the files that replace its standard input.
+    /// A built-in command that keeps running, and the contents of the files that replace its standard input.
     Job(Box<dyn Job>, Option<Bytes>),
     Http(HttpRequest, CurlOutput),
     Program(String),
@@ -65,7 +65,7 @@ impl Launch {
     }
 }
 
-/// Returns the name of the command too.
+/// Resolves a command, and runs it if it is a built-in that ends at once. Also returns the command's name.
 pub(super) fn launch(terminal: &mut Terminal, words: &[String], context: &mut Context) -> (String, Launch) {
     let words = tutorials::unwrap_command(words);
     let Some((path, arguments)) = words.split_first() else { return (String::new(), Launch::print("")) };
@@ -84,7 +84,7 @@ pub(super) fn launch(terminal: &mut Terminal, words: &[String], context: &mut Co
     (if let Launch::Program(file) = &launch { file } else { name }.to_owned(), launch)
 }
 
-/// Its name was kafkacat until 2021.
+/// kcat was called kafkacat until 2021.
 pub(super) fn is_kcat(name: &str) -> bool {
     ["kcat", "kafkacat"].contains(&name)
 }

@@ -90,7 +90,7 @@ impl View<'_> {
         LOG_ALIASES.iter().fold(path, |path, alias| path.replacen(alias, LOGS, 1))
     }
 
-    /// The paths that match a pattern with `*`. Without any, the pattern itself.
+    /// The paths that match a pattern with `*`. If no path matches, returns the pattern itself.
     pub fn glob(&self, pattern: &str) -> Result<Vec<String>, String> {
         let mut paths = vec![String::new()];
         for part in split_at_wildcards(pattern) {
@@ -115,7 +115,8 @@ impl View<'_> {
         names.filter(|name| matches(part, name)).map(|name| format!("{directory}{name}")).collect()
     }
 
-    /// Tutorials assume one broker, which has all partitions, and each has another log directory.
+    /// The error for a missing path, with a hint where the logs are. Tutorials assume one broker with all partitions,
+    /// and use various log directories.
     pub fn explain_missing(&self, path: &str) -> String {
         let absolute = self.absolute(path);
         let is_partition = |name: &&str| name.rsplit_once('-').is_some_and(|(_, index)| index.parse::<u32>().is_ok());
@@ -150,7 +151,7 @@ impl View<'_> {
         self.files.files.get(&absolute).cloned().or_else(log_file).or((absolute == NULL).then(Bytes::new))
     }
 
-    /// The names in a directory. Those of directories end with a slash. `None` if it is no directory.
+    /// The names in a directory. Names of subdirectories end with a slash. `None` if `path` is not a directory.
     pub fn list(&self, path: &str) -> Option<BTreeSet<String>> {
         let prefix = format!("{}/", self.absolute(path).trim_end_matches('/'));
         let tools = TOOLS.iter().map(|tool| format!("{HOME}/bin/kafka-{}.sh", tool.name));

@@ -42,7 +42,7 @@ pub struct Shell {
     terminals: BTreeMap<u32, Terminal>,
     files: FileSystem,
     last_process: u32,
-    /// The clients of all processes, each with its process and its id in that.
+    /// The clients of all processes, each with its process and its id within that process.
     clients: BTreeMap<ClientId, (ProcessId, ClientId)>,
     last_client: u32,
     outputs: VecDeque<ShellOutput>,
@@ -68,7 +68,7 @@ pub enum TerminalInput {
 /// An output of a command.
 #[derive(Clone, Debug)]
 enum ShellOutput {
-    /// The client's id is that within its process.
+    /// The client id in the output is local to the process.
     Client(ProcessId, ClientOutput),
     Host(Output),
 }
@@ -93,7 +93,7 @@ pub const MAX_TERMINALS: usize = 12;
 const KILLED: u8 = 137;
 
 impl Shell {
-    /// The first input for a number opens that terminal.
+    /// Passes input to the terminal with this number. The first input opens the terminal.
     pub fn handle_input(&mut self, now: Instant, number: u32, input: TerminalInput) -> Result<(), String> {
         if self.terminals.len() >= MAX_TERMINALS && !self.terminals.contains_key(&number) {
             return Err(format!("there are {MAX_TERMINALS} terminals already; close one"));

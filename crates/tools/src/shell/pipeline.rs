@@ -1,4 +1,4 @@
-//! Runs the commands of a pipeline, and carries their output to the next one, to files or to the screen.
+//! Runs the commands of a pipeline, and carries their output to the next command, to files or to the screen.
 
 use std::collections::VecDeque;
 

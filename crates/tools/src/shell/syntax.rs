@@ -1,6 +1,6 @@
 //! Parses the part of the POSIX shell language that tutorials use.
 //!
-//! Libraries for shell words drop the quotes, which decide about variables and operators, so none fits here.
+//! Libraries that split shell words do not fit here: they drop the quotes, which affect variables and operators.
 
 /// Pipelines that run one after the other.
 pub(super) type List = Vec<Pipeline>;

@@ -22,7 +22,7 @@ pub(super) struct Terminal {
     pub screen: Screen,
     pub directory: String,
     pub variables: BTreeMap<String, String>,
-    /// The terminal is no longer shown, and ends when its command has.
+    /// The terminal is no longer shown, and is removed once its command has ended.
     pub is_closed: bool,
     history: VecDeque<Arc<str>>,
     /// Lines that nothing has read yet. `None` is Ctrl-D.
@@ -214,7 +214,7 @@ impl Terminal {
         if let [Command { words, redirections, for_loop: Some((name, body)) }] = &pipeline.commands[..]
             && redirections.is_empty()
         {
-            // The body may run tools, so its pipelines take their turns like any others.
+            // The body may run tools, so its pipelines are queued like any other pipeline.
             for value in self.expand_all(words, context)?.into_iter().rev() {
                 self.spend(1_000 * body.len())?;
                 let words = vec![vec![(Part::Text(format!("{name}=")), false), (Part::Text(value), true)]];
@@ -241,8 +241,8 @@ impl Terminal {
         Ok(())
     }
 
-    /// Replaces the first `bash -c SCRIPT` of a pipeline by the commands of its script. Returns `None` if there is
-    /// none.
+    /// Replaces the first `bash -c SCRIPT` of a pipeline by the commands of its script. Returns `None` if the pipeline
+    /// has no such command.
     fn inline_script(&mut self, pipeline: &Pipeline, context: &mut Context) -> Result<Option<List>, String> {
         let script_of = |command: &Command| match &command.words[..] {
             [.., shell, option, script] => match (&shell[..], &option[..]) {

@@ -130,7 +130,7 @@ fn start(args: &Args, io: &mut Io) -> Started {
 }
 
 impl ConsoleConsumer {
-    /// Kafka's tool waits for such a partition without a word.
+    /// Prints a hint if the partition of `--partition` does not exist. Kafka's tool waits for it silently.
     fn hint_at_missing_partition(&mut self, io: &mut Io) {
         let Some(TopicPartition { topic, partition }) = &self.unchecked_partition else { return };
         let cluster = io.clients.consumer(self.subscription.consumer).cluster();

@@ -107,7 +107,7 @@ fn version_of(value: Option<&[u8]>) -> i16 {
     value.and_then(<[u8]>::first_chunk).map_or(0, |bytes| i16::from_be_bytes(*bytes))
 }
 
-/// `None` for the records of newer group protocols.
+/// Decodes a record of `__consumer_offsets`. Returns `None` for the records of newer group protocols.
 pub(super) fn group_record(key: &[u8], value: Option<&[u8]>) -> Result<Option<Decoded>, Failure> {
     let offset = |value: OffsetCommitValue| {
         object! {

@@ -79,7 +79,7 @@ impl Job for DumpLog {
     }
 }
 
-/// Writing to a vector cannot fail.
+/// Like `write!`, but ignores the result, because writing to a vector cannot fail.
 macro_rules! put {
     ($out:ident, $($format:tt)*) => {{ let _ = write!($out, $($format)*); }};
 }

@@ -37,7 +37,7 @@ impl Subscription {
             .map(drop)
     }
 
-    /// With `partition`, the consumer reads only that one, without a group.
+    /// Opens the consumer. With `partition`, it reads only that partition, without joining a group.
     pub fn open(
         args: &Args,
         config: ConsumerConfig,
@@ -60,12 +60,13 @@ impl Subscription {
         Ok(Self { consumer, search, failure: None })
     }
 
-    /// The caller subscribes, or assigns the partitions.
+    /// Wraps an open consumer. The caller subscribes, or assigns the partitions.
     pub fn of_consumer(consumer: ClientId) -> Self {
         Self { consumer, search: None, failure: None }
     }
 
-    /// Returns at most `limit` records. The consumer does not commit the others.
+    /// Returns at most `limit` records. The consumer seeks back to any further polled records, so it does not commit
+    /// them.
     pub fn poll(&mut self, io: &mut Io, mut limit: u64) -> Vec<Records> {
         let now = io.now;
         if let Some(search) = &mut self.search

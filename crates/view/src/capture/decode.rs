@@ -135,14 +135,14 @@ impl TopicRef {
 /// The important parts of a request or a response.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Summary {
-    /// The records that it carries.
+    /// The records that the message carries.
     pub record_sets: Vec<RecordSet>,
     /// The partitions that a Fetch request asks for.
     pub requested: Vec<(TopicRef, i32)>,
     /// The group, topic, key or transactional id. For an incremental Fetch that lists no topics, a note instead.
     pub name: Option<Rc<str>>,
     pub error: Option<Rc<str>>,
-    /// A Produce request with `acks=0`.
+    /// Whether this is a Produce request with `acks=0`.
     pub has_no_acks: bool,
 }
 

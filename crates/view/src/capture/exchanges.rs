@@ -215,7 +215,7 @@ impl Exchanges {
         }
     }
 
-    /// Adds a topic that no client may have asked for.
+    /// Adds the name of a topic, which may never appear in a Metadata response.
     pub(super) fn add_topic_name(&mut self, id: Uuid, name: &str) {
         self.topic_names.entry(id.0).or_insert_with(|| name.into());
     }
@@ -246,7 +246,7 @@ fn request_correlation_id(frame: &[u8]) -> Option<i32> {
 #[derive(Default)]
 pub struct SentExchanges {
     last_id: u64,
-    /// Those that may still get a response, and whether the page knows that their connection has ended.
+    /// The ids of the exchanges without a response, and whether the page knows that their connection has ended.
     open: BTreeMap<u64, bool>,
 }
 

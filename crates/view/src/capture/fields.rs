@@ -129,7 +129,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// Reads a topic id or another UUID, and prints it as Kafka does.
+    /// Reads a topic id or another UUID, and formats it as Kafka does.
     fn parse_uuid(&mut self) -> Option<String> {
         let (numbers, rest) = self.rest.strip_prefix("Uuid([")?.split_once("])")?;
         let bytes: Result<Vec<u8>, _> = numbers.split(", ").map(str::parse).collect();
@@ -156,7 +156,7 @@ impl<'a> Parser<'a> {
             self.rest = &self.rest[colon + 2..];
             let lines = self.lines.len();
             self.parse_value(child_depth, field.trim_start_matches("r#"));
-            // Nearly always empty.
+            // Hide this field, which is nearly always empty.
             if field == "unknown_tagged_fields" {
                 self.lines.truncate(lines);
             }

@@ -38,8 +38,8 @@ impl Nodes {
         self.apply_controller_changes(world);
     }
 
-    /// While no broker runs, only the controller knows which brokers it has fenced, and what became of their
-    /// partitions.
+    /// Copies the active controller's fencings, leaders and ISRs into the newest broker view if no broker runs. Only
+    /// the controller knows these changes then.
     fn apply_controller_changes(&mut self, world: &World) -> Option<()> {
         let broker = self.newest_broker().filter(|broker| !broker.is_running())?;
         let controllers = self.0.values().filter(|entry| entry.is_running() && entry.is_active_controller());
@@ -59,7 +59,7 @@ impl Nodes {
         Some(())
     }
 
-    /// The view of the broker with the most recent metadata.
+    /// The view of the broker with the most recent metadata. Running brokers take precedence.
     pub fn metadata(&self) -> Option<&NodeView> {
         self.newest_broker().map(|entry| &entry.view)
     }

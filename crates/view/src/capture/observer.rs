@@ -29,7 +29,7 @@ pub struct Observer {
     pub events: EventLog,
     /// Truncations wait for the next check, which finds the elections that have caused them.
     truncations: Vec<EventEntry>,
-    /// The number of records of each loss, as far as it is an event.
+    /// The record count that the event of each loss shows, by loss id.
     losses: BTreeMap<u64, u64>,
     repeats: Repeats,
     down_since: BTreeMap<NodeId, Instant>,
@@ -203,7 +203,7 @@ impl Observer {
     }
 }
 
-/// Whether this is a follower's event that duplicates one of its leader.
+/// Whether this is a follower's event that duplicates an event of its leader.
 fn is_follower_duplicate(event: &NodeEvent, node: NodeId, screen: &Screen) -> bool {
     let (NodeEvent::LogStartMoved { topic, partition, .. }
     | NodeEvent::CleaningBegan { topic, partition, .. }

@@ -93,7 +93,7 @@ fn history(record: &RecordRef, world: &World, observer: &Observer) -> Option<Rec
     record_history::history(id, ledger(world), &observer.nodes(world))
 }
 
-/// The figures are those of `last_world`, so that the charts stay complete after a rewind.
+/// Builds the charts from the metrics of `last_world`, so that they stay complete after a rewind.
 fn charts(query: &MetricsQuery, world: &World, last_world: &World, max_points: u64) -> Charts {
     let end = last_world.now().as_micros() / 1_000_000;
     let window = query.range_seconds.map(|length| metrics::window(length, world.now().as_micros() / 1_000_000, end));

@@ -175,7 +175,7 @@ impl GroupTracker {
         }
     }
 
-    /// Starts a rebalance, unless one is in progress or the group has not read anything yet.
+    /// Starts a rebalance, unless one is in progress or the group has no assigned partitions.
     fn begin(&mut self, now: u64, group: Rc<str>, next_id: &mut u64) {
         if self.current().is_some() || self.lanes.is_empty() {
             return;

@@ -7,7 +7,7 @@ use super::sent::sent_record;
 use crate::message::RecordHistory;
 use crate::text::format_number;
 
-/// `None` if the ledger no longer has the record's details.
+/// Describes each step of a record. `None` if the ledger no longer has the record's details.
 pub fn history(id: RecordId, ledger: &Ledger, nodes: &Nodes) -> Option<RecordHistory> {
     let entry = ledger.records().get(id)?;
     let record = sent_record(id, entry, ledger, nodes);

@@ -18,7 +18,7 @@ const MAX_LOST_CELLS: usize = 2;
 /// Ranges that are closer than this share of the log are drawn as one.
 const KEPT_RESOLUTION: i64 = 200;
 
-/// Fills at most `query.cells` cells. The tape is empty if no broker has the partition's log.
+/// Reads a tape of at most `query.cells` cells. The tape is empty if no broker has the partition's log.
 pub fn read(query: &TapeQuery, world: &World, nodes: &Nodes, recovered: &mut RecoveredLogs) -> RecordTape {
     let mut tape = RecordTape { topic: query.topic.clone(), partition: query.partition, ..RecordTape::default() };
     let Some(ledger) = world.ledger() else {

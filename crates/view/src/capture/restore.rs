@@ -47,7 +47,7 @@ pub fn resume(world: &mut World, actions: Vec<Action>) -> Result<(Observer, Vec<
     for (from, to) in links_to_other_brokers(world, &cut_off) {
         world.act(Action::Link(LinkAction::Heal { from, to }))?;
     }
-    // The user has not healed these links, so the Events tab must not list that.
+    // Discard the events: the user has not healed these links, so the Events tab must not list the healing.
     world.events();
     let mut errors = Vec::new();
     for action in actions {
@@ -116,7 +116,7 @@ fn brokers(world: &World) -> Vec<NodeId> {
     world.snapshot().nodes.iter().filter(|node| node.is_broker).map(|node| node.id).collect()
 }
 
-/// Leaves out the links to brokers that are controllers too, because a broker cannot start without them.
+/// The links from the brokers in `of` to all other nodes except controllers, without which a broker cannot start.
 fn links_to_other_brokers(world: &World, of: &[NodeId]) -> Vec<(LinkEnd, LinkEnd)> {
     let mut links = Vec::new();
     for other in world.snapshot().nodes.iter().filter(|node| !node.is_controller) {
@@ -163,7 +163,8 @@ fn wait_for_full_isrs(world: &mut World, cut_off: &[NodeId]) {
     }
 }
 
-/// The consumers have ended with the page. Their members would block the new ones until their sessions expire.
+/// Removes all group members. Their consumers have ended with the previous page, and the members would block the new
+/// consumers until their sessions expire.
 fn remove_old_members(world: &mut World) {
     let deadline = world.now() + TIMEOUT;
     let mut settled_at = world.now() + SETTLE_TIME;

@@ -1,4 +1,4 @@
-//! Finds the records that producers have sent in the ledger.
+//! Searches the ledger for the records that producers have sent.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;

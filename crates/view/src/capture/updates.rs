@@ -20,9 +20,9 @@ pub struct ScreenUpdates {
     pub is_scheduled: bool,
     /// The page shows the partitions of internal topics.
     pub show_internal: bool,
-    /// The host keeps this up to date.
+    /// The state of the store. The host keeps it up to date.
     pub storage: Storage,
-    /// The host keeps this up to date.
+    /// The replay or rolling restart in progress. The host keeps it up to date.
     pub tasks: BackgroundTasks,
     /// The screen that was last sent to the page.
     sent: Screen,

@@ -28,7 +28,7 @@ pub struct Delta {
     pub tasks: Option<Rc<BackgroundTasks>>,
     /// The cluster has jumped in time. The page must replace its requests and events with those in this delta.
     pub has_jumped: bool,
-    /// New exchanges, and earlier ones that have received their response.
+    /// New exchanges, and earlier ones that have received their response or lost their connection.
     pub exchanges: Vec<Exchange>,
     /// New events, and earlier ones that have changed.
     pub events: Vec<EventEntry>,
@@ -56,7 +56,7 @@ impl Screen {
         }
     }
 
-    /// This screen must be the one from which the delta was computed.
+    /// Updates this screen, which must be the one from which the delta was computed.
     pub fn apply(&mut self, delta: Delta) {
         self.clock = delta.clock;
         if let Some(id) = delta.cluster_id {

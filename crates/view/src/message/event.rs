@@ -124,7 +124,7 @@ pub enum EventType {
     MemberRemoved {
         has_timed_out: bool,
     },
-    /// `burst` tells apart the times at which a group has repeated records.
+    /// `burst` identifies one period in which a group has repeated records.
     HandledTwice {
         burst: u64,
     },

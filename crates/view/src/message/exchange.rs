@@ -17,7 +17,7 @@ pub struct Exchange {
     pub sent_micros: u64,
     /// The broker that receives the request.
     pub broker: i32,
-    /// The client id of the sender.
+    /// The sender: its client id, the name of a program's client, or `node N`.
     pub client: Rc<str>,
     /// The sender is a broker or a controller, not a client.
     pub is_from_node: bool,
@@ -33,7 +33,7 @@ pub struct Exchange {
     pub summary: Rc<str>,
     /// The size of the records in the request or the response.
     pub record_bytes: u32,
-    /// The colours of those records.
+    /// The colours of the records' keys.
     pub hues: KeyHues,
 }
 
@@ -68,7 +68,7 @@ pub enum NoResponse {
     NoAcks,
     /// The connection ended before the request arrived.
     RequestLost,
-    /// The connection broke after that.
+    /// The connection broke after the request had arrived.
     ResponseLost,
     /// One side closed the connection after the request had arrived.
     ConnectionClosed,

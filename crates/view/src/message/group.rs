@@ -33,7 +33,7 @@ pub struct Group {
 pub struct Member {
     /// The name of the client, if it is one of the cluster's simulated clients.
     pub actor: Option<Rc<str>>,
-    /// Empty until the coordinator has assigned one.
+    /// Empty until the coordinator has assigned a member id.
     pub member_id: Rc<str>,
     pub client_id: Rc<str>,
     /// `group.instance.id` of a static member.
@@ -45,7 +45,7 @@ pub struct Member {
     pub running: bool,
     /// Cleared by the member's next success.
     pub last_error: Option<Rc<str>>,
-    /// The number of records that it has consumed or processed.
+    /// The number of records that the member has consumed or processed.
     pub read: u64,
     /// `None` for a plain consumer.
     pub processing: Option<ProcessorState>,
@@ -64,8 +64,8 @@ impl Member {
         self.actor.is_some() && self.settings.is_empty()
     }
 
-    /// A name that never changes. The member id is different: the coordinator assigns it, and assigns a new one to a
-    /// member that it had removed.
+    /// The client's name, or the member id if the member has no client. Unlike the member id, the client's name stays
+    /// the same when a removed member joins again.
     pub fn name(&self) -> &Rc<str> {
         self.actor.as_ref().unwrap_or(&self.member_id)
     }
@@ -126,7 +126,7 @@ pub enum Ownership {
     Revoking,
     /// The member read the partition until this rebalance. `to` is the new owner.
     Revoked { to: Option<Rc<str>> },
-    /// The partition is assigned to the member, which does not know yet.
+    /// The partition is assigned to the member, but the member has not received that assignment yet.
     Pending,
 }
 

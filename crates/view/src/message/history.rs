@@ -30,7 +30,8 @@ impl History {
         end.max(self.begin_micros + 1)
     }
 
-    /// The time of the last mark within `reach` of a time, so that all events there have happened. Otherwise that time.
+    /// The time of the last mark within `reach` of `micros`, so that all events there have happened. Returns `micros`
+    /// if no mark is in reach.
     pub fn snap_to_mark(&self, micros: u64, reach: u64) -> u64 {
         self.marks.iter().map(|mark| mark.at_micros).rfind(|at| at.abs_diff(micros) <= reach).unwrap_or(micros)
     }

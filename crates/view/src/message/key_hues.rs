@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use shore_ledger::KeyHue;
 
-/// The hues of the first records that have one.
+/// The hues of the first records whose keys have a colour.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyHues([Option<u8>; MAX_HUES]);
 
@@ -13,7 +13,7 @@ impl KeyHues {
         self.0.into_iter().flatten()
     }
 
-    /// Whether no record has a colour: the records have no keys, or their topic has too many.
+    /// Whether no record has a colour: the records have no keys, or their topic has too many different keys.
     pub fn is_empty(self) -> bool {
         self == Self::default()
     }

@@ -76,7 +76,7 @@ pub enum ToWorker {
     Resume,
     /// The response is [`FromWorker::CommandResult`].
     Command { id: u32, command: Command },
-    /// The response is [`FromWorker::Details`].
+    /// The response is [`FromWorker::Details`], or `Exported` for a metrics file.
     Query { id: u32, query: Query },
     /// The browser's storage limits for this site, as in [`Storage`].
     StorageEstimate { used: u64, quota: u64, persisted: bool },
@@ -219,7 +219,7 @@ pub fn encode<T: Serialize>(message: &T) -> Vec<u8> {
     postcard::to_allocvec(message).expect("plain data can always be encoded")
 }
 
-/// `None` if the bytes are from another build.
+/// Decodes a message. `None` if the bytes are malformed.
 pub fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Option<T> {
     postcard::from_bytes(bytes).ok()
 }

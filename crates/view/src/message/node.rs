@@ -21,12 +21,12 @@ pub struct Node {
     pub epoch: i32,
     /// The end offset of this controller's metadata log. 0 for other nodes.
     pub metadata_end: i64,
-    /// The controller has fenced the broker: it has missed its heartbeats, or it has just started.
+    /// The broker is fenced, for example after missed heartbeats or a shutdown, or it has not registered yet.
     pub is_fenced: bool,
     pub down_since_micros: Option<u64>,
     /// The open connections of clients.
     pub connections: u32,
-    /// The number of requests that it has received from clients.
+    /// The number of requests that the node has received from clients.
     pub requests: u64,
     pub faults: Faults,
 }
@@ -48,9 +48,9 @@ impl Node {
 #[expect(missing_docs, reason = "the names say it all")]
 pub struct Faults {
     pub disk: DiskState,
-    /// The nodes that it cannot reach.
+    /// The nodes that this node cannot reach.
     pub cut_off: Vec<i32>,
-    /// It cannot reach any other node.
+    /// The node cannot reach any other node.
     pub is_isolated: bool,
     pub has_slow_links: bool,
 }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Counts, SentRecord};
 
-/// A simulated producer, or that of a program.
+/// A simulated producer, or a program's producer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "the names say it all")]
 pub struct Producer {
@@ -19,7 +19,7 @@ pub struct Producer {
     pub running: bool,
     /// `0`, `1` or `all`. `None` for a program that has not sent a request yet.
     pub acks: Option<Rc<str>>,
-    /// Of all producers that have had this name.
+    /// The record counts of all producers that have had this name.
     pub counts: Counts,
     /// The records in an average batch, and the batches per second, both rounded.
     pub batching: (u32, u32),

@@ -53,7 +53,7 @@ pub enum Query {
     History(RecordRef),
     Tape(TapeQuery),
     Metrics(MetricsQuery),
-    /// The same at the full resolution. The reply is [`FromWorker::Exported`](super::FromWorker::Exported).
+    /// The metrics as CSV, at full resolution. The reply is [`FromWorker::Exported`](super::FromWorker::Exported).
     MetricsFile(MetricsQuery),
 }
 

@@ -13,7 +13,7 @@ pub struct Rebalance {
     pub group: Rc<str>,
     pub assignor: Rc<str>,
     pub start_micros: u64,
-    /// The time at which every partition had a consumer again.
+    /// When the rebalance ended, usually because every partition had a consumer again. `None` while it is in progress.
     pub end_micros: Option<u64>,
     /// The start and the number of each generation.
     pub generations: Vec<(u64, i32)>,
@@ -79,7 +79,7 @@ pub struct Span {
     /// The client's name.
     pub consumer: Rc<str>,
     pub from_micros: u64,
-    /// `None` while the consumer still owns it.
+    /// `None` while the consumer still owns the partition.
     pub until_micros: Option<u64>,
 }
 

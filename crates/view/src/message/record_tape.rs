@@ -33,7 +33,7 @@ pub struct RecordTape {
     pub segments: Vec<i64>,
     /// The half-open offset ranges that compaction has retained. Nearby ranges are merged.
     pub kept: Vec<(i64, i64)>,
-    /// The number of records in these ranges.
+    /// The number of records that compaction has retained.
     pub kept_records: i64,
     /// The steps by which a fetch finds the offset of [`TapeQuery::lookup`], each with its title.
     pub lookup: Vec<(String, String)>,
@@ -65,7 +65,7 @@ pub enum TapeCell {
         first: i64,
         last: i64,
     },
-    /// A record that a former leader had, and this one lacks.
+    /// A record that a former leader had, and the current leader lacks.
     Lost {
         id: RecordId,
         offset: i64,
@@ -100,7 +100,7 @@ pub struct TapeRecord {
     pub batch_offset: i64,
     pub text: RecordText,
     pub state: BatchState,
-    /// The offset at which a retry has found this record in the log already.
+    /// The offset of the original, if a retry has appended this record again.
     pub duplicate_of: Option<i64>,
     /// The broker has recognized a retry of this record, and has not stored it again.
     pub is_deduplicated: bool,

@@ -139,7 +139,7 @@ impl Content {
         Self { bytes: bytes[..bytes.len().min(max_len)].to_vec(), len: bytes.len() }
     }
 
-    /// Whether the log has more bytes than these.
+    /// Whether `bytes` is only a prefix of the content.
     pub fn is_truncated(&self) -> bool {
         self.bytes.len() < self.len
     }

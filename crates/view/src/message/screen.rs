@@ -32,7 +32,7 @@ pub struct Screen {
 }
 
 impl Screen {
-    /// Also finds nodes that are down.
+    /// Finds a node by its id, even if the node is down.
     pub fn node(&self, id: i32) -> Option<&Rc<Node>> {
         self.nodes.iter().find(|node| node.id == id)
     }
@@ -52,7 +52,7 @@ impl Screen {
         self.brokers().any(|broker| broker.state == NodeState::Running)
     }
 
-    /// Also finds internal topics.
+    /// Finds a topic by its name, including internal topics.
     pub fn topic(&self, name: &str) -> Option<&Rc<Topic>> {
         self.topics.iter().find(|topic| &*topic.name == name)
     }
@@ -84,7 +84,7 @@ impl Screen {
         }
     }
 
-    /// The partitions of internal topics are missing, unless the page has asked for them.
+    /// Finds a partition. The partitions of internal topics are missing, unless the page has asked for them.
     pub fn partition(&self, topic: &str, index: i32) -> Option<&Rc<Partition>> {
         self.topic(topic)?.partitions.iter().find(|partition| partition.index == index)
     }

@@ -80,9 +80,9 @@ pub struct SentRecord {
     pub sent_micros: u64,
     pub producer: Rc<str>,
     pub topic: Rc<str>,
-    /// `None` until the producer has chosen one.
+    /// `None` until the producer has chosen a partition.
     pub partition: Option<i32>,
-    /// Of the last append.
+    /// The offset of the record's last append.
     pub offset: Option<i64>,
     /// `None` until a program has put the record into a request.
     pub content: Option<RecordText>,
@@ -126,6 +126,6 @@ pub struct RecordHistory {
     pub record: SentRecord,
     /// `None` until the record was in a request.
     pub acks: Option<Rc<str>>,
-    /// Times in microseconds, oldest first.
+    /// The time in microseconds and the sentence of each step, oldest first.
     pub steps: Vec<(u64, Rc<str>)>,
 }

@@ -38,7 +38,7 @@ pub struct Partition {
     pub durable_end: i64,
     pub log_end: i64,
     pub bytes: u64,
-    /// The records below the high watermark. Compaction and transaction markers leave offsets without one.
+    /// The number of records below the high watermark. Compacted offsets and transaction markers do not count.
     pub records: i64,
     pub leader_epoch: i32,
     /// The newest batches, oldest first.
@@ -120,10 +120,10 @@ pub enum BatchState {
     /// Not transactional.
     #[default]
     Plain,
-    /// Consumers with `read_committed` wait for its end.
+    /// Consumers with `read_committed` wait for the end of the transaction.
     Open,
     Committed,
-    /// Consumers with `read_committed` skip it.
+    /// Consumers with `read_committed` skip the batch.
     Aborted,
     /// The batch is the marker that committed a transaction.
     CommitMarker,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use shore_sim::{Action, AdminAction, ClientSpec, ConsumerSpec, ProducerSpec, RecordSpec};
 
-/// `None` if no tool does what the action does.
+/// The command line that does the same as the action. `None` if no tool does.
 pub fn equivalent(action: &Action) -> Option<String> {
     match action {
         Action::Admin(action) => admin(action),
@@ -73,7 +73,7 @@ fn alter_configs(topic: &str, config: &BTreeMap<String, String>, reset: &[String
     (config.len() + reset.len() > 0).then_some(command.0)
 }
 
-/// The console producer cannot choose a partition.
+/// The command that sends a record. It ignores the partition, which the console producer cannot choose.
 fn send(record: &RecordSpec) -> String {
     let mut command = Tool::new("console-producer").option("topic", &record.topic);
     let mut line = String::new();

@@ -19,7 +19,7 @@ pub struct Filter {
     pub outcome: OutcomeFilter,
     /// For metrics. `None` is the whole run.
     pub range_seconds: Option<u64>,
-    /// For events. `None` is all of them.
+    /// For events. `None` is all categories.
     pub category: Option<EventCategory>,
     /// For requests.
     pub hidden_kinds: Vec<RequestKind>,

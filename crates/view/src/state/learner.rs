@@ -66,7 +66,7 @@ impl App {
         Some(&self.progress.report.pages[self.page_index()?])
     }
 
-    /// `None` on the page "What happened".
+    /// The step of the page that is shown. `None` on the page "What happened".
     pub fn step(&self) -> Option<&StepText> {
         self.lesson.as_ref()?.steps.get(self.page_index()?)
     }
@@ -83,14 +83,14 @@ impl App {
         self.step().filter(|_| is_current)?.tasks.get(self.progress.report.task)
     }
 
-    /// The targets of the shown page's callouts. Those of an earlier step would point at a state that has passed.
+    /// The targets of the shown page's callouts. Empty for an earlier step, whose callouts point at a past state.
     pub fn callouts(&self) -> &[Option<String>] {
         let page = self.page().filter(|_| self.page_index() == Some(self.progress.report.step));
         page.map_or(&[], |page| &page.callouts)
     }
 
-    /// The targets that the current task highlights. A button of a panel counts only in the panel of the target before
-    /// it.
+    /// The targets that the current task highlights. Targets after the first are buttons in the first target's panel,
+    /// so they are included only while that panel is open.
     pub fn highlights(&self) -> Vec<String> {
         let mut targets = self.current_task().map(|_| self.progress.report.highlights.clone()).unwrap_or_default();
         let selected = match &self.selection {
@@ -114,7 +114,8 @@ impl App {
         tasks.flat_map(|task| &task.solution).filter_map(|action| action.parse().ok())
     }
 
-    /// The caller passes `is_lesson`, because the route tells that before the worker has sent the lesson.
+    /// How the lesson changes the page now. The caller passes `is_lesson`, which it knows from the route before the
+    /// worker has sent the lesson.
     pub fn guide(&self, is_lesson: bool) -> Guide {
         let drawer = self.lesson.as_ref().zip(self.page_index()).and_then(|(lesson, index)| lesson.drawers.get(index));
         let record = |target: &String| {

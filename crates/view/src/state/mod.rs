@@ -39,7 +39,7 @@ use crate::message::{
 pub struct App {
     pub worker_state: WorkerState,
     pub screen: Screen,
-    /// Newest last.
+    /// The recent requests with their responses, newest last.
     pub log: VecDeque<Rc<Exchange>>,
     /// Newest last.
     pub events: VecDeque<Rc<EventEntry>>,
@@ -75,7 +75,7 @@ pub struct App {
     /// Increases when the cluster jumps in time or restarts. Records that were read before may be stale.
     pub jumps: u32,
     pub dialog: Option<Dialog>,
-    /// The command of the open dialog. The dialog stays open until it succeeds.
+    /// The command of the open dialog. The dialog closes when the command succeeds.
     pub command: Option<SentCommand>,
     pub notice: Option<Notice>,
     /// The visitor wants to see the partitions of internal topics.
@@ -144,7 +144,7 @@ pub struct Notice {
 #[expect(missing_docs, reason = "the names say it all")]
 pub enum Msg {
     FromWorker(FromWorker),
-    /// New requests, and earlier ones that have received their response.
+    /// New requests, and earlier ones that have received their response or lost their connection.
     AddExchanges(Vec<Exchange>),
     Select(Option<Selection>),
     SetDialog(Option<Dialog>),

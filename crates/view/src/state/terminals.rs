@@ -11,7 +11,7 @@ use shore_sim::shell::{Completion, MAX_TERMINALS, TerminalView};
 /// The state of the Terminal tab that does not rewind with the clock. A terminal is identified by its number.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Terminals {
-    /// The input line of each terminal that the page has opened. The world opens it with the first entered line.
+    /// The input line of each terminal that the page has opened. The world opens a terminal with its first command.
     drafts: BTreeMap<u32, Rc<str>>,
     /// The terminals in the order of their last use, newest last.
     used: Vec<u32>,
@@ -67,7 +67,7 @@ impl Terminals {
         self.used.iter().rev().chain(numbers).copied().find(|number| numbers.contains(number))
     }
 
-    /// The number for a new terminal in the same pane as `neighbor`. `None` if there are too many.
+    /// The number for a new terminal in the same pane as `neighbor`. `None` if `MAX_TERMINALS` are open.
     pub fn unused_number(numbers: &[u32], neighbor: u32) -> Option<u32> {
         (2 - neighbor % 2..)
             .step_by(2)
@@ -124,7 +124,7 @@ impl Terminals {
             _ if *self.draft(number) != *line => {}
             [] => {}
             [_] => self.insert(number, &completion, 0),
-            // They are sorted.
+            // The candidates are sorted, so the common prefix of the first and the last is common to all.
             [first, .., last] => {
                 let common = first.word.chars().zip(last.word.chars()).take_while(|(one, other)| one == other);
                 let common: String = common.map(|(character, _)| character).collect();

@@ -30,7 +30,7 @@ const HOLDER: &str = "opened";
 pub struct IndexedStore {
     name: String,
     cluster_id: Uuid,
-    /// Each open increments the epoch. A transaction writes nothing if the store has another epoch.
+    /// Each open increments the epoch. A write to the files fails if the store has another epoch by then.
     epoch: u32,
     /// `None` once the store is closed.
     connections: RefCell<Option<Rc<Connections>>>,

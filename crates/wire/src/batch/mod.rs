@@ -165,7 +165,7 @@ impl<'a> BatchView<'a> {
         &self.bytes[BATCH_HEADER..]
     }
 
-    /// The offsets of the records are relative to this one. The checksum does not cover it.
+    /// The records' offsets are relative to this offset, which the checksum does not cover.
     pub fn base_offset(&self) -> i64 {
         self.i64_at(0)
     }
@@ -419,7 +419,7 @@ pub fn without_records(batch: &BatchView<'_>) -> [u8; BATCH_HEADER] {
     header
 }
 
-/// Whether `bytes` are a batch with a correct checksum, if its length field is ignored. The checksum does not cover it.
+/// Whether `bytes` are a batch with a correct checksum. Ignores the length field, which the checksum does not cover.
 pub fn has_checksum_despite_length(bytes: &[u8]) -> bool {
     bytes.len() >= BATCH_HEADER && bytes[CRC_AT..ATTRIBUTES_AT] == crc32c(&bytes[ATTRIBUTES_AT..]).to_be_bytes()
 }

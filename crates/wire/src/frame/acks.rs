@@ -1,4 +1,4 @@
-//! Recognizes requests without a response, so that a host that counts requests in flight does not wait for one.
+//! Recognizes requests that get no response, so that a host does not count them as in flight for ever.
 
 use super::DecodeError;
 use crate::api::{ApiKey, request_header_version};

@@ -17,7 +17,7 @@ export interface IHeaders {
 export interface PartitionMetadata {
   partitionErrorCode: number;
   partitionId: number;
-  /** -1 if the partition has none. */
+  /** -1 if the partition has no leader. */
   leader: number;
   replicas: number[];
   isr: number[];

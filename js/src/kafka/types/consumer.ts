@@ -54,7 +54,7 @@ export interface ConsumerRunConfig {
   eachBatch?: EachBatchHandler;
   /** Whether a batch counts as processed when `eachBatch` returns. */
   eachBatchAutoResolve?: boolean;
-  /** Commits after each batch, and within one after an interval or a number of messages. */
+  /** Commits after each batch, and within a batch after an interval or a number of messages. */
   autoCommit?: boolean;
   autoCommitInterval?: number | null;
   autoCommitThreshold?: number | null;

@@ -127,7 +127,7 @@ pub fn Prompt(props: &PromptProps) -> Html {
     }
 }
 
-/// Sets `chosen` to the element of the chosen candidate.
+/// The completion menu. Sets `chosen` to the element of the chosen candidate.
 fn completions(ui: &Ui, menu: &Menu, chosen: &NodeRef) -> Html {
     let options = menu.completion.candidates.iter().enumerate().map(|(index, candidate)| {
         let is_chosen = index == menu.chosen;

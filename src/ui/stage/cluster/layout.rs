@@ -85,7 +85,7 @@ fn demands(ui: &Ui, topics: &[Rc<Topic>], props: &ClusterProps) -> Vec<Demand> {
         name_chars: topic.name.len(),
         priority: match selected {
             Some(name) if *name == topic.name => Priority::Selected,
-            // Each topic of a lesson is evidence, also an empty one.
+            // The learner must see each topic of a lesson, even an empty one.
             _ if ui.guide.is_limited => Priority::Active,
             _ => Priority::of(topic, &props.screen),
         },

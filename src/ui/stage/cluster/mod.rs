@@ -146,7 +146,7 @@ fn actions_for_all_brokers(ui: &Ui) -> Html {
     }
 }
 
-/// While the cluster `is_busy`, batches do not slide.
+/// The grid of brokers and partitions. While the cluster `is_busy`, batches do not slide.
 fn matrix(ui: &Ui, props: &ClusterProps, layout: &MatrixLayout<'_>, is_busy: bool) -> Html {
     let MatrixLayout { is_stacked, has_many_brokers, .. } = *layout;
     let class = classes!(

@@ -23,7 +23,7 @@ use crate::group::timer::{GroupTimer, millis};
 /// send heartbeats, so the usual timeout would remove it.
 const NEW_MEMBER_JOIN_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// From this version on, a client without a member id gets one and has to join again with it.
+/// From this version on, a dynamic member without a member id gets an id and has to join again with it.
 const KNOWN_MEMBER_ID_VERSION: i16 = 4;
 
 impl GroupCoordinator {
@@ -57,7 +57,8 @@ impl Shard {
         }
     }
 
-    /// The record creates an empty group. The first rebalance is only in memory until it completes.
+    /// Creates a group and joins it. The record has an empty group: the first rebalance is only in memory until it
+    /// completes.
     fn create_and_join(&mut self, fx: &mut Effects, caller: &Caller<'_>, request: &JoinGroupRequest) {
         let mut group = ClassicGroup::new(copy_string(&request.group_id), self.partition, fx.wall);
         let creation = Proposal { records: vec![group.record(|_| Bytes::new())], follow_up: FollowUp::Nothing };

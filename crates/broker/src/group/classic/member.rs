@@ -24,7 +24,7 @@ pub struct Member {
     /// The member's first JoinGroup request is still waiting. The client has no member id yet and cannot send
     /// heartbeats, so the session timer keeps running.
     pub is_new: bool,
-    /// The waiting JoinGroup request. The group counts these, so only its methods change them.
+    /// The waiting JoinGroup request. Only the group's methods may change it, because they maintain `awaiting_join`.
     pub join: Option<Waiting>,
     /// The waiting SyncGroup request.
     pub sync: Option<Waiting>,

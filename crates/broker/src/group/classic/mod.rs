@@ -1,7 +1,7 @@
 //! A classic group, whose members use JoinGroup and SyncGroup.
 //!
 //! As in Kafka, the members and their rebalance are only in memory. The group's record is a snapshot of each
-//! generation. A restarted coordinator has the members of the last one, and starts their sessions again.
+//! generation. A restarted coordinator has the members of the last stored generation, and starts their sessions again.
 //!
 //! - `member`, `state`, `record`: the parts of a group, and how it is stored
 //! - `join`, `rebalance`, `sync`, `session`, `leave`, `static_member`: how the members change
@@ -49,7 +49,7 @@ pub struct ClassicGroup {
     /// Invariant: the id of a member, or `None` if there are no members.
     pub leader: Option<Arc<str>>,
     pub members: BTreeMap<Arc<str>, Member>,
-    /// Member ids by `group.instance.id`. Invariant: exactly the members that have one.
+    /// Member ids by `group.instance.id`. Invariant: holds exactly the members with an instance id.
     pub static_members: BTreeMap<Arc<str>, Arc<str>>,
     /// Member ids that clients have received but not joined with yet, with their session timers.
     pub pending_joins: BTreeMap<Arc<str>, Option<TimerId>>,

@@ -64,7 +64,7 @@ impl BrokerState {
         self.groups.remove_topic(topic);
     }
 
-    /// As a follower, the broker has moved these offsets without events.
+    /// Sets the log start and the high watermark of a new leader. As a follower, it moved them without events.
     pub fn on_leader_epoch(&mut self, topic_partition: TopicAndPartition, start: i64, high_watermark: i64) {
         self.log_starts.insert(topic_partition.clone(), start);
         self.high_watermarks.insert(topic_partition, high_watermark);

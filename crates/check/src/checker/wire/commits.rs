@@ -25,7 +25,7 @@ pub(super) struct CommitRequest {
     group: String,
     /// Topic, partition and offset.
     offsets: Vec<(String, i32, i64)>,
-    /// The request's generation, if the group had a newer one by then.
+    /// The request's generation, if the group had a newer generation when the request arrived.
     stale_generation: Option<i32>,
 }
 
@@ -66,7 +66,7 @@ impl WireChecker {
         CommitRequest { group, offsets, stale_generation }
     }
 
-    /// These offsets count only if their transaction commits, so they stay uncertain.
+    /// Records the offsets as uncertain, because they count only if their transaction commits.
     pub(super) fn on_transactional_commit(&mut self, request: &TxnOffsetCommitRequest) {
         for topic in &request.topics {
             let name = self.topic_name(topic.name.as_str(), topic.topic_id.to_bytes());

@@ -1,5 +1,5 @@
-//! Fetched records: they never change (invariant 8), a client with a stale leader epoch gets none (invariant 18), and
-//! none are older than the log's start (invariant 49).
+//! Fetched records: they never change (invariant 8), a client with a stale leader epoch gets no records (invariant 18),
+//! and no fetched batch ends before the log start offset (invariant 49).
 
 use shore_base::{NodeId, Uuid};
 use shore_wire::batch::{BatchView, batches};

@@ -157,7 +157,7 @@ impl WireChecker {
                 self.broker(node).groups.on_request(at, &request.group_id, &request.member_id);
                 let millis = |millis: i32| Duration::from_millis(millis.max(0) as u64);
                 let session_timeout = millis(request.session_timeout_ms);
-                // Version 0 has one timeout for both.
+                // Version 0 uses the session timeout as the rebalance timeout.
                 let rebalance_timeout =
                     if version == 0 { session_timeout } else { millis(request.rebalance_timeout_ms) };
                 let claim = claim(&request);
@@ -358,7 +358,7 @@ impl WireChecker {
         broken
     }
 
-    /// Called when a broker has a topic. It may replace an earlier one with the same name.
+    /// Called when a broker reports a topic. The topic may replace an earlier one with the same name.
     pub fn add_topic(&mut self, node: NodeId, topic: &str, id: Uuid) {
         if self.broker(node).topics.insert(id) {
             self.broker(node).clear_topic(topic);

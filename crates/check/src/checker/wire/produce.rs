@@ -18,7 +18,7 @@ const MAX_BATCH_BYTES: usize = 64 << 20;
 pub(super) struct ProducedBatches {
     records: BTreeMap<TopicAndPartition, Vec<RecordContent>>,
     acks: i16,
-    /// The request waits until its partitions are in the transaction, so its appends are not known.
+    /// A transactional request may wait until its partitions are in the transaction, so its appends may be unknown.
     is_transactional: bool,
 }
 

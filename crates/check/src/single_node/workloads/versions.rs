@@ -105,7 +105,7 @@ pub(crate) fn limit_versions(plan: &mut Plan<'_>, client: &str, kind: ClientKind
     if !plan.percent(25) {
         return;
     }
-    // A transactional client speaks either all versions that `transaction.version` 2 needs, or none of them.
+    // A transactional client speaks all versions that `transaction.version` 2 needs, or does not use that feature.
     let uses_transactions_v2 = plan.percent(50);
     let limited_percent = plan.one_of(&[20, 50, 90]);
     for api in kind.apis().into_iter().flatten().copied() {

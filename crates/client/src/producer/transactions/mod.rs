@@ -119,7 +119,7 @@ impl Transactions {
         }
     }
 
-    /// Whether the producer has to request a new epoch after an error. With version 2, each transaction ends with one.
+    /// Whether the producer has to request a new epoch after an error. With version 2, each EndTxn bumps the epoch.
     fn needs_epoch_bump(&self) -> bool {
         self.coordinator_can_bump && !self.version_2
     }
@@ -263,7 +263,7 @@ impl Producer {
         }
     }
 
-    /// Finishes the transaction. After an error, the producer requests a new epoch first.
+    /// Finishes the transaction. With `bump_after_end`, the producer requests a new epoch first.
     fn finish_transaction(&mut self) {
         let identity = self.identity.known();
         let Some(transactions) = &mut self.transactions else { return };

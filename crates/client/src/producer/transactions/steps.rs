@@ -97,7 +97,7 @@ impl Transactions {
         }
     }
 
-    /// The next step for this broker finds its coordinator again.
+    /// Stops using this broker as a coordinator. The next step that needs that coordinator finds it again.
     pub(in crate::producer) fn forget_coordinator(&mut self, broker: i32) {
         self.coordinator.take_if(|id| *id == broker);
         self.group_coordinator.take_if(|id| *id == broker);

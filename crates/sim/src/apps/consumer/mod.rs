@@ -99,8 +99,8 @@ impl ConsumerApp {
         }
     }
 
-    /// Applies `on_error` to the records that the application fails on. Returns true if it will retry one. Then only
-    /// the records before that one remain.
+    /// Applies `on_error` to the records that the application fails on. Returns true if a record will be retried, and
+    /// then removes that record and all later ones from `records`.
     fn handle_failures(&mut self, clock: Clock, at: &TopicPartition, records: &mut Vec<ConsumedRecord>) -> bool {
         let Some(text) = self.spec.fails_on.as_deref().filter(|text| !text.is_empty()) else { return false };
         let contains = |value: &Bytes| value.windows(text.len()).any(|part| part == text.as_bytes());
@@ -198,7 +198,7 @@ impl Application for ConsumerApp {
     }
 
     fn next_wake(&self) -> Option<(Instant, &'static str)> {
-        // Even without records the application must poll, because a rebalance waits for that.
+        // Even without records the application must poll, because a rebalance waits for the next poll.
         let has_unfinished_poll = self.busy_until > Instant::ZERO && self.consumer.is_processing();
         let must_poll = !self.consumer.is_closed() && (self.consumer.has_records() || has_unfinished_poll);
         let next_poll = must_poll.then_some((self.busy_until, "the application is done"));

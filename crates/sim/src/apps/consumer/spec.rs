@@ -27,7 +27,7 @@ pub struct ConsumerSpec {
     pub reset: OffsetReset,
     /// `isolation.level`
     pub isolation: Isolation,
-    /// `auto.commit.interval.ms`. With `None`, only [`crate::ClientAction::Commit`] commits.
+    /// `auto.commit.interval.ms`. If this and `commit` are `None`, only [`crate::ClientAction::Commit`] commits.
     pub auto_commit: Option<Duration>,
     /// Commits the records of every poll. Replaces automatic commits.
     pub commit: Option<CommitTime>,

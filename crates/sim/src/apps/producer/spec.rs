@@ -23,7 +23,7 @@ pub struct ProducerSpec {
     pub generator: Generator,
     /// The number of different keys; 0 for records without a key.
     pub keys: u32,
-    /// The producer stops after this many records.
+    /// The producer generates no more records once it has sent this many.
     pub limit: Option<u64>,
     pub acks: Acks,
     /// `enable.idempotence`. It has no effect without `acks=all`.
@@ -68,7 +68,7 @@ impl ProducerSpec {
         }
     }
 
-    /// Idempotence is always off unless all in-sync replicas acknowledge.
+    /// Whether idempotence is in effect, which requires `acks=all`.
     pub fn is_idempotent(&self) -> bool {
         self.idempotence && self.acks == Acks::All
     }
@@ -148,7 +148,7 @@ impl AppSpec for ProducerSpec {
     }
 
     fn write(&self, line: Line) -> Line {
-        // Few producers change the last settings, and links stay shorter without them.
+        // Few producers change the last four settings. Omitting their defaults keeps shared links short.
         let defaults = Self::new("", "");
         let line = line
             .field("name", &self.name)

@@ -10,7 +10,7 @@ use crate::java::{join, quote};
 
 #[derive(Clone)]
 pub(super) enum Format {
-    /// `null` replaces a key or a value that is null.
+    /// `null` replaces a key or a value that is null or empty.
     Text {
         pieces: Vec<Piece>,
         null: &'static [u8],

@@ -54,7 +54,7 @@ const PROPERTIES: &str = "acks allow.auto.create.topics auto.commit.interval.ms 
     max.in.flight.requests.per.connection max.partition.fetch.bytes max.poll.interval.ms metadata.max.age.ms \
     partitioner request.timeout.ms retries retry.backoff.ms security.protocol session.timeout.ms";
 
-/// Other names that librdkafka has for them.
+/// Other names that librdkafka has for some of `PROPERTIES`.
 const ALIASES: [(&str, &str); 7] = [
     ("metadata.broker.list", "bootstrap.servers"),
     ("compression.codec", "compression.type"),
@@ -68,7 +68,7 @@ const ALIASES: [(&str, &str); 7] = [
 #[derive(Clone)]
 pub(super) struct Options {
     pub mode: Mode,
-    /// With Java's names.
+    /// The client configs, under their Java names.
     pub properties: Properties,
     pub timeout: Duration,
     pub partition: Option<i32>,

@@ -72,7 +72,7 @@ fn print_metadata(
     }
 }
 
-/// `serde_json::json!` would sort the keys.
+/// Builds the JSON by hand, because `serde_json::json!` would sort the keys.
 fn to_json(metadata: &MetadataResponse, source: &MetadataResponseBroker, topic: Option<&str>) -> String {
     let error = |code| error_of(code).map(|code| format!(r#""error":{},"#, quote(&describe_error(code))));
     let ids = |nodes: &[i32]| join(nodes.iter().map(|id| format!(r#"{{"id":{id}}}"#)), ",");

@@ -84,7 +84,7 @@ pub fn describe(event: &Event, node: impl Fn() -> Subject) -> Option<EventEntry>
 }
 
 /// Describes how topics, leaders and in-sync replicas have changed between two screens. Every broker learns of these
-/// changes, so its events would repeat them.
+/// changes, so the brokers' own events would list each change several times.
 pub fn changes(old: &Screen, new: &Screen) -> Vec<EventEntry> {
     let mut changes = Vec::new();
     if !old.is_ready() || !new.is_ready() {

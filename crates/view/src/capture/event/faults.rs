@@ -8,7 +8,8 @@ use crate::capture::screen::SLOW_LINK;
 use crate::message::{EventEntry, EventType, Screen, Subject};
 use crate::text::{self, format_number};
 
-/// `None` for actions that are no faults, and for those whose effects are events themselves.
+/// The event for a fault, a repair or a requested move. `None` for other actions, and for those that the world reports
+/// with events of its own, such as killing a node.
 pub fn describe_action(action: &Action, screen: &Screen) -> Option<EventEntry> {
     let requested = |topic: &str, partition, text| {
         EventEntry::new(EventType::MoveRequested, Subject::Partition(topic.into(), partition), text)

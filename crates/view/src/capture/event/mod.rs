@@ -1,7 +1,7 @@
 //! Events on the page: what happens inside the cluster and is not visible as a request, and why.
 //!
 //! - `describe`: the events of nodes, and the changes between two screens
-//! - `faults`: the visitor's faults, and the records that they have lost
+//! - `faults`: the injected faults, and the records that were lost
 //! - `repeats`: the records that groups have handled twice
 //! - `causes`: the "Because" of each event
 

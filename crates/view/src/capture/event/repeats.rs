@@ -22,7 +22,7 @@ pub struct Repeats {
 #[derive(Clone, Copy)]
 struct Burst {
     id: u64,
-    /// The group's counter before the burst, and at `updated_at`.
+    /// The group's `handled_twice` before the burst. `total` is its value at `updated_at`.
     before: u64,
     total: u64,
     updated_at: Instant,

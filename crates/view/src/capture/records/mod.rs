@@ -61,7 +61,7 @@ pub(super) fn read_with_uncommitted(
     Some(read_page(query, vec![Source::find(world, nodes, recovered, topic, partition)?.with_uncommitted()]))
 }
 
-/// A single record, with its whole content. `None` if the log does not have it any more.
+/// A single record, with up to `MAX_DETAIL_BYTES` of each part. `None` if the log has no readable record at `offset`.
 pub fn record_at(
     topic: &str,
     partition: i32,

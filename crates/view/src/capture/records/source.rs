@@ -46,7 +46,7 @@ pub(super) struct Source<'a> {
     log: Cow<'a, Log>,
     disk: Option<&'a MemoryStore>,
     pub start: i64,
-    /// The high watermark.
+    /// The end of the readable offsets: the high watermark, or the log end offset after `with_uncommitted`.
     pub end: i64,
     /// The first offset of each open transaction, by producer.
     pub open_transactions: BTreeMap<i64, i64>,
@@ -110,7 +110,7 @@ impl<'a> Source<'a> {
         (self.log.size_bytes() as i64 / count).max(1)
     }
 
-    /// Reads batches from `from` on. Returns them with the next offset, which is `from` if there are none before `end`.
+    /// Reads the batches in `from..end`. Returns them with the next offset, which is `from` if the range has no batch.
     pub fn read(&mut self, from: i64, end: i64, max_bytes: usize) -> Result<(Bytes, i64), String> {
         let result = self.with_loads(|log| {
             Ok(match log.read(from, end, max_bytes, true)? {

@@ -125,7 +125,7 @@ pub(super) fn groups(snapshot: &Snapshot, nodes: &Nodes, ledger: &Ledger, errors
     groups.into_iter().map(Rc::new).collect()
 }
 
-/// Adds a member's lag and its last records. Its own idea of its lag is only as new as its last fetch.
+/// Adds a member's lag and last records from the ledger. The lag that the member knows is as old as its last fetch.
 fn add_progress(member: &mut Member, ledger: &Ledger) {
     for assigned in &mut member.assignment {
         let log = ledger.partition(&assigned.topic, assigned.partition);
@@ -183,7 +183,7 @@ fn member(view: &MemberView, group: &GroupView, snapshot: &Snapshot) -> Member {
     member.instance = view.instance.as_deref().map(Into::into);
     if member.actor.is_none() {
         member.client_id = view.client_id.as_ref().into();
-        // All clients of the page are actors.
+        // All clients of the page are actors, so a member without an actor has lost its process.
         member.silence =
             Some(Silence { seconds: None, session_timeout_seconds: view.session_timeout_ms as u64 / 1_000 });
         member.state = match (view.awaits_join, view.awaits_sync) {

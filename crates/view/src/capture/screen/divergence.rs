@@ -2,7 +2,8 @@
 
 use shore_broker::view::LogView;
 
-/// The first offset at which a replica's log differs from the leader's. `None` if the leader has them all.
+/// The first offset at which a replica's log differs from the leader's. `None` if the leader has all records of the
+/// replica.
 pub fn diverges_at(leader: &LogView, replica: &LogView) -> Option<i64> {
     let common = leader.epochs.iter().rev().find(|(epoch, _)| replica.epochs.iter().any(|(other, _)| other == epoch));
     let offset = match common {

@@ -71,7 +71,7 @@ impl Overview {
         ((offset - self.axis.0) as f64 / (self.axis.1 - self.axis.0) as f64).clamp(0.0, 1.0)
     }
 
-    /// Earlier labels win, except against red ones.
+    /// Gives each label a free side, if it has one. Red labels are placed first, and then the others in their order.
     fn place_labels(&mut self, width: f64) {
         self.labels.sort_by_key(|label| label.tone != Tone::Bad);
         let mut taken: Vec<(bool, f64, f64)> = Vec::new();

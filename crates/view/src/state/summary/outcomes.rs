@@ -5,7 +5,7 @@ use shore_ledger::{Counts, Outcome};
 use crate::message::{OutcomeFilter, SentRecord};
 use crate::text;
 
-/// The record's outcome. If that is the normal one, a repetition matters more.
+/// The label and the tone of a record's outcome. "Handled twice" replaces a harmless outcome.
 pub fn describe_record(record: &SentRecord) -> (String, Tone) {
     match describe_outcome(record.outcome) {
         (_, Tone::Normal | Tone::Safe) if !record.repeated_by.is_empty() => {

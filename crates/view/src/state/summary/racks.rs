@@ -32,7 +32,7 @@ impl Rack {
         brokers.map(|broker| broker.id).collect()
     }
 
-    /// For how long all its brokers have been down. `None` if one of them runs.
+    /// For how long all brokers of the rack have been down. `None` if any of them is not down.
     pub fn down_seconds(&self, now_micros: u64) -> Option<u64> {
         let seconds = self.brokers.iter().map(|broker| broker.down_seconds(now_micros));
         seconds.min().filter(|_| self.broker_ids(false).is_empty())

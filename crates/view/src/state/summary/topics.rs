@@ -45,7 +45,7 @@ pub fn consumer_groups(screen: &Screen, topic: &str) -> Vec<Rc<str>> {
     screen.groups.iter().filter(reads).map(|group| group.id.clone()).collect()
 }
 
-/// The partitions that a table lists. Most partitions of internal topics stay empty, so these are left out.
+/// The partitions that a table lists: all except the partitions of internal topics that have never had a record.
 pub fn listed_partitions(topic: &Topic) -> impl Iterator<Item = &Rc<Partition>> {
     topic.partitions.iter().filter(|partition| !topic.internal || partition.log_end > 0)
 }
