@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { open as openFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -29,6 +30,19 @@ const open = (name) => FileStore.open(`file://${name}`, join(base, name));
 
 test('the file store passes the suite', async () => {
   assert.ok((await runSuite(cases, open)) > 20);
+});
+
+test('a sync covers a file that was renamed after its last write', async (t) => {
+  const handle = await openFile(bundle);
+  const datasync = t.mock.method(Object.getPrototypeOf(handle), 'datasync');
+  await handle.close();
+  const store = await open('renamed');
+  store.append('d/a', 0, Uint8Array.of(1));
+  store.rename('d/a', 'd/b');
+  store.sync('d');
+  await store.commit();
+  assert.equal(datasync.mock.callCount(), 1);
+  await store.close();
 });
 
 test('a listing refuses a symbolic link', async () => {

@@ -60,6 +60,19 @@ pub struct WriteSet {
     pub changes: Vec<Change>,
     /// The transaction must survive a power loss.
     pub sync: bool,
+    /// Spares most deletions a search of `changes`.
+    has_truncations: bool,
+}
+
+impl WriteSet {
+    fn delete_chunks_from(&mut self, first: ChunkKey) {
+        // A truncation writes its chunk only after it has read it, which would be after this deletion.
+        if self.has_truncations {
+            let is_deleted = |key: &ChunkKey| key.file == first.file && key.position >= first.position;
+            self.changes.retain(|change| !matches!(change, Change::TruncateChunk { key, .. } if is_deleted(key)));
+        }
+        self.changes.push(Change::DeleteChunksFrom { key: first });
+    }
 }
 
 /// All files of a store, including the changes of all planned transactions.
@@ -212,11 +225,12 @@ impl FileTable {
             let key = ChunkKey { file: file.id, position: crossing.position };
             let kept = (len - crossing.position) as u32;
             let next = ChunkKey { file: file.id, position: crossing.position + 1 };
-            set.changes.push(Change::DeleteChunksFrom { key: next });
+            set.delete_chunks_from(next);
             set.changes.push(truncate_chunk(&set.changes, key, kept));
+            set.has_truncations = true;
             file.chunks.push(Chunk { position: crossing.position, len: kept });
         } else {
-            set.changes.push(Change::DeleteChunksFrom { key: ChunkKey { file: file.id, position: len } });
+            set.delete_chunks_from(ChunkKey { file: file.id, position: len });
         }
         file.tail = Tail::default();
     }
@@ -224,7 +238,7 @@ impl FileTable {
     fn replace(&mut self, name: FileName, bytes: Bytes, set: &mut WriteSet) {
         let file = self.create(&name, set);
         if !file.chunks.is_empty() {
-            set.changes.push(Change::DeleteChunksFrom { key: ChunkKey { file: file.id, position: 0 } });
+            set.delete_chunks_from(ChunkKey { file: file.id, position: 0 });
             file.chunks.clear();
         }
         for (index, part) in chunks_of(&bytes).enumerate() {
@@ -250,7 +264,7 @@ impl FileTable {
         let Some(file) = self.by_name.remove(name) else { return };
         set.changes.push(Change::DeleteName { name: name.clone() });
         if !file.chunks.is_empty() {
-            set.changes.push(Change::DeleteChunksFrom { key: ChunkKey { file: file.id, position: 0 } });
+            set.delete_chunks_from(ChunkKey { file: file.id, position: 0 });
         }
     }
 
@@ -399,6 +413,18 @@ mod tests {
             plan(&mut files, vec![append("n1/a", 4, "gh"), StoreOp::Truncate { file: "n1/a".into(), len: 5 }]);
         assert_eq!(truncated.last(), Some(&put(0, 4, &["g"])));
         assert_eq!(plan(&mut files, vec![StoreOp::Truncate { file: "n1/a".into(), len: 9 }]), []);
+    }
+
+    #[test]
+    fn a_truncated_chunk_does_not_return_after_its_deletion() {
+        let truncate = |len| StoreOp::Truncate { file: "n1/a".into(), len };
+        let replace = StoreOp::Replace { file: "n1/a".into(), bytes: "new".into() };
+        for deletion in [truncate(0), replace, StoreOp::Delete { file: "n1/a".into() }] {
+            let mut files = FileTable::default();
+            plan(&mut files, vec![append("n1/a", 0, "abcdef")]);
+            let changes = plan(&mut files, vec![truncate(4), deletion]);
+            assert!(!changes.iter().any(|change| matches!(change, Change::TruncateChunk { .. })), "{changes:?}");
+        }
     }
 
     #[test]

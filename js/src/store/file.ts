@@ -189,12 +189,14 @@ export class FileStore implements Files {
   }
 
   async #rename(from: string, to: string): Promise<void> {
+    const isDirty = this.#dirtyFiles.has(from);
     await this.#release(from);
     await this.#release(to);
     const source = this.#path(from);
     const target = this.#path(to);
     await this.#makeDirectory(path.dirname(target));
     await orIfMissing(fs.rename(source, target), undefined);
+    if (isDirty) this.#dirtyFiles.add(to);
     this.#dirtyDirectories.add(path.dirname(source)).add(path.dirname(target));
   }
 

@@ -41,7 +41,7 @@ pub fn node(app: &App, id: i32) -> Html {
         ]);
     }
     if node.is_controller {
-        let role = if node.is_active { "leads the quorum" } else { "follows the active controller" };
+        let role = if node.is_active { "leads the quorum" } else { "not active" };
         rows.extend([("Controller", role.to_owned()), ("Epoch", node.epoch.to_string())]);
     }
     rows.push(("Date and time", text::timestamp(app.screen.clock.wall_millis)));
@@ -77,7 +77,7 @@ fn NodePanel(props: &NodeProps) -> Html {
                     { anchored_button("control:start", "Start", act(NodeAction::Start)) }
                 } else {
                     <button data-anchor="control:stop" class="button" disabled={node.state != NodeState::Running}
-                        onclick={act(NodeAction::Stop)} title="Moves its partitions to other brokers first">
+                        onclick={act(NodeAction::Stop)} title="Hands over its leaderships first">
                         { "Stop cleanly" }
                     </button>
                     <button class="button danger" onclick={act(NodeAction::Kill)}>{ "Kill" }</button>

@@ -38,9 +38,9 @@ struct Fixture {
     events: Vec<ProducerEvent>,
     /// Partition, epoch and sequence number of all received batches, in order.
     sequences: Vec<(i32, i16, i32)>,
+    /// The offsets of all TxnOffsetCommit requests, in order.
+    offsets: Vec<i64>,
     epoch: i16,
-    /// The broker does not respond.
-    is_silent: bool,
 }
 
 impl Fixture {
@@ -56,7 +56,7 @@ impl Fixture {
             events: Vec::new(),
             sequences: Vec::new(),
             epoch: -1,
-            is_silent: false,
+            offsets: Vec::new(),
         }
     }
 
@@ -114,9 +114,6 @@ impl Fixture {
         let is_discovery = matches!(api, ApiKey::ApiVersions | ApiKey::Metadata);
         if !is_discovery {
             self.requests.push(format!("{} {version}", api.name()));
-            if self.is_silent {
-                return;
-            }
         }
         let code = self.errors.get_mut(&api.key()).and_then(VecDeque::pop_front).map_or(0, ErrorCode::code);
         let id = head.correlation_id;
@@ -146,6 +143,9 @@ impl Fixture {
                 encode_response(id, version, &response)
             }
             ApiKey::TxnOffsetCommit => {
+                let request = decode_request::<TxnOffsetCommitRequest>(body, version).expect("our own request");
+                let partitions = request.topics.iter().flat_map(|topic| &topic.partitions);
+                self.offsets.extend(partitions.map(|partition| partition.committed_offset));
                 let mut response = TxnOffsetCommitResponse::default();
                 let mut topic = TxnOffsetCommitResponseTopic::default();
                 let mut partition = TxnOffsetCommitResponsePartition::default();
@@ -269,6 +269,21 @@ fn transaction(fixture: &mut Fixture) {
     fixture.producer.commit_transaction(fixture.now).expect("a transaction is open");
     fixture.settle();
     fixture.expect_result(COMMIT, Ok(()));
+}
+
+#[test]
+fn the_offsets_of_an_aborted_transaction_do_not_pass_to_the_next_one() {
+    let mut fixture = Fixture::transactional(1);
+    fixture.fail_next(ApiKey::AddOffsetsToTxn, ErrorCode::GroupAuthorizationFailed);
+    fixture.producer.begin_transaction(fixture.now).expect("the producer is ready");
+    let offsets = vec![(TopicPartition::new("in", 1), 99)];
+    fixture.producer.send_offsets_to_transaction(fixture.now, offsets, group()).expect("a transaction is open");
+    fixture.settle();
+    fixture.producer.abort_transaction(fixture.now).expect("the error is abortable");
+    fixture.settle();
+    fixture.events.clear();
+    transaction(&mut fixture);
+    assert_eq!(fixture.offsets, [5]);
 }
 
 #[test]

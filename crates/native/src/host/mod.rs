@@ -478,15 +478,15 @@ impl<'a> Host<'a> {
         }
     }
 
-    /// Closes the connections whose clients have read nothing for `half_closed_timeout`, until the unsent responses are
+    /// Closes the connections whose clients have read nothing for `timeout`, until the unsent responses are
     /// within `queued.max.request.bytes`.
-    fn close_unread_connections(&mut self, half_closed_timeout: Duration) {
+    fn close_unread_connections(&mut self, timeout: Duration) {
         let limit = self.resources.limits.max_queued_bytes;
         if self.request_bytes.unsent <= limit {
             return;
         }
         let is_unread = |connection: &Connection| {
-            connection.request_bytes().unsent > 0 && connection.last_active.elapsed() >= half_closed_timeout
+            connection.request_bytes().unsent > 0 && connection.last_active.elapsed() >= timeout
         };
         let unread = self.connections.iter().filter(|(_, connection)| is_unread(connection));
         let mut unread: Vec<_> = unread.map(|(conn, connection)| (connection.last_active, *conn)).collect();

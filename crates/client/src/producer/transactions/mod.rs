@@ -270,6 +270,8 @@ impl Producer {
         let bump = core::mem::take(&mut transactions.bump_after_end);
         transactions.started = false;
         transactions.partitions.clear();
+        // After an abort, the next transaction must not commit offsets that were never sent.
+        transactions.offsets.clear();
         if let (true, Some((producer_id, epoch))) = (bump, identity) {
             transactions.transition_to(TransactionState::Initializing);
             transactions.enqueue(CoordinatorStep::BumpEpoch(producer_id, epoch), Instant::ZERO);

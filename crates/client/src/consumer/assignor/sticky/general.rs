@@ -139,6 +139,7 @@ impl<'a> General<'a> {
                 let Some(owner) = self.owner[partition] else { continue };
                 let has_two_more = |than: usize| self.shares[owner].len() > self.shares[than].len() + 1;
                 let receiver = match self.previous_owner.get(&partition) {
+                    // Like Java's assignor, this does not check that the previous owner still subscribes.
                     Some(&previous_owner) if has_two_more(previous_owner) => Some(previous_owner),
                     _ => {
                         let subscribes = |member: usize| self.group.subscribes_to(member, partition);
