@@ -9,6 +9,7 @@ use wasm_bindgen_futures::JsFuture;
 use web_sys::{Element, HtmlAnchorElement, HtmlElement, HtmlInputElement, Storage};
 use yew::prelude::*;
 
+/// Monotonic time since the page began to load, not Unix time.
 pub fn now_millis() -> f64 {
     window().performance().map_or(0.0, |performance| performance.now())
 }
@@ -81,8 +82,8 @@ pub async fn persist() -> bool {
     JsFuture::from(promise).await.is_ok_and(|granted| granted.is_truthy())
 }
 
-/// Returns `None` if the browser blocks local storage. `gloo::storage` would throw in that case, and it stores JSON,
-/// while `www/theme.js` reads a plain string. An embedded page must not touch the visitor's storage.
+/// Returns `None` if the browser blocks local storage, or in an embedded page, which must not touch it.
+/// `gloo::storage` does not fit: it throws if storage is blocked, and stores JSON, while `www/theme.js` reads a string.
 fn local_storage() -> Option<Storage> {
     if is_embedded() { None } else { window().local_storage().ok().flatten() }
 }

@@ -51,7 +51,7 @@ pub(crate) enum Client {
     Host,
     /// A client outside the world.
     External { address: String },
-    /// `local_id` is the client's local id for the connection, which runs over the links of `link_owner`.
+    /// An actor or a node of the world. Its connection runs over the links of `link_owner`.
     Inside { endpoint: Endpoint, local_id: LocalId, link_owner: Endpoint },
 }
 
@@ -220,7 +220,7 @@ impl Links {
         queue.push(*last_arrival, pending, cause);
     }
 
-    /// Like [`Self::send`], for a message with a connection of its own, so that its order does not matter.
+    /// Like [`Self::send`], for an HTTP message. Each has its own connection, so it may overtake earlier ones.
     pub fn send_unordered(
         &mut self,
         queue: &mut Queue,

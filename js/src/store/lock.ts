@@ -4,7 +4,7 @@ import * as path from 'node:path';
 
 import { StoreFailedError, StoreLockedError, codeOf, messageOf, type StoreHolder } from '../errors.js';
 
-/** The `shore` command uses the file `.lock` and locks it with the operating system. */
+/** Node has no file locks, so it cannot share `.lock` with `shore serve`, which reads this file in `directory.rs`. */
 const LOCK_FILE = '.lock.node';
 
 /** The process that created the lock file. */

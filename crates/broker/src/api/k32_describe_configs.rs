@@ -2,7 +2,7 @@
 //!
 //! A value's synonyms are all its possible sources, the effective one first. A topic config falls back to a broker
 //! config. If the broker has that config only in another unit (`log.retention.hours` for `retention.ms`), the value
-//! applies but is no synonym. A broker has no loggers (resource type 8).
+//! applies but is not listed as a synonym. Our brokers have no loggers (resource type 8).
 
 use bytes::Bytes;
 use shore_wire::codec::DecodeError;
@@ -230,7 +230,7 @@ fn broker_synonyms(cluster: &Cluster, name: &'static str) -> Vec<Synonym> {
     all.split_off(first)
 }
 
-/// The same configs in coarser units, the finest first.
+/// The configs that `name` falls back to, in order. All but the flush scheduler's interval have coarser units.
 fn coarser_units(name: &str) -> &'static [&'static str] {
     match name {
         "log.retention.ms" => &["log.retention.minutes", "log.retention.hours"],

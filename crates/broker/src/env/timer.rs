@@ -7,6 +7,7 @@ use crate::request::RequestId;
 pub(crate) enum Timer {
     Register,
     Heartbeat,
+    /// Apply retention to the logs.
     Maintenance,
     /// Delete the files of a partition's deleted segments.
     Deletion(PartitionId),
@@ -16,7 +17,7 @@ pub(crate) enum Timer {
     Recovery,
     /// Take the next steps for damaged replicas.
     Repair,
-    /// Continue a search in kept files after a failed load.
+    /// Continue a search in kept files (see `replica_manager`) after a failed load.
     Salvage(PartitionId),
     /// Continue the load of a coordinator's partition after a failure.
     CoordinatorLoad(PartitionId),

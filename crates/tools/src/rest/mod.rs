@@ -4,7 +4,7 @@
 //! which live between requests. `messages` builds the responses with records. A host with a TCP port uses `http`.
 //!
 //! Requests reach the proxy from `--http`, from `curl` in a terminal, and from the `fetch` of a program. Each host with
-//! an HTTP port calls `rest::http::check_site`, which refuses what a web site makes a browser send.
+//! an HTTP port must call `rest::http::check_sender`, which refuses cross-site requests and wrong credentials.
 
 pub mod http;
 mod instances;
@@ -37,9 +37,9 @@ pub struct RestProxy {
     context: Context,
     /// The requests whose admin calls are under way.
     queries: BTreeMap<RequestId, (Operation, Journal)>,
-    /// The fetches that have found no records, and when they look again.
+    /// The fetches that have found no records, and when they are retried.
     sleeping: BTreeMap<RequestId, (Operation, Instant)>,
-    /// The results of each produce request so far.
+    /// The results of each pending produce request. A record has no offset until it is acknowledged.
     produced: BTreeMap<RequestId, Vec<Produced>>,
     /// The request of each record without a result, and the record's index in it.
     sent: BTreeMap<SendId, (RequestId, usize)>,

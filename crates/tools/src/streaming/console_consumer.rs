@@ -189,7 +189,7 @@ impl Job for ConsoleConsumer {
                         ),
                     );
                     if !self.skips_errors {
-                        // The records after this one must not be committed.
+                        // Seek back to the committed offsets, so that the unprinted records are not committed.
                         let now = io.now;
                         io.clients.consumer(self.subscription.consumer).rewind(now);
                         self.interrupt(io);

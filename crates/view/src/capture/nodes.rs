@@ -38,8 +38,8 @@ impl Nodes {
         self.apply_controller_changes(world);
     }
 
-    /// Copies the active controller's fencings, leaders and ISRs into the newest broker view if no broker runs. Only
-    /// the controller knows these changes then.
+    /// While no broker runs, only the active controller knows the current fenced brokers, leaders and ISRs. Copies them
+    /// into the broker view with the most recent metadata.
     fn apply_controller_changes(&mut self, world: &World) -> Option<()> {
         let broker = self.newest_broker().filter(|broker| !broker.is_running())?;
         let controllers = self.0.values().filter(|entry| entry.is_running() && entry.is_active_controller());

@@ -11,7 +11,7 @@ use super::ClusterProps;
 use crate::ui::context::Ui;
 use crate::ui::stage::replica::{ConsumerPosition, TAPE_EDGE};
 
-/// The width of a broker's name and button, below or beside each other.
+/// The width of the first column, which has each broker's name and button.
 const NAME_WIDTH: f64 = 144.0;
 const DENSE_NAME_WIDTH: f64 = 142.0;
 const MAX_SPACIOUS_BROKERS: usize = 4;

@@ -90,7 +90,7 @@ fn partition(topic: &TopicView, view: &PartitionView, nodes: &Nodes, ledger: &Le
     }
 }
 
-/// More would push the leader's batches out of view.
+/// More diverged batches would push the leader's batches out of view.
 const MAX_DIVERGED_BATCHES: usize = 2;
 
 pub fn cleaning(log: &LogView) -> Option<Cleaning> {
