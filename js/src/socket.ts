@@ -101,8 +101,10 @@ export class ShoreSocket {
     return this.#open;
   }
 
-  end(data?: Uint8Array | string, encoding?: unknown): this {
-    if (data !== undefined) this.write(data, encoding);
+  end(data?: Uint8Array | string | (() => void), encoding?: unknown, callback?: unknown): this {
+    const done = [data, encoding, callback].find((argument) => typeof argument === 'function');
+    if (data !== undefined && typeof data !== 'function') this.write(data, encoding === done ? undefined : encoding);
+    if (done) queueMicrotask(done as () => void);
     return this.destroy();
   }
 

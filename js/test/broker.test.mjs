@@ -254,5 +254,5 @@ test('a socket can remove a listener of once(), and refuses an encoding that it 
   socket.emit('test');
   assert.deepEqual(calls, ['kept']);
   assert.throws(() => socket.write('ff', 'hex'), InvalidOptionError);
-  socket.end();
+  return new Promise((resolve) => socket.end(resolve));
 });

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -151,6 +151,13 @@ test('a worker thread cannot open a directory of the main thread', () => {
     const worker = new Worker(script, { eval: true });
     await assert.rejects(once(worker, 'exit'), /in use by this process/);
   });
+});
+
+test('an unreadable lock file is an error', async () => {
+  const directory = join(base, 'dangling');
+  mkdirSync(directory);
+  symlinkSync(join(base, 'nowhere'), join(directory, '.lock.node'));
+  await assert.rejects(KafkaShore.create(`file://${directory}`), /cannot lock the directory/);
 });
 
 test('opening a directory of another process names that process', async () => {

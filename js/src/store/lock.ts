@@ -90,8 +90,7 @@ async function nativeHolder(root: string): Promise<number | undefined> {
 
 /** Removes the lock file if its holder has ended. Throws if the holder is running. */
 async function removeIfStale(uri: string, file: string, temporary: string): Promise<void> {
-  const read = (): Promise<string | undefined> => fs.readFile(file, 'utf8').catch(() => undefined);
-  const text = await read();
+  const text = await readLock(file);
   if (text === undefined) return;
   const owner = parseOwner(text);
   if (owner && isAlive(owner)) throw new StoreLockedError(uri, holderOf(owner));
@@ -100,9 +99,19 @@ async function removeIfStale(uri: string, file: string, temporary: string): Prom
   const hasGuard = await linkIfAbsent(temporary, guard);
   if (!hasGuard) return removeIfStale(uri, guard, temporary);
   try {
-    if ((await read()) === text) await fs.rm(file, { force: true });
+    if ((await readLock(file)) === text) await fs.rm(file, { force: true });
   } finally {
     await fs.rm(guard, { force: true });
+  }
+}
+
+/** Returns `undefined` if the file is gone. A dangling symbolic link is an error, because it would never go away. */
+async function readLock(file: string): Promise<string | undefined> {
+  try {
+    return await fs.readFile(file, { encoding: 'utf8', flag: fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW });
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT') return undefined;
+    throw error;
   }
 }
 

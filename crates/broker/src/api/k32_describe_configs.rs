@@ -124,15 +124,15 @@ fn encode(entry: Entry, request: &DescribeConfigsRequest) -> DescribeConfigsReso
         result.documentation = Some(text(entry.documentation));
     }
     if request.include_synonyms {
-        result.synonyms = entry.synonyms.iter().map(encode_synonym).collect();
+        result.synonyms = entry.synonyms.iter().map(|synonym| encode_synonym(synonym, is_sensitive)).collect();
     }
     result
 }
 
-fn encode_synonym(synonym: &Synonym) -> DescribeConfigsSynonym {
+fn encode_synonym(synonym: &Synonym, is_sensitive: bool) -> DescribeConfigsSynonym {
     let mut result = DescribeConfigsSynonym::default();
     result.name = text(synonym.name);
-    result.value = Some(text(&synonym.value));
+    result.value = (!is_sensitive).then(|| text(&synonym.value));
     result.source = synonym.source as i8;
     result
 }

@@ -373,3 +373,17 @@ fn partitions_can_be_added_but_not_removed() {
     let mut server = server.restart();
     assert_eq!(server.metadata(12, Some(&["orders"])).topics[0].partitions.len(), 6);
 }
+
+#[test]
+fn the_synonyms_of_a_password_have_no_value() {
+    let mut config = config();
+    config.static_configs.insert("ssl.key.password".into(), "secret".into());
+    let mut request = DescribeConfigsRequest::default();
+    request.include_synonyms = true;
+    let resource = request.resources.push_mut(DescribeConfigsResource::default());
+    resource.resource_type = BROKER;
+    resource.resource_name = config.node_id.to_string().into();
+    resource.configuration_keys = Some(vec!["ssl.key.password".into()]);
+    let response = Server::with(config).call(4, &request);
+    assert_eq!(response.results[0].configs[0].synonyms[0].value, None);
+}
