@@ -108,7 +108,12 @@ fn read(file: &str) -> Outcome<String> {
 fn plant(bugs: &[Bug<'_>]) -> Outcome {
     let failed = |path: &Path, error: std::io::Error| format!("cannot copy {}: {error}", path.display());
     let workspace = "bench/wasm crates fuzz src xtask Cargo.toml Cargo.lock rust-toolchain.toml";
-    for file in Run::line(&format!("git ls-files --cached --others --exclude-standard {workspace}")).output()?.lines() {
+    let files = Run::line(&format!("git ls-files --cached --others --exclude-standard {workspace}")).output()?;
+    for name in workspace.split(' ') {
+        let copy = root().join(COPY).join(name);
+        remove_stale_files(&root().join(name), &copy).map_err(|error| failed(&copy, error))?;
+    }
+    for file in files.lines() {
         let from = root().join(file);
         let to = root().join(COPY).join(file);
         let Ok(mut content) = fs::read(&from) else { continue };
@@ -128,9 +133,38 @@ fn plant(bugs: &[Bug<'_>]) -> Outcome {
     Ok(())
 }
 
+/// Removes the files that the original no longer has. A module that has moved would otherwise exist twice.
+fn remove_stale_files(original: &Path, copy: &Path) -> std::io::Result<()> {
+    match (original.exists(), copy.is_dir()) {
+        (true, true) => {
+            for entry in fs::read_dir(copy)? {
+                let name = entry?.file_name();
+                remove_stale_files(&original.join(&name), &copy.join(&name))?;
+            }
+            Ok(())
+        }
+        (false, true) => fs::remove_dir_all(copy),
+        (false, false) if copy.exists() => fs::remove_file(copy),
+        (_, false) => Ok(()),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_copy_loses_deleted_files_and_folders() {
+        let copy = std::env::temp_dir().join(format!("shore-stale-{}", std::process::id()));
+        fs::create_dir_all(copy.join("src/deleted")).unwrap();
+        for file in ["src/bugs.rs", "src/deleted.rs", "src/deleted/mod.rs"] {
+            fs::write(copy.join(file), "").unwrap();
+        }
+        remove_stale_files(&root().join("xtask"), &copy).unwrap();
+        let left: Vec<_> = fs::read_dir(copy.join("src")).unwrap().map(|entry| entry.unwrap().file_name()).collect();
+        fs::remove_dir_all(&copy).unwrap();
+        assert_eq!(left, ["bugs.rs"]);
+    }
 
     /// Otherwise only the long run would notice that a refactoring has changed one of the expressions.
     #[test]
