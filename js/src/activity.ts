@@ -43,15 +43,13 @@ export interface RunningConsumer {
   readonly startOffsets: ReadonlyMap<string, number>;
   /** The consumer's current group member. Each restart creates a new member. */
   member(): Pick<Member, 'id' | 'lastHeartbeat' | 'client'> | undefined;
-  batchesInProgress(): readonly BatchInProgress[];
+  phase(): ConsumerPhase;
   /** Ends the consumer at once. Returns the interrupted handlers. */
   kill(options: { restarts: boolean }): Handler[];
 }
 
-export interface BatchInProgress {
-  /** False between two handler calls, while the consumer commits or sends a heartbeat. */
-  isInHandler: boolean;
-}
+/** A consumer is `between-handlers` while it commits or sends a heartbeat in the middle of a batch. */
+export type ConsumerPhase = 'idle' | 'in-handler' | 'between-handlers';
 
 /** The hooks through which `explore` follows the program. */
 export interface Observer {

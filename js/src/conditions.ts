@@ -46,7 +46,7 @@ export function groupHasConsumed(host: ClusterHost, group: string): Condition<vo
       if (transactions.some(({ state }) => state === 'PrepareCommit')) return undefined;
       if (await mayHaveLag(host, inspector, group)) return undefined;
       // A handler may commit its offset before it has finished its work.
-      const isBusy = host.consumersOf(group).some((consumer) => consumer.batchesInProgress().length > 0);
+      const isBusy = host.consumersOf(group).some((consumer) => consumer.phase() !== 'idle');
       return isBusy ? undefined : { result: undefined };
     },
     async describeState(inspector) {

@@ -169,7 +169,7 @@ class Poller<T> {
 export function describeProgram(host: ClusterHost): string {
   const busyGroups = new Set<string>();
   for (const consumer of host.consumers) {
-    if (consumer.batchesInProgress().some((batch) => batch.isInHandler)) busyGroups.add(consumer.groupId);
+    if (consumer.phase() === 'in-handler') busyGroups.add(consumer.groupId);
   }
   const hint = 'Does it wait for a lock, a fake timer, or a call of a crashed handler?';
   let text = '';

@@ -62,7 +62,7 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
       topics: this.#topics,
       startOffsets,
       member: () => this.#runner?.member,
-      batchesInProgress: () => [...(this.#runner?.batches ?? [])],
+      phase: () => this.#runner?.phase ?? 'idle',
       kill: ({ restarts }) => this.#kill(restarts),
     };
     context.process?.consumers.add(this.#control);

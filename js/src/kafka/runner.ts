@@ -1,4 +1,4 @@
-import { Incarnation, type BatchInProgress, type Handler, type RunningConsumer } from '../activity.js';
+import { Incarnation, type ConsumerPhase, type Handler, type RunningConsumer } from '../activity.js';
 import { never, runAs } from '../caller.js';
 import { Deferred } from '../deferred.js';
 import { ErrorCode } from '../error-codes.js';
@@ -25,15 +25,10 @@ const REBALANCE = {
   isRetriable: false,
 };
 
-interface ActiveBatch extends BatchInProgress {
-  readonly progress: Progress;
-}
-
 /** Calls the handlers of a consumer, from `run` until `stop` or a crash. */
 export class Runner {
   readonly member: Member;
   readonly incarnation = new Incarnation();
-  readonly batches = new Set<ActiveBatch>();
   readonly #consumer: RunningConsumer;
   readonly #session: Session;
   readonly #config: ConsumerRunConfig;
@@ -41,6 +36,8 @@ export class Runner {
   readonly #joined = new Deferred();
   readonly #killed = new Deferred();
   #isRunning = true;
+  #openBatchCount = 0;
+  #runningHandlerCount = 0;
   #running: Promise<void> | undefined;
   /** As in kafkajs, failures accumulate until the next generation, even if handlers succeed between them. */
   #failures = { generation: -1, count: 0 };
@@ -51,6 +48,11 @@ export class Runner {
     this.member = member;
     this.#config = config;
     this.#concurrency = readNumber('partitionsConsumedConcurrently', config.partitionsConsumedConcurrently ?? 1, 1);
+  }
+
+  get phase(): ConsumerPhase {
+    if (this.#runningHandlerCount > 0) return 'in-handler';
+    return this.#openBatchCount > 0 ? 'between-handlers' : 'idle';
   }
 
   get joined(): Promise<void> {
@@ -175,18 +177,17 @@ export class Runner {
     const summary = summarizeBatch(batch);
     const startedAt = this.#session.now();
     this.#session.emit('START_BATCH_PROCESS', summary);
-    const active = { progress, isInHandler: false };
-    this.batches.add(active);
+    this.#openBatchCount += 1;
     try {
-      if (this.#config.eachMessage) await this.#callEachMessage(active, batch);
-      else await this.#callEachBatch(active, batch, records.position);
+      if (this.#config.eachMessage) await this.#callEachMessage(progress, batch);
+      else await this.#callEachBatch(progress, batch, records.position);
       this.#session.emit('END_BATCH_PROCESS', { ...summary, duration: this.#session.now() - startedAt });
     } catch (error) {
       if (this.incarnation.hasCrashed) return;
       this.#reportHandlerError(progress, error);
       throw error;
     } finally {
-      this.batches.delete(active);
+      this.#openBatchCount -= 1;
       await this.#autoCommit();
     }
     if (this.member.isHeartbeatDue) await this.member.heartbeat();
@@ -200,8 +201,7 @@ export class Runner {
     this.#session.context.logger.error(`Error when calling ${handler}`, details);
   }
 
-  async #callEachMessage(active: ActiveBatch, { topic, partition, messages }: Batch): Promise<void> {
-    const { progress } = active;
+  async #callEachMessage(progress: Progress, { topic, partition, messages }: Batch): Promise<void> {
     const { eachMessage } = this.#config;
     const heartbeat = this.#heartbeat;
     const pause = this.#pauseOf(progress);
@@ -209,15 +209,14 @@ export class Runner {
       if (!this.#mayHandle(progress)) return;
       const next = Number(message.offset) + 1;
       const payload = { topic, partition, message, heartbeat, pause };
-      await this.#callHandler(active, [message], () => eachMessage!(payload));
+      await this.#callHandler(progress, [message], () => eachMessage!(payload));
       progress.next = next;
       if (this.member.isHeartbeatDue) await this.member.heartbeat();
       if (this.#isCommitDue()) await this.#autoCommit();
     }
   }
 
-  async #callEachBatch(active: ActiveBatch, batch: Batch, position: number): Promise<void> {
-    const { progress } = active;
+  async #callEachBatch(progress: Progress, batch: Batch, position: number): Promise<void> {
     const { member } = this;
     const { eachBatch, eachBatchAutoResolve = true } = this.#config;
     // Without a handler, the same messages would be fetched again and again.
@@ -245,21 +244,21 @@ export class Runner {
       heartbeat: this.#heartbeat,
       pause: this.#pauseOf(progress),
     };
-    await this.#callHandler(active, batch.messages, () => eachBatch(payload));
+    await this.#callHandler(progress, batch.messages, () => eachBatch(payload));
     if (eachBatchAutoResolve) progress.next = position;
   }
 
-  async #callHandler(active: ActiveBatch, messages: KafkaMessage[], handler: () => Promise<void>): Promise<void> {
+  async #callHandler(progress: Progress, messages: KafkaMessage[], handler: () => Promise<void>): Promise<void> {
     const { activity } = this.member.host;
     const { process } = this.#consumer;
-    active.isInHandler = true;
+    this.#runningHandlerCount += 1;
     try {
       if (!activity) return await (process ? runAs({ process }, handler) : handler());
-      const { topic, partition } = active.progress;
+      const { topic, partition } = progress;
       const delivery = { topic, partition, offsets: messages.map(({ offset }) => offset) };
       await activity.handle({ consumer: this.#consumer, incarnation: this.incarnation, delivery }, handler);
     } finally {
-      active.isInHandler = false;
+      this.#runningHandlerCount -= 1;
     }
   }
 
