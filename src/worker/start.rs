@@ -89,6 +89,7 @@ pub async fn open_shared(brokers: i32, script: &str) -> Result<Opened, String> {
 
 /// Replaces the cluster in the store `name` with the cluster of `world`.
 pub async fn replace_stored_cluster(name: &str, world: &World) -> Result<(), String> {
+    let cluster_id = world.cluster_id().ok_or("the cluster has no nodes")?;
     let Opened { mirror, layout, memory_only, .. } = open(name).await.map_err(|error| match error {
         StartError::Locked { .. } => "Your sandbox is open in another tab. Close that tab first.".to_owned(),
         StartError::NewerVersion { reason } | StartError::Failed { reason } => reason.to_string(),
@@ -101,8 +102,7 @@ pub async fn replace_stored_cluster(name: &str, world: &World) -> Result<(), Str
         for node in layout.nodes().filter(|node| world.files_of(*node).is_none()) {
             store.delete_node(node).await?;
         }
-        let id = world.files().find_map(|(node, _)| Some(world.node(node)?.view().cluster_id.to_string()));
-        store.put_note(CLUSTER_ID, id.unwrap_or_default().as_bytes()).await?;
+        store.put_note(CLUSTER_ID, cluster_id.to_string().as_bytes()).await?;
         match mirror.changes(world) {
             Some(mut changes) => changes.write(store).await,
             None => Ok(()),

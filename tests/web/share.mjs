@@ -13,6 +13,7 @@ import {
   recordTexts,
   rows,
   setSpeed,
+  sharedRoute,
   topic,
   until,
   waitForDialogError,
@@ -102,5 +103,16 @@ export const share = {
     await waitForNewRecords(other, before);
     await topic(other, 'payments').waitFor();
     assert.equal(new URL(other.url()).hash, '#/');
+  },
+
+  'a cluster whose nodes are all down can become the sandbox': async ({ browser, url, watch }) => {
+    const route = sharedRoute(1, ['create-topic name=payments partitions=1', '@2s kill-node node=1']);
+    const page = watch(await open(browser, url + route));
+    const openInSandbox = page.getByRole('button', { name: 'Open in the sandbox' });
+    await openInSandbox.click();
+    await fill(page, {}, 'Replace');
+    await openInSandbox.waitFor({ state: 'detached' });
+    await page.getByRole('button', { name: 'Start', exact: true }).first().click();
+    await topic(page, 'payments').waitFor();
   },
 };

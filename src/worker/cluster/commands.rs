@@ -93,9 +93,9 @@ impl Inner {
         }
         self.layout.brokers = brokers as i32 + 1;
         let Some(mut config) = start::configs(&self.layout, self.mirror.store()).pop() else { return Ok(None) };
-        if let Some(first) = self.setup.as_ref().and_then(|setup| setup.nodes.first()) {
+        if let Some(cluster_id) = self.timeline.world().cluster_id() {
             // A replayed cluster does not have the id of its store.
-            config.cluster_id = first.cluster_id;
+            config.cluster_id = cluster_id;
         }
         let disk = Disk::Model(start::disk_model(self.full_since_micros.is_some()));
         self.timeline.input(Input::Boot(Box::new(config), disk))

@@ -1,6 +1,6 @@
 //! Nodes: starting, stopping and killing them, and carrying out their outputs.
 
-use shore_base::NodeId;
+use shore_base::{NodeId, Uuid};
 use shore_broker::{Input, Node, Output, Role};
 use shore_log::storage::{StoreCall, StoreOp, StoreReply};
 
@@ -60,6 +60,11 @@ impl World {
         for node in next {
             self.stop_node(node);
         }
+    }
+
+    /// The cluster's id, even if all nodes are down. `None` in a world without nodes.
+    pub fn cluster_id(&self) -> Option<Uuid> {
+        self.nodes.values().next().map(|slot| slot.config.cluster_id)
     }
 
     /// Whether all nodes are ready.
