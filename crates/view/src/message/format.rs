@@ -11,7 +11,7 @@ pub enum Format {
     /// Indents JSON in an opened record. Other content is shown as text.
     #[default]
     Json,
-    /// Two digits per byte. An opened record is a hex dump.
+    /// Two digits per byte. The record panel shows a hex dump.
     Hex,
 }
 
@@ -53,7 +53,7 @@ pub fn line(content: &Content, format: Format) -> String {
     line
 }
 
-/// The content of an opened record, with its line breaks.
+/// The content for the record panel, with its line breaks.
 pub fn full(content: &Content, format: Format) -> String {
     match format {
         Format::Hex => hex(&content.bytes),
@@ -95,19 +95,30 @@ fn trim_partial_char<'a>(prefix: &'a [u8], content: &Content) -> &'a [u8] {
     if prefix.len() - last < len { &prefix[..last] } else { prefix }
 }
 
-/// Whether the content looks like a JSON object or array. Only checks that the brackets are balanced.
+/// Whether the content looks like one JSON object or array: balanced brackets, with valid scalars between them.
 fn is_json(content: &Content) -> bool {
     let bytes = content.bytes.trim_ascii();
     let mut open = Vec::new();
-    let mut is_balanced = matches!(bytes.first(), Some(b'{' | b'['));
-    scan_json(bytes, |byte, in_string| match byte {
-        _ if in_string => {}
-        b'{' => open.push(b'}'),
-        b'[' => open.push(b']'),
-        b'}' | b']' => is_balanced &= open.pop() == Some(byte),
-        _ => {}
+    let mut is_valid = matches!(bytes.first(), Some(b'{' | b'['));
+    let mut has_ended = false;
+    // The bytes since the last punctuation, without strings.
+    let mut scalar = Vec::new();
+    scan_json(bytes, |byte, in_string| {
+        is_valid &= !has_ended;
+        match byte {
+            _ if in_string => return,
+            b'{' => open.push(b'}'),
+            b'[' => open.push(b']'),
+            b'}' | b']' => is_valid &= open.pop() == Some(byte),
+            b',' | b':' => {}
+            _ => return scalar.push(byte),
+        }
+        let text = String::from_utf8_lossy(scalar.trim_ascii());
+        is_valid &= matches!(&*text, "" | "true" | "false" | "null") || text.parse::<f64>().is_ok();
+        scalar.clear();
+        has_ended = open.is_empty();
     });
-    is_balanced && (open.is_empty() || content.is_truncated())
+    is_valid && (has_ended || content.is_truncated())
 }
 
 /// Calls `visit` with each byte, and whether it is inside a string literal.
@@ -152,6 +163,7 @@ fn pretty_print(json: &[u8]) -> Vec<u8> {
         if is_closing {
             depth = depth.saturating_sub(1);
         }
+        // Break after an opening bracket and before a closing one, but not between the two.
         if after_open_bracket != is_closing {
             new_line(&mut out, depth);
         }
@@ -183,7 +195,7 @@ mod tests {
         assert_eq!(full(&json, Format::Json), expected);
         assert_eq!(line(&json, Format::Json), r#"{"a":[1,2],"b":{},"c":"x, {\"y\"}"}"#);
         assert_eq!(line(&json, Format::Text), r#"{"a": [1,2], "b":{}, "c": "x, {\"y\"}"}"#);
-        for text in ["{a", "[1}", "plain: text", "]["] {
+        for text in ["{a", "[1}", "plain: text", "][", "[INFO] a b", "[1] 2 3", "{a b}"] {
             assert_eq!(
                 full(&content(text.as_bytes()), Format::Json),
                 text,
