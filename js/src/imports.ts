@@ -19,7 +19,7 @@ export interface ClusterCallbacks {
   /** An action of `actAndTrack` is done, or has failed. */
   actionDone(ticket: number, error: string | undefined): void;
   log(line: string): void;
-  /** The boot has ended. `failure` says why a node cannot start, and is undefined if all nodes are ready. */
+  /** Startup has finished. `failure` says why a node cannot start, and is undefined if all nodes are ready. */
   booted(failure: string | undefined): void;
   stopped(): void;
   fastForwarded(): void;
@@ -41,9 +41,12 @@ export interface Files {
   rename(from: string, to: string): void;
   delete(file: string): void;
   deleteDirectory(directory: string): void;
-  /** Everything queued before this for the files below `directory` survives a power loss once `commit` has resolved. */
+  /** Queues an fsync. Once `commit` resolves, the earlier changes below `directory` survive a power loss. */
   sync(directory: string): void;
-  /** May fail after any prefix of the queue. The error codes `ENOSPC`, `EDQUOT` and `EFBIG` mean a full disk. */
+  /**
+   * Executes the queue. If it fails, the first operations may have run. The error codes `ENOSPC`, `EDQUOT` and `EFBIG`
+   * mean a full disk.
+   */
   commit(): Promise<void>;
   /** Returns fewer bytes if the file ends earlier. Fails with the code `ENOENT` if the file is absent. */
   read(file: string, position: number, length: number): Promise<Uint8Array>;

@@ -72,7 +72,7 @@ test('a store can use more files than may be open at once', async () => {
   await store.close();
 });
 
-test('replacing a file leaves no temporary file, and listings ignore the one of a crash', async () => {
+test('replacing a file leaves no temporary file, and listings ignore a temporary file that a crash has left', async () => {
   const store = await open('torn');
   store.replace('t/a', Uint8Array.of(1));
   await store.commit();

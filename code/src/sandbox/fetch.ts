@@ -3,14 +3,14 @@ import * as upstash from '@upstash/kafka';
 
 import type { ClusterHost } from '../../../js/src/host.js';
 
-export function fetchOf(host: ClusterHost): typeof fetch {
+export function createFetch(host: ClusterHost): typeof fetch {
   return async (input, init) => {
     const url = new URL(input instanceof Request ? input.url : input, 'http://localhost/');
     // Reading a body from a `Request` takes real time, during which the program would seem to have ended.
     const { method = 'GET', headers, body } = init ?? {};
     const isBodySupported = body == null || typeof body === 'string';
     if (input instanceof Request || !isBodySupported) {
-      throw new TypeError('In the Code tab, fetch takes a URL and a string as its body.');
+      throw new TypeError('In the Code tab, pass fetch a URL, not a Request. The body must be a string.');
     }
     const bytes = new TextEncoder().encode(body ?? '');
     const namesAndValues = [['host', url.host], ...new Headers(headers)].flat();

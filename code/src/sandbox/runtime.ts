@@ -6,7 +6,7 @@ import { browser } from '../../../js/src/browser.js';
 import { ClusterHost } from '../../../js/src/host.js';
 import { onlyCluster, provideCluster } from '../../../js/src/kafka/kafka.js';
 import { Store, initSync } from '../../../js/src/wasm/kafka_shore.js';
-import { fetchOf, upstashModule } from './fetch.js';
+import { createFetch, upstashModule } from './fetch.js';
 import { kafkaNode } from './kafka-node/index.js';
 import { kafkaModule } from './kafka.js';
 import type { Start } from './messages.js';
@@ -103,7 +103,7 @@ function provideGlobals(host: ClusterHost): void {
   // Many samples wait for SIGTERM to disconnect. No signal arrives here.
   const on = (): object => process;
   const process = { env: {}, argv: ['node', FILE], exit, on, once: on };
-  Object.assign(globalThis, { Buffer, require, exports, module: { exports }, process, fetch: fetchOf(host) });
+  Object.assign(globalThis, { Buffer, require, exports, module: { exports }, process, fetch: createFetch(host) });
   replaceConsole();
   replaceTimers();
 }

@@ -1,4 +1,4 @@
-//! Consumers that read all topics from the start at the end of a run.
+//! When a run ends, these consumers read every topic from the beginning.
 
 use shore_client::{Isolation, OffsetReset};
 use shore_sim::{Action, ActorEvent, ActorId, ConsumerSpec, Event, EventKind};

@@ -4,6 +4,7 @@ use std::fmt::Write;
 use std::rc::Rc;
 
 use shore_view::message::{Chart, Charts, Command, History, MetricsQuery, Query, Series};
+use shore_view::state::RefreshKey;
 use shore_view::text;
 use web_sys::Element;
 use yew::prelude::*;
@@ -23,7 +24,7 @@ pub struct MetricsProps {
     pub history: Rc<History>,
     /// The point in time that is shown. `None` at the live end.
     pub shown_micros: Option<u64>,
-    pub refresh: (u32, u64),
+    pub refresh: RefreshKey,
 }
 
 #[component]

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use shore_view::message::{OutcomeFilter, Query, RecordId, SentPage, SentQuery, SentRecord};
 use shore_view::state::summary::outcomes;
-use shore_view::state::{Filter, Selection};
+use shore_view::state::{Filter, RefreshKey, Selection};
 use shore_view::text;
 use yew::prelude::*;
 
@@ -17,7 +17,7 @@ pub struct SentListProps {
     pub page: Option<Rc<SentPage>>,
     pub filter: Filter,
     pub selected: Option<RecordId>,
-    pub refresh: (u32, u64),
+    pub refresh: RefreshKey,
 }
 
 #[component]
@@ -30,8 +30,8 @@ pub fn SentList(props: &SentListProps) -> Html {
     let rows = props.page.as_ref().map_or(&[][..], |page| &page.rows);
     let empty_text = match props.page.as_ref().map(|page| filter.outcome.count(&page.counts)) {
         None => "Loading",
-        Some(0) if filter.outcome == OutcomeFilter::All => "No records were sent since this page was loaded",
-        Some(1..) if filter.text.is_empty() => "These records are too old. Rewind the clock to see them.",
+        Some(0) if filter.outcome == OutcomeFilter::All => "No records have been sent since this page was loaded",
+        Some(1..) if filter.text.is_empty() => "The matching records are too old. Rewind the clock to see them.",
         Some(_) => "No records match the filter",
     };
     html! {

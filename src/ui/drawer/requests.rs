@@ -13,7 +13,7 @@ use crate::ui::context::use_ui;
 #[derive(PartialEq, Properties)]
 pub struct RequestListProps {
     pub requests: Vec<Rc<Exchange>>,
-    /// There are requests, even if the filter shows none of them.
+    /// Whether there are any requests before filtering.
     pub has_requests: bool,
     /// The id of the request in the panel.
     pub selected: Option<u64>,
@@ -22,7 +22,7 @@ pub struct RequestListProps {
 #[component]
 pub fn RequestList(props: &RequestListProps) -> Html {
     let scroll = use_node_ref();
-    let (rows, onscroll) = use_row_count(&scroll);
+    let (limit, onscroll) = use_row_count(&scroll);
     let empty_text = if props.has_requests { "No requests match the filter" } else { "No requests yet" };
     html! {
         <div class="drawer-list" id="drawer-list" ref={scroll} {onscroll} tabindex="0" role="tabpanel"
@@ -41,7 +41,7 @@ pub fn RequestList(props: &RequestListProps) -> Html {
                     </tr>
                 </thead>
                 <tbody>
-                    { for props.requests.iter().take(rows).map(|request| html! {
+                    { for props.requests.iter().take(limit).map(|request| html! {
                         <RequestRow key={request.id} request={request.clone()}
                             selected={props.selected == Some(request.id)} />
                     }) }

@@ -60,12 +60,12 @@ pub struct TermProps {
 }
 
 thread_local! {
-    static LAST_ID: Cell<u32> = const { Cell::new(0) };
+    static NEXT_ID: Cell<u32> = const { Cell::new(0) };
 }
 
 #[component]
 pub fn TermButton(props: &TermProps) -> Html {
-    let id = use_memo((), |()| format!("term-{}", LAST_ID.replace(LAST_ID.get() + 1)));
+    let id = use_memo((), |()| format!("term-{}", NEXT_ID.replace(NEXT_ID.get() + 1)));
     let was_opened = use_state_eq(|| false);
     let content = match use_course(*was_opened).filter(|_| *was_opened) {
         None => Html::default(),

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use shore_view::message::{Query, RecordHistory, RecordId, RecordRef};
 use shore_view::state::summary::outcomes::describe_outcome;
-use shore_view::state::{App, Selection};
+use shore_view::state::{App, RefreshKey, Selection};
 use shore_view::text;
 use yew::prelude::*;
 
@@ -17,7 +17,7 @@ const REFRESH_MILLIS: u64 = 250;
 /// The panel of a record from the Records tab.
 pub fn sent_record(app: &App, id: RecordId) -> Html {
     let record = RecordRef::Sent(id);
-    let known = loaded(app, &record).flatten();
+    let known = find_history(app, &record).flatten();
     let title = match known.as_ref().map(|history| (history.record.offset, history.record.partition_name())) {
         Some((Some(offset), partition)) => format!("Record {} of {partition}", text::format_number(offset)),
         Some((None, partition)) => format!("Record for {partition}"),
@@ -27,11 +27,11 @@ pub fn sent_record(app: &App, id: RecordId) -> Html {
 }
 
 pub fn section(app: &App, record: RecordRef) -> Html {
-    html! { <HistorySection history={loaded(app, &record)} {record} refresh={app.refresh_key(REFRESH_MILLIS)} /> }
+    html! { <HistorySection history={find_history(app, &record)} {record} refresh={app.refresh_key(REFRESH_MILLIS)} /> }
 }
 
-fn loaded(app: &App, record: &RecordRef) -> Option<Option<Rc<RecordHistory>>> {
-    app.history.as_ref().filter(|(loaded, _)| loaded == record).map(|(_, history)| history.clone())
+fn find_history(app: &App, record: &RecordRef) -> Option<Option<Rc<RecordHistory>>> {
+    app.history.as_ref().filter(|(requested, _)| requested == record).map(|(_, history)| history.clone())
 }
 
 #[derive(PartialEq, Properties)]
@@ -39,25 +39,23 @@ struct HistoryProps {
     record: RecordRef,
     /// `None` while it loads, and `Some(None)` if it is unknown.
     history: Option<Option<Rc<RecordHistory>>>,
-    refresh: (u32, u64),
+    refresh: RefreshKey,
 }
 
 #[component]
 fn HistorySection(props: &HistoryProps) -> Html {
     let ui = use_ui();
     use_query(Query::History(props.record.clone()), props.refresh);
-    let is_stored = matches!(props.record, RecordRef::Stored { .. });
+    let is_opened_from_log = matches!(props.record, RecordRef::Stored { .. });
     let history = match &props.history {
         None => return Html::default(),
         Some(None) => {
-            let reason = if is_stored {
+            let reason = if is_opened_from_log {
                 "was written before this page was loaded"
             } else {
-                "has not been sent at this point in time"
+                "is sent after the time that is shown"
             };
-            let text = format!(
-                "The history of this record is unknown. It {reason}, or is older than the last 10,000 records."
-            );
+            let text = format!("There is no history. The record {reason}, or is older than the last 10,000 records.");
             return html! { <p class="muted">{ text }</p> };
         }
         Some(Some(history)) => history,
@@ -65,14 +63,14 @@ fn HistorySection(props: &HistoryProps) -> Html {
     let record = &history.record;
     let (outcome, tone) = describe_outcome(record.outcome);
     let is_in_log = !record.outcome.is_lost() && !record.stored_on.is_empty();
-    let position = record.partition.zip(record.offset).filter(|_| is_in_log && !is_stored);
+    let position = record.partition.zip(record.offset).filter(|_| is_in_log && !is_opened_from_log);
     let whole_record =
         position.map(|(partition, offset)| Selection::Record { topic: record.topic.clone(), partition, offset });
     html! {
         <>
             <p class={classes!("outcome", tone.slug())}>{ outcome }</p>
             <dl class="facts">
-                if let Some(content) = record.content.as_ref().filter(|_| !is_stored) {
+                if let Some(content) = record.content.as_ref().filter(|_| !is_opened_from_log) {
                     <dt>{ "Key" }</dt><dd>{ record_text::key(content) }</dd>
                     <dt>{ "Value" }</dt><dd class="long">{ record_text::value(content) }</dd>
                 }
@@ -95,7 +93,7 @@ fn HistorySection(props: &HistoryProps) -> Html {
             </section>
             if let Some(selection) = whole_record {
                 <div class="actions">
-                    <button class="button" onclick={ui.on_select(selection)}>{ "Show its whole content" }</button>
+                    <button class="button" onclick={ui.on_select(selection)}>{ "Show the full record" }</button>
                 </div>
             }
         </>

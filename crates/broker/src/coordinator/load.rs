@@ -31,7 +31,7 @@ impl<M: StateMachine> Coordinator<M> {
             end: replica.log.end_offset(),
         };
         if was_leader {
-            // A load of the previous epoch is dropped, so it has to begin again.
+            // A new epoch cancels an unfinished load, so restart it.
             let must_reload = M::LOADS_COMMITTED_STATE || self.runtime.is_loading(id.partition);
             if !must_reload {
                 return;
@@ -115,7 +115,7 @@ impl<M: StateMachine> Coordinator<M> {
         }
     }
 
-    /// Skips the damaged batches before `next_offset`. Returns false if another replica may have them.
+    /// Skips the damaged batches before `next_offset`. If another replica may have them, returns false instead.
     fn skip_damage(
         &mut self,
         env: &mut Env,

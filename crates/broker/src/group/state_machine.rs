@@ -1,4 +1,4 @@
-//! How the coordinator runtime runs the group coordinator.
+//! The group coordinator's implementation of `StateMachine`.
 
 use bytes::Bytes;
 use shore_base::Uuid;
@@ -65,7 +65,7 @@ impl StateMachine for Groups {
 
     fn apply_marker(&mut self, producer_id: i64, commit: bool, write: Option<WriteId>) {
         for (key, value) in self.pending.take(producer_id, write) {
-            // An offset that was committed later outside of the transaction stays.
+            // Do not overwrite a newer offset that was committed outside the transaction.
             let latest = self.offsets.latest(&key.group, &key.topic, key.partition);
             if commit && latest.is_none_or(|latest| latest.order < value.order) {
                 self.offsets.set(&key, Some(value), write);
@@ -101,7 +101,7 @@ impl StateMachine for Groups {
     }
 
     fn skip_damaged_records(&mut self) -> &'static str {
-        // The batch may have been the abort marker of any of these transactions.
+        // The damaged batch may have been an abort marker, so drop all pending transactional offsets.
         self.pending = PendingOffsets::default();
         "groups may consume records again"
     }

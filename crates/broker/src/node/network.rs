@@ -75,7 +75,7 @@ impl Node {
         }
     }
 
-    /// Serves the next request of the connections, if there is one. Returns whether there was. Clients have to wait
+    /// Serves one queued request. Returns false if there is none. Clients have to wait
     /// until the broker is ready.
     pub(super) fn serve_next(&mut self) -> bool {
         // During a controlled shutdown, clients must learn from error responses that their partitions have moved.

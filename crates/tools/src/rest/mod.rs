@@ -1,7 +1,10 @@
 //! A REST proxy with the API that the npm package `@upstash/kafka` calls.
 //!
-//! `request` turns HTTP into operations. `queries` has those that only send admin calls, and `instances` the consumers,
-//! which live between requests. `messages` builds the responses with records. A host with a TCP port uses `http`.
+//! - `request`: turns HTTP requests into operations
+//! - `queries`: the operations that only send admin calls
+//! - `instances`: the consumers, which live between requests
+//! - `messages`: the responses with records
+//! - `http`: HTTP for hosts with a TCP port
 //!
 //! Requests reach the proxy from `--http`, from `curl` in a terminal, and from the `fetch` of a program. Each host with
 //! an HTTP port must call `rest::http::check_sender`, which refuses cross-site requests and wrong credentials.
@@ -41,7 +44,7 @@ pub struct RestProxy {
     sleeping: BTreeMap<RequestId, (Operation, Instant)>,
     /// The results of each pending produce request. A record has no offset until it is acknowledged.
     produced: BTreeMap<RequestId, Vec<Produced>>,
-    /// The request of each record without a result, and the record's index in it.
+    /// Maps each unacknowledged record to its request, and to its index in that request.
     sent: BTreeMap<SendId, (RequestId, usize)>,
     admin: Option<ClientId>,
     producer: Option<ClientId>,
@@ -60,7 +63,7 @@ pub struct Credentials {
 const MAX_BODY_BYTES: usize = 4 << 20;
 const MAX_PENDING_REQUESTS: usize = 1_000;
 /// Limits the partitions in all pending fetches together, because each partition can return a megabyte.
-const MAX_PENDING_FETCHES: usize = 128;
+const MAX_FETCHED_PARTITIONS: usize = 128;
 /// The pause before an empty fetch is repeated. Waiting in the broker would block all other calls on the connection.
 const FETCH_INTERVAL: Duration = Duration::from_millis(200);
 /// A record of this size fits into a batch of Kafka's default limit.
@@ -114,7 +117,7 @@ impl RestProxy {
         let pending =
             self.queries.values().map(|(pending, _)| pending).chain(self.sleeping.values().map(|(pending, _)| pending));
         self.queries.len() + self.produced.len() + self.instances.pending_requests() < MAX_PENDING_REQUESTS
-            && pending.chain([operation]).map(fetches).sum::<usize>() <= MAX_PENDING_FETCHES
+            && pending.chain([operation]).map(fetches).sum::<usize>() <= MAX_FETCHED_PARTITIONS
     }
 
     /// Runs the admin calls with which operations begin, such as the check that their topics exist. Once the calls of
@@ -123,6 +126,7 @@ impl RestProxy {
         for (id, (operation, mut journal)) in core::mem::take(&mut self.queries) {
             let context = &mut self.context;
             match journal.execute(|script| queries::run(&operation, script), |_, _| {}) {
+                // The operation needs the responses of these calls first.
                 Err(calls) => {
                     let config = context.client_config("rest-proxy");
                     let admin = *self.admin.get_or_insert_with(|| context.clients.open_admin(config));
@@ -134,8 +138,8 @@ impl RestProxy {
                     Operation::Produce(records) => self.produce(id, records),
                     Operation::Fetch { positions, timeout } => {
                         let pause = timeout.min(FETCH_INTERVAL);
-                        let rest = Operation::Fetch { positions, timeout: timeout - pause };
-                        self.sleeping.insert(id, (rest, context.now + pause));
+                        let retry = Operation::Fetch { positions, timeout: timeout - pause };
+                        self.sleeping.insert(id, (retry, context.now + pause));
                     }
                     Operation::Instance(name, call) => self.instances.call(context, id, name, call),
                     _ => context.responses.push_back((id, self.instances.list(context))),

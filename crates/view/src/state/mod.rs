@@ -91,6 +91,13 @@ pub struct App {
 /// The last tape that the worker has sent, by topic and partition.
 pub type Tapes = BTreeMap<(Rc<str>, i32), Rc<RecordTape>>;
 
+/// A component repeats its query when this key changes. See [`App::refresh_key`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RefreshKey {
+    changes: u32,
+    interval: u64,
+}
+
 /// A panic of the worker.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Crash {
@@ -423,13 +430,13 @@ impl App {
 
     /// Changes when the worker's replies to repeated queries may be stale: a few times per second of real time while
     /// the clock runs, and with each move of a paused clock.
-    pub fn refresh_key(&self, interval_millis: u64) -> (u32, u64) {
+    pub fn refresh_key(&self, interval_millis: u64) -> RefreshKey {
         let clock = self.screen.clock;
         let interval_micros =
             if clock.paused { 1 } else { interval_millis * 10 * u64::from(clock.percent.clamp(1, 1_000)) };
         // A fork changes the run without moving the clock.
         let changes = self.jumps.wrapping_add(self.screen.history.branch);
-        (changes, clock.now_micros / interval_micros)
+        RefreshKey { changes, interval: clock.now_micros / interval_micros }
     }
 
     /// The events that match the filter, newest first.

@@ -40,7 +40,7 @@ export interface Message {
   value: Buffer | string | null;
   partition?: number;
   headers?: IHeaders;
-  /** In milliseconds since 1970. By default the time of the cluster. */
+  /** In milliseconds since 1970. Defaults to the cluster's clock. */
   timestamp?: string;
 }
 
