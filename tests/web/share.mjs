@@ -112,7 +112,8 @@ export const share = {
     await openInSandbox.click();
     await fill(page, {}, 'Replace');
     await openInSandbox.waitFor({ state: 'detached' });
-    await page.getByRole('button', { name: 'Start', exact: true }).first().click();
+    await page.getByRole('button', { name: 'Start' }).click();
+    await page.getByRole('banner').getByText('Running', { exact: true }).waitFor();
     await topic(page, 'payments').waitFor();
   },
 };
