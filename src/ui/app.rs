@@ -121,7 +121,7 @@ pub fn Page(props: &PageProps) -> Html {
         <ContextProvider<Ui> context={ui}>
             <div class={classes!("page", screen.clock.paused.then_some("paused"))}>
                 <Header clock={screen.clock} is_ready={screen.is_ready()} worker_state={app.worker_state.clone()}
-                    {is_temporary} {storage} />
+                    are_all_brokers_down={screen.are_all_brokers_down()} {is_temporary} {storage} />
                 <Banners running={is_running} storage={screen.storage.clone()} crash={app.crash.clone()} />
                 { replay }
                 if matches!(app.worker_state, WorkerState::Starting | WorkerState::Running) {

@@ -128,5 +128,5 @@ if (chosen.length === 0) throw new Error(`no test has "${positionals.join('" or 
 // Tests wait most of the time.
 await atOnce(2, chosen, ([name, test]) => run(name, test));
 await server.close();
-if (failures.length > 0) console.log(`\n${failures.join('\n')}`);
+if (failures.length > 0) console.log(`\n${failures.join('\n')}\nScreenshots are in ${values.shots}`);
 process.exitCode = failures.length === 0 ? 0 : 1;

@@ -112,6 +112,7 @@ export const share = {
     await openInSandbox.click();
     await fill(page, {}, 'Replace');
     await openInSandbox.waitFor({ state: 'detached' });
+    await page.getByRole('banner').getByText('Down', { exact: true }).waitFor();
     await page.getByRole('button', { name: 'Start' }).click();
     await page.getByRole('banner').getByText('Running', { exact: true }).waitFor();
     await topic(page, 'payments').waitFor();

@@ -94,7 +94,7 @@ fn install_wasm_bindgen_after(trunk_error: String) -> Outcome {
     if !(trunk_error.contains("running wasm-bindgen") && trunk_error.contains("download")) {
         return Err(trunk_error);
     }
-    eprintln!("Trunk cannot download wasm-bindgen");
+    eprintln!("Trunk cannot download wasm-bindgen, so this command installs it");
     setup::wasm_bindgen()
 }
 

@@ -6,7 +6,7 @@ use shore_client::{AnyClient, SendProgress};
 use crate::actor::ActorId;
 
 /// The group name for a consumer without a group, because the page shows every consumer within a group.
-const NO_GROUP: &str = "no group";
+pub const NO_GROUP: &str = "no group";
 
 #[derive(Clone)]
 pub(crate) struct ClientCard {

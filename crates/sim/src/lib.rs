@@ -40,6 +40,7 @@ pub use apps::processor::ProcessorSpec;
 pub use apps::producer::ProducerSpec;
 pub use apps::program::ProgramEvent;
 pub use apps::transactions::TransactionSpec;
+pub use client_card::NO_GROUP;
 pub use disk::{Disk, DiskFault, DiskModel};
 pub use drift::NodeClock;
 pub use event::{Event, EventId, EventKind};

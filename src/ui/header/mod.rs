@@ -19,6 +19,7 @@ use super::site::{Route, use_current_route};
 pub struct HeaderProps {
     pub clock: Clock,
     pub is_ready: bool,
+    pub are_all_brokers_down: bool,
     /// The cluster belongs to a lesson or a shared link, not to the sandbox.
     pub is_temporary: bool,
     /// `None` in a lesson, which has no storage menu.
@@ -31,6 +32,7 @@ pub fn Header(props: &HeaderProps) -> Html {
     let (dot, state) = match props.worker_state {
         WorkerState::Running if props.clock.paused => ("busy", "Paused"),
         WorkerState::Running if props.is_ready => ("on", "Running"),
+        WorkerState::Running if props.are_all_brokers_down => ("off", "Down"),
         WorkerState::Running | WorkerState::Starting => ("busy", "Starting"),
         _ => ("off", "Not running"),
     };

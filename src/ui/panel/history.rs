@@ -55,7 +55,12 @@ fn HistorySection(props: &HistoryProps) -> Html {
             } else {
                 "is sent after the time that is shown"
             };
-            let text = format!("There is no history. The record {reason}, or is older than the last 10,000 records.");
+            let is_internal = matches!(&props.record, RecordRef::Stored { topic, .. } if topic.starts_with("__"));
+            let text = if is_internal {
+                "Records that brokers write themselves have no history.".to_owned()
+            } else {
+                format!("There is no history. The record {reason}, or is older than the last 10,000 records.")
+            };
             return html! { <p class="muted">{ text }</p> };
         }
         Some(Some(history)) => history,

@@ -52,6 +52,9 @@ fn sentence(event: &RecordEvent, producer: &str, is_retry: bool) -> String {
         RecordEvent::TransactionEnded { is_committed: false } => "Its transaction was aborted.".to_owned(),
         RecordEvent::Compacted => "Compaction removed it.".to_owned(),
         RecordEvent::Deleted => "It was deleted from the log.".to_owned(),
+        RecordEvent::Handled { group, consumer, .. } if **group == *shore_sim::NO_GROUP => {
+            format!("{consumer} received it.")
+        }
         RecordEvent::Handled { group, consumer, is_repeated } => {
             format!("{consumer} of the group {group} received it{}.", if *is_repeated { " again" } else { "" })
         }

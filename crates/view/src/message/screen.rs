@@ -52,6 +52,11 @@ impl Screen {
         self.brokers().any(|broker| broker.state == NodeState::Running)
     }
 
+    /// False before the first update, when the screen has no nodes.
+    pub fn are_all_brokers_down(&self) -> bool {
+        !self.nodes.is_empty() && self.brokers().all(|broker| broker.state == NodeState::Down)
+    }
+
     /// Finds a topic by its name, including internal topics.
     pub fn topic(&self, name: &str) -> Option<&Rc<Topic>> {
         self.topics.iter().find(|topic| &*topic.name == name)
