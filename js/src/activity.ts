@@ -63,7 +63,7 @@ export interface Observer {
   handled(handler: Handler): void;
   /** A client has opened in the core. */
   opened(session: Session): void;
-  /** Whether a group's leader is to give this member no partitions. */
+  /** Whether a group's leader should assign no partitions to this member. */
   isDrained(memberId: string): boolean;
   assigned(consumer: RunningConsumer, partitions: readonly TopicPartition[]): void;
   /** The consumer begins at this offset instead of a committed one. */
@@ -74,7 +74,7 @@ export interface Observer {
   transactionOverdue(producer: CoreClient, openMillis: number): void;
 }
 
-/** A transaction of the program, as far as the clock must know it. */
+/** What the clock needs to know about a transaction of the program. */
 export interface Transaction {
   readonly owner: Caller;
   isOpen(): boolean;
@@ -87,7 +87,7 @@ const TRANSACTION_WAIT_MILLIS = 2_000;
 
 /**
  * - `work`: a call of the program, such as a send
- * - `wait`: the test watches the program
+ * - `wait`: a test helper, such as `waitForRecords`
  * - `sleep`: counts as `wait` if the test makes it, and otherwise as `work`
  */
 export type CallKind = 'work' | 'sleep' | 'wait';
@@ -103,7 +103,7 @@ export class Activity {
   observer: Observer | undefined;
   /** Who makes the call that is starting. Valid until that call first awaits. */
   caller: Caller = TEST;
-  /** The cluster's time until which the faults of `explore` can keep a correct program from its work. */
+  /** Until this cluster time, the faults of `explore` may stall even a correct program. */
   faultsEndAt = 0;
   /** In `explore`, the cluster's time of the program's last send or handler. */
   progressAt = Infinity;
@@ -120,7 +120,7 @@ export class Activity {
 
   /** Whether the clock may skip: usually, when a call is pending and every running handler has a pending call. */
   get waitsForCluster(): boolean {
-    if (this.#calls.size === 0 || this.#waitsForTransaction()) return false;
+    if (this.#calls.size === 0 || this.#isHeldByTransaction()) return false;
     // A handler without a pending call may wait for a lock whose holder waits for the cluster. `explore` skips anyway,
     // because its faults would take too long in real time.
     if (this.observer && [...this.#calls].some((call) => call.isWork)) return true;
@@ -193,7 +193,7 @@ export class Activity {
    * Whether an old transaction keeps the clock from skipping. An owner without a pending call may be waiting for a
    * database, and skipping time would expire its transaction.
    */
-  #waitsForTransaction(): boolean {
+  #isHeldByTransaction(): boolean {
     for (const [transaction, since] of this.#transactions) {
       const { owner } = transaction;
       if (!transaction.isOpen() || isStopped(owner)) {

@@ -43,7 +43,7 @@ let platform: Platform | undefined;
 let packagedWasm: (() => Promise<WasmSource>) | undefined;
 /** Loads the core that all clusters of this process share. */
 let loading: Promise<void> | undefined;
-/** The code in the option `wasm` of the first call. */
+/** The `wasm` option of the first `loadCore` call. */
 let suppliedCode: Code | undefined;
 
 type Code = WebAssembly.Module | Uint8Array<ArrayBuffer>;

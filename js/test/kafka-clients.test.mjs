@@ -530,3 +530,19 @@ test('the seed determines where messages without a key start', async () => {
   assert.deepEqual(await startsOf(1), first);
   assert.notDeepEqual(await startsOf(2), first);
 });
+
+test('an error that is its own cause crashes the consumer', async (t) => {
+  const shore = await open(t);
+  const kafka = shore.kafka(noLogging);
+  const producer = kafka.producer();
+  await producer.connect();
+  await producer.send({ topic: 'orders', messages: [{ value: 'tea' }] });
+  const consumer = kafka.consumer({ groupId: 'readers', retry: { retries: 0, restartOnFailure: async () => false } });
+  const crashed = new Promise((resolve) => consumer.on(consumer.events.CRASH, resolve));
+  const error = new Error('circular');
+  error.cause = error;
+  await consumer.subscribe({ topic: 'orders', fromBeginning: true });
+  await consumer.run({ eachMessage: () => Promise.reject(error) });
+  assert.match((await crashed).payload.error.message, /circular/);
+  await producer.disconnect();
+});

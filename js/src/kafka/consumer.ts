@@ -35,7 +35,7 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
   readonly #topics = new Map<string, boolean>();
   readonly #membership: Membership;
   readonly #restartOnFailure: RetryOptions['restartOnFailure'];
-  readonly #control: RunningConsumer;
+  readonly #runningConsumer: RunningConsumer;
   /** The cluster that lists this consumer as running. */
   #host: ClusterHost | undefined;
   #runner: Runner | undefined;
@@ -53,7 +53,7 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
     const factories = readArray('partitionAssigners', config.partitionAssigners ?? [PartitionAssigners.roundRobin], 1);
     const assigners = factories.map((createAssigner) => createAssigner({ cluster, groupId, logger: context.logger }));
     const startOffsets = new Map<string, number>();
-    this.#control = {
+    this.#runningConsumer = {
       clientId: context.options.clientId,
       groupId,
       process: context.process,
@@ -65,8 +65,8 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
       phase: () => this.#runner?.phase ?? 'idle',
       kill: ({ restarts }) => this.#kill(restarts),
     };
-    context.process?.consumers.add(this.#control);
-    this.#membership = { options, cluster, assigners, startOffsets, consumer: this.#control };
+    context.process?.consumers.add(this.#runningConsumer);
+    this.#membership = { options, cluster, assigners, startOffsets, consumer: this.#runningConsumer };
     this.#restartOnFailure = config.retry?.restartOnFailure;
   }
 
@@ -94,7 +94,7 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
       this.logger().warn('run() was called, but the consumer is already running', { groupId: this.#groupId });
       return;
     }
-    this.#control.process?.groups.add(this.#groupId);
+    this.#runningConsumer.process?.groups.add(this.#groupId);
     this.#runConfig = { ...config };
     await this.#start(this.#runConfig);
   }
@@ -123,7 +123,7 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
 
   async commitOffsets(offsets: TopicPartitionOffsetAndMetadata[] = []): Promise<void> {
     const entries = readArray('offsets', offsets).map((offset) => readOffsetEntry(offset));
-    // Programs commit without waiting for run().
+    // A program may commit before `run()` resolves, so wait for the join.
     if (this.#member().generation < 0) await this.#started;
     const committed = this.#member().commit(entries);
     await committed.catch((error: Error) => Promise.reject(afterRetries(error, this.session.context.retry)));
@@ -153,13 +153,13 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
 
   /** Resolves when the consumer has joined its group, or has crashed or stopped before that. */
   async #start(config: ConsumerRunConfig): Promise<void> {
-    const runner = new Runner(this.session, new Member(this.session, this.#membership), this.#control, config);
+    const runner = new Runner(this.session, new Member(this.session, this.#membership), this.#runningConsumer, config);
     this.#runner = runner;
     this.logger().info('Starting', { groupId: this.#groupId });
     const register = (host: ClusterHost) => {
       if (this.#runConfig !== config) return;
       this.#host = host;
-      host.consumers.add(this.#control);
+      host.consumers.add(this.#runningConsumer);
     };
     this.session.host().then(register, () => undefined);
     const crash = (error: Error) => (runner.incarnation.hasCrashed ? undefined : this.#crash(error, config));
@@ -170,7 +170,7 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
   #endRun(): void {
     this.#runConfig = undefined;
     this.#restartTimer?.finish();
-    this.#host?.consumers.delete(this.#control);
+    this.#host?.consumers.delete(this.#runningConsumer);
   }
 
   #kill(restarts: boolean): Handler[] {
@@ -180,7 +180,7 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
     this.#endRun();
     this.session.abort();
     if (restarts && config) {
-      this.#host?.consumers.add(this.#control);
+      this.#host?.consumers.add(this.#runningConsumer);
       this.#runConfig = { ...config };
       void this.#start(this.#runConfig);
     }
@@ -215,7 +215,12 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
 
   async #shouldRestart(error: Error): Promise<boolean> {
     let rootCause = error as KafkaJSError;
-    while (rootCause.cause) rootCause = rootCause.cause as KafkaJSError;
+    // A chain of causes can have a cycle.
+    const seen = new Set<unknown>();
+    while (rootCause.cause && !seen.has(rootCause)) {
+      seen.add(rootCause);
+      rootCause = rootCause.cause as KafkaJSError;
+    }
     const isRetriable = error instanceof KafkaJSNumberOfRetriesExceeded || rootCause.retriable;
     if (!isRetriable) return false;
     if (!this.#restartOnFailure) return true;
