@@ -120,8 +120,8 @@ pub fn Page(props: &PageProps) -> Html {
     html! {
         <ContextProvider<Ui> context={ui}>
             <div class={classes!("page", screen.clock.paused.then_some("paused"))}>
-                <Header clock={screen.clock} is_ready={screen.is_ready()} worker_state={app.worker_state.clone()}
-                    are_all_brokers_down={screen.are_all_brokers_down()} {is_temporary} {storage} />
+                <Header clock={screen.clock} outage={screen.outage()} worker_state={app.worker_state.clone()}
+                    {is_temporary} {storage} />
                 <Banners running={is_running} storage={screen.storage.clone()} crash={app.crash.clone()} />
                 { replay }
                 if matches!(app.worker_state, WorkerState::Starting | WorkerState::Running) {

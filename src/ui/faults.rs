@@ -21,6 +21,8 @@ pub struct FaultProps {
     pub faults: Faults,
     /// The other nodes, and their names.
     pub others: Vec<(i32, AttrValue)>,
+    /// The other nodes that have slow links.
+    pub slow_others: Vec<i32>,
     /// Whether each menu is a popover behind a button, instead of always visible.
     #[prop_or_default]
     pub is_collapsed: bool,
@@ -33,6 +35,7 @@ impl FaultProps {
             id: node.id,
             name: node.name().to_lowercase().into(),
             faults: node.faults.clone(),
+            slow_others: others.clone().filter(|other| other.faults.has_slow_links).map(|other| other.id).collect(),
             others: others.map(|other| (other.id, other.name().to_lowercase().into())).collect(),
             is_collapsed,
         }
@@ -156,10 +159,13 @@ fn disk_choices(ui: &Ui, props: &FaultProps) -> Html {
 
 fn link_choices(ui: &Ui, props: &FaultProps) -> Html {
     let this_node = LinkEnd::Node(NodeId(props.id));
-    let checkbox = |label: String, is_on: bool, action: LinkAction| {
+    let checkbox = |label: String, is_on: bool, actions: Vec<LinkAction>| {
         let ui = ui.clone();
-        let action = Action::Link(action);
-        let onchange = Callback::from(move |_: Event| ui.command(action.clone()));
+        let onchange = Callback::from(move |_: Event| {
+            for action in &actions {
+                ui.command(Action::Link(action.clone()));
+            }
+        });
         html! { <label><input type="checkbox" checked={is_on} {onchange} />{ label }</label> }
     };
     let link = |(other, name): &(i32, AttrValue)| {
@@ -167,11 +173,17 @@ fn link_choices(ui: &Ui, props: &FaultProps) -> Html {
         let from = this_node.clone();
         let to = LinkEnd::Node(NodeId(*other));
         let action = if is_cut { LinkAction::Heal { from, to } } else { LinkAction::Cut { from, to, oneway: false } };
-        checkbox(format!("to {name}"), !is_cut, action)
+        checkbox(format!("to {name}"), !is_cut, vec![action])
     };
     let is_slow = props.faults.has_slow_links;
-    let latency = if is_slow { NORMAL_LINKS } else { SLOW_LINKS };
-    let slow = LinkAction::SetLatency { of: Some(this_node.clone()), latency, jitter: Duration::ZERO };
+    let set_latency =
+        |id, latency| LinkAction::SetLatency { of: Some(LinkEnd::Node(NodeId(id))), latency, jitter: Duration::ZERO };
+    let mut slow = vec![set_latency(props.id, if is_slow { NORMAL_LINKS } else { SLOW_LINKS })];
+    // If all other nodes stayed slow, all links of this node would, and none could ever be repaired.
+    if is_slow && props.slow_others.len() < props.others.len() {
+        // That also repairs the links that this node shares with other slow nodes, which must stay slow.
+        slow.extend(props.slow_others.iter().map(|&other| set_latency(other, SLOW_LINKS)));
+    }
     html! {
         <>
             { for props.others.iter().map(link) }

@@ -236,6 +236,16 @@ export const brokers = {
     await menu('Disk of broker 2', 'radio', 'Normal');
     await topic(page, 'orders').getByText('2 of 3 in sync').first().waitFor({ state: 'detached' });
 
+    for (const [id, state] of [
+      [1, 'visible'],
+      [2, 'visible'],
+      [2, 'detached'],
+      [1, 'detached'],
+    ]) {
+      await menu(`Links of broker ${id}`, 'checkbox', 'slow');
+      await broker(page, id).getByText('slow links').waitFor({ state });
+    }
+
     for (const other of ['to broker 1', 'to broker 2']) await menu('Links of broker 3', 'checkbox', other);
     await broker(page, 3).getByText('2 links cut').waitFor();
     await broker(page, 3).getByRole('button', { name: 'Broker 3', exact: true }).click();

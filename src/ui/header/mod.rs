@@ -4,7 +4,7 @@ mod storage;
 
 use std::rc::Rc;
 
-use shore_view::message::{Clock, Storage};
+use shore_view::message::{Clock, Outage, Storage};
 use shore_view::state::{Dialog, WorkerState};
 use yew::prelude::*;
 use yew_router::components::Link;
@@ -18,8 +18,7 @@ use super::site::{Route, use_current_route};
 #[derive(PartialEq, Properties)]
 pub struct HeaderProps {
     pub clock: Clock,
-    pub is_ready: bool,
-    pub are_all_brokers_down: bool,
+    pub outage: Option<Outage>,
     /// The cluster belongs to a lesson or a shared link, not to the sandbox.
     pub is_temporary: bool,
     /// `None` in a lesson, which has no storage menu.
@@ -31,8 +30,8 @@ pub struct HeaderProps {
 pub fn Header(props: &HeaderProps) -> Html {
     let (dot, state) = match props.worker_state {
         WorkerState::Running if props.clock.paused => ("busy", "Paused"),
-        WorkerState::Running if props.is_ready => ("on", "Running"),
-        WorkerState::Running if props.are_all_brokers_down => ("off", "Down"),
+        WorkerState::Running if props.outage.is_none() => ("on", "Running"),
+        WorkerState::Running if props.outage != Some(Outage::Starting) => ("off", "Down"),
         WorkerState::Running | WorkerState::Starting => ("busy", "Starting"),
         _ => ("off", "Not running"),
     };

@@ -77,7 +77,7 @@ fn NodePanel(props: &NodeProps) -> Html {
                     { anchored_button("control:start", "Start", act(NodeAction::Start)) }
                 } else {
                     <button data-anchor="control:stop" class="button" disabled={node.state != NodeState::Running}
-                        onclick={act(NodeAction::Stop)} title="Hands over its leaderships first">
+                        onclick={act(NodeAction::Stop)} title="Lets other nodes take over as leader first">
                         { "Stop cleanly" }
                     </button>
                     <button class="button danger" onclick={act(NodeAction::Kill)}>{ "Kill" }</button>

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_view::message::{Config, Query, Screen, Topic};
+use shore_view::message::{Config, Outage, Query, Screen, Topic};
 use shore_view::state::summary::replica::health_summary;
 use shore_view::state::summary::topics;
 use shore_view::state::{Dialog, Msg, Selection};
@@ -41,7 +41,7 @@ pub fn TopicList(props: &ListProps) -> Html {
                 <button class="button push" onclick={ui.on_open(Dialog::NewTopic)}>{ "New topic" }</button>
             </header>
             if shown.is_empty() {
-                <p class="muted">{ if screen.is_ready() { "No topics yet" } else { "The brokers are starting" } }</p>
+                <p class="muted">{ screen.outage().map_or("No topics yet", Outage::text) }</p>
             } else {
                 <table class="table topic-list">
                     <thead>
@@ -92,7 +92,11 @@ pub fn Breadcrumbs() -> Html {
 fn row(route: &Route, screen: &Screen, topic: &Rc<Topic>, defaults: &[Config]) -> Html {
     let bytes = topic.partitions.iter().map(|partition| partition.bytes).sum();
     let (health, problems) = health_summary([topic]);
-    let health_text = if problems.is_empty() { "all in sync" } else { &problems };
+    let (health_class, health_text) = match problems.as_str() {
+        _ if !screen.has_controller_majority() => ("muted", "unknown: no controller quorum"),
+        "" => (health.slug(), "all in sync"),
+        problems => (health.slug(), problems),
+    };
     let records = topics::record_count(&topic.partitions);
     html! {
         <tr key={&*topic.name}>
@@ -102,7 +106,7 @@ fn row(route: &Route, screen: &Screen, topic: &Rc<Topic>, defaults: &[Config]) -
             <td class="number" data-label="Partitions">{ topic.partitions.len() }</td>
             <td class="number" data-label="Records">{ text::format_number(records) }</td>
             <td class="number" data-label="Size">{ text::size(bytes) }</td>
-            <td data-label="Health" class={health.slug()}>{ health_text }</td>
+            <td data-label="Health" class={health_class}>{ health_text }</td>
             <td data-label="Retention">{ topics::retention(topic, defaults).unwrap_or_default() }</td>
             <td data-label="Read by"><ConsumerGroups groups={topics::consumer_groups(screen, &topic.name)} /></td>
         </tr>

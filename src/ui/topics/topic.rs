@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_view::message::format::Format;
-use shore_view::message::{Config, Partition, Query, RecordPage, Screen, Topic};
+use shore_view::message::{Config, Outage, Partition, Query, RecordPage, Screen, Topic};
 use shore_view::state::summary::topics::{self, listed_partitions};
 use shore_view::state::{Dialog, Selection};
 use shore_view::text;
@@ -37,7 +37,7 @@ pub fn TopicPage(props: &TopicProps) -> Html {
     let topic = screen.topic(name);
     use_internal_partitions(topic.is_some_and(|topic| topic.internal), props.show_internal);
     let Some(topic) = topic else {
-        let reason = if screen.is_ready() { "This topic does not exist" } else { "The brokers are starting" };
+        let reason = screen.outage().map_or("This topic does not exist", Outage::text);
         return html! {
             <div class="topics">
                 <Breadcrumbs />

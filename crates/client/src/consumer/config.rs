@@ -116,7 +116,7 @@ pub enum Isolation {
     /// All records, including those of open and aborted transactions.
     #[default]
     ReadUncommitted,
-    /// Only records of committed transactions, and nothing after the start of the first open transaction.
+    /// Non-transactional and committed records, and nothing after the start of the first open transaction.
     ReadCommitted,
 }
 

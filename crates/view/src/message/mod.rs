@@ -54,7 +54,7 @@ pub use self::record_tape::{RecordTape, TapeCell, TapeQuery, TapeRecord};
 pub use self::records::{
     Content, Direction, Offsets, Record, RecordFilter, RecordPage, RecordPart, RecordQuery, SeekTarget,
 };
-pub use self::screen::{BackgroundTasks, Clock, Screen, Storage};
+pub use self::screen::{BackgroundTasks, Clock, Outage, Screen, Storage};
 pub use self::sent::{OutcomeFilter, RecordHistory, RecordText, SentPage, SentQuery, SentRecord};
 pub use self::topic::{Batch, BatchState, Cleaning, Partition, Replica, Topic};
 

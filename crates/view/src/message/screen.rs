@@ -52,9 +52,26 @@ impl Screen {
         self.brokers().any(|broker| broker.state == NodeState::Running)
     }
 
-    /// False before the first update, when the screen has no nodes.
-    pub fn are_all_brokers_down(&self) -> bool {
-        !self.nodes.is_empty() && self.brokers().all(|broker| broker.state == NodeState::Down)
+    /// Why no broker serves clients. `None` if one does.
+    pub fn outage(&self) -> Option<Outage> {
+        let is_starting = self.brokers().any(|broker| broker.state == NodeState::Starting);
+        if self.is_ready() {
+            None
+        } else if self.nodes.is_empty() {
+            Some(Outage::Starting)
+        } else if !is_starting {
+            Some(Outage::NoBroker)
+        } else if self.has_controller_majority() {
+            Some(Outage::Starting)
+        } else {
+            Some(Outage::NoQuorum)
+        }
+    }
+
+    /// Whether most controllers are up. Otherwise leaders and ISRs stay as they were, even if their brokers fail.
+    pub fn has_controller_majority(&self) -> bool {
+        let controllers = self.nodes.iter().filter(|node| node.is_controller);
+        controllers.clone().filter(|node| node.state != NodeState::Down).count() * 2 > controllers.count()
     }
 
     /// Finds a topic by its name, including internal topics.
@@ -95,6 +112,28 @@ impl Screen {
     }
 }
 
+/// Why no broker serves clients.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Outage {
+    /// A broker is starting.
+    Starting,
+    /// All brokers are down or stopping.
+    NoBroker,
+    /// A broker is starting, but too many controllers are down for it to register.
+    NoQuorum,
+}
+
+impl Outage {
+    /// What is the case, and what the visitor can do.
+    pub fn text(self) -> &'static str {
+        match self {
+            Self::Starting => "Starting. A broker reads its logs, and then registers with the controller.",
+            Self::NoBroker => "No broker is running. Start one.",
+            Self::NoQuorum => "The brokers need a majority of the controllers. Start the controllers.",
+        }
+    }
+}
+
 /// What is being done for the visitor, if it takes a while.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BackgroundTasks {
@@ -132,4 +171,25 @@ pub struct Storage {
     pub persisted: bool,
     /// Why the last write failed. `None` after a successful one.
     pub full: Option<Rc<str>>,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::NodeState::{Down, Running, Starting, Stopping};
+    use super::*;
+
+    #[test]
+    fn an_outage_names_what_is_missing() {
+        for (broker, controller, expected) in [
+            (Running, Down, None),
+            (Starting, Starting, Some(Outage::Starting)),
+            (Starting, Down, Some(Outage::NoQuorum)),
+            (Stopping, Running, Some(Outage::NoBroker)),
+            (Down, Down, Some(Outage::NoBroker)),
+        ] {
+            let broker = Rc::new(Node { is_broker: true, state: broker, ..Node::default() });
+            let controller = Rc::new(Node { is_controller: true, state: controller, ..Node::default() });
+            assert_eq!(Screen { nodes: vec![broker, controller], ..Screen::default() }.outage(), expected);
+        }
+    }
 }

@@ -12,7 +12,7 @@ use std::rc::Rc;
 
 use shore_lesson::Control;
 use shore_sim::{Action, AdminAction, RestartAction};
-use shore_view::message::{Command, NodeState, Screen, Topic};
+use shore_view::message::{Command, NodeState, Outage, Screen, Topic};
 use shore_view::state::summary::racks;
 use shore_view::state::summary::replica::health_summary;
 use shore_view::state::{Dialog, Selection, Tapes};
@@ -101,7 +101,7 @@ fn header(ui: &Ui, props: &ClusterProps, topics: &[Rc<Topic>], has_health_summar
             }
             if has_health_summary && !problems.is_empty() {
                 <span class={classes!("small", "problems", worst.slug())}
-                    title="Without the partitions of internal topics">
+                    title="Internal topics are not counted">
                     { problems }
                 </span>
             }
@@ -195,9 +195,5 @@ fn use_is_busy(screen: &Screen) -> bool {
 }
 
 fn not_running_message(screen: &Screen) -> &'static str {
-    if screen.brokers().count() > 0 && screen.brokers().all(|node| node.state == NodeState::Down) {
-        "No broker is running. Start one."
-    } else {
-        "Starting. The brokers are reading their logs."
-    }
+    screen.outage().unwrap_or(Outage::Starting).text()
 }
