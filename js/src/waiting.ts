@@ -31,7 +31,7 @@ const MAX_SKIPPED_MILLIS = 300_000;
 const MIN_QUERY_MILLIS = 100;
 const MAX_SKIPPING_INTERVAL_MILLIS = 5_000;
 const MAX_REAL_INTERVAL_MILLIS = 20;
-/** Errors that end when a failover does. */
+/** Temporary errors during a failover. */
 const TEMPORARY_ERRORS: readonly number[] = [
   ErrorCode.LEADER_NOT_AVAILABLE,
   ErrorCode.NOT_LEADER_OR_FOLLOWER,

@@ -41,9 +41,9 @@ pub fn ShareDialog(props: &ShareProps) -> Html {
                 } }
                 <h3>{ "A new cluster like this one" }</h3>
                 <p>
-                    { "It has the same topics, clients and faults of nodes, but no records, history, broker configs, \
-                       quotas, drifting clocks or faults of clients and requests. " }
-                    { "Its replicas may be on other brokers, so a fault can have another effect." }
+                    { "It has the same topics, simulated clients and node faults. It lacks your programs and commands, \
+                       records, history, broker configs, quotas, clock drift, and client or request faults. " }
+                    { "Its replicas may be on other brokers, so a fault may have a different effect." }
                 </p>
                 { link("Link to a new cluster", &Route::shared(share.brokers, &share.script)) }
                 <label class="field">
@@ -72,7 +72,7 @@ fn recorded_run(recording: &Rc<[u8]>) -> Html {
             } else {
                 <div class="group">
                     <button type="button" class="button primary" onclick={save}>{ "Save as a file" }</button>
-                    <span class="muted">{ format!("With {size}, it is too long for a link.") }</span>
+                    <span class="muted">{ format!("This run is too large for a link ({size}).") }</span>
                 </div>
             }
         </>
@@ -83,7 +83,7 @@ fn unrecorded_run(share: &Share, reason: &str) -> Html {
     let new_run = Route::shared(share.brokers, &share.script);
     html! {
         <>
-            <p>{ format!("This run cannot be replayed, because {reason}. A new run with the same setup can be.") }</p>
+            <p>{ format!("This run cannot be replayed, because {reason}. To get a link, start a new run.") }</p>
             <p><Link<Route> classes="button" to={new_run}>{ "Start a new run from a seed" }</Link<Route>></p>
         </>
     }

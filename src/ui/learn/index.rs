@@ -45,7 +45,7 @@ pub fn Index(props: &IndexProps) -> Html {
             saved::add_finished(&names);
             import_status.set(match names.len() {
                 0 => "This file contains no lessons.".to_owned(),
-                count => format!("Loaded {count}."),
+                _ => "Progress loaded.".to_owned(),
             });
         }
     });

@@ -75,7 +75,7 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
     let mut partitions = props.topic.partitions.clone();
     partitions.retain(|partition| view.partition.is_none_or(|index| index == partition.index));
     let len = topics::offset_count(&partitions);
-    let position_text = format!("{} of {}", text::format_number(**position), text::count(len, "record"));
+    let position_text = format!("{} of {}", text::format_number(**position), text::count(len, "offset"));
     html! {
         <section class="browser" aria-label="Records">
             <Tools topic={props.topic.clone()} view={View::clone(view)} {show} format={props.format} />
@@ -161,7 +161,7 @@ fn empty_text(view: &View, loader: &RecordLoader, len: i64) -> String {
     match (has_filter, is_searching) {
         (false, true) => "Loading".into(),
         (false, false) => "No records".into(),
-        (true, true) => format!("Searching: {} of {}", text::format_number(searched), text::count(len, "record")),
+        (true, true) => format!("Searching: {} of {}", text::format_number(searched), text::count(len, "offset")),
         (true, false) => "No record matches the filter".into(),
     }
 }

@@ -139,5 +139,5 @@ pub struct CommittedOffset {
     pub offset: i64,
 }
 
-/// The state of a group between two coordinators.
+/// The state of a group that has no coordinator now.
 pub const NO_COORDINATOR: &str = "Waiting for a coordinator";
