@@ -43,7 +43,13 @@ impl Form {
         let control = self.0.query_selector(&format!("[name={name}]")).ok().flatten();
         control.map_or(String::new(), |control| {
             if let Some(input) = control.dyn_ref::<HtmlInputElement>() {
-                input.value()
+                // Browsers accept `6.0` and `1e1` as whole numbers.
+                let value = input.value();
+                if input.type_() == "number" && value.contains(['.', 'e', 'E']) {
+                    input.value_as_number().to_string()
+                } else {
+                    value
+                }
             } else if let Some(select) = control.dyn_ref::<HtmlSelectElement>() {
                 select.value()
             } else {

@@ -11,7 +11,7 @@ thread_local! {
     static LOADED: RefCell<Option<Rc<Course>>> = const { RefCell::new(None) };
 }
 
-/// Returns `None` while the course is loading, or until it `is_needed`.
+/// Starts loading once `is_needed` is true. Returns `None` until the course is loaded.
 #[hook]
 pub fn use_course(is_needed: bool) -> Option<Result<Rc<Course>, String>> {
     let course = use_state(|| LOADED.with_borrow(Clone::clone).map(Ok));
