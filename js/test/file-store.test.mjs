@@ -153,6 +153,13 @@ test('a worker thread cannot open a directory of the main thread', () => {
   });
 });
 
+test('the error about a lock of another host names the way out', async () => {
+  const directory = join(base, 'foreign');
+  mkdirSync(directory);
+  writeFileSync(join(directory, '.lock.node'), JSON.stringify({ pid: 7, host: 'another host', since: 1 }));
+  await assert.rejects(KafkaShore.create(`file://${directory}`), /if it has ended, delete .*\.lock\.node/);
+});
+
 test('an unreadable lock file is an error', async () => {
   const directory = join(base, 'dangling');
   mkdirSync(directory);

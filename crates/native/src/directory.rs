@@ -46,9 +46,12 @@ impl Directory {
             .open(path.join(".lock"))
             .map_err(directory_error)?;
         match lock.try_lock() {
-            Ok(()) => match take_posix_lock_or_find_holder(&lock).or_else(|| npm_lock_holder(path)) {
+            Ok(()) => match take_posix_lock_or_find_holder(&lock)
+                .map(|pid| format!("process {pid}"))
+                .or_else(|| npm_lock_holder(path))
+            {
                 None => Ok(Self { path: path.to_owned(), _lock: lock }),
-                Some(pid) => Err(Failure::Locked(format!("{} is in use by process {pid}", path.display()))),
+                Some(holder) => Err(Failure::Locked(format!("{} is in use by {holder}", path.display()))),
             },
             Err(TryLockError::WouldBlock) => {
                 Err(Failure::Locked(format!("{} is in use by another process", path.display())))
@@ -220,13 +223,32 @@ fn take_posix_lock_or_find_holder(_lock: &File) -> Option<u32> {
     None
 }
 
-/// The process that has the directory open with the npm package. Node has no file locks, so the package writes its
-/// process id to a file. The check that this process is still running needs `/proc`, so it only works on Linux.
-fn npm_lock_holder(path: &Path) -> Option<u32> {
-    let lock_text = fs::read_to_string(path.join(".lock.node")).ok()?;
-    let host = fs::read_to_string("/proc/sys/kernel/hostname").ok()?;
+/// Describes the process that has the directory open with the npm package. Node has no file locks, so the package writes
+/// its process id to a file. That lock is valid unless `/proc` shows that the process has ended.
+fn npm_lock_holder(path: &Path) -> Option<String> {
+    let file = path.join(".lock.node");
+    let lock_text = fs::read_to_string(&file).ok()?;
     let (_, rest) = lock_text.split_once("\"pid\":")?;
-    let pid = rest.split(|ch: char| !ch.is_ascii_digit()).next()?.parse().ok()?;
-    let is_same_host = lock_text.contains(&format!("\"host\":\"{}\"", host.trim()));
-    (is_same_host && Path::new("/proc").join(u32::to_string(&pid)).exists()).then_some(pid)
+    let pid: u32 = rest.split(|ch: char| !ch.is_ascii_digit()).next()?.parse().ok()?;
+    let host = lock_text.split_once("\"host\":\"")?.1.split('"').next()?;
+    let can_check = fs::read_to_string("/proc/sys/kernel/hostname").is_ok_and(|own| own.trim() == host);
+    if !can_check {
+        return Some(format!("process {pid} on {host} (if it has ended, delete {})", file.display()));
+    }
+    Path::new("/proc").join(pid.to_string()).exists().then(|| format!("process {pid}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lock_of_the_npm_package_on_another_host_is_valid() {
+        let path = std::env::temp_dir().join(format!("shore-foreign-lock-{}", std::process::id()));
+        fs::create_dir_all(&path).unwrap();
+        fs::write(path.join(".lock.node"), r#"{"pid":7,"host":"another host","since":1}"#).unwrap();
+        let result = Directory::open(&path).map(drop);
+        fs::remove_dir_all(&path).unwrap();
+        assert!(matches!(result, Err(Failure::Locked(reason)) if reason.contains("process 7 on another host")));
+    }
 }

@@ -69,7 +69,7 @@ export class Watchdog {
 
   #timeoutError(): Error {
     const { host, hasCrashedService } = this.#injector;
-    const problem = `The test has not finished within ${this.#timeout} ms, the option timeout of explore().`;
+    const problem = `The test has not finished within ${this.#timeout} ms. explore() has an option 'timeout'.`;
     const hint = hasCrashedService ? CRASH_HINT : '';
     return new RunTimeoutError(problem + hint + describeProgram(host));
   }

@@ -4,7 +4,7 @@ import * as path from 'node:path';
 
 import { StoreFailedError, StoreLockedError, codeOf, messageOf, type StoreHolder } from '../errors.js';
 
-/** Node has no file locks, so it cannot share `.lock` with `shore serve`, which reads this file in `directory.rs`. */
+/** Node cannot lock `.lock` as `shore serve` does, so it writes this file. `directory.rs` checks both. */
 const LOCK_FILE = '.lock.node';
 
 /** The process that created the lock file. */
@@ -93,7 +93,11 @@ async function removeIfStale(uri: string, file: string, temporary: string): Prom
   const text = await readLock(file);
   if (text === undefined) return;
   const owner = parseOwner(text);
-  if (owner && isAlive(owner)) throw new StoreLockedError(uri, holderOf(owner));
+  if (owner && mayBeAlive(owner)) {
+    const holder = holderOf(owner);
+    const advice = owner.host === os.hostname() ? '' : ` (if it has ended, delete ${file})`;
+    throw new StoreLockedError(uri, { ...holder, description: holder.description + advice });
+  }
   // Only one process at a time may remove a stale lock file. A slower one would remove the faster one's new file.
   const guard = `${file}.takeover`;
   const hasGuard = await linkIfAbsent(temporary, guard);
@@ -136,9 +140,9 @@ function parseOwner(text: string): LockOwner | undefined {
   return undefined;
 }
 
-function isAlive({ pid, host, since }: LockOwner): boolean {
+function mayBeAlive({ pid, host, since }: LockOwner): boolean {
   if (host !== os.hostname()) return true;
-  // Containers reuse process ids. A lock from after the start of this process belongs to another of its threads.
+  // Containers reuse process ids, so a lock with our id is stale if it is older than this process.
   if (pid === process.pid) return since >= Date.now() - process.uptime() * 1_000;
   try {
     process.kill(pid, 0);
