@@ -1,6 +1,7 @@
 //! `kafka-features`
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use shore_client::calls::TIMEOUT_MS;
 use shore_client::{Call, Route};
@@ -73,6 +74,9 @@ fn run(args: &Args, script: &mut Script) -> Result<(), Stop> {
                     ("eligible.leader.replicas.version", 1) => {
                         format!("{name}={level} requires:\n    {METADATA}=23 (4.0-IV1)")
                     }
+                    _ if levels_of(name).is_some_and(|levels| !levels.contains(&level)) => {
+                        return Err(Failure::terse(format!("The feature {name} has no level {level}.")).into());
+                    }
                     (METADATA, _) => format!("{name}={level} ({}) has no dependencies.", level_name(name, level)),
                     _ if FEATURES.iter().any(|(known, ..)| *known == name) => {
                         format!("{name}={level} has no dependencies.")
@@ -84,6 +88,14 @@ fn run(args: &Args, script: &mut Script) -> Result<(), Stop> {
         }
         change => update(args, script, change),
     }
+}
+
+/// `None` for an unknown feature.
+fn levels_of(name: &str) -> Option<Range<i16>> {
+    if name == METADATA {
+        return Some(FIRST_LEVEL..FIRST_LEVEL + RELEASES.len() as i16);
+    }
+    FEATURES.iter().find(|(known, ..)| *known == name).map(|(_, highest, _)| 0..highest + 1)
 }
 
 fn describe(args: &Args, script: &mut Script) -> Result<(), Stop> {
