@@ -69,7 +69,9 @@ pub fn FaultMenus(props: &FaultProps) -> Html {
                 { isolation_button(&ui, props) }
             }
             { menu(props, disk_menu) }
-            { menu(props, links_menu) }
+            if !props.others.is_empty() {
+                { menu(props, links_menu) }
+            }
         </>
     }
 }
@@ -179,9 +181,9 @@ fn link_choices(ui: &Ui, props: &FaultProps) -> Html {
     let set_latency =
         |id, latency| LinkAction::SetLatency { of: Some(LinkEnd::Node(NodeId(id))), latency, jitter: Duration::ZERO };
     let mut slow = vec![set_latency(props.id, if is_slow { NORMAL_LINKS } else { SLOW_LINKS })];
-    // If all other nodes stayed slow, all links of this node would, and none could ever be repaired.
+    // Repairing this node also resets its links to other slow nodes, so slow those again. If all others are slow, that
+    // would undo the whole repair.
     if is_slow && props.slow_others.len() < props.others.len() {
-        // That also repairs the links that this node shares with other slow nodes, which must stay slow.
         slow.extend(props.slow_others.iter().map(|&other| set_latency(other, SLOW_LINKS)));
     }
     html! {

@@ -76,7 +76,7 @@ impl SealedCluster {
             if is_done && program.now() == self.world().now() {
                 return;
             }
-            // The clock comes first, because the clients measure their backoffs from the time of an arrival.
+            // Advance the clock first, because the clients measure their backoffs from the time of an arrival.
             program.follow(self.world().tick(Vec::new()));
             program.follow(self.world().tick(arrivals));
             if is_done || program.has_outputs() {

@@ -139,8 +139,8 @@ pub fn DeleteRecords(props: &DeleteRecordsProps) -> Html {
     let index = partition.index;
     let onsubmit = {
         let topic = topic.clone();
-        let offset = *offset;
-        OnSubmit::from(move |_| {
+        OnSubmit::from(move |form: Form| {
+            let offset = form.text("offset").parse().ok()?;
             let topic = topic.to_string();
             Some(Action::Admin(AdminAction::DeleteRecords { topic, partition: index, offset }).into())
         })
@@ -148,16 +148,17 @@ pub fn DeleteRecords(props: &DeleteRecordsProps) -> Html {
     let oninput = {
         let offset = offset.clone();
         Callback::from(move |event: InputEvent| {
-            if let Ok(value) = event.target_unchecked_into::<HtmlInputElement>().value().parse() {
-                offset.set(value);
+            let value = event.target_unchecked_into::<HtmlInputElement>().value_as_number();
+            if value.fract() == 0.0 {
+                offset.set(value as i64);
             }
         })
     };
-    let deleted = (*offset - partition.log_start).max(0);
+
     html! {
         <Frame title={format!("Delete records from {topic}-{index}")} action="Delete" danger=true {onsubmit}>
             <label class="field"><span>{ "Delete before offset" }</span>
-                // To Kafka, -1 means all records.
+                // `min` rules out -1, which would delete all records.
                 <input type="number" name="offset" required=true min="0" value={offset.to_string()}
                     oninput={oninput.clone()} />
             </label>
@@ -167,7 +168,7 @@ pub fn DeleteRecords(props: &DeleteRecordsProps) -> Html {
                 <span>{ format!("log start {}", text::format_number(partition.log_start)) }</span>
                 <span>{ format!("high watermark {}", text::format_number(partition.high_watermark)) }</span>
             </p>
-            <p>{ format!("This deletes {}.", text::count(deleted, "record")) }</p>
+            <p>{ format!("This deletes all records before offset {}.", text::format_number(*offset)) }</p>
         </Frame>
     }
 }
