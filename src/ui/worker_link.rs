@@ -136,10 +136,8 @@ impl WorkerLink {
     /// Sends a command. Returns the id that its response will have.
     pub fn command(&self, command: Command) -> u32 {
         if command == Command::SaveToSandbox {
-            // Stop the suspended Sandbox, whose worker holds the lock of the store.
-            if let Some(sandbox) = SUSPENDED.take() {
-                sandbox.stop();
-            }
+            // A suspended Sandbox that is stored holds the lock. One in memory must survive if the command fails.
+            stop_suspended_if(|start| *start == Start::Stored);
         }
         let id = self.allocate_id();
         self.send(&ToWorker::Command { id, command });
@@ -229,6 +227,10 @@ impl WorkerLink {
                 code::set_cluster(self.worker.borrow().as_ref().map(|running| &running.worker));
                 self.deliver(Msg::FromWorker(FromWorker::Opened));
             }
+            Some(FromWorker::SavedToSandbox) => {
+                stop_suspended_if(|_| true);
+                self.deliver(Msg::FromWorker(FromWorker::SavedToSandbox));
+            }
             Some(FromWorker::Crashed { trace }) => self.handle_crash(trace),
             Some(FromWorker::Exported { name, bytes }) => browser::download(&name, &bytes),
             Some(FromWorker::Program { process, file }) => {
@@ -291,6 +293,13 @@ impl WorkerLink {
 
     fn allocate_id(&self) -> u32 {
         self.next_id.replace(self.next_id.get().wrapping_add(1))
+    }
+}
+
+fn stop_suspended_if(applies_to: fn(&Start) -> bool) {
+    let is_match = |link: &mut Rc<WorkerLink>| link.worker.borrow().as_ref().is_some_and(|it| applies_to(&it.start));
+    if let Some(sandbox) = SUSPENDED.with_borrow_mut(|link| link.take_if(is_match)) {
+        sandbox.stop();
     }
 }
 

@@ -4,17 +4,18 @@ use std::collections::BTreeMap;
 
 use shore_base::Uuid;
 use shore_view::message::FromWorker;
-use shore_web::store::{IndexedStore, Store};
+use shore_web::store::IndexedStore;
 
+use super::cluster::Cluster;
 use super::port;
 
 /// The native broker reads the cluster id from this file.
 const CLUSTER_ID_FILE: &str = "cluster.id";
 
-/// Exports the store called `name` from memory if the cluster is only there, and from IndexedDB otherwise, even if no
-/// cluster can run on it.
-pub async fn export(name: &str, running: Option<&Store>) {
-    let in_memory = running.and_then(|store| Some((store.cluster_id(), store.memory_files()?)));
+/// Exports the in-memory cluster, or else the IndexedDB store `name`. Works even if the cluster has failed to start.
+pub async fn export(name: &str, running: Option<Cluster>) {
+    // A replayed cluster does not have the id of its store.
+    let in_memory = running.and_then(|cluster| Some((cluster.world().cluster_id()?, cluster.store().memory_files()?)));
     let exported = match in_memory {
         Some((id, files)) => Ok((Some(id), files)),
         None => IndexedStore::export(name).await,

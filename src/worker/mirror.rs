@@ -87,7 +87,10 @@ impl Mirror {
 
     /// The changes that must be written before anyone may see this world. `None` if there are none.
     pub fn changes(&self, world: &World) -> Option<Changes> {
-        let mut ops = Vec::new();
+        // The visitor may have rewound to before a broker was added.
+        let absent = self.stored.disks.keys().filter(|node| world.files_of(**node).is_none());
+        let mut ops: Vec<_> =
+            absent.map(|node| StoreOp::DeleteDirectory { directory: node_directory(*node) }).collect();
         let mut disks = BTreeMap::new();
         for (node, files) in world.files() {
             ops.extend(files.changes_since(&self.disk(node)));

@@ -84,9 +84,7 @@ impl Worker {
             }
             (ToWorker::Command { command: Command::Export, .. }, cluster) => {
                 let name = self.store.borrow().clone();
-                spawn_local(
-                    async move { export::export(&name, cluster.map(|cluster| cluster.store()).as_deref()).await },
-                );
+                spawn_local(async move { export::export(&name, cluster).await });
             }
             (ToWorker::Command { id, command: Command::SaveToSandbox }, Some(cluster)) => {
                 let name = self.store.borrow().clone();

@@ -90,7 +90,7 @@ pub async fn open_shared(brokers: i32, script: &str) -> Result<Opened, String> {
 /// Replaces the cluster in the store `name` with the cluster of `world`.
 pub async fn replace_stored_cluster(name: &str, world: &World) -> Result<(), String> {
     let cluster_id = world.cluster_id().ok_or("the cluster has no nodes")?;
-    let Opened { mirror, layout, memory_only, .. } = open(name).await.map_err(|error| match error {
+    let Opened { mirror, memory_only, .. } = open(name).await.map_err(|error| match error {
         StartError::Locked { .. } => "Your sandbox is open in another tab. Close that tab first.".to_owned(),
         StartError::NewerVersion { reason } | StartError::Failed { reason } => reason.to_string(),
     })?;
@@ -99,21 +99,18 @@ pub async fn replace_stored_cluster(name: &str, world: &World) -> Result<(), Str
     }
     let write = async || {
         let store = mirror.store();
-        for node in layout.nodes().filter(|node| world.files_of(*node).is_none()) {
-            store.delete_node(node).await?;
+        if let Some(mut changes) = mirror.changes(world) {
+            changes.write(store).await?;
         }
-        store.put_note(CLUSTER_ID, cluster_id.to_string().as_bytes()).await?;
-        match mirror.changes(world) {
-            Some(mut changes) => changes.write(store).await,
-            None => Ok(()),
-        }
+        // This comes last, because the old disks cannot start with the new id.
+        store.put_note(CLUSTER_ID, cluster_id.to_string().as_bytes()).await
     };
     let written = write().await.map_err(|error| error.to_string());
     let _ = mirror.store().close().await;
     written
 }
 
-/// Starts the stored cluster or, if the store is empty and not full, a new cluster with its script.
+/// Starts the stored cluster or, if the store is empty and the browser has space, a new cluster with its script.
 pub fn start(opened: &Opened, is_full: bool) -> Result<Started, String> {
     let Opened { mirror, layout, script, .. } = opened;
     if mirror.store().bytes() > 0 || is_full {

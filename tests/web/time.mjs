@@ -76,6 +76,8 @@ export const time = {
     const early = await highWatermarks(page);
     await broker(page, 1).getByRole('button', { name: 'Kill' }).click();
     await bar(page).getByRole('button', { name: 'Broker 1 killed' }).waitFor();
+    await page.getByRole('button', { name: 'Add broker' }).click();
+    await page.getByText('3 of 4 running').waitFor();
     await until(async () => total(await highWatermarks(page)) > total(early) + 12);
     const late = total(await highWatermarks(page));
 
@@ -106,5 +108,6 @@ export const time = {
     await page.reload();
     await topic(page, 'second-thoughts').waitFor();
     await waitForNewRecords(page, seen);
+    assert.equal(await broker(page, 4).count(), 0, 'the broker of the other branch is gone');
   },
 };

@@ -39,9 +39,7 @@ impl Inner {
                 self.timeline.fork();
                 Ok(None)
             }
-            Command::AddBroker if self.has_fixed_brokers() => {
-                Err("the cluster of a lesson has a fixed number of brokers".into())
-            }
+            Command::AddBroker if self.has_fixed_brokers() => Err("this cluster has a fixed number of brokers".into()),
             Command::AddBroker => self.add_broker(),
             Command::SaveToSandbox | Command::Export | Command::Reset => {
                 Err("this command is handled by the worker, not by the cluster".into())
