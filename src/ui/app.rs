@@ -17,6 +17,7 @@ use super::dialogs::dialogs;
 use super::drawer::drawer;
 use super::header::Header;
 use super::keys::listen_for_shortcuts;
+use super::learn::challenge::{Changes, replay_banner};
 use super::learn::{LessonColumn, saved};
 use super::motion::Motion;
 use super::not_running::NotRunning;
@@ -100,21 +101,26 @@ pub fn Page(props: &PageProps) -> Html {
     use_selection_in_url(&ui, &state.0);
 
     let app = &state.0;
+    let open_run = app.challenge.as_ref().and_then(|challenge| challenge.open_run);
     let is_running = app.worker_state == WorkerState::Running;
-    use_effect_with((app.show_internal, is_running), {
+    use_effect_with((app.show_internal, is_running, open_run), {
         let link = ui.link.clone();
-        // A new worker starts with internal topics hidden, so send the setting again.
-        move |&(show_internal, _)| link.send(&ToWorker::ShowInternal(show_internal))
+        // A new cluster starts with internal topics hidden, so send the setting again.
+        move |&(show_internal, ..)| link.send(&ToWorker::ShowInternal(show_internal))
     });
-    use_effect_with((app.filter.shows_node_requests, is_running), {
+    use_effect_with((app.filter.shows_node_requests, is_running, open_run), {
         let link = ui.link.clone();
-        move |&(shown, _)| link.send(&ToWorker::ShowNodeRequests(shown))
+        move |&(shown, ..)| link.send(&ToWorker::ShowNodeRequests(shown))
     });
 
     let screen = &app.screen;
+    let has_cluster = matches!(app.worker_state, WorkerState::Starting | WorkerState::Running);
     let is_temporary = props.start != Start::Stored;
     let storage = props.lesson.is_none().then(|| screen.storage.clone());
-    let replay = props.lesson.is_none().then(|| replay_progress(&ui, screen));
+    let replay = match &app.challenge {
+        Some(challenge) => Some(replay_banner(&ui, challenge, screen)),
+        None => props.lesson.is_none().then(|| replay_progress(&ui, screen)),
+    };
     let important = app.events.iter().rev().filter(|event| event.is_important());
     let announced: Vec<_> = important.take(MAX_ANNOUNCED).cloned().collect();
     html! {
@@ -124,7 +130,10 @@ pub fn Page(props: &PageProps) -> Html {
                     {is_temporary} {storage} />
                 <Banners running={is_running} storage={screen.storage.clone()} crash={app.crash.clone()} />
                 { replay }
-                if matches!(app.worker_state, WorkerState::Starting | WorkerState::Running) {
+                if !is_temporary && has_cluster {
+                    <Welcome leader={welcome::leader(screen)} />
+                }
+                if has_cluster {
                     { main_area(props, app, &motion) }
                 } else {
                     <NotRunning worker_state={app.worker_state.clone()} {is_temporary} />
@@ -154,10 +163,14 @@ fn main_area(props: &PageProps, app: &App, motion: &Motion) -> Html {
         Tab::Terminal => Some("with-terminal"),
         _ => None,
     };
-    let welcome = html! {
-        if props.start == Start::Stored && is_running {
-            <Welcome is_hidden={app.selection.is_some() || app.tab != Tab::Records} leader={welcome::leader(screen)} />
+    let changes = match (&app.challenge, &props.start) {
+        (Some(challenge), Start::Lesson { file, .. }) if challenge.open_run.is_none() => {
+            html! {
+                <Changes file={file.clone()} changes={challenge.changes.clone()} crashed={challenge.crashed.clone()}
+                    can_undo={is_running && screen.history.is_live} />
+            }
         }
+        _ => Html::default(),
     };
     let shared_app = Rc::new(app.clone());
     html! {
@@ -168,7 +181,7 @@ fn main_area(props: &PageProps, app: &App, motion: &Motion) -> Html {
                 <section key="cluster" class="stage-region" aria-label="Cluster">
                     <Stage screen={screen.clone()} selection={app.selection.clone()} show_internal={app.show_internal}
                         tapes={app.tapes.clone()} jumps={app.jumps} motion={motion.clone()}
-                        running={is_running && screen.is_ready()} />
+                        running={is_running && screen.is_ready()} below_producers={changes} />
                 </section>
             }
             if is_running {
@@ -178,7 +191,7 @@ fn main_area(props: &PageProps, app: &App, motion: &Motion) -> Html {
                 <div class="time"></div>
             }
             if !shows_topics {
-                { drawer(app, lesson.clone(), welcome) }
+                { drawer(app, lesson.clone()) }
             }
             <div class="side">
                 if let Some(name) = lesson {

@@ -20,6 +20,7 @@ pub fn logo() -> Html {
 pub const BOOK: &str = "M12 6C9 4 6 4 3 5v14c3-1 6-1 9 1 3-2 6-2 9-1V5c-3-1-6-1-9 1v14";
 pub const CHECK: &str = "M5 12.5l4.5 4.5L19 7.5";
 pub const CHEVRON_DOWN: &str = "M6 9l6 6 6-6";
+pub const CHEVRON_LEFT: &str = "M15 6l-6 6 6 6";
 pub const CHEVRON_RIGHT: &str = "M9 6l6 6-6 6";
 pub const CHEVRON_UP: &str = "M6 15l6-6 6 6";
 pub const CLOSE: &str = "M6 6l12 12M18 6L6 18";
@@ -44,3 +45,4 @@ pub const STEP_BACK: &str = "M18 5l-8 7 8 7zM6 5v14";
 pub const STORAGE: &str = "M4 7c0-4 16-4 16 0v10c0 4-16 4-16 0zM4 7c0 4 16 4 16 0M4 12c0 4 16 4 16 0";
 pub const SUN: &str = "M12 4V2M12 22v-2M4 12H2M22 12h-2M6.3 6.3L4.9 4.9M19.1 19.1l-1.4-1.4\
                        M6.3 17.7l-1.4 1.4M19.1 4.9l-1.4 1.4M16 12a4 4 0 1 1-8 0 4 4 0 0 1 8 0";
+pub const UNDO: &str = "M9 5L4 10l5 5M4 10h11a5 5 0 0 1 0 10h-3";

@@ -1,4 +1,4 @@
-//! The card that offers three starting points on the first visit. It never takes the focus.
+//! The banner that leads a first visit to the first lesson. It never takes the focus.
 
 use shore_base::NodeId;
 use shore_sim::{Action, NodeAction};
@@ -17,8 +17,6 @@ const FIRST_LESSON: &str = "records-and-offsets";
 
 #[derive(PartialEq, Properties)]
 pub struct WelcomeProps {
-    /// The card would cover what the visitor has opened.
-    pub is_hidden: bool,
     /// The broker to kill.
     pub leader: Option<i32>,
 }
@@ -34,8 +32,10 @@ pub fn Welcome(props: &WelcomeProps) -> Html {
     let ui = use_ui();
     let navigator = use_navigator().expect("the site has a router");
     let was_seen = use_state(|| browser::is_embedded() || browser::load(SEEN_KEY).is_some());
-    // Without a leader, there is nothing to break yet.
-    let Some(leader) = props.leader.filter(|_| !*was_seen && !props.is_hidden) else { return Html::default() };
+    if *was_seen {
+        return Html::default();
+    }
+    let leader = props.leader;
     let close_and = |then: Box<dyn Fn()>| {
         let was_seen = was_seen.setter();
         Callback::from(move |_: MouseEvent| {
@@ -48,31 +48,24 @@ pub fn Welcome(props: &WelcomeProps) -> Html {
     let kill = {
         let ui = ui.clone();
         close_and(Box::new(move || {
+            let Some(leader) = leader else { return };
             ui.command(Action::Node(NodeId(leader), NodeAction::Kill));
             ui.send(Msg::ShowTab(Tab::Events));
         }))
     };
     let code = close_and(Box::new(move || ui.send(Msg::ShowTab(Tab::Code))));
-    let ways = [
-        (icons::BOOK, "Learn Kafka", "Begin with a short lesson on records.", learn),
-        (icons::LIGHTNING, "Break this cluster", "Take a broker down and watch the leader election.", kill),
-        (icons::CODE, "Run your code", "Write a producer or a consumer for this cluster.", code),
-    ];
+    let dismiss = close_and(Box::new(|| {}));
     html! {
-        <section class="card welcome" aria-label="Welcome">
-            <header>
-                <h2>{ "Welcome to kafka-shore" }</h2>
-                <button class="button plain icon" aria-label="Hide the welcome card"
-                    onclick={close_and(Box::new(|| {}))}>
-                    { icon(icons::CLOSE) }
-                </button>
-            </header>
-            <p>{ "This Kafka cluster runs in your browser tab. You can change anything and rewind afterwards." }</p>
-            <>{ for ways.map(|(path, title, text, onclick)| html! {
-                <button class="way" {onclick}>
-                    { icon(path) }<span><b>{ title }</b><small>{ text }</small></span>
-                </button>
-            }) }</>
+        <section class="banner banner-info welcome" aria-label="Welcome">
+            <p><b>{ "New to Kafka? " }</b>{ "This cluster runs in your tab, and you can rewind any change." }</p>
+            <button class="button primary" onclick={learn}>{ icon(icons::BOOK) }{ "Take the first lesson" }</button>
+            <button class="button plain way" disabled={leader.is_none()} onclick={kill}>
+                { icon(icons::LIGHTNING) }{ "Break this cluster" }
+            </button>
+            <button class="button plain way" onclick={code}>{ icon(icons::CODE) }{ "Run your code" }</button>
+            <button class="button plain icon" aria-label="Hide the welcome banner" onclick={dismiss}>
+                { icon(icons::CLOSE) }
+            </button>
         </section>
     }
 }

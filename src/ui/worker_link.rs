@@ -4,6 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};
 
 use js_sys::{Array, ArrayBuffer, Uint8Array};
+use shore_lesson::challenge::is_challenge;
 use shore_sim::Action;
 use shore_view::message::{Command, FromWorker, Query, Start, ToWorker, decode, encode};
 use shore_view::state::{Msg, WorkerState};
@@ -195,7 +196,10 @@ impl WorkerLink {
 
     fn stop(&self) {
         if let Some(running) = self.worker.borrow_mut().take() {
-            code::set_cluster(None);
+            // The workers of a test have no cluster, and must leave the programs of the page running.
+            if running.is_open {
+                code::set_cluster(None);
+            }
             running.worker.set_onmessage(None);
             running.worker.set_onerror(None);
             running.worker.terminate();
@@ -246,7 +250,20 @@ impl WorkerLink {
                 let start = self.worker.borrow().as_ref().map(|running| running.start.clone());
                 self.restart(start.filter(|start| *start != Start::WithoutCluster).unwrap_or(Start::Stored));
             }
+            Some(FromWorker::LessonRun(run)) => {
+                self.remember_changes(&run);
+                self.deliver(Msg::FromWorker(FromWorker::LessonRun(run)));
+            }
             Some(message) => self.deliver(Msg::FromWorker(message)),
+        }
+    }
+
+    /// After a crash, a challenge must start with the learner's latest changes.
+    fn remember_changes(&self, changes: &[u8]) {
+        if let Some(RunningWorker { start: Start::Lesson { file, saved }, .. }) = &mut *self.worker.borrow_mut()
+            && is_challenge(file)
+        {
+            *saved = Some(changes.into());
         }
     }
 
@@ -281,6 +298,7 @@ impl WorkerLink {
                 self.stop();
                 self.deliver(Msg::WorkerState(WorkerState::NotLoaded));
             }
+            Start::Test { .. } => self.stop(),
             _ if self.restarts.get() > MAX_RESTARTS => self.spawn(Start::WithoutCluster),
             _ => self.spawn(start),
         }

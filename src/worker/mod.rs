@@ -15,10 +15,12 @@ mod export;
 mod mirror;
 mod port;
 mod start;
+mod test;
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
+use shore_lesson::challenge::is_challenge;
 use shore_view::message::{Command, Details, FromWorker, Start, StartError, ToWorker};
 use shore_web::store::IndexedStore;
 use wasm_bindgen_futures::spawn_local;
@@ -50,6 +52,8 @@ struct Worker {
     /// The worker was started for a lesson or a link. It must not delete the store, even if that start has failed.
     is_temporary: Cell<bool>,
     cluster: RefCell<Option<Cluster>>,
+    /// The cluster of a challenge, while `cluster` replays one of its test runs.
+    waiting: RefCell<Option<Cluster>>,
 }
 
 impl Worker {
@@ -73,12 +77,16 @@ impl Worker {
                             Err(reason) => worker.run(Err(reason)),
                         }
                     }),
+                    Start::Lesson { file, saved } if is_challenge(&file) => {
+                        spawn_local(async move { worker.run(Cluster::start_challenge(&file, saved.as_deref()).await) })
+                    }
                     Start::Lesson { file, saved } => {
                         spawn_local(async move { worker.run(Cluster::start_lesson(&file, saved.as_deref()).await) })
                     }
                     Start::Recorded(bytes) => {
                         spawn_local(async move { worker.run(Cluster::start_recorded(&bytes).await) })
                     }
+                    Start::Test { file, solution, runs } => test::run(&file, solution, &runs),
                     Start::WithoutCluster => {}
                 }
             }
@@ -105,6 +113,8 @@ impl Worker {
             (ToWorker::RequestFrame, Some(cluster)) => cluster.request_frame(),
             (ToWorker::ShowInternal(shown), Some(cluster)) => cluster.show_internal(shown),
             (ToWorker::ShowNodeRequests(shown), Some(cluster)) => cluster.show_node_requests(shown),
+            (ToWorker::OpenRun(recording), Some(shown)) => spawn_local(self.clone().open_run(shown, recording)),
+            (ToWorker::CloseRun, Some(replay)) => spawn_local(self.clone().close_run(replay)),
             (ToWorker::Suspend, Some(cluster)) => cluster.suspend(),
             (ToWorker::Resume, Some(cluster)) => cluster.resume(),
             (ToWorker::StorageEstimate { used, quota, persisted }, Some(cluster)) => {
@@ -115,6 +125,8 @@ impl Worker {
                 | ToWorker::RequestFrame
                 | ToWorker::ShowInternal(_)
                 | ToWorker::ShowNodeRequests(_)
+                | ToWorker::OpenRun(_)
+                | ToWorker::CloseRun
                 | ToWorker::Suspend
                 | ToWorker::Resume
                 | ToWorker::StorageEstimate { .. },
@@ -137,6 +149,23 @@ impl Worker {
             }
             Err(error) => port::post(&FromWorker::StartFailed(error)),
         }
+    }
+
+    async fn open_run(self: Rc<Self>, shown: Cluster, recording: Rc<[u8]>) {
+        if self.waiting.borrow().is_some() {
+            shown.stop().await;
+        } else {
+            shown.suspend();
+            *self.waiting.borrow_mut() = Some(shown);
+        }
+        self.run(Cluster::start_test_run(&recording).await);
+    }
+
+    async fn close_run(self: Rc<Self>, replay: Cluster) {
+        let Some(cluster) = self.waiting.take() else { return };
+        replay.stop().await;
+        *self.cluster.borrow_mut() = Some(cluster.clone());
+        cluster.resume();
     }
 
     fn run(&self, started: Result<Cluster, String>) {

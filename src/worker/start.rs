@@ -7,6 +7,7 @@ use shore_broker::NodeConfig;
 use shore_history::recording::Setup;
 use shore_history::timeline::{CHECK_INTERVAL, Watcher};
 use shore_ledger::WithLedger;
+use shore_lesson::challenge::{Challenge, Change, Prepared, Workbench};
 use shore_lesson::{Lesson, Play, Progress};
 use shore_sim::layout::{Layout, base_config, on_localhost};
 use shore_sim::{Action, Disk, DiskFault, DiskModel, Event, NodeAction, RACK_CONFIG, ScriptLine, World, parse_script};
@@ -44,6 +45,7 @@ pub struct Started {
     pub world: World,
     pub observer: Observer,
     pub progress: Option<Progress>,
+    pub workbench: Option<Workbench>,
     /// `None` if the cluster has begun from stored data, so that its run cannot be replayed.
     pub setup: Option<Setup>,
 }
@@ -124,7 +126,7 @@ pub fn start(opened: &Opened, is_full: bool) -> Result<Started, String> {
 pub fn start_setup(setup: Setup) -> Result<Started, String> {
     let mut observer = Observer::default();
     let world = setup.start(observe(&mut observer))?;
-    Ok(Started { world, observer, progress: None, setup: Some(setup) })
+    Ok(Started { world, observer, progress: None, workbench: None, setup: Some(setup) })
 }
 
 /// Starts the nodes on their stored files, and then restores the faults and the clients.
@@ -149,14 +151,21 @@ fn start_stored(Opened { mirror, layout, .. }: &Opened, is_full: bool) -> Result
     for reason in errors {
         gloo::console::warn!(reason);
     }
-    Ok(Started { world, observer, progress: None, setup: None })
+    Ok(Started { world, observer, progress: None, workbench: None, setup: None })
 }
 
 /// Starts the cluster of a lesson, and runs its start script.
 pub fn start_lesson(lesson: Rc<Lesson>, setup: Setup) -> Result<Started, String> {
     let mut observer = Observer::default();
     let Play { world, progress } = Play::start(lesson, &setup, observe(&mut observer))?;
-    Ok(Started { world, observer, progress: Some(progress), setup: Some(setup) })
+    Ok(Started { world, observer, progress: Some(progress), workbench: None, setup: Some(setup) })
+}
+
+/// Starts the cluster of a challenge, and applies the learner's changes.
+pub fn start_challenge(challenge: &Challenge, changes: &[Change]) -> Result<Started, String> {
+    let mut observer = Observer::default();
+    let Prepared { world, setup, workbench } = challenge.prepare(changes, observe(&mut observer))?;
+    Ok(Started { world, observer, progress: None, workbench: Some(workbench), setup: Some(setup) })
 }
 
 /// Passes the events of a starting world to an observer. A full check is slow, so it runs only at intervals.

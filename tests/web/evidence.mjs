@@ -290,7 +290,7 @@ export const evidence = {
     await setSpeed(page, 20);
     await until(async () => (await clock(page)) > '00:30');
     await setSpeed(page, 0.5);
-    await page.getByRole('button', { name: 'Learn Kafka' }).click();
+    await page.getByRole('button', { name: 'Take the first lesson' }).click();
     await lesson(page).getByText('Step 1 of').waitFor();
     await page.getByRole('link', { name: 'Sandbox' }).click();
     await page.getByRole('button', { name: 'Start broker 2' }).waitFor();
@@ -298,7 +298,7 @@ export const evidence = {
     assert.ok(returned > '00:30', returned);
     await until(async () => (await clock(page)) > returned);
     await rows(page).first().waitFor();
-    assert.equal(await page.getByRole('region', { name: 'Welcome' }).count(), 0, 'the welcome card does not return');
+    assert.equal(await page.getByRole('region', { name: 'Welcome' }).count(), 0, 'the welcome banner does not return');
   },
 };
 

@@ -19,8 +19,9 @@ import {
 } from './page.mjs';
 
 const DIRECTORY = new URL('../../lessons/', import.meta.url);
+const isChallenge = (path) => readFileSync(new URL(path, DIRECTORY), 'utf8').includes('## Guarantees');
 const FILES = readdirSync(DIRECTORY, { recursive: true }).filter(
-  (path) => path.endsWith('.md') && dirname(path) !== 'course',
+  (path) => path.endsWith('.md') && dirname(path) !== 'course' && !isChallenge(path),
 );
 const PATHS_BY_NAME = new Map(FILES.map((path) => [basename(path, '.md'), path]));
 const NAMES = [...PATHS_BY_NAME.keys()];
@@ -33,7 +34,7 @@ async function sendValue(page, value) {
   await page.getByRole('button', { name: 'Send', exact: true }).click();
 }
 
-/** The numbers of the callouts that can be seen on the page. */
+/** The letters of the callouts that can be seen on the page. */
 const visibleCallouts = (page) =>
   page.evaluate(() =>
     [...document.querySelectorAll('[data-callout]')]
@@ -41,7 +42,7 @@ const visibleCallouts = (page) =>
         const { top, left, bottom, right } = element.getBoundingClientRect();
         return bottom > 0 && right > 0 && top < innerHeight && left < innerWidth;
       })
-      .flatMap((element) => element.dataset.callout.split(/\D+/).map(Number)),
+      .flatMap((element) => element.dataset.callout.split(' ')),
   );
 
 /** The control that a task highlights must work by keyboard. */
@@ -52,7 +53,7 @@ async function assertHighlightTakesFocus(page) {
 }
 
 /**
- * Plays a lesson with "Show me". Each number in its texts must point at something. `onPage` is called for each page.
+ * Plays a lesson with "Show me". Each callout in its texts must point at something. `onPage` is called for each page.
  */
 async function play(page, url, name, onPage) {
   await page.goto(`${url}#/learn/${name}`);
@@ -120,7 +121,7 @@ export const lessons = {
     await lesson(page)
       .getByRole('row', { name: /message\.max\.bytes/ })
       .waitFor();
-    await until(async () => (await visibleCallouts(page)).join() === '1,2');
+    await until(async () => (await visibleCallouts(page)).join() === 'A,B');
     await button(page, 'Back').click();
     await lesson(page).getByText('Step 2 of 2').waitFor();
     await button(page, 'Next').click();

@@ -11,6 +11,7 @@ import { atOnce } from '../programs.mjs';
 import { accessibility } from './accessibility.mjs';
 import { basics } from './basics.mjs';
 import { brokers } from './brokers.mjs';
+import { challenges } from './challenges.mjs';
 import { EXECUTABLE, FLAGS } from './chromium.mjs';
 import { code } from './code.mjs';
 import { course } from './course.mjs';
@@ -30,6 +31,7 @@ import { topics } from './topics.mjs';
 /** Slow tests of features that other tests cover too. They run with --all, as in the long run, or by name. */
 const SLOW = [
   'a broker that rejects the stored files',
+  'a challenge is solved in the terminal',
   'a cluster of a newer version',
   'a cooperative rebalance can be compared',
   'a crashed cluster restarts',
@@ -42,6 +44,7 @@ const SLOW = [
   'a processor reads and writes',
   'a program keeps up with a fast cluster',
   'a reload keeps records, groups',
+  "a teacher's challenge",
   'an unclean election loses records',
   'compaction and retention can be watched',
   'every lesson can be played',
@@ -109,6 +112,7 @@ const all = Object.entries({
   ...panels,
   ...accessibility,
   ...lessons,
+  ...challenges,
   ...course,
   ...share,
   ...time,

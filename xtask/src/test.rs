@@ -103,6 +103,14 @@ pub const LONG_RUN: &[Part] = &[
         run: || Run::line("cargo test --locked --quiet --test it random_learner").env("SHORE_LEARNERS", "100").go(),
     },
     Part {
+        name: "challenges",
+        about: "The reference solution of each challenge passes 200 runs",
+        needs: &[],
+        run: || {
+            Run::line("cargo test --locked --quiet --test it each_reference").env("SHORE_CHALLENGE_SEEDS", "200").go()
+        },
+    },
+    Part {
         name: "damage",
         about: "1,000 random combinations of damaged files, stale replicas and restarts",
         needs: &[],

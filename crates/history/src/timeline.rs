@@ -48,6 +48,26 @@ impl Watcher for () {
     fn check(&mut self, _: &World) {}
 }
 
+impl<W: Watcher> Watcher for Option<W> {
+    fn prepare(&mut self, world: &World, input: &Input) {
+        if let Some(watcher) = self {
+            watcher.prepare(world, input);
+        }
+    }
+
+    fn observe(&mut self, world: &World, events: &[Event]) {
+        if let Some(watcher) = self {
+            watcher.observe(world, events);
+        }
+    }
+
+    fn check(&mut self, world: &World) {
+        if let Some(watcher) = self {
+            watcher.check(world);
+        }
+    }
+}
+
 /// The virtual time between two calls of [`Watcher::check`].
 pub const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 

@@ -46,7 +46,7 @@ pub use self::metrics::{Histogram, Metrics, Traffic};
 pub use self::offset_set::OffsetSet;
 pub use self::partitions::{Loss, PartitionLedger};
 pub use self::records::{
-    Counts, Details, Handling, Outcome, Preview, RecordEntry, RecordEvent, RecordId, Records, Stream,
+    Counts, Details, Handling, MAX_DETAILED, Outcome, Preview, RecordEntry, RecordEvent, RecordId, Records, Stream,
 };
 
 /// Tracks the records of a world from their producers through the logs to their consumers.

@@ -15,8 +15,8 @@ use crate::shared_map::SharedMap;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct RecordId(pub i64);
 
-/// This many of the newest records keep their details, and so do [`MAX_UNUSUAL`] older ones with an unusual outcome.
-const MAX_DETAILED: i64 = 10_000;
+/// This many of the newest records keep their details, and so do some older ones with an unusual outcome.
+pub const MAX_DETAILED: i64 = 10_000;
 const MAX_UNUSUAL: usize = 1_000;
 /// The ledger follows this many of the newest records. Older ones stay in the counts as they were last seen.
 const MAX_TRACKED: i64 = 100_000;
@@ -399,6 +399,16 @@ impl RecordEntry {
             RecordEvent::Handled { .. } => handling.filter(|handling| *handling == Handling::Repeated),
             _ => handling,
         })
+    }
+
+    /// Whether the producer has not reported a result yet.
+    pub fn is_pending(&self) -> bool {
+        self.result == SendResult::Pending
+    }
+
+    /// Whether the leader's log has the record now.
+    pub fn is_in_log(&self) -> bool {
+        self.remaining_copies > 0
     }
 
     /// Whether the producer has given up. The record may be in the log nevertheless.

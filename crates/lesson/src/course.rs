@@ -1,5 +1,6 @@
 //! All lessons in their chapters, the reviews of the chapters, and the glossary.
 
+use crate::challenge::is_challenge;
 use crate::lesson::{ConfigNote, Header};
 use crate::syntax::{Choice, LessonError, Section, join, sections};
 
@@ -12,6 +13,8 @@ pub struct Course {
     pub terms: Vec<Term>,
     /// The lesson that the editor begins with.
     pub example: String,
+    /// The challenge that the editor offers.
+    pub example_challenge: String,
 }
 
 /// A group of lessons that ends with a review.
@@ -21,11 +24,13 @@ pub struct Chapter {
     pub title: String,
     /// Sorted by their `order:`.
     pub lessons: Vec<Entry>,
+    /// They follow the review. Sorted by their `order:`.
+    pub challenges: Vec<Entry>,
     /// The questions after the last lesson.
     pub review: Vec<Question>,
 }
 
-/// A lesson in the index. Only its header and its configs are parsed.
+/// A lesson or a challenge in the index. Only its header and its configs are parsed.
 #[derive(Debug, PartialEq)]
 pub struct Entry {
     /// The name of its file, without the folder and `.md`. URLs and saved progress contain it.
@@ -82,6 +87,10 @@ impl Course {
                     course.example = file.to_owned();
                     Ok(())
                 }
+                "course/example-challenge.md" => {
+                    course.example_challenge = file.to_owned();
+                    Ok(())
+                }
                 _ => Entry::read(path, file, &sections).map(|entry| entries.push(entry)),
             };
             result.map_err(|error| format!("lessons/{path}, {error}"))?;
@@ -91,7 +100,8 @@ impl Course {
             let Some(chapter) = course.chapters.iter_mut().find(|chapter| chapter.title == entry.header.chapter) else {
                 return Err(format!("lessons/{}: its chapter is not in lessons/course/chapters.md", entry.path));
             };
-            chapter.lessons.push(entry);
+            let list = if is_challenge(&entry.file) { &mut chapter.challenges } else { &mut chapter.lessons };
+            list.push(entry);
         }
         Ok(course)
     }
@@ -101,9 +111,14 @@ impl Course {
         self.chapters.iter().flat_map(|chapter| &chapter.lessons)
     }
 
-    /// Finds a lesson by its [`Entry::name`].
+    /// In the order of their chapters.
+    pub fn challenges(&self) -> impl Iterator<Item = &Entry> + Clone {
+        self.chapters.iter().flat_map(|chapter| &chapter.challenges)
+    }
+
+    /// Finds a lesson or a challenge by its [`Entry::name`].
     pub fn lesson(&self, name: &str) -> Option<&Entry> {
-        self.lessons().find(|entry| entry.name == name)
+        self.lessons().chain(self.challenges()).find(|entry| entry.name == name)
     }
 
     /// Finds a term by its name or an alias, in any case, in the singular or the plural.
@@ -131,7 +146,7 @@ impl Chapter {
             choice.answers = answers;
             review.push(Question { choice, explanations });
         }
-        Ok(Self { title: section.name.to_owned(), lessons: Vec::new(), review })
+        Ok(Self { title: section.name.to_owned(), lessons: Vec::new(), challenges: Vec::new(), review })
     }
 }
 

@@ -1,11 +1,13 @@
 //! A lesson, and the parser of its file. docs/LESSONS.md describes the format.
 
 use serde::{Deserialize, Serialize};
-use shore_base::Duration;
+use shore_base::{Duration, Uuid, WallTime};
+use shore_history::recording::Setup;
+use shore_sim::layout::{Layout, base_config, fixed_node_configs, on_localhost};
 use shore_sim::{ScriptLine, parse_script};
 
 use crate::goal::{Goal, parse_goals};
-use crate::syntax::{Choice, Directive, LessonError, Line, Section, join, sections};
+use crate::syntax::{Choice, Directive, LessonError, Line, Section, group_under, join, sections};
 use crate::target::{Control, Drawer, check_kind};
 use crate::template::Template;
 
@@ -60,6 +62,8 @@ pub struct Header {
     pub controls: Vec<Control>,
     /// The files of `code/samples` that the Code tab opens.
     pub samples: Vec<String>,
+    /// What people search for when they have the problem that the lesson explains, such as `data loss`.
+    pub symptoms: String,
 }
 
 /// What a step asks of the learner.
@@ -78,8 +82,10 @@ pub struct StepText {
 pub struct TaskText {
     /// The instruction for the learner.
     pub text: String,
-    /// The actions of the solution. Dialogs open with their values. Empty if the task is to wait.
+    /// The actions of the solution. Empty if the task is to wait.
     pub solution: Vec<String>,
+    /// Dialogs open with the values of these actions. By default, they are the solution.
+    pub presets: Vec<String>,
     /// The speed of the clock during this task, as a multiple of real time.
     pub speed: Option<u32>,
 }
@@ -117,8 +123,8 @@ pub(crate) struct Failure {
     pub reason: String,
 }
 
-const HEADER_DIRECTIVES: [&str; 9] =
-    ["question", "chapter", "order", "minutes", "brokers", "controls", "samples", "fails", "because"];
+const HEADER_DIRECTIVES: [&str; 10] =
+    ["question", "chapter", "order", "minutes", "brokers", "controls", "samples", "symptoms", "fails", "because"];
 const SECTIONS: &str = "Start, one or more Steps, What happened, In production, and any Programs, in this order";
 const MAX_CALLOUTS: usize = 3;
 /// A longer start would keep the learner waiting.
@@ -133,14 +139,12 @@ impl Lesson {
         let start = expect_section(rest.next(), "Start", file)?;
         let mut lesson = Self {
             text,
-            start: script(start.lines.iter().map(|line| (*line, line.text)))?,
+            start: read_start(start)?,
             pages: Vec::new(),
             tasks: Vec::new(),
             failures: read_failures(&sections[0].split(&HEADER_DIRECTIVES)?.0)?,
         };
-        if lesson.start.last().is_some_and(|line| line.at > MAX_START) {
-            return Err(start.error("the start may take one hour at most"));
-        }
+
         lesson.read_step(expect_section(rest.next(), "Step", file)?)?;
         while let Some(step) = rest.next_if(|section| section.name == "Step") {
             lesson.read_step(step)?;
@@ -166,6 +170,7 @@ impl Lesson {
             "because",
             "speed",
             "highlight",
+            "dialog",
             "hint",
             "callout",
             "tab",
@@ -173,17 +178,16 @@ impl Lesson {
         let (directives, text) = section.split(&known)?;
         self.read_page(section, &directives, &text)?;
         let mut step = StepText::default();
-        let mut of_tasks = Vec::<Vec<&Directive>>::new();
+        let mut of_tasks = Vec::new();
         for directive in &directives {
-            match (directive.name, of_tasks.last_mut()) {
-                ("callout" | "tab", _) => {}
-                ("predict", _) => directive.set_once(&mut step.prediction, directive.choice()?)?,
-                ("hint", _) => step.hints.push(directive.value.to_owned()),
-                ("task", _) => of_tasks.push(vec![directive]),
-                (_, Some(of_task)) => of_task.push(directive),
-                (name, None) => return Err(directive.line.error(format!("\"{name}:\" must follow a \"task:\""))),
+            match directive.name {
+                "callout" | "tab" => {}
+                "predict" => directive.set_once(&mut step.prediction, directive.choice()?)?,
+                "hint" => step.hints.push(directive.value.to_owned()),
+                _ => of_tasks.push(directive),
             }
         }
+        let of_tasks = group_under("task", &of_tasks)?;
         if of_tasks.is_empty() {
             return Err(section.error("a step needs a task, such as \"task: Kill broker 1.\""));
         }
@@ -232,6 +236,14 @@ impl Lesson {
 }
 
 impl Header {
+    /// The cluster before the start script.
+    pub(crate) fn empty_setup(&self, seed: u64, wall: WallTime) -> Setup {
+        let layout = Layout::new(self.brokers as i32);
+        let base = base_config(Uuid(*b"kafka-shore test"), layout.brokers as usize, seed);
+        let nodes = fixed_node_configs(base, &layout.addresses(on_localhost), &layout.controllers);
+        Setup { seed, wall, nodes, disk_capacity: None, script: Vec::new() }
+    }
+
     pub(crate) fn read(section: &Section) -> Result<Self, LessonError> {
         let (directives, text) = section.split(&HEADER_DIRECTIVES)?;
         let mut text = text.iter().filter(|line| !line.text.is_empty());
@@ -254,6 +266,7 @@ impl Header {
                     header.controls =
                         words.map(Control::parse).collect::<Result<_, _>>().map_err(|error| directive.error(error))?;
                 }
+                "symptoms" => header.symptoms = directive.value.to_owned(),
                 "samples" => header.samples = words.map(str::to_owned).collect(),
                 _ => {}
             }
@@ -276,15 +289,28 @@ impl ConfigNote {
     }
 }
 
+pub(crate) fn read_start(section: &Section) -> Result<Vec<ScriptLine>, LessonError> {
+    let start = script(section.lines.iter().map(|line| (*line, line.text)))?;
+    if start.last().is_some_and(|line| line.at > MAX_START) {
+        return Err(section.error("the start may take one hour at most"));
+    }
+    Ok(start)
+}
+
 /// Reads `task:` and the directives after it.
 fn read_task(directives: &[&Directive]) -> Result<(TaskText, Task), LessonError> {
     let mut task = Task { failures: read_failures(directives.iter().copied())?, ..Task::default() };
     let mut speed = None;
+    let mut presets = None;
     for directive in directives {
         match directive.name {
             "until" => task.until.extend(read_goals(directive)?),
             "speed" => directive.set_once(&mut speed, directive.number(2, 1_000)?)?,
             "highlight" => task.highlights.push(target(directive, directive.value)?),
+            "dialog" => {
+                let action = (directive.value != "empty").then_some((directive.line, directive.value));
+                directive.set_once(&mut presets, script(action.into_iter())?)?;
+            }
             "status" => {
                 let status = Template::parse(directive.value).map_err(|error| directive.error_at(error))?;
                 directive.set_once(&mut task.status, status)?;
@@ -298,11 +324,13 @@ fn read_task(directives: &[&Directive]) -> Result<(TaskText, Task), LessonError>
     }
     let actions = directives.iter().filter(|directive| directive.name == "do");
     task.solution = script(actions.map(|directive| (directive.line, directive.value)))?;
-    let solution = task.solution.iter().map(|line| line.action.to_string()).collect();
-    Ok((TaskText { text: first.value.to_owned(), solution, speed }, task))
+    let texts = |script: &[ScriptLine]| script.iter().map(|line| line.action.to_string()).collect();
+    let solution = texts(&task.solution);
+    let presets = texts(presets.as_ref().unwrap_or(&task.solution));
+    Ok((TaskText { text: first.value.to_owned(), solution, presets, speed }, task))
 }
 
-fn read_goals(directive: &Directive) -> Result<Vec<Goal>, LessonError> {
+pub(crate) fn read_goals(directive: &Directive) -> Result<Vec<Goal>, LessonError> {
     parse_goals(directive.value).map_err(|error| directive.error_at(error))
 }
 
@@ -340,7 +368,7 @@ fn expect_section<'a>(
 }
 
 /// Parses actions. Each comes with the line that it ends, for the position of an error.
-fn script<'a>(actions: impl Iterator<Item = (Line<'a>, &'a str)>) -> Result<Vec<ScriptLine>, LessonError> {
+pub(crate) fn script<'a>(actions: impl Iterator<Item = (Line<'a>, &'a str)>) -> Result<Vec<ScriptLine>, LessonError> {
     let actions: Vec<_> = actions.collect();
     let text = actions.iter().fold("shore-script 1".to_owned(), |text, (_, action)| text + "\n" + action);
     parse_script(&text).map_err(|error| {

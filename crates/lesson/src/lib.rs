@@ -2,7 +2,7 @@
 //!
 //! A [`Lesson`] begins with a cluster in a known state. Each of its steps has tasks, which are checked by conditions on
 //! the state of the cluster ([`goal`]). [`Play`] runs a lesson, and a [`Course`] has all lessons, the chapter reviews
-//! and the glossary.
+//! and the glossary. A [`challenge`] has guarantees instead of steps.
 //!
 //! The build joins the files of `lessons/` into `lessons.txt`, which the page fetches when it first needs a text. A
 //! lesson runs in a worker of its own, in memory. This crate parses the file, and its `Play` watches the timeline: it
@@ -18,12 +18,14 @@
 
 #![warn(missing_docs)]
 
+pub mod challenge;
 mod course;
 pub mod goal;
 mod lesson;
 mod near_miss;
 mod play;
 mod renamed;
+mod search;
 mod syntax;
 mod target;
 mod template;

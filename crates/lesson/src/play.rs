@@ -3,10 +3,9 @@
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
-use shore_base::{Duration, Instant, Uuid, WallTime};
+use shore_base::{Duration, Instant, WallTime};
 use shore_history::recording::Setup;
 use shore_history::timeline::Watcher;
-use shore_sim::layout::{Layout, base_config, fixed_node_configs, on_localhost};
 use shore_sim::{Action, Event, EventKind, World};
 
 use crate::goal::{ClusterState, Goal, History, all_hold};
@@ -80,10 +79,7 @@ const STALL_NOTICE: &str = "If you have done this and nothing happens, another c
 impl Play {
     /// The cluster of a lesson. `wall` is the time of day at its start.
     pub fn setup(lesson: &Lesson, seed: u64, wall: WallTime) -> Setup {
-        let layout = Layout::new(lesson.text.header.brokers as i32);
-        let base = base_config(Uuid(*b"kafka-shore test"), layout.brokers as usize, seed);
-        let nodes = fixed_node_configs(base, &layout.addresses(on_localhost), &layout.controllers);
-        Setup { seed, wall, nodes, disk_capacity: None, script: lesson.start.clone() }
+        Setup { script: lesson.start.clone(), ..lesson.text.header.empty_setup(seed, wall) }
     }
 
     /// Starts the cluster and runs the start script. `on_events` gets all events.

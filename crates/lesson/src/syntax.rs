@@ -74,9 +74,7 @@ impl<'a> Section<'a> {
         let mut text = Vec::new();
         let mut lines = self.lines.iter().copied().peekable();
         while let Some(line) = lines.next() {
-            let is_name = |name: &str| !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_lowercase());
-            let parts = line.text.trim_start().split_once(": ").filter(|(name, _)| is_name(name) && !line.is_code);
-            let Some((name, value)) = parts else {
+            let Some((name, value)) = line.directive() else {
                 text.push(line);
                 continue;
             };
@@ -97,11 +95,28 @@ impl<'a> Section<'a> {
     }
 }
 
+/// Splits directives into groups, each of which begins with the directive `head`.
+pub(crate) fn group_under<'a, 'b>(
+    head: &str,
+    directives: &[&'a Directive<'b>],
+) -> Result<Vec<Vec<&'a Directive<'b>>>, LessonError> {
+    if let Some(first) = directives.first().filter(|first| first.name != head) {
+        return Err(first.line.error(format!("\"{}:\" must follow a \"{head}:\"", first.name)));
+    }
+    Ok(directives.chunk_by(|_, next| next.name != head).map(<[_]>::to_vec).collect())
+}
+
 pub(crate) fn join(lines: &[Line]) -> String {
     lines.iter().map(|line| line.text).collect::<Vec<_>>().join("\n").trim().to_owned()
 }
 
-impl Line<'_> {
+impl<'a> Line<'a> {
+    /// The name and the value, if this line is a directive.
+    pub fn directive(&self) -> Option<(&'a str, &'a str)> {
+        let is_name = |name: &str| !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_lowercase());
+        self.text.trim_start().split_once(": ").filter(|(name, _)| is_name(name) && !self.is_code)
+    }
+
     pub fn error(&self, message: impl Into<String>) -> LessonError {
         LessonError { line: self.number, column: 1, message: message.into() }
     }

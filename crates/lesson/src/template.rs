@@ -57,5 +57,15 @@ impl Template {
 }
 
 /// After the figure 1, these words lose their last letter. In front of them, 0 becomes "no".
-const PLURALS: [&str; 8] =
-    [" records", " partitions", " orders", " seconds", " segments", " replicas", " consumers", " e-mails"];
+const PLURALS: [&str; 10] = [
+    " records",
+    " partitions",
+    " orders",
+    " seconds",
+    " segments",
+    " replicas",
+    " consumers",
+    " e-mails",
+    " payments",
+    " customers",
+];

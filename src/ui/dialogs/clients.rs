@@ -278,11 +278,11 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
         let defaults = defaults.clone();
         OnSubmit::from(move |form: Form| {
             let group = form.trimmed("group");
+            let fits_name = group == defaults.group || defaults.name.starts_with(&format!("{group}-"));
             let consumer = ConsumerSpec {
-                name: if group == defaults.group { defaults.name.clone() } else { String::new() },
+                name: if fits_name { defaults.name.clone() } else { String::new() },
                 group,
                 topics: vec![form.text("topic")],
-                instance_id: form.optional("instance"),
                 ..read_consumer(&form, &defaults)
             };
             Some(Action::add(consumer).into())
@@ -298,18 +298,7 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
             </label>
             <TopicField topics={props.topics.clone()} selected={topic} />
             // A lesson's setting must not be hidden.
-            { folded_settings(defaults.isolation == Isolation::ReadCommitted, html! {
-                <>
-                    { consumer_fields(&defaults) }
-                    <label class="field"><span>{ "Instance id" }</span>
-                        <input type="text" name="instance" maxlength="200" autocomplete="off" placeholder="none" />
-                        <small>
-                            { "With an instance id, the consumer is a static member: it can restart without a \
-                               rebalance." }
-                        </small>
-                    </label>
-                </>
-            }) }
+            { folded_settings(defaults.isolation == Isolation::ReadCommitted, consumer_fields(&defaults)) }
         </Frame>
     }
 }
@@ -322,7 +311,7 @@ const NEVER: &str = "never";
 /// Kafka's default of `auto.commit.interval.ms`.
 const DEFAULT_COMMIT_SECONDS: u64 = 5;
 
-/// The settings of a consumer except for its names and its topic.
+/// The settings of a consumer except for its name, its group and its topic.
 fn consumer_fields(spec: &ConsumerSpec) -> Html {
     let isolation = ["read_uncommitted", "read_committed"].map(|name| (name, name));
     let assignors = spec.assignors.iter().map(|assignor| assignor.name()).collect::<Vec<_>>().join(",");
@@ -361,6 +350,19 @@ fn consumer_fields(spec: &ConsumerSpec) -> Html {
             </p>
             { select_field("assignors", "Assignors", &ASSIGNORS.map(|name| (name, name)), &assignors) }
             <p class="small muted">{ "All members of a group need one assignor in common." }</p>
+            <div class="pair">
+                <label class="field"><span>{ "Session timeout (ms)" }</span>
+                    <Input kind="number" name="session-timeout" min="6000" max="1800000"
+                        value={spec.session_timeout.as_millis().to_string()} />
+                </label>
+                <label class="field"><span>{ "Instance id" }</span>
+                    <Input name="instance" placeholder="none" value={spec.instance_id.clone().unwrap_or_default()} />
+                </label>
+            </div>
+            <p class="small muted">
+                { "With an instance id of its own, the consumer is a static member: it can restart without a \
+                   rebalance." }
+            </p>
         </>
     }
 }
@@ -398,6 +400,8 @@ fn read_consumer(form: &Form, old: &ConsumerSpec) -> ConsumerSpec {
             _ => None,
         },
         fails_on: form.optional("fails-on"),
+        session_timeout: form.text("session-timeout").parse().map_or(old.session_timeout, Duration::from_millis),
+        instance_id: form.optional("instance"),
         on_error: ERROR_POLICIES
             .iter()
             .find(|(name, ..)| *name == on_error)

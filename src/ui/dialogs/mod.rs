@@ -128,7 +128,7 @@ pub fn dialogs(app: &App) -> Html {
     }
 }
 
-/// The first action of the lesson's solution that `pick` accepts. A dialog opens with its values.
+/// The first preset of the lesson that `pick` accepts. A dialog opens with its values.
 #[hook]
 fn use_preset<T: 'static>(pick: impl Fn(&Action) -> Option<T>) -> Rc<Option<T>> {
     let presets: Option<Rc<[Action]>> = use_context();

@@ -43,7 +43,7 @@ const TABS: [(Tab, &str); 6] = [
     (Tab::Code, "Code"),
 ];
 
-pub fn drawer(app: &App, lesson: Option<AttrValue>, welcome: Html) -> Html {
+pub fn drawer(app: &App, lesson: Option<AttrValue>) -> Html {
     let topics: Vec<_> =
         app.screen.topics.iter().filter(|topic| !topic.internal).map(|topic| topic.name.clone()).collect();
     let counts = app.sent.as_ref().filter(|_| app.tab == Tab::Records).map(|page| page.counts).unwrap_or_default();
@@ -54,7 +54,6 @@ pub fn drawer(app: &App, lesson: Option<AttrValue>, welcome: Html) -> Html {
             <DrawerHead filter={app.filter.clone()} tab={app.tab} lesson={lesson.zip(app.lesson.clone())} {topics}
                 {counts} is_closed={app.is_drawer_closed} />
             { tab_content(app) }
-            { welcome }
         </section>
     }
 }

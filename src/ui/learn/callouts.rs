@@ -13,7 +13,7 @@ const HIGHLIGHT: &str = "data-highlight";
 /// The interval at which the marks are updated. Elements come and go, for example when a panel opens.
 const REFRESH_MILLIS: u32 = 150;
 
-/// Numbers the `callouts`, and highlights the last of `highlights` that is on the page.
+/// Labels the `callouts`, and highlights the last of `highlights` that is on the page.
 #[hook]
 pub fn use_callouts(callouts: Vec<Option<String>>, highlights: Vec<String>) {
     use_effect_with((callouts, highlights), |(callouts, highlights)| {
@@ -24,15 +24,16 @@ pub fn use_callouts(callouts: Vec<Option<String>>, highlights: Vec<String>) {
             let anchors = query_all(&document_element(), "[data-anchor]:not([hidden])");
             let find =
                 |target: &String| anchors.iter().find(|it| it.get_attribute("data-anchor").as_ref() == Some(target));
-            let numbered = (1..).zip(&callouts).filter_map(|(number, target)| Some((find(target.as_ref()?)?, number)));
-            let numbered: Vec<_> = numbered.collect();
+            let labelled =
+                ('A'..).zip(&callouts).filter_map(|(letter, target)| Some((find(target.as_ref()?)?, letter)));
+            let labelled: Vec<_> = labelled.collect();
             let highlighted = highlights.iter().rev().find_map(find);
-            mark(CALLOUT, &numbered);
-            mark(HIGHLIGHT, highlighted.map(|element| (element, 1)).as_slice());
-            let first = highlighted.or(numbered.first().map(|(element, _)| *element));
+            mark(CALLOUT, &labelled);
+            mark(HIGHLIGHT, highlighted.map(|element| (element, 'A')).as_slice());
+            let first = highlighted.or(labelled.first().map(|(element, _)| *element));
             if let Some(element) = first.filter(|element| revealed.as_ref() != Some(*element)) {
                 // Scroll to the first element last, so that it is visible even if the others do not fit.
-                for (other, _) in numbered.iter().rev() {
+                for (other, _) in labelled.iter().rev() {
                     reveal(other);
                 }
                 reveal(element);
@@ -47,21 +48,21 @@ pub fn use_callouts(callouts: Vec<Option<String>>, highlights: Vec<String>) {
     });
 }
 
-/// Gives these elements an attribute with their numbers, and removes it from all others.
-fn mark(attribute: &str, elements: &[(&HtmlElement, u32)]) {
+/// Gives these elements an attribute with their letters, and removes it from all others.
+fn mark(attribute: &str, elements: &[(&HtmlElement, char)]) {
     let marked = query_all(&document_element(), &format!("[{attribute}]"));
     for element in marked.iter().chain(elements.iter().map(|(element, _)| *element)) {
-        let numbers = elements.iter().filter(|(other, _)| *other == element).map(|(_, number)| number.to_string());
-        let _ = match numbers.collect::<Vec<_>>().join(" ") {
-            numbers if numbers.is_empty() => element.remove_attribute(attribute),
-            numbers if element.get_attribute(attribute).as_ref() == Some(&numbers) => Ok(()),
-            numbers => element.set_attribute(attribute, &numbers),
+        let letters = elements.iter().filter(|(other, _)| *other == element).map(|(_, letter)| letter.to_string());
+        let _ = match letters.collect::<Vec<_>>().join(" ") {
+            letters if letters.is_empty() => element.remove_attribute(attribute),
+            letters if element.get_attribute(attribute).as_ref() == Some(&letters) => Ok(()),
+            letters => element.set_attribute(attribute, &letters),
         };
     }
 }
 
-pub fn reveal_callout(number: u8) {
-    for element in &query_all(&document_element(), &format!("[{CALLOUT}~='{number}']")) {
+pub fn reveal_callout(letter: char) {
+    for element in &query_all(&document_element(), &format!("[{CALLOUT}~='{letter}']")) {
         reveal(element);
     }
 }

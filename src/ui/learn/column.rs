@@ -7,12 +7,13 @@ use shore_lesson::{Choice, ConfigNote, Course, LessonText, StepText};
 use shore_sim::{Action, ClockAction};
 use shore_view::message::{Command, LessonProgress, Start};
 use shore_view::state::summary::topics::format_period;
-use shore_view::state::{App, Msg, Notes};
+use shore_view::state::{App, Msg, Notes, WorkerState};
 use shore_view::text;
 use yew::prelude::*;
 use yew_router::components::Link;
 
 use super::callouts::{reveal, use_callouts};
+use super::challenge::ChallengeColumn;
 use super::course::use_course;
 use super::markdown::{Markdown, inline};
 use super::saved;
@@ -47,10 +48,16 @@ pub fn LessonColumn(props: &ColumnProps) -> Html {
             ui.command(Action::Clock(ClockAction::Resume));
         }
     });
+    if let (Some(state), Start::Lesson { file, .. }) = (app.challenge.clone(), &props.start) {
+        return html! {
+            <ChallengeColumn name={props.name.clone()} file={file.clone()} {state} notes={app.notes.clone()}
+                is_pinned={app.selection.is_some()} is_restarting={app.worker_state != WorkerState::Running} />
+        };
+    }
     let (Some(lesson), Some(index)) = (app.lesson.clone(), app.page_index()) else {
         return html! {
             <section class="lesson" aria-label="Lesson">
-                <p class="lesson-body muted">{ "Starting the lesson" }</p>
+                <p class="lesson-body muted">{ "Starting the cluster" }</p>
             </section>
         };
     };
@@ -117,6 +124,7 @@ fn Column(props: &Props) -> Html {
         <section {class} aria-label="Lesson">
             { header(props, &is_folded, heading) }
             <div key={index} class="lesson-body" tabindex="0" role="group" aria-label="Text">
+                { step.is_none().then(|| success_note("You have finished this lesson".to_owned())) }
                 { earlier.map(|(prediction, chosen)| prediction_result(prediction, chosen)) }
                 if index < *furthest.borrow() {
                     <p class="hint muted">
@@ -151,15 +159,12 @@ fn header(props: &Props, is_folded: &UseStateHandle<bool>, heading: NodeRef) -> 
         let is_shown = step == props.index;
         html! { <i class={classes!(is_done.then_some("done"), is_shown.then_some("now"))}></i> }
     };
-    let is_expanded = !**is_folded;
-    let toggle = on_toggle(is_folded);
+
     html! {
         <header>
             <p class="chapter-name">{ chapter }</p>
             <p class="small muted">{ position }</p>
-            <button class="button plain slim sheet-toggle" aria-expanded={is_expanded.to_string()} onclick={toggle}>
-                { if is_expanded { "Show the cluster" } else { "Show the text" } }
-            </button>
+            { sheet_toggle(is_folded) }
             <h2 tabindex="-1" ref={heading}>{ &lesson.header.title }</h2>
             <p class="question muted">{ &lesson.header.question }</p>
             <div class="steps" aria-hidden="true">{ for (0..lesson.steps.len()).map(step_mark) }</div>
@@ -167,8 +172,23 @@ fn header(props: &Props, is_folded: &UseStateHandle<bool>, heading: NodeRef) -> 
     }
 }
 
+/// On a phone, this button folds and unfolds the column.
+pub(super) fn sheet_toggle(is_folded: &UseStateHandle<bool>) -> Html {
+    let is_expanded = !**is_folded;
+    let toggle = on_toggle(is_folded);
+    html! {
+        <button class="button plain slim sheet-toggle" aria-expanded={is_expanded.to_string()} onclick={toggle}>
+            { if is_expanded { "Show the cluster" } else { "Show the text" } }
+        </button>
+    }
+}
+
+pub(super) fn success_note(text: String) -> Html {
+    html! { <p class="success">{ icon(icons::CHECK) }{ text }</p> }
+}
+
 /// A callback that changes the learner's notes.
-fn on_note<E>(ui: &Ui, notes: &Rc<Notes>, change: impl Fn(&mut Notes) + 'static) -> Callback<E> {
+pub(super) fn on_note<E>(ui: &Ui, notes: &Rc<Notes>, change: impl Fn(&mut Notes) + 'static) -> Callback<E> {
     let ui = ui.clone();
     let notes = notes.clone();
     Callback::from(move |_| {

@@ -1,14 +1,19 @@
-//! Lets a teacher write a lesson, check it, and share it as a link.
+//! Lets a teacher write a lesson or a challenge, check it, and share it as a link.
 
+use std::cell::Cell;
 use std::rc::Rc;
 
-use shore_view::message::{FromWorker, Start, StartError};
+use gloo::utils::window;
+use shore_lesson::Course;
+use shore_lesson::challenge::{RUNS, StepKind, is_challenge};
+use shore_view::message::{FromWorker, Solution, Start, StartError, TestUpdate};
 use shore_view::state::{Msg, WorkerState};
 use web_sys::HtmlTextAreaElement;
 use yew::prelude::*;
 use yew_router::components::Link;
 
 use super::OWN_LESSON;
+use super::challenge::use_test_workers;
 use crate::ui::app::STORE;
 use crate::ui::browser;
 use crate::ui::dialogs::CopyField;
@@ -19,7 +24,7 @@ const DRAFT_KEY: &str = "kafka-shore draft";
 
 #[derive(PartialEq, Properties)]
 pub struct EditorProps {
-    pub example: AttrValue,
+    pub course: Rc<Course>,
 }
 
 #[derive(Clone, PartialEq)]
@@ -32,7 +37,7 @@ enum Check {
 
 #[component]
 pub fn Editor(props: &EditorProps) -> Html {
-    let text = use_state(|| Rc::<str>::from(browser::load(DRAFT_KEY).as_deref().unwrap_or(&props.example)));
+    let text = use_state(|| Rc::<str>::from(browser::load(DRAFT_KEY).as_deref().unwrap_or(&props.course.example)));
     let check = use_state_eq(|| Check::NotDone);
     use_check((*text).clone(), &check);
     let edit = {
@@ -48,6 +53,7 @@ pub fn Editor(props: &EditorProps) -> Html {
         let edit = edit.clone();
         move |bytes| edit(&String::from_utf8_lossy(&bytes))
     });
+    let examples = example_buttons(&props.course, &text, edit.clone());
     let oninput =
         Callback::from(move |event: InputEvent| edit(&event.target_unchecked_into::<HtmlTextAreaElement>().value()));
     let save = {
@@ -73,7 +79,7 @@ pub fn Editor(props: &EditorProps) -> Html {
         <div class="lesson-editor">
             <header>
                 <div>
-                    <h2>{ "Write your own lesson" }</h2>
+                    <h2>{ "Write your own lesson or challenge" }</h2>
                     <p class="muted">
                         { "Change the example, or paste a file. The link contains the whole lesson, so nothing is \
                            uploaded." }
@@ -87,6 +93,7 @@ pub fn Editor(props: &EditorProps) -> Html {
                         { "Open a file" }<input class="sr-only" type="file" accept=".md,.txt" onchange={open_file} />
                     </label>
                     <button class="button" onclick={save}>{ "Save as a file" }</button>
+                    { examples }
                     if *check == Check::Passed {
                         <Link<Route> to={route.clone()} classes="button">{ "Open the lesson" }</Link<Route>>
                     }
@@ -106,10 +113,26 @@ pub fn Editor(props: &EditorProps) -> Html {
     }
 }
 
+fn example_buttons(course: &Course, text: &str, edit: impl Fn(&str) + Clone + 'static) -> Html {
+    let examples = [("Example lesson", &course.example), ("Example challenge", &course.example_challenge)];
+    let has_own_text = !text.trim().is_empty() && examples.iter().all(|(_, example)| *example != text);
+    let button = |(label, example): (&'static str, &String)| {
+        let example = example.clone();
+        let edit = edit.clone();
+        let onclick = Callback::from(move |_| {
+            if !has_own_text || window().confirm_with_message("Replace your text with the example?") == Ok(true) {
+                edit(&example);
+            }
+        });
+        html! { <button class="button plain" {onclick}>{ label }</button> }
+    };
+    examples.into_iter().map(button).collect()
+}
+
 fn check_result(check: &Check, route: &Route) -> Html {
     match check {
         Check::NotDone => Html::default(),
-        Check::Running => html! { <p class="muted" role="status">{ "Starting its cluster" }</p> },
+        Check::Running => html! { <p class="muted" role="status">{ "Running its cluster" }</p> },
         Check::Passed => html! { <CopyField label="Link to your lesson" action="Copy link" text={route.url()} /> },
         Check::Failed(reason) => html! {
             <p class="form-error" role="alert">{ "There is a mistake: " }{ reason.clone() }</p>
@@ -118,11 +141,22 @@ fn check_result(check: &Check, route: &Route) -> Html {
 }
 
 /// Starts the lesson in a worker of its own. That also finds the mistakes that only show when its start script runs.
+/// For a challenge, tests the reference solution.
 #[hook]
 fn use_check(file: Rc<str>, check: &UseStateHandle<Check>) {
     let is_running = **check == Check::Running;
     let check = check.setter();
-    use_effect_with(is_running.then_some(file), move |file| {
+    let is_test = is_running && is_challenge(&file);
+    use_test_workers(file.clone(), is_test.then_some(Solution::Reference), {
+        let check = check.clone();
+        let passed_runs = Rc::new(Cell::new(0));
+        move |_, update| {
+            if let Some(result) = judge_reference(update, &passed_runs) {
+                check.set(result);
+            }
+        }
+    });
+    use_effect_with((is_running && !is_test).then_some(file), move |file| {
         let link = file.clone().map(|file| {
             let start = Start::Lesson { file, saved: None };
             let link = WorkerLink::for_cluster(STORE, &start);
@@ -144,4 +178,18 @@ fn use_check(file: Rc<str>, check: &UseStateHandle<Check>) {
             }
         }
     });
+}
+
+/// Returns the result of the check, once the updates so far decide it.
+fn judge_reference(update: TestUpdate, passed_runs: &Cell<u32>) -> Option<Check> {
+    let run = match update {
+        TestUpdate::Prepared(_) => return None,
+        TestUpdate::Failed(reason) => return Some(Check::Failed(reason)),
+        TestUpdate::Run(run) => run,
+    };
+    if let Some(step) = run.steps.iter().find(|step| step.kind == StepKind::BrokenGuarantee) {
+        return Some(Check::Failed(format!("the solution fails run {}. {}", run.number, step.text).into()));
+    }
+    passed_runs.set(passed_runs.get() + 1);
+    (passed_runs.get() == RUNS).then_some(Check::Passed)
 }

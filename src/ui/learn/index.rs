@@ -2,7 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_lesson::{Chapter, Course, Entry, Term};
+use shore_lesson::challenge::is_challenge;
+use shore_lesson::{Chapter, Course, Entry};
 use shore_view::text;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
@@ -64,7 +65,7 @@ pub fn Index(props: &IndexProps) -> Html {
                         { "Each lesson runs its own cluster and checks the result. Your sandbox stays as it is." }
                     </p>
                 </div>
-                <input type="search" aria-label="Search" placeholder="Search lessons, terms and configs"
+                <input type="search" aria-label="Search" placeholder="Search terms, symptoms, configs"
                     value={(*search).clone()} {oninput} />
                 <Link<Route> to={Route::Glossary} classes="more">{ "Glossary" }</Link<Route>>
             </header>
@@ -121,6 +122,7 @@ fn chapter(index: usize, chapter: &Chapter, finished: &[String]) -> Html {
                 <>{ for chapter.lessons.iter().map(|entry| lesson(entry, finished)) }</>
                 { item(Route::Review { chapter: index + 1 }, ["Review", "", &questions], is_reviewed) }
             </ol>
+            <ul class="challenges">{ for chapter.challenges.iter().map(|entry| lesson(entry, finished)) }</ul>
         </section>
     }
 }
@@ -128,7 +130,9 @@ fn chapter(index: usize, chapter: &Chapter, finished: &[String]) -> Html {
 fn lesson(entry: &Entry, finished: &[String]) -> Html {
     let header = &entry.header;
     let route = Route::Lesson { name: entry.name.clone() };
-    item(route, [&header.title, &header.question, &format!("{} min", header.minutes)], finished.contains(&entry.name))
+    let kind = if is_challenge(&entry.file) { "Challenge: " } else { "" };
+    let title = format!("{kind}{}", header.title);
+    item(route, [&title, &header.question, &format!("{} min", header.minutes)], finished.contains(&entry.name))
 }
 
 fn item(route: Route, [title, subtitle, length]: [&str; 3], is_done: bool) -> Html {
@@ -148,13 +152,8 @@ fn item(route: Route, [title, subtitle, length]: [&str; 3], is_done: bool) -> Ht
 fn results(course: &Course, search: &str, finished: &[String]) -> Html {
     let search = search.to_lowercase();
     let is_match = |text: &str| search.split_whitespace().all(|word| text.to_lowercase().contains(word));
-    let terms: Vec<&Term> =
-        course.terms.iter().filter(|term| is_match(&format!("{} {}", term.name, term.aliases.join(" ")))).collect();
-    let is_found = |entry: &&Entry| {
-        is_match(&format!("{} {}", entry.header.title, entry.header.question))
-            || terms.iter().any(|term| term.lesson == entry.name)
-    };
-    let lessons: Vec<Html> = course.lessons().filter(is_found).map(|entry| lesson(entry, finished)).collect();
+    let terms = course.search_terms(&search);
+    let lessons: Vec<Html> = course.search(&search).into_iter().map(|entry| lesson(entry, finished)).collect();
     let configs = course.lessons().flat_map(|entry| entry.configs.iter().map(move |config| (entry, config)));
     let config = |(entry, name): (&Entry, &str)| {
         item(

@@ -15,7 +15,7 @@ pub struct MarkdownProps {
     pub text: AttrValue,
 }
 
-/// Paragraphs and lists. Terms of the glossary become buttons, and `[1]` becomes the number of a callout.
+/// Paragraphs and lists. Terms of the glossary become buttons, and `[1]` becomes the letter of a callout.
 #[component]
 pub fn Markdown(props: &MarkdownProps) -> Html {
     let course = use_course(true).and_then(Result::ok);
@@ -111,7 +111,7 @@ impl Renderer {
         html! { <><TermButton term={term.to_owned()} label={words.to_owned()} /><span></span></> }
     }
 
-    /// Links the first use of each term that is not basic, and draws the numbers of callouts.
+    /// Links the first use of each term that is not basic, and draws the letters of callouts.
     fn prose(&mut self, text: &str) -> Html {
         let course = self.course.clone().unwrap_or_default();
         let mut nodes = Vec::new();
@@ -155,11 +155,13 @@ fn commands(text: &str) -> Html {
     text.split("\n\n").map(|command| html! { <CommandButton command={command.trim().to_owned()} /> }).collect()
 }
 
+/// A number would read as a part of the sentence, so the page shows a letter.
 fn callout(number: u8) -> Html {
-    let onclick = Callback::from(move |_| super::callouts::reveal_callout(number));
+    let letter = char::from(b'A' + number - 1);
+    let onclick = Callback::from(move |_| super::callouts::reveal_callout(letter));
     html! {
-        <span class={format!("callout callout-{number}")} {onclick} role="img" aria-label={format!("callout {number}")}>
-            { number }
+        <span class={format!("callout callout-{number}")} {onclick} role="img" aria-label={format!("callout {letter}")}>
+            { letter }
         </span>
     }
 }

@@ -1,6 +1,7 @@
-//! Everything under "Learn": the index, the column of a lesson, reviews, the glossary and the editor.
+//! Everything under "Learn": the index, the columns of lessons and challenges, reviews, the glossary and the editor.
 
 mod callouts;
+pub mod challenge;
 mod column;
 mod course;
 mod editor;
@@ -70,7 +71,7 @@ pub fn Learn(props: &LearnProps) -> Html {
         }
         (Some(Ok(course)), LearnView::Index | LearnView::Review(_)) => html! { <index::Index {course} /> },
         (Some(Ok(course)), LearnView::Glossary) => html! { <glossary::Glossary {course} /> },
-        (Some(Ok(course)), LearnView::Editor) => html! { <editor::Editor example={course.example.clone()} /> },
+        (Some(Ok(course)), LearnView::Editor) => html! { <editor::Editor {course} /> },
     };
     html! { <><Bar><div class="group push"><ThemeButton /></div></Bar><main class="learn">{ content }</main></> }
 }

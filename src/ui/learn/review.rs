@@ -33,7 +33,11 @@ pub fn Review(props: &ReviewProps) -> Html {
             saved::add_finished(&[&review_name(chapter)]);
         }
     });
-    let next = props.course.chapters.get(props.chapter + 1).and_then(|next| Some((&next.title, next.lessons.first()?)));
+    let next_chapter = props.course.chapters.get(props.chapter + 1);
+    let next = match chapter.challenges.first() {
+        Some(challenge) => Some(("the challenge", challenge)),
+        None => next_chapter.and_then(|next| Some((next.title.as_str(), next.lessons.first()?))),
+    };
     html! {
         <div class="review">
             <header><div><p class="chapter-name">{ &chapter.title }</p><h2>{ "Review" }</h2></div></header>

@@ -36,6 +36,7 @@ pub struct StageProps {
     pub running: bool,
     pub tapes: Tapes,
     pub jumps: u32,
+    pub below_producers: Html,
 }
 
 /// With more consumers on a crowded stage, their groups are folded.
@@ -98,6 +99,7 @@ pub fn Stage(props: &StageProps) -> Html {
                         { for screen.transactions.iter().map(|transaction| transaction_card(props, transaction)) }
                     </div>
                 }
+                { props.below_producers.clone() }
             </div>
             <ClusterMatrix screen={screen.clone()} selection={props.selection.clone()}
                 show_internal={props.show_internal} running={props.running} tapes={props.tapes.clone()}

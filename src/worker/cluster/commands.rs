@@ -72,6 +72,7 @@ impl Inner {
                 self.programs.terminal_output.push(output)
             }
             action => {
+                self.permit(&action)?;
                 self.resume_lesson();
                 return self.timeline.input(Input::Act(action));
             }
@@ -146,7 +147,7 @@ impl Inner {
         marks.truncate(&self.timeline.watcher().observer);
         self.marks.insert(branch, marks);
         self.history_updated_micros = 0;
-        if self.timeline.watcher().progress.is_some() && programs.is_empty() {
+        if self.timeline.watcher().is_for_learner() && programs.is_empty() {
             return;
         }
         self.respond(0, Ok(format!("Run {branch} started at {}{programs}", text::clock_in_tenths(now.as_micros()))));

@@ -6,6 +6,7 @@
 //! 3. Send the results: screen updates, command results, and responses for programs. This comes last, so that
 //!    everything a visitor has seen survives a killed tab.
 
+mod challenge;
 mod commands;
 mod lesson;
 mod programs;
@@ -34,6 +35,7 @@ use shore_web::browser::now_micros;
 use shore_web::store::Store;
 use wasm_bindgen_futures::spawn_local;
 
+use self::challenge::ChallengeRun;
 use self::lesson::LessonRun;
 use self::programs::Programs;
 use self::watcher::PageWatcher;
@@ -99,6 +101,7 @@ struct Inner {
     /// For queries about brokers that are down.
     recovered: RecoveredLogs,
     lesson: LessonRun,
+    challenge: ChallengeRun,
     /// The generation of the newest timer. Timers of older generations do nothing.
     timer_generation: u64,
     is_stopped: bool,
@@ -136,7 +139,7 @@ impl Cluster {
     }
 
     fn new(Opened { mirror, layout, memory_only, .. }: Opened, started: Started) -> Self {
-        let Started { mut world, observer, progress, setup } = started;
+        let Started { mut world, observer, progress, workbench, setup } = started;
         let speed = world.speed();
         let is_paused = world.is_paused();
         if is_paused {
@@ -149,7 +152,7 @@ impl Cluster {
             Storage { kind: kind.into(), memory_only: memory_only.filter(|_| !is_lesson), ..Storage::default() };
         let mut marks = EventMarks::default();
         marks.record(&observer);
-        let watcher = PageWatcher { observer, progress };
+        let watcher = PageWatcher { observer, progress, workbench };
         let timeline = Timeline::new(world, watcher, HISTORY_BYTES, || MEMORY.allocated() as u64);
         Self(Rc::new(RefCell::new(Inner {
             persisted: timeline.position(),
@@ -178,6 +181,7 @@ impl Cluster {
             programs: Programs::default(),
             recovered: RecoveredLogs::default(),
             lesson: LessonRun::default(),
+            challenge: ChallengeRun::default(),
             timer_generation: 0,
             is_stopped: false,
         })))
@@ -237,6 +241,7 @@ impl Cluster {
     fn finish_iteration(&self, mut inner: RefMut<'_, Inner>) {
         inner.persisted = inner.timeline.position();
         inner.send_progress();
+        inner.send_changes();
         inner.send_ticks();
         for message in std::mem::take(&mut inner.messages) {
             port::post(&message);
@@ -274,7 +279,7 @@ impl Cluster {
     /// Sends the page what has changed, if it is ready and has not received an update just now.
     fn update_screen(&self) {
         let mut inner = self.0.borrow_mut();
-        if inner.is_writing {
+        if inner.is_writing || inner.is_suspended || inner.is_stopped {
             return;
         }
         match inner.screen.next_update(now_micros()) {
@@ -397,7 +402,7 @@ impl Inner {
         if self.until.is_some() {
             return Some(self.pace.sleep(Duration::ZERO, true));
         }
-        if !self.programs.is_empty() || self.timeline.watcher().progress.is_some() {
+        if !self.programs.is_empty() || self.timeline.watcher().is_for_learner() {
             // Only the programs know when their timers are due, and a lesson checks its tasks even in an idle cluster.
             return Some(self.pace.sleep(MIN_ITERATION_INTERVAL, true));
         }

@@ -50,6 +50,9 @@ impl Inner {
             if self.timeline.watcher().progress.is_some() {
                 return self.follow_lesson();
             }
+            if self.challenge.is_replay {
+                return;
+            }
             let time = text::clock_in_tenths(self.timeline.world().now().as_micros());
             self.respond(0, Ok(format!("Replayed the shared run up to {time}. Rewind it, or press Play.")));
         }

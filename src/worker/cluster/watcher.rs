@@ -2,6 +2,7 @@
 
 use shore_history::timeline::{Input, Watcher};
 use shore_lesson::Progress;
+use shore_lesson::challenge::Workbench;
 use shore_sim::{Event, World};
 use shore_view::capture::Observer;
 
@@ -11,24 +12,31 @@ pub struct PageWatcher {
     pub observer: Observer,
     /// Set if this is the cluster of a lesson.
     pub progress: Option<Progress>,
+    /// Set if this is the cluster of a challenge.
+    pub workbench: Option<Workbench>,
+}
+
+impl PageWatcher {
+    pub fn is_for_learner(&self) -> bool {
+        self.progress.is_some() || self.workbench.is_some()
+    }
 }
 
 impl Watcher for PageWatcher {
     fn prepare(&mut self, world: &World, input: &Input) {
         self.observer.prepare(world, input);
+        self.workbench.prepare(world, input);
     }
 
     fn observe(&mut self, world: &World, events: &[Event]) {
         self.observer.observe(world, events);
-        if let Some(progress) = &mut self.progress {
-            progress.observe(world, events);
-        }
+        self.progress.observe(world, events);
+        self.workbench.observe(world, events);
     }
 
     fn check(&mut self, world: &World) {
         self.observer.check(world);
-        if let Some(progress) = &mut self.progress {
-            progress.check(world);
-        }
+        self.progress.check(world);
+        self.workbench.check(world);
     }
 }

@@ -12,10 +12,7 @@ use shore_broker::NodeConfig;
 use shore_ledger::WithLedger;
 
 use crate::timeline::{Input, Position, Timeline, Watcher};
-use shore_sim::Event;
-use shore_sim::ScriptLine;
-use shore_sim::World;
-use shore_sim::{Disk, DiskModel};
+use shore_sim::{Action, Disk, DiskModel, Event, ScriptLine, World};
 
 /// Increases whenever the same inputs give a different run. A test with the hash of a fixed run enforces that.
 pub const VERSION: u32 = 5;
@@ -66,6 +63,13 @@ impl Recording {
     pub fn new<W: Watcher>(setup: Setup, timeline: &Timeline<W>) -> Self {
         let inputs = timeline.inputs().iter().cloned().collect();
         Self { version: VERSION, setup, inputs, end: timeline.end(), shown: timeline.position() }
+    }
+
+    /// Records a run in which each action has followed everything else that was due at its time. It opens at `shown`.
+    pub fn of_actions(setup: Setup, actions: Vec<(Instant, Action)>, end: Instant, shown: Instant) -> Self {
+        let position = |at| Position { steps: u64::MAX, at };
+        let inputs = actions.into_iter().map(|(at, action)| (position(at), Input::Act(action))).collect();
+        Self { version: VERSION, setup, inputs, end: position(end), shown: position(shown) }
     }
 
     /// The time at which the run ends.

@@ -13,7 +13,7 @@ use shore_sim::snapshot::{ActorSnapshot, ActorState, NodeState};
 use shore_wire::error::ErrorCode;
 
 use super::state::{Record, matches};
-use super::{ClusterState, Query, Value};
+use super::{ClusterState, Query, Value, delivery};
 
 /// Something that can be measured, such as the number of records in a topic.
 pub struct Fact {
@@ -76,6 +76,13 @@ pub const FACTS: &[Fact] = &[
             let per_record = |batch: &BatchHeader| i64::from(batch.size) / (batch.last_offset - batch.base_offset + 1);
             of_logs(cluster, query, |log| log.batches.last().map_or(0, per_record))
         },
+    },
+    Fact {
+        name: "kilobytes",
+        argument: Argument::Topic,
+        options: &[],
+        doc: "`kilobytes(t)`: the size of the leaders' logs",
+        evaluate: |cluster, query| of_logs(cluster, query, |log| log.size_bytes.div_ceil(1_000) as i64),
     },
     Fact {
         name: "config",
@@ -176,6 +183,59 @@ pub const FACTS: &[Fact] = &[
         evaluate: |cluster, query| Value::count(of_topic(cluster, query).duplicated),
     },
     Fact {
+        name: "removed",
+        argument: Argument::Topic,
+        options: &["by"],
+        doc: "`removed(t, by=c)`: records that retention, compaction or a deletion has removed",
+        evaluate: |cluster, query| Value::count(of_topic(cluster, query).removed),
+    },
+    Fact {
+        name: "missing",
+        argument: Argument::Topic,
+        options: &[],
+        doc: "`missing(t)`: keys whose latest record is not in the log",
+        evaluate: delivery::count_missing_keys,
+    },
+    Fact {
+        name: "unhandled",
+        argument: Argument::Topic,
+        options: &["group", "older"],
+        doc: "`unhandled(t, group=g, older=5)`: records that were sent at least 5 s ago, and that the group has not handled",
+        evaluate: delivery::count_unhandled,
+    },
+    Fact {
+        name: "age",
+        argument: Argument::Topic,
+        options: &["group"],
+        doc: "`age(t, group=g)`: the seconds since the oldest unhandled record was sent",
+        evaluate: delivery::age,
+    },
+    Fact {
+        name: "slowest",
+        argument: Argument::Topic,
+        options: &["group"],
+        doc: "`slowest(t, group=g)`: the partition of that record, or `none`",
+        evaluate: delivery::slowest_partition,
+    },
+    Fact {
+        name: "reordered",
+        argument: Argument::Topic,
+        options: &["group"],
+        doc: "`reordered(t, group=g)`: records that the group has handled after a newer one with the same key",
+        evaluate: delivery::count_reordered,
+    },
+    Fact {
+        name: "latency",
+        argument: Argument::Topic,
+        options: &[],
+        doc: "`latency(t)`: the median milliseconds from a send to its acknowledgement, in the last 10 s",
+        evaluate: |cluster, query| {
+            let second = cluster.world.now().as_micros() / 1_000_000;
+            let traffic = cluster.ledger.metrics().traffic(second.saturating_sub(10)..second, Some(&query.argument));
+            Value::count(traffic.produce_latency.percentile(50).unwrap_or_default().as_millis())
+        },
+    },
+    Fact {
         name: "acknowledged",
         argument: Argument::Client,
         options: &[],
@@ -188,6 +248,20 @@ pub const FACTS: &[Fact] = &[
         options: &[],
         doc: "`waiting(c)`: records that have no result yet",
         evaluate: |cluster, query| Value::count(of_producer(cluster, query).pending),
+    },
+    Fact {
+        name: "delay",
+        argument: Argument::Client,
+        options: &[],
+        doc: "`delay(c)`: the seconds for which the oldest of them has waited",
+        evaluate: delivery::delay,
+    },
+    Fact {
+        name: "failed",
+        argument: Argument::Client,
+        options: &[],
+        doc: "`failed(c)`: records that a producer has given up on",
+        evaluate: |cluster, query| Value::count(of_producer(cluster, query).failed),
     },
     Fact {
         name: "retried",
@@ -307,6 +381,15 @@ pub const FACTS: &[Fact] = &[
         },
     },
     Fact {
+        name: "revocations",
+        argument: Argument::Group,
+        options: &[],
+        doc: "`revocations(g)`: how often a member has given up a partition in a rebalance or before it stopped",
+        evaluate: |cluster, query| {
+            Value::count(cluster.history.revocations.get(&query.argument).copied().unwrap_or_default())
+        },
+    },
+    Fact {
         name: "lag",
         argument: Argument::Group,
         options: &["partition"],
@@ -423,7 +506,7 @@ pub const FACTS: &[Fact] = &[
         options: &[],
         doc: "`controller()`: the id of the active controller, or `none`",
         evaluate: |cluster, _| {
-            let leaders = cluster.views.iter().filter(|view| view.controller.leader == Some(view.node_id.0));
+            let leaders = cluster.views().iter().filter(|view| view.controller.leader == Some(view.node_id.0));
             Value::parse(leaders.max_by_key(|view| view.controller.epoch).map(|view| view.node_id.0))
         },
     },
@@ -440,9 +523,11 @@ pub const FACTS: &[Fact] = &[
         name: "replicas",
         argument: Argument::Topic,
         options: &[],
-        doc: "`replicas(t-p)`: how many there are, including those that a reassignment adds or removes",
+        doc: "`replicas(t)`: the most that a partition has, including those that a reassignment adds or removes",
         evaluate: |cluster, query| {
-            Value::count(cluster.named_partition(&query.argument).map_or(0, |partition| partition.replicas.len()))
+            Value::count(
+                cluster.partitions(&query.argument).iter().map(|(_, it)| it.replicas.len()).max().unwrap_or_default(),
+            )
         },
     },
     Fact {

@@ -26,6 +26,8 @@ pub(crate) struct History {
     pub produce_errors: BTreeMap<i16, u64>,
     /// Partitions that were revoked since a member last joined or left, by group.
     pub revoked_partitions: BTreeMap<String, u64>,
+    /// All revocations of partitions, by group.
+    pub revocations: BTreeMap<String, u64>,
     /// How long the last finished task has taken.
     pub waited: Duration,
 }
@@ -42,6 +44,7 @@ impl History {
             EventKind::Actor { actor, event: ActorEvent::Revoked { partitions } } => {
                 if let Some(group) = self.names.get(actor).and_then(|name| self.groups.get(name)) {
                     *self.revoked_partitions.entry(group.clone()).or_default() += partitions.len() as u64;
+                    *self.revocations.entry(group.clone()).or_default() += partitions.len() as u64;
                 }
             }
             EventKind::RequestSent { conn, frame } => {
@@ -56,11 +59,12 @@ impl History {
         }
     }
 
-    /// Resets the actions, crashes, starts and Produce errors, so that the start script does not count for the learner.
+    /// Resets the counters, so that the start script does not count for the learner.
     pub fn forget_actions(&mut self) {
         self.actions.clear();
         self.crashed.clear();
         self.starts.clear();
+        self.revocations.clear();
         self.produce_errors.clear();
     }
 

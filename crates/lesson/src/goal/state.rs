@@ -1,5 +1,6 @@
 //! The state of a cluster at one point in time, from which facts are computed.
 
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
@@ -23,7 +24,8 @@ pub(crate) struct ClusterState<'a> {
     pub history: &'a History,
     pub nodes: Vec<NodeSnapshot>,
     pub actors: Vec<ActorSnapshot>,
-    pub views: Vec<NodeView>,
+    /// They are expensive, and many facts need only the ledger.
+    views: OnceCell<Vec<NodeView>>,
 }
 
 /// A record below the high watermark.
@@ -41,14 +43,19 @@ pub(crate) struct Record<'a> {
 impl<'a> ClusterState<'a> {
     pub fn new(world: &'a World, history: &'a History) -> Self {
         let snapshot = world.snapshot();
-        let views = snapshot.nodes.iter().filter_map(|node| Some(world.node(node.id)?.view())).collect();
+
         let ledger = world.ledger().expect("a world with goals keeps a ledger");
-        Self { world, ledger, history, nodes: snapshot.nodes, actors: snapshot.actors, views }
+        Self { world, ledger, history, nodes: snapshot.nodes, actors: snapshot.actors, views: OnceCell::new() }
+    }
+
+    /// The views of the running nodes.
+    pub fn views(&self) -> &[NodeView] {
+        self.views.get_or_init(|| self.world.running_nodes().map(|node| node.view()).collect())
     }
 
     /// A topic as the broker with the newest metadata knows it.
     pub fn topic(&self, name: &str) -> Option<&TopicView> {
-        let brokers = self.views.iter().filter(|view| view.is_ready && !view.topics.is_empty());
+        let brokers = self.views().iter().filter(|view| view.is_ready && !view.topics.is_empty());
         brokers.max_by_key(|view| view.metadata_end)?.topics.iter().find(|topic| &*topic.name == name)
     }
 
@@ -69,7 +76,7 @@ impl<'a> ClusterState<'a> {
 
     /// The log of a partition's leader, if it is running.
     pub fn log(&self, (topic, partition): (&TopicView, &PartitionView)) -> Option<&LogView> {
-        let view = self.views.iter().find(|view| view.node_id.0 == partition.leader && view.is_ready)?;
+        let view = self.views().iter().find(|view| view.node_id.0 == partition.leader && view.is_ready)?;
         let topic = view.topics.iter().find(|candidate| candidate.id == topic.id)?;
         topic.partitions.iter().find(|candidate| candidate.partition == partition.partition)?.log.as_ref()
     }
@@ -105,7 +112,7 @@ impl<'a> ClusterState<'a> {
     }
 
     pub fn groups(&self) -> impl Iterator<Item = &GroupView> {
-        self.views.iter().filter(|view| view.is_ready).flat_map(|view| &view.groups)
+        self.views().iter().filter(|view| view.is_ready).flat_map(|view| &view.groups)
     }
 
     /// Whether an actor or a group member has this name. A crashed consumer stays in its group for a while.
@@ -115,8 +122,8 @@ impl<'a> ClusterState<'a> {
     }
 
     /// Fails if the argument of a query names nothing in this cluster.
-    pub(super) fn check_argument(&self, query: &Query) -> Result<(), String> {
-        let topics = || self.views.iter().flat_map(|view| &view.topics).map(|topic| topic.name.to_string());
+    pub fn check_argument(&self, query: &Query) -> Result<(), String> {
+        let topics = || self.views().iter().flat_map(|view| &view.topics).map(|topic| topic.name.to_string());
         let groups = || self.groups().map(|group| group.group.to_string());
         let clients = || self.actors.iter().map(|actor| actor.name.clone());
         let (kind, names): (_, BTreeSet<String>) = match query.fact.argument {

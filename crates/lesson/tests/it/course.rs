@@ -71,6 +71,36 @@ fn each_lesson_has_a_question_a_prediction_evidence_and_the_right_length() {
 }
 
 #[test]
+fn after_the_first_chapter_the_last_action_has_no_highlight_and_no_filled_in_dialog() {
+    const VERBS_WITH_DIALOGS: [&str; 5] = ["add-", "send ", "create-", "alter-", "reset-"];
+    let guided_lessons = course().chapters[0].lessons.len();
+    check_all(|index, entry| {
+        let task = entry.file.rsplit("\ntask: ").find(|task| task.contains("  do: ")).unwrap_or_default();
+        let uses_dialog = entry.header.samples.is_empty()
+            && VERBS_WITH_DIALOGS.iter().any(|verb| task.contains(&format!("do: {verb}")));
+        let is_guided = task.contains("highlight: ") || (uses_dialog && !task.contains("dialog: "));
+        if is_guided && index >= guided_lessons { Err("its last action is guided".to_owned()) } else { Ok(()) }
+    });
+}
+
+#[test]
+fn the_search_finds_titles_symptoms_and_texts() {
+    let course = course();
+    for (search, expected) in [
+        ("compaction", "log-compaction"),
+        ("duplicate", "idempotent-producers"),
+        ("Data loss", "acks"),
+        ("headers", "poison-records"),
+        ("disk full", "addresses-within-a-budget"),
+        ("SIGTERM", "session-timeouts"),
+    ] {
+        let found: Vec<&str> = course.search(search).iter().map(|entry| &*entry.name).take(8).collect();
+        assert!(found.contains(&expected), "{search}: {found:?}");
+    }
+    assert!(course.search("callout").is_empty() && course.search(" ").is_empty());
+}
+
+#[test]
 fn each_bold_term_is_in_the_glossary() {
     let course = course();
     check_all(|_, entry| {
@@ -115,6 +145,9 @@ fn each_term_has_a_short_definition_and_a_lesson() {
 fn each_chapter_has_lessons_and_a_review() {
     for chapter in course().chapters {
         assert!(!chapter.lessons.is_empty() && (3..=5).contains(&chapter.review.len()), "{}", chapter.title);
+        for question in &chapter.review {
+            assert!((3..=4).contains(&question.choice.answers.len()), "{}", question.choice.question);
+        }
     }
 }
 
@@ -150,7 +183,7 @@ pub fn check_all(check: impl Fn(usize, &Entry) -> Result<(), String>) {
 
 /// The lines that every learner reads.
 fn prose(entry: &Entry) -> String {
-    const UNREAD: [&str; 12] = [
+    const UNREAD: [&str; 13] = [
         "until:",
         "do:",
         "status:",
@@ -158,6 +191,7 @@ fn prose(entry: &Entry) -> String {
         "because:",
         "speed:",
         "highlight:",
+        "dialog:",
         "hint:",
         "callout:",
         "tab:",

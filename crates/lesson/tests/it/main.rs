@@ -1,3 +1,4 @@
+mod challenges;
 mod course;
 mod format;
 mod player;

@@ -214,6 +214,7 @@ impl<'a> Learner<'a> {
         let shows = |control| self.lesson.text.header.controls.contains(&control);
         let highlights = |name: &str| self.entry.file.contains(&format!("highlight: control:{name}\n"));
         let solutions: Vec<&String> = self.tasks().into_iter().flat_map(|task| &task.solution).collect();
+        let uses = |verb: &str| solutions.iter().any(|line| verb_of(line) == verb);
         // The command of a later step is not on the page yet.
         let reached_steps = self.lesson.text.steps.iter().take(self.timeline.watcher().report().step + 1);
         let reached: Vec<&String> =
@@ -223,7 +224,7 @@ impl<'a> Learner<'a> {
         let snapshot = self.timeline.world().snapshot();
         for node in &snapshot.nodes {
             let id = node.id;
-            let has_panel = highlights("stop") || highlights("kill-rack");
+            let has_panel = highlights("stop") || node.rack.is_some();
             let has_power =
                 if node.is_broker { shows(Control::Power) || has_panel } else { shows(Control::Controllers) };
             if has_power {
@@ -241,7 +242,7 @@ impl<'a> Learner<'a> {
         }
         for actor in &snapshot.actors {
             let name = &actor.name;
-            let has_panel = ["crash", "remove", "pause-fetching", "seek"].into_iter().any(highlights);
+            let has_panel = ["crash", "remove", "pause-fetching", "seek"].into_iter().any(highlights) || uses("vanish");
             match actor.state {
                 ActorState::Consumer { paused, .. } if has_panel => {
                     let toggle = if paused { "resume-consumer" } else { "pause-consumer" };

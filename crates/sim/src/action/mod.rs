@@ -22,6 +22,7 @@ use core::fmt;
 use core::str::FromStr;
 use shore_app::ActionId;
 use shore_base::NodeId;
+use std::collections::BTreeMap;
 
 use crate::apps::ClientSpec;
 use crate::event::EventKind;
@@ -78,6 +79,11 @@ impl Action {
     /// Adds a client.
     pub fn add(spec: impl Into<ClientSpec>) -> Self {
         Self::Add(spec.into())
+    }
+
+    /// The fields of the text form, by name.
+    pub fn fields(&self) -> BTreeMap<String, String> {
+        Fields::parse(&self.to_string()).map(Fields::into_values).unwrap_or_default()
     }
 
     fn read(fields: &mut Fields) -> Result<Self, ParseActionError> {

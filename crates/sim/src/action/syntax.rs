@@ -67,6 +67,10 @@ impl<'a> Fields<'a> {
         self.verb
     }
 
+    pub fn into_values(self) -> BTreeMap<String, String> {
+        self.fields.into_iter().map(|(name, (_, value))| (name, value)).collect()
+    }
+
     /// Returns an error about the line as a whole.
     pub fn error(&self, message: String) -> ParseActionError {
         ParseActionError { column: self.verb_column, message }

@@ -9,6 +9,7 @@
 //! A point in time that ends in `_micros` is virtual time since the start of the cluster. One that ends in `_millis` is
 //! Unix time. Both sides come from the same build, so the [encoding](encode) has no version.
 
+mod challenge;
 mod delta;
 mod event;
 mod exchange;
@@ -34,6 +35,7 @@ pub use shore_ledger::{Counts, Handling, Outcome, RecordId};
 use shore_lesson::{LessonText, ProgressReport};
 use shore_sim::Action;
 
+pub use self::challenge::{ChallengeUpdate, Solution, TestUpdate};
 pub use self::delta::{Delta, ListDelta, PartitionChange, TopicChange};
 pub use self::event::{Cause, EventEntry, EventType, Subject};
 pub use self::exchange::{Exchange, NoResponse, Response};
@@ -74,6 +76,11 @@ pub enum ToWorker {
     Suspend,
     /// The visitor is back. The worker replies as it does to [`ToWorker::Start`].
     Resume,
+    /// Replays a test run in place of a challenge's cluster, which waits. The worker replies as it does to
+    /// [`ToWorker::Start`].
+    OpenRun(Rc<[u8]>),
+    /// Ends the replay, and resumes the challenge's cluster.
+    CloseRun,
     /// The response is [`FromWorker::CommandResult`].
     Command { id: u32, command: Command },
     /// The response is [`FromWorker::Details`], or `Exported` for a metrics file.
@@ -90,12 +97,15 @@ pub enum Start {
     Stored,
     /// Runs a cluster in memory. The store is not modified.
     InMemory,
-    /// Runs the cluster of a lesson in memory. The store is not modified. `saved` is a recording to continue.
+    /// Runs the cluster of a lesson or a challenge in memory. The store is not modified. `saved` is from
+    /// [`FromWorker::LessonRun`].
     Lesson { file: Rc<str>, saved: Option<Rc<[u8]>> },
     /// Runs the cluster of a shared link in memory. The store is not modified.
     Shared { brokers: i32, script: Rc<str> },
     /// Replays a recording in memory. The store is not modified.
     Recorded(Rc<[u8]>),
+    /// Takes these runs of the test of a challenge. The replies are [`FromWorker::Test`].
+    Test { file: Rc<str>, solution: Solution, runs: Vec<u32> },
     /// Runs no cluster. The worker can only export or delete the store.
     WithoutCluster,
 }
@@ -115,8 +125,10 @@ pub enum FromWorker {
     Lesson(Rc<LessonText>),
     /// The learner's progress in the lesson.
     Progress(Rc<LessonProgress>),
-    /// A recording of the lesson so far, from which it can continue after a reload.
+    /// What a reload needs: a recording of the lesson so far, or the encoded changes of a challenge.
     LessonRun(Vec<u8>),
+    Challenge(ChallengeUpdate),
+    Test(TestUpdate),
     /// The cluster has been saved as the sandbox. Its files are as they would be after a crash.
     SavedToSandbox,
     /// The result of a command, as text for the visitor. The `id` 0 marks a notice that no command has caused.

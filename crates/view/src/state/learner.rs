@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use shore_lesson::{Control, Drawer, Page, StepText, TaskText};
+use shore_lesson::{Control, Drawer, Header, Page, StepText, TaskText};
 use shore_sim::Action;
 
 use super::{App, Selection, Tab};
@@ -107,11 +107,17 @@ impl App {
         targets
     }
 
-    /// The actions of the lesson's solution, from the current task on. Dialogs take their initial values from them.
+    /// The presets of the lesson's tasks, from the current one on. Dialogs take their initial values from them.
+    /// In a challenge, a new consumer begins like those of the start state.
     pub fn presets(&self) -> impl Iterator<Item = Action> {
         let steps = self.lesson.iter().flat_map(|lesson| &lesson.steps).skip(self.progress.report.step);
         let tasks = steps.flat_map(|step| &step.tasks).skip(self.progress.report.task);
-        tasks.flat_map(|task| &task.solution).filter_map(|action| action.parse().ok())
+        let consumers = self.challenge.iter().flat_map(|challenge| &challenge.consumers);
+        let mut consumers: Vec<Action> = consumers.filter_map(|action| action.parse().ok()).collect();
+        // The learner most likely wants to replace a consumer that is gone.
+        consumers
+            .sort_by_key(|action| matches!(action, Action::Add(client) if self.screen.client(client.name()).is_some()));
+        tasks.flat_map(|task| &task.presets).filter_map(|action| action.parse().ok()).chain(consumers)
     }
 
     /// How the lesson changes the page now. The caller passes `is_lesson`, which it knows from the route before the
@@ -124,13 +130,23 @@ impl App {
         };
         // While the clock runs, the tapes must follow the new records.
         let callouts = if self.screen.clock.paused { self.callouts() } else { &[] };
+        let mut listed = self.header().map(|header| header.controls.clone()).unwrap_or_default();
+        if self.challenge.as_ref().is_some_and(|challenge| challenge.open_run.is_some()) {
+            // A replay refuses all actions.
+            listed.retain(|control| matches!(control, Control::Overview | Control::Rebalances | Control::Batching));
+        }
         Guide {
             is_lesson,
             is_limited: is_lesson && !self.notes.shows_all_controls,
-            listed: self.lesson.as_ref().map(|lesson| lesson.header.controls.clone()).unwrap_or_default(),
+            listed,
             charts: if let Some(Drawer::Metrics(charts)) = drawer { charts.clone() } else { Vec::new() },
             records: callouts.iter().flatten().filter_map(record).collect(),
         }
+    }
+
+    fn header(&self) -> Option<&Header> {
+        let of_challenge = self.challenge.as_ref().map(|challenge| &challenge.text.header);
+        self.lesson.as_ref().map(|lesson| &lesson.header).or(of_challenge)
     }
 
     /// Arranges the drawer and the panel for another page of the lesson.

@@ -3,6 +3,7 @@
 //! [`App`] is the whole state, and only [`App::reduce`] changes it. [`layout`] and [`summary`] compute positions and
 //! labels from it, so that the components in `src/ui` only have to write HTML.
 
+mod challenge;
 pub mod command_line;
 mod dialog;
 mod filter;
@@ -20,6 +21,7 @@ use std::rc::Rc;
 
 use shore_lesson::LessonText;
 
+pub use self::challenge::{ChallengeMsg, ChallengeState, TestState};
 pub use self::dialog::{Dialog, SentCommand};
 pub use self::filter::{EventCategory, Filter, RANGES};
 pub use self::learner::{Guide, Notes};
@@ -84,6 +86,7 @@ pub struct App {
     pub lesson: Option<Rc<LessonText>>,
     pub progress: Rc<LessonProgress>,
     pub notes: Rc<Notes>,
+    pub challenge: Option<Rc<ChallengeState>>,
     /// The last crash of the worker, until it is dismissed.
     pub crash: Option<Crash>,
 }
@@ -161,6 +164,7 @@ pub enum Msg {
     CloseDrawer,
     Terminal(TerminalMsg),
     SetNotes(Notes),
+    Challenge(ChallengeMsg),
     /// Switches between the controls of the lesson and all of them.
     ToggleControls,
     SetFilter(Filter),
@@ -216,6 +220,11 @@ impl App {
                 Rc::make_mut(&mut next.terminals).update(message, &self.screen.terminals);
             }
             Msg::SetNotes(notes) => next.notes = Rc::new(notes),
+            Msg::Challenge(message) => {
+                // A panel would cover the results.
+                next.selection = next.selection.filter(|_| !matches!(message, ChallengeMsg::StartTest));
+                Rc::make_mut(next.challenge.get_or_insert_default()).update(message);
+            }
             Msg::ToggleControls => Rc::make_mut(&mut next.notes).shows_all_controls ^= true,
             Msg::SetFilter(filter) => next.filter = filter,
             Msg::ShowRecords { outcome, topic } => {
@@ -255,8 +264,11 @@ impl App {
 
     fn handle_message(&mut self, message: FromWorker) {
         match message {
-            FromWorker::Ready | FromWorker::Exported { .. } | FromWorker::Program { .. } | FromWorker::LessonRun(_) => {
-            }
+            FromWorker::Ready
+            | FromWorker::Exported { .. }
+            | FromWorker::Program { .. }
+            | FromWorker::LessonRun(_)
+            | FromWorker::Test(_) => {}
             FromWorker::SavedToSandbox | FromWorker::StoreDeleted => {
                 self.close_dialog();
             }
@@ -288,6 +300,7 @@ impl App {
                 self.lesson = Some(lesson);
                 self.progress = Rc::default();
             }
+            FromWorker::Challenge(update) => Rc::make_mut(self.challenge.get_or_insert_default()).apply(update),
             FromWorker::Progress(progress) => {
                 // A dialog that waits for its command would cover the next task.
                 if self.command.is_some() && progress.report.task != self.progress.report.task {

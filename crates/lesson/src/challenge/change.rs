@@ -1,0 +1,160 @@
+//! A set-up as a list of settings, and the changes between two set-ups.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use shore_sim::Action;
+
+/// A setting whose value differs from the start state.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Change {
+    /// What has changed.
+    pub setting: Setting,
+    /// `None` if the start state does not have the setting.
+    pub from: Option<String>,
+    /// `None` if the learner has removed the setting.
+    pub to: Option<String>,
+}
+
+/// A part of a set-up. Changes are applied in this order. Browsers store them, so append new variants.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
+pub enum Setting {
+    /// A dynamic config. An empty `broker` stands for all brokers.
+    BrokerConfig {
+        broker: String,
+        name: String,
+    },
+    /// The value is the number of partitions.
+    Topic {
+        topic: String,
+    },
+    /// The value is a list of brokers, such as `1,3,5`.
+    Replicas {
+        topic: String,
+        partition: i32,
+    },
+    TopicConfig {
+        topic: String,
+        name: String,
+    },
+    /// The committed offsets of a group were deleted. The value is empty.
+    DeletedOffsets {
+        group: String,
+    },
+    /// The value is the offset to which a group was reset.
+    Offset {
+        group: String,
+        topic: String,
+        partition: i32,
+    },
+    /// The value is the action that adds the client.
+    Client {
+        name: String,
+    },
+}
+
+pub(super) type Settings = BTreeMap<Setting, String>;
+
+/// A line of a change on the page: "acks from 1 to **all**".
+#[derive(Debug, PartialEq, Eq)]
+pub struct Difference {
+    /// The words before the value.
+    pub lead: String,
+    /// The new value, or what was done.
+    pub value: String,
+}
+
+pub(super) fn changes_between(start: &Settings, current: &Settings) -> Vec<Change> {
+    let is_of_deleted_topic = |setting: &Setting| setting.owner().is_some_and(|topic| !current.contains_key(&topic));
+    let all: BTreeSet<&Setting> = start.keys().chain(current.keys()).collect();
+    let change = |setting: &Setting| Change {
+        setting: setting.clone(),
+        from: start.get(setting).cloned(),
+        to: current.get(setting).cloned(),
+    };
+    let relevant = all.into_iter().filter(|setting| !is_of_deleted_topic(setting));
+    relevant.map(change).filter(|change| change.from != change.to).collect()
+}
+
+/// The set-up after some changes. Leaves out the settings of topics and partitions that it does not have.
+pub(super) fn with_changes(start: &Settings, changes: &[Change]) -> Settings {
+    let mut settings = start.clone();
+    for Change { setting, to, .. } in changes {
+        match to {
+            Some(value) => settings.insert(setting.clone(), value.clone()),
+            None => settings.remove(setting),
+        };
+    }
+    let exists = |setting: &Setting| match setting {
+        Setting::Replicas { topic, partition } | Setting::Offset { topic, partition, .. } => {
+            *partition < partition_count(&settings, topic)
+        }
+        Setting::TopicConfig { topic, .. } => partition_count(&settings, topic) > 0,
+        _ => true,
+    };
+    settings.clone().into_iter().filter(|(setting, _)| exists(setting)).collect()
+}
+
+/// 0 without the topic.
+pub(super) fn partition_count(settings: &Settings, topic: &str) -> i32 {
+    settings.get(&Setting::Topic { topic: topic.to_owned() }).and_then(|count| count.parse().ok()).unwrap_or(0)
+}
+
+impl Setting {
+    /// The topic that this setting is a part of.
+    pub(super) fn owner(&self) -> Option<Self> {
+        match self {
+            Self::Replicas { topic, .. } | Self::TopicConfig { topic, .. } | Self::Offset { topic, .. } => {
+                Some(Self::Topic { topic: topic.clone() })
+            }
+            _ => None,
+        }
+    }
+}
+
+impl Change {
+    /// Names what has changed, in CommonMark.
+    pub fn title(&self) -> String {
+        match &self.setting {
+            Setting::BrokerConfig { broker, name } if broker.is_empty() => format!("`{name}` of all brokers"),
+            Setting::BrokerConfig { broker, name } => format!("`{name}` of broker {broker}"),
+            Setting::Topic { topic } => format!("Partitions of `{topic}`"),
+            Setting::Replicas { topic, partition } => format!("Replicas of `{topic}-{partition}`"),
+            Setting::TopicConfig { topic, name } => format!("`{name}` of `{topic}`"),
+            Setting::DeletedOffsets { group } => format!("Offsets of `{group}`"),
+            Setting::Offset { group, topic, partition } => format!("Offset of `{group}` in `{topic}-{partition}`"),
+            Setting::Client { name } => format!("Client `{name}`"),
+        }
+    }
+
+    /// One line, or one for each changed setting of a client.
+    pub fn differences(&self) -> Vec<Difference> {
+        let done = |what: &str| vec![Difference { lead: String::new(), value: what.to_owned() }];
+        match (&self.setting, &self.from, &self.to) {
+            (Setting::Client { .. }, Some(from), Some(to)) => client_differences(from, to),
+            (Setting::Client { .. }, None, _) => done("added"),
+            (Setting::Client { .. }, _, None) => done("removed"),
+            (Setting::DeletedOffsets { .. }, ..) | (Setting::Topic { .. } | Setting::Replicas { .. }, _, None) => {
+                done("deleted")
+            }
+            (_, from, to) => vec![Difference::new("", from.as_ref(), to.as_ref())],
+        }
+    }
+}
+
+fn client_differences(from: &str, to: &str) -> Vec<Difference> {
+    let fields = |action: &str| action.parse::<Action>().map(|action| action.fields()).unwrap_or_default();
+    let from = fields(from);
+    let to = fields(to);
+    let names: BTreeSet<&String> = from.keys().chain(to.keys()).collect();
+    let changed = names.into_iter().filter(|name| from.get(*name) != to.get(*name));
+    changed.map(|name| Difference::new(&format!("{name} "), from.get(name), to.get(name))).collect()
+}
+
+impl Difference {
+    fn new(prefix: &str, from: Option<&String>, to: Option<&String>) -> Self {
+        let from = from.map_or("set".to_owned(), |from| format!("from {from}"));
+        Self { lead: format!("{prefix}{from} to "), value: to.map_or("the default", String::as_str).to_owned() }
+    }
+}

@@ -1,0 +1,102 @@
+//! Facts about the way of records from their producer to a group. They see the records whose details the ledger has.
+
+use std::collections::BTreeMap;
+
+use shore_base::{Duration, Instant};
+use shore_ledger::{Outcome, RecordEntry, RecordEvent};
+
+use super::state::matches;
+use super::{ClusterState, Query, Value};
+
+/// The seconds for which the oldest record of a producer has had no result.
+pub(super) fn delay(cluster: &ClusterState, query: &Query) -> Value {
+    let records = cluster.ledger.records();
+    let is_selected = |producer: &str| matches(&query.argument, producer);
+    let pending = records.counts(|stream| is_selected(&stream.producer)).pending;
+    let waiting = records
+        .newest_first()
+        .filter(|(_, entry)| entry.is_pending() && is_selected(&records.stream_of(entry).producer));
+    seconds_since_send(cluster, waiting.take(pending as usize).last().map(|(_, entry)| entry))
+}
+
+/// The seconds since the oldest record that a group has not handled was sent.
+pub(super) fn age(cluster: &ClusterState, query: &Query) -> Value {
+    seconds_since_send(cluster, unhandled(cluster, query).last())
+}
+
+/// The partition of the record that [`age`] measures.
+pub(super) fn slowest_partition(cluster: &ClusterState, query: &Query) -> Value {
+    Value::parse(unhandled(cluster, query).last().and_then(|entry| entry.partition))
+}
+
+pub(super) fn count_unhandled(cluster: &ClusterState, query: &Query) -> Value {
+    let Ok(seconds) = query.option("older").unwrap_or("0").parse() else { return Value::parse(None::<u64>) };
+    let is_old = |entry: &&RecordEntry| cluster.world.now().since(entry.sent_at) >= Duration::from_secs(seconds);
+    Value::count(unhandled(cluster, query).filter(is_old).count())
+}
+
+/// Counts the records that a group has handled after a newer one with the same key.
+pub(super) fn count_reordered(cluster: &ClusterState, query: &Query) -> Value {
+    let mut earliest_of_newer = BTreeMap::new();
+    let mut count = 0;
+    for entry in sent_to_topic(cluster, query) {
+        let (Some(key), Some(at)) = (key_of(entry), handled_at(entry, query)) else { continue };
+        // The records of one poll have the same time, and are handled by offset.
+        let position = (at, entry.appends().next());
+        let earliest = earliest_of_newer.entry(key).or_insert(position);
+        count += u64::from(position > *earliest);
+        *earliest = position.min(*earliest);
+    }
+    Value::count(count)
+}
+
+/// Counts the keys whose newest record with a result is not in the log.
+pub(super) fn count_missing_keys(cluster: &ClusterState, query: &Query) -> Value {
+    let mut newest = BTreeMap::new();
+    for entry in sent_to_topic(cluster, query).filter(|entry| entry.outcome() != Outcome::Sending) {
+        if let Some(key) = key_of(entry) {
+            newest.entry(key).or_insert(entry);
+        }
+    }
+    Value::count(newest.values().filter(|entry| !entry.is_in_log()).count())
+}
+
+/// Newest first.
+fn sent_to_topic<'a>(cluster: &'a ClusterState, query: &'a Query) -> impl Iterator<Item = &'a RecordEntry> {
+    let records = cluster.ledger.records();
+    let detailed = records.newest_first().map(|(_, entry)| entry).take_while(|entry| entry.details.is_some());
+    detailed.filter(|entry| *records.stream_of(entry).topic == *query.argument)
+}
+
+fn unhandled<'a>(cluster: &'a ClusterState, query: &'a Query) -> impl Iterator<Item = &'a RecordEntry> {
+    sent_to_topic(cluster, query).filter(|entry| handled_at(entry, query).is_none())
+}
+
+/// When the group of the query first received a record, without crashing during its work on it.
+fn handled_at(entry: &RecordEntry, query: &Query) -> Option<Instant> {
+    let mut first = None;
+    for (at, event) in &entry.details.as_ref()?.events {
+        match event {
+            RecordEvent::Handled { group, consumer, .. }
+                if query.option("group").is_none_or(|name| name == &**group) =>
+            {
+                first.get_or_insert((*at, consumer));
+            }
+            RecordEvent::Interrupted { consumer } => {
+                first.take_if(|(_, handler)| *handler == consumer);
+            }
+            _ => {}
+        }
+    }
+    first.map(|(at, _)| at)
+}
+
+fn key_of(entry: &RecordEntry) -> Option<&[u8]> {
+    let (key, _) = entry.details.as_ref()?.content.as_ref()?;
+    Some(&key.as_ref()?.bytes)
+}
+
+fn seconds_since_send(cluster: &ClusterState, entry: Option<&RecordEntry>) -> Value {
+    let waited = entry.map(|entry| cluster.world.now().since(entry.sent_at)).unwrap_or_default();
+    Value::Number(waited.as_secs_f64().round())
+}

@@ -1,0 +1,58 @@
+//! Finds lessons and challenges by their titles, symptoms, terms and texts.
+
+use std::cmp::Reverse;
+
+use crate::course::{Course, Entry, Term};
+use crate::syntax::sections;
+
+/// The sections that a learner reads without having solved anything.
+const SEARCHED_SECTIONS: [&str; 5] = ["Step", "What happened", "In production", "Guarantees", "Test"];
+
+impl Course {
+    /// The lessons and challenges that have all words of the search, the best match first.
+    pub fn search(&self, search: &str) -> Vec<&Entry> {
+        let words = stems(search);
+        let terms = self.search_terms(search);
+        let mut found = Vec::new();
+        for entry in self.lessons().chain(self.challenges()) {
+            let header = &entry.header;
+            let summary = format!("{} {} {}", header.title, header.question, header.symptoms);
+            let is_in_title = count_matches(&header.title, &words) > 0;
+            let is_subject = count_matches(&summary, &words) > 0 || terms.iter().any(|term| term.lesson == entry.name);
+            let mentions = count_matches(&prose(&entry.file), &words);
+            if is_subject || mentions > 0 {
+                found.push((Reverse((is_in_title, is_subject, mentions)), entry));
+            }
+        }
+        found.sort_by_key(|(rank, _)| *rank);
+        found.into_iter().map(|(_, entry)| entry).collect()
+    }
+
+    /// The terms whose names have all words of the search.
+    pub fn search_terms(&self, search: &str) -> Vec<&Term> {
+        let words = stems(search);
+        let is_match = |term: &&Term| count_matches(&format!("{} {}", term.name, term.aliases.join(" ")), &words) > 0;
+        self.terms.iter().filter(is_match).collect()
+    }
+}
+
+/// The words in lower case and without a plural ending, so that "headers" finds "header".
+fn stems(search: &str) -> Vec<String> {
+    let stem = |word: &str| word.strip_suffix('s').filter(|stem| stem.len() > 3).unwrap_or(word).to_owned();
+    search.to_lowercase().split_whitespace().map(stem).collect()
+}
+
+/// How often the rarest of the words begins a word of the text.
+fn count_matches(text: &str, words: &[String]) -> usize {
+    let text = text.to_lowercase();
+    let is_word_start = |index: usize| !text[..index].ends_with(char::is_alphanumeric);
+    let count = |word: &String| text.match_indices(word.as_str()).filter(|(index, _)| is_word_start(*index)).count();
+    words.iter().map(count).min().unwrap_or(0)
+}
+
+fn prose(file: &str) -> String {
+    let sections = sections(file);
+    let searched = sections.iter().filter(|section| SEARCHED_SECTIONS.contains(&section.name));
+    let lines = searched.flat_map(|section| &section.lines).filter(|line| line.directive().is_none());
+    lines.map(|line| line.text).collect::<Vec<_>>().join("\n")
+}

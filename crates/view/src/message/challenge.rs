@@ -1,0 +1,35 @@
+//! The messages about a challenge. Its tests run in workers of their own.
+
+use std::rc::Rc;
+
+use serde::{Deserialize, Serialize};
+use shore_lesson::challenge::{ChallengeText, Change, CrashedClient, RunReport};
+
+/// What the learner's cluster reports about its challenge.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
+pub enum ChallengeUpdate {
+    /// `consumers` has the actions that have added the consumers of the start state.
+    Began { text: Rc<ChallengeText>, consumers: Vec<String> },
+    /// The learner's set-up at the point in time that is shown.
+    SetUp { changes: Rc<[Change]>, crashed: Vec<CrashedClient> },
+}
+
+/// The set-up that a test runs.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
+pub enum Solution {
+    Own(Rc<[Change]>),
+    Reference,
+}
+
+/// What the worker of a test reports.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum TestUpdate {
+    /// These changes were applied to the start state.
+    Prepared(Rc<[Change]>),
+    /// A run has finished.
+    Run(Rc<RunReport>),
+    /// The test cannot continue, for this reason.
+    Failed(Rc<str>),
+}

@@ -1,0 +1,218 @@
+//! The learner's changes in a challenge, and the results of the last test.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use shore_lesson::challenge::{ChallengeText, Change, CrashedClient, RUNS, RunReport};
+
+use crate::message::{ChallengeUpdate, Solution, TestUpdate};
+
+/// What the page knows about a challenge.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct ChallengeState {
+    /// The parts of the file that are shown.
+    pub text: Rc<ChallengeText>,
+    /// The actions that have added the consumers of the start state.
+    pub consumers: Vec<String>,
+    /// How the learner's cluster differs from the start state.
+    pub changes: Rc<[Change]>,
+    /// The clients of the set-up that are not running.
+    pub crashed: Vec<CrashedClient>,
+    /// The last test of the learner's set-up.
+    pub test: Option<TestState>,
+    /// The test of the reference solution. It begins when the learner's set-up has passed.
+    pub reference: Option<TestState>,
+    /// The run whose report is shown.
+    pub selected_run: Option<u32>,
+    /// The run that the stage replays.
+    pub open_run: Option<u32>,
+    /// The column shows the explanation of a solved challenge.
+    pub shows_explanation: bool,
+}
+
+/// A test that is running or has ended.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct TestState {
+    /// The set-up that is tested.
+    pub changes: Rc<[Change]>,
+    /// The finished runs, by number.
+    pub runs: BTreeMap<u32, Rc<RunReport>>,
+    /// Why the test could not continue.
+    pub error: Option<Rc<str>>,
+    is_stopped: bool,
+}
+
+/// A change of a [`ChallengeState`].
+#[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "the names say it all")]
+pub enum ChallengeMsg {
+    StartTest,
+    StopTest,
+    Tested(Solution, TestUpdate),
+    SelectRun(u32),
+    SetOpenRun(Option<u32>),
+    ShowExplanation(bool),
+}
+
+impl ChallengeState {
+    /// The solution that workers should be testing now.
+    pub fn solution_under_test(&self) -> Option<Solution> {
+        match (&self.test, &self.reference) {
+            (Some(test), _) if test.is_running() => Some(Solution::Own(test.changes.clone())),
+            (_, Some(reference)) if reference.is_running() => Some(Solution::Reference),
+            _ => None,
+        }
+    }
+
+    /// Whether the learner has changed the set-up since the last test began.
+    pub fn is_test_outdated(&self) -> bool {
+        self.test.as_ref().is_some_and(|test| test.changes != self.changes)
+    }
+
+    /// Whether the current set-up has passed all runs.
+    pub fn is_solved(&self) -> bool {
+        self.test.as_ref().is_some_and(TestState::has_passed) && !self.is_test_outdated()
+    }
+
+    /// A finished run of the last test.
+    pub fn run(&self, number: Option<u32>) -> Option<&Rc<RunReport>> {
+        self.test.as_ref()?.runs.get(&number?)
+    }
+
+    pub(super) fn apply(&mut self, update: ChallengeUpdate) {
+        match update {
+            ChallengeUpdate::Began { text, consumers } => {
+                self.text = text;
+                self.consumers = consumers;
+                self.open_run = None;
+            }
+            ChallengeUpdate::SetUp { changes, crashed } => {
+                self.crashed = crashed;
+                self.changes = changes;
+                self.shows_explanation &= self.is_solved();
+            }
+        }
+    }
+
+    pub(super) fn update(&mut self, message: ChallengeMsg) {
+        match message {
+            ChallengeMsg::StartTest => {
+                self.test = Some(TestState { changes: self.changes.clone(), ..TestState::default() });
+                self.selected_run = None;
+            }
+            ChallengeMsg::StopTest => {
+                if let Some(test) = &mut self.test {
+                    test.is_stopped = true;
+                }
+            }
+            ChallengeMsg::Tested(solution, _) if self.solution_under_test().as_ref() != Some(&solution) => {}
+            ChallengeMsg::Tested(Solution::Reference, update) => self.reference.get_or_insert_default().apply(update),
+            ChallengeMsg::Tested(Solution::Own(_), update) => self.apply_to_own_test(update),
+            ChallengeMsg::SelectRun(number) => self.selected_run = Some(number),
+            ChallengeMsg::SetOpenRun(number) => {
+                self.open_run = number;
+                self.selected_run = number.or(self.selected_run);
+            }
+            ChallengeMsg::ShowExplanation(is_shown) => self.shows_explanation = is_shown,
+        }
+    }
+
+    fn apply_to_own_test(&mut self, update: TestUpdate) {
+        let Some(test) = &mut self.test else { return };
+        test.apply(update);
+        if test.has_passed() {
+            self.reference.get_or_insert_default();
+            self.shows_explanation = self.is_solved() && self.open_run.is_none();
+        } else if !test.is_running() {
+            let worst = test.failed_runs().min_by_key(|run| Reverse(run.broken_count()));
+            self.selected_run = self.selected_run.or(worst.map(|run| run.number));
+        }
+    }
+}
+
+impl TestState {
+    /// Whether more runs will finish.
+    pub fn is_running(&self) -> bool {
+        !self.is_complete() && !self.is_stopped && self.error.is_none()
+    }
+
+    /// Whether all runs have finished.
+    pub fn is_complete(&self) -> bool {
+        self.runs.len() == RUNS as usize
+    }
+
+    /// Whether all runs have kept all guarantees.
+    pub fn has_passed(&self) -> bool {
+        self.is_complete() && self.failed_runs().next().is_none()
+    }
+
+    /// In the order of their numbers.
+    pub fn failed_runs(&self) -> impl Iterator<Item = &Rc<RunReport>> {
+        self.runs.values().filter(|run| run.broken_count() > 0)
+    }
+
+    /// The highest value of a cost in any run. `None` until all runs have finished.
+    pub fn cost(&self, index: usize) -> Option<i64> {
+        self.runs.values().map(|run| run.costs[index]).max().filter(|_| self.is_complete())
+    }
+
+    fn apply(&mut self, update: TestUpdate) {
+        match update {
+            TestUpdate::Prepared(changes) => self.changes = changes,
+            TestUpdate::Run(run) => {
+                self.runs.insert(run.number, run);
+            }
+            TestUpdate::Failed(reason) => self.error = Some(reason),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use shore_lesson::challenge::{RunStep, Setting, StepKind};
+
+    use super::*;
+
+    /// `broken` says how many guarantees a run breaks.
+    fn finish_runs(state: &mut ChallengeState, broken: impl Fn(u32) -> usize) {
+        let step = RunStep { at_micros: 0, kind: StepKind::BrokenGuarantee, text: String::new() };
+        for number in (1..=RUNS).rev() {
+            let run = RunReport { number, steps: vec![step.clone(); broken(number)], ..RunReport::default() };
+            state.update(ChallengeMsg::Tested(Solution::Own(Rc::default()), TestUpdate::Run(Rc::new(run))));
+        }
+    }
+
+    fn testing() -> ChallengeState {
+        let mut state = ChallengeState::default();
+        state.update(ChallengeMsg::StartTest);
+        state
+    }
+
+    #[test]
+    fn the_first_run_with_the_most_broken_guarantees_is_selected() {
+        let mut state = testing();
+        finish_runs(&mut state, |number| number as usize % 3);
+        assert_eq!(state.selected_run, Some(2));
+        assert_eq!(state.solution_under_test(), None);
+    }
+
+    #[test]
+    fn a_stopped_test_ignores_late_runs() {
+        let mut state = testing();
+        state.update(ChallengeMsg::StopTest);
+        finish_runs(&mut state, |_| 0);
+        assert!(!state.is_solved());
+    }
+
+    #[test]
+    fn a_change_outdates_a_passed_test() {
+        let mut state = testing();
+        finish_runs(&mut state, |_| 0);
+        assert!(state.is_solved() && state.shows_explanation);
+        assert_eq!(state.solution_under_test(), Some(Solution::Reference));
+        let change = Change { setting: Setting::Topic { topic: "new".into() }, from: None, to: Some("1".into()) };
+        state.apply(ChallengeUpdate::SetUp { changes: [change].into(), crashed: Vec::new() });
+        assert!(state.is_test_outdated() && !state.is_solved() && !state.shows_explanation);
+    }
+}

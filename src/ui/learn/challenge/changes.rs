@@ -1,0 +1,77 @@
+//! The list of the learner's changes, on the stage.
+
+use std::rc::Rc;
+
+use shore_lesson::challenge::{Change, CrashedClient, Difference};
+use shore_view::message::{Command, Start, encode};
+use yew::prelude::*;
+
+use crate::ui::context::use_ui;
+use crate::ui::icons::{self, icon};
+use crate::ui::learn::markdown::inline;
+
+#[derive(PartialEq, Properties)]
+pub struct ChangesProps {
+    pub file: Rc<str>,
+    pub changes: Rc<[Change]>,
+    pub crashed: Vec<CrashedClient>,
+    /// False after a rewind and during a restart, when `changes` may not be the latest ones.
+    pub can_undo: bool,
+}
+
+#[component]
+pub fn Changes(props: &ChangesProps) -> Html {
+    let ui = use_ui();
+    // Kafka cannot undo every change, such as more partitions. So the cluster starts again with the remaining ones.
+    let restart_without = |removed: &[Change]| {
+        let link = ui.link.clone();
+        let file = props.file.clone();
+        let all = props.changes.clone();
+        let removed = removed.to_vec();
+        Callback::from(move |_| {
+            let remaining: Vec<&Change> = all.iter().filter(|change| !removed.contains(change)).collect();
+            link.restart(Start::Lesson { file: file.clone(), saved: Some(encode(&remaining).into()) });
+        })
+    };
+    let item = |change: &Change| {
+        let label = format!("Undo: {}", change.title().replace('`', ""));
+        html! {
+            <li>
+                { describe(change) }
+                <button class="button plain slim icon" aria-label={label} disabled={!props.can_undo}
+                    title="Starts the cluster again without this change"
+                    onclick={restart_without(std::slice::from_ref(change))}>
+                    { icon(icons::UNDO) }
+                </button>
+            </li>
+        }
+    };
+    let crashed_item = |client: &CrashedClient| {
+        html! {
+            <li>
+                <p><code>{ &client.name }</code>{ " has crashed, but tests still start it." }</p>
+                <button class="button plain slim icon" aria-label={format!("Start {} again", client.name)}
+                    title="Start it again" onclick={ui.on_command(Command::Act(client.action.as_str().into()))}>
+                    { icon(icons::PLAY) }
+                </button>
+            </li>
+        }
+    };
+    html! {
+        <section class="changes" aria-label="Your changes">
+            <h2>{ "Your changes" }</h2>
+            if props.changes.is_empty() {
+                <p class="muted">
+                    { "None yet. Click the name of a client, a group or a topic, or use the terminal." }
+                </p>
+            }
+            <ul>{ for props.changes.iter().map(item).chain(props.crashed.iter().map(crashed_item)) }</ul>
+            <button class="button plain slim" onclick={restart_without(&props.changes)}>{ "Start over" }</button>
+        </section>
+    }
+}
+
+pub fn describe(change: &Change) -> Html {
+    let line = |Difference { lead, value }| html! { <p>{ lead }<b>{ value }</b></p> };
+    html! { <div>{ inline(&change.title()) }<>{ for change.differences().into_iter().map(line) }</></div> }
+}

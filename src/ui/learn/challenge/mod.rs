@@ -1,0 +1,248 @@
+//! The column of a challenge: its guarantees, the results of its test, and the explanation once it is solved.
+
+mod changes;
+mod runs;
+mod solved;
+mod workers;
+
+use std::rc::Rc;
+
+use gloo::utils::document_element;
+use shore_lesson::Course;
+use shore_lesson::challenge::{MeasureText, RUNS};
+use shore_view::state::{ChallengeMsg, ChallengeState, Msg, Notes, TestState};
+use shore_view::text;
+use yew::prelude::*;
+
+pub use self::changes::Changes;
+pub use self::runs::replay_banner;
+pub use self::workers::use_test_workers;
+use super::callouts::reveal;
+use super::column::{on_note, sheet_toggle};
+use super::course::use_course;
+use super::markdown::{Markdown, inline};
+use super::{OWN_LESSON, saved};
+use crate::ui::browser;
+use crate::ui::context::{Ui, use_ui};
+use crate::ui::icons::{self, icon};
+
+#[derive(PartialEq, Properties)]
+pub struct Props {
+    pub name: AttrValue,
+    pub file: Rc<str>,
+    pub state: Rc<ChallengeState>,
+    pub notes: Rc<Notes>,
+    /// A panel is open below the column.
+    pub is_pinned: bool,
+    /// The cluster starts with other changes, so the old ones must not be tested.
+    pub is_restarting: bool,
+}
+
+#[component]
+pub fn ChallengeColumn(props: &Props) -> Html {
+    let ui = use_ui();
+    let course = use_course(true).and_then(Result::ok);
+    let state = &props.state;
+    let header = &state.text.header;
+    let is_folded = use_state_eq(|| false);
+    let is_shared = props.name.starts_with(OWN_LESSON);
+    use_test_workers(props.file.clone(), state.solution_under_test(), {
+        let ui = ui.clone();
+        move |solution, update| ui.send(Msg::Challenge(ChallengeMsg::Tested(solution, update)))
+    });
+    let has_passed = state.test.as_ref().is_some_and(TestState::has_passed);
+    use_effect_with((has_passed && !is_shared).then(|| props.name.clone()), |solved| {
+        if let Some(name) = solved {
+            saved::add_finished(&[name]);
+        }
+    });
+    let is_testing = state.test.as_ref().is_some_and(TestState::is_running);
+    use_effect_with(is_testing, {
+        let is_folded = is_folded.setter();
+        move |_| {
+            is_folded.set(false);
+            reveal_all(".challenge .run-report");
+            reveal_all(".challenge .runs");
+        }
+    });
+    let hints = &state.text.hints[..shown_hints(props)];
+    use_effect_with(hints.len(), |_| reveal_all(".challenge:focus-within .hint:last-child"));
+    let chapter = if is_shared { "A shared challenge" } else { &header.chapter };
+    let class = classes!("lesson", "challenge", props.is_pinned.then_some("pinned"), is_folded.then_some("folded"));
+    let onkeydown = runs::close_on_escape(&ui, state);
+    html! {
+        <section {class} aria-label="Challenge" inert={props.is_restarting} {onkeydown}>
+            <header>
+                <p class="chapter-name">{ chapter }</p>
+                <p class="small muted" role="status">
+                    { if state.is_solved() { "Challenge solved" } else { "Challenge" } }
+                </p>
+                { sheet_toggle(&is_folded) }
+                <h2>{ &header.title }</h2>
+                <p class="question muted">{ &header.question }</p>
+            </header>
+            <div key={state.shows_explanation.to_string()} class="lesson-body" tabindex="0" role="group"
+                aria-label="Text">
+                if state.shows_explanation {
+                    { solved::explanation(state) }
+                } else {
+                    { problem(&ui, state) }
+                    <div aria-live="polite">
+                        { for hints.iter().map(|hint| html! { <p class="hint">{ inline(hint) }</p> }) }
+                    </div>
+                }
+            </div>
+            <footer>{ buttons(&ui, props, course.as_deref()) }</footer>
+        </section>
+    }
+}
+
+fn problem(ui: &Ui, state: &ChallengeState) -> Html {
+    let situation = html! { <div class="prose"><Markdown text={state.text.situation.clone()} /></div> };
+    let description = html! {
+        <div class="prose">
+            <Markdown text={state.text.test.clone()} />
+            <p class="muted">
+                { format!("Each of the {RUNS} runs begins with the start state and your changes. Faults that you \
+                           cause, records that you send or delete, and running programs do not count as changes.") }
+            </p>
+        </div>
+    };
+    let Some(test) = &state.test else {
+        return html! { <>{ situation }{ guarantees(state) }<h3>{ "The test" }</h3>{ description }</> };
+    };
+    html! {
+        <>
+            <div class={classes!("results", state.is_test_outdated().then_some("outdated"))}>
+                { guarantees(state) }
+                { runs::results(ui, state, test) }
+            </div>
+            <details class="more-settings">
+                <summary>{ "The problem and the test" }</summary>
+                <div>{ situation }{ description }</div>
+            </details>
+        </>
+    }
+}
+
+fn guarantees(state: &ChallengeState) -> Html {
+    let caption = match (&state.test, state.open_run) {
+        (_, Some(number)) => format!("in all of run {number}"),
+        (None, _) => String::new(),
+        _ if state.is_test_outdated() => "before your last change".to_owned(),
+        (Some(test), _) if test.is_complete() => "runs that kept it".to_owned(),
+        _ => "kept so far".to_owned(),
+    };
+    let rows = state.text.guarantees.iter().enumerate().map(|(index, it)| guarantee(state, index, it));
+    html! {
+        <div class="guarantees">
+            <h3>{ "Guarantees " }<small>{ caption }</small></h3>
+            <ul aria-label="Guarantees">{ for rows }</ul>
+        </div>
+    }
+}
+
+fn guarantee(state: &ChallengeState, index: usize, guarantee: &MeasureText) -> Html {
+    let (verdict, figure) = match (state.run(state.open_run), &state.test) {
+        (Some(run), _) => {
+            (Verdict::failed_if(guarantee.is_broken_by(run.values[index])), with_unit(run.values[index], guarantee))
+        }
+        (None, Some(test)) if !test.runs.is_empty() => {
+            let kept = test.runs.values().filter(|run| !guarantee.is_broken_by(run.values[index])).count();
+            let is_broken = kept < test.runs.len();
+            let verdict =
+                if is_broken || test.is_complete() { Verdict::failed_if(is_broken) } else { Verdict::Pending };
+            (verdict, format!("{kept} of {}", test.runs.len()))
+        }
+        _ => (Verdict::Pending, String::new()),
+    };
+    html! {
+        <li class={verdict.name()}>
+            { verdict.icon() }
+            <span>{ inline(&guarantee.label) }<span class="sr-only">{ format!(", {}: ", verdict.name()) }</span></span>
+            <small>{ figure }</small>
+        </li>
+    }
+}
+
+/// Both buttons keep their elements in all states, so that they keep the focus.
+fn buttons(ui: &Ui, props: &Props, course: Option<&Course>) -> Html {
+    let state = &props.state;
+    let send = |message| Some(ui.on_send(Msg::Challenge(message)));
+    let is_testing = state.test.as_ref().is_some_and(TestState::is_running);
+    let button = |class: &'static str, (label, onclick): (&'static str, Option<Callback<MouseEvent>>)| {
+        html! { <button {class} aria-disabled={onclick.is_none().to_string()} {onclick}>{ label }</button> }
+    };
+    let secondary = if state.shows_explanation {
+        ("Keep trying", send(ChallengeMsg::ShowExplanation(false)))
+    } else if is_testing {
+        ("Stop", send(ChallengeMsg::StopTest))
+    } else {
+        let show_hint = on_note(ui, &props.notes, |notes| *notes.hints.entry(0).or_default() += 1);
+        ("Show a hint", (shown_hints(props) < state.text.hints.len()).then_some(show_hint))
+    };
+    let primary = if state.open_run.is_some() {
+        ("Back to my set-up", Some(runs::on_open(ui, None)))
+    } else if is_testing {
+        ("Testing\u{2026}", None)
+    } else if state.is_solved() {
+        ("Show the explanation", send(ChallengeMsg::ShowExplanation(true)))
+    } else {
+        ("Test my solution", send(ChallengeMsg::StartTest))
+    };
+    html! {
+        <>
+            { button("button plain", secondary) }
+            if state.shows_explanation {
+                { course.map(|course| solved::next_link(course, &props.name)) }
+            } else {
+                { button("button primary next", primary) }
+            }
+        </>
+    }
+}
+
+fn shown_hints(props: &Props) -> usize {
+    props.notes.hints.get(&0).copied().unwrap_or(0).min(props.state.text.hints.len())
+}
+
+fn reveal_all(selector: &str) {
+    for element in &browser::query_all(&document_element(), selector) {
+        reveal(element);
+    }
+}
+
+fn with_unit(value: i64, measure: &MeasureText) -> String {
+    format!("{} {}", text::format_number(value), measure.unit)
+}
+
+/// The state of a guarantee or of a run.
+#[derive(Clone, Copy)]
+enum Verdict {
+    Pending,
+    Passed,
+    Failed,
+}
+
+impl Verdict {
+    fn failed_if(is_broken: bool) -> Self {
+        if is_broken { Self::Failed } else { Self::Passed }
+    }
+
+    /// The CSS class, and the word for screen readers.
+    fn name(self) -> &'static str {
+        match self {
+            Self::Pending => "untested",
+            Self::Passed => "passed",
+            Self::Failed => "failed",
+        }
+    }
+
+    fn icon(self) -> Html {
+        match self {
+            Self::Pending => html! { <i></i> },
+            Self::Passed => icon(icons::CHECK),
+            Self::Failed => icon(icons::CLOSE),
+        }
+    }
+}

@@ -1,0 +1,65 @@
+//! The end of a challenge: what the solution costs, the explanation, and the reference solution.
+
+use shore_lesson::Course;
+use shore_lesson::challenge::{MeasureText, RUNS};
+use shore_view::state::{ChallengeState, TestState};
+use yew::prelude::*;
+use yew_router::components::Link;
+
+use super::{changes, with_unit};
+use crate::ui::browser;
+use crate::ui::elements::table_head;
+use crate::ui::learn::column::success_note;
+use crate::ui::learn::markdown::{Markdown, inline};
+use crate::ui::site::Route;
+
+pub fn explanation(state: &ChallengeState) -> Html {
+    let (Some(own), Some(reference)) = (&state.test, &state.reference) else { return Html::default() };
+    let costs = state.text.costs.iter().enumerate().map(|(index, cost)| cost_row(index, cost, own, reference));
+    html! {
+        <>
+            { success_note(format!("All {RUNS} runs kept all guarantees")) }
+            if !state.text.costs.is_empty() {
+                <table class="table costs">
+                    { table_head(&["What it costs, at worst", "Yours", "Reference"]) }
+                    <tbody>{ for costs }</tbody>
+                </table>
+            }
+            if let Some(reason) = &reference.error {
+                <p class="form-error">{ format!("The reference could not be tested: {reason}.") }</p>
+            }
+            <div class="prose"><Markdown text={state.text.explanation.clone()} /></div>
+            <details class="more-settings">
+                <summary>{ "The reference solution" }</summary>
+                <ul class="changes">
+                    { for reference.changes.iter().map(|change| html! { <li>{ changes::describe(change) }</li> }) }
+                </ul>
+            </details>
+        </>
+    }
+}
+
+fn cost_row(index: usize, cost: &MeasureText, own: &TestState, reference: &TestState) -> Html {
+    let differs = reference.is_complete() && reference.cost(index) != own.cost(index);
+    let value = |test: &TestState| test.cost(index).map_or("\u{2026}".to_owned(), |value| with_unit(value, cost));
+    html! {
+        <tr class={classes!(differs.then_some("differs"))}>
+            <td>{ inline(&cost.label) }</td><td>{ value(own) }</td><td>{ value(reference) }</td>
+        </tr>
+    }
+}
+
+/// The chapter's next challenge, or else the next chapter, whose lessons its challenges need.
+pub fn next_link(course: &Course, name: &str) -> Html {
+    let entries = course.chapters.iter().flat_map(|chapter| chapter.lessons.iter().chain(&chapter.challenges));
+    let mut rest = entries.skip_while(|entry| entry.name != name);
+    let (to, label) = match (rest.next(), rest.next()) {
+        _ if browser::is_embedded() => return Html::default(),
+        (Some(this), Some(next)) => {
+            let label = if next.header.chapter == this.header.chapter { "Next challenge" } else { "Next chapter" };
+            (Route::Lesson { name: next.name.clone() }, label)
+        }
+        _ => (Route::Learn, "All lessons"),
+    };
+    html! { <Link<Route> {to} classes="button primary next">{ label }</Link<Route>> }
+}
