@@ -20,7 +20,7 @@ export const course = {
       await results.getByRole('link', { name: link }).waitFor();
     }
     await assertAccessible(page, 'the results');
-    await page.getByRole('searchbox').fill('no such thing');
+    await page.getByRole('searchbox').fill('giraffe');
     await results.getByText('0 lessons').waitFor();
   },
 
