@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use crate::course::{Course, Entry, Term};
 use crate::syntax::sections;
 
-/// The sections that a learner reads without having solved anything.
+/// The search skips scripts and the solutions of challenges.
 const SEARCHED_SECTIONS: [&str; 5] = ["Step", "What happened", "In production", "Guarantees", "Test"];
 
 impl Course {

@@ -62,7 +62,7 @@ impl Inner {
         let Some(workbench) = &self.timeline.watcher().workbench else { return };
         let changes: Rc<[Change]> = workbench.changes(self.timeline.world()).into();
         let run = &mut self.challenge;
-        // A look at the history must not overwrite later changes.
+        // Rewinding must not overwrite the saved changes.
         if self.timeline.is_live() && run.saved.as_ref() != Some(&changes) {
             self.messages.push(FromWorker::LessonRun(encode(&changes)));
             run.saved = Some(changes.clone());

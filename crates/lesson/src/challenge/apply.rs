@@ -36,7 +36,7 @@ pub(super) fn script(start: &Settings, target: &Settings) -> Vec<ScriptLine> {
     script.at += PHASE_TIME;
     script.add(consumers.into_iter().map(Action::Add), REBALANCE_TIME);
     script.add(producers.into_iter().map(Action::Add), PHASE_TIME);
-    // A script ends with its last action.
+    // This action has no effect, but makes the script include the last wait.
     script.add([Action::Clock(ClockAction::Resume)], Duration::ZERO);
     script.lines
 }

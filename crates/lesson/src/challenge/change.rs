@@ -8,7 +8,7 @@ use shore_sim::Action;
 /// A setting whose value differs from the start state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Change {
-    /// What has changed.
+    /// The changed setting.
     pub setting: Setting,
     /// `None` if the start state does not have the setting.
     pub from: Option<String>,

@@ -31,7 +31,7 @@ use crate::template::Template;
 /// A parsed challenge file.
 #[derive(Debug, Default)]
 pub struct Challenge {
-    /// What the worker sends to the page.
+    /// The texts that the worker sends to the page.
     pub text: ChallengeText,
     /// The actions of the reference solution.
     pub reference: Vec<ScriptLine>,
@@ -46,16 +46,16 @@ pub struct Challenge {
     symptoms: Vec<Symptom>,
 }
 
-/// What the page shows of a challenge. The longer texts are CommonMark.
+/// The parts of a challenge that the page shows. The longer texts are CommonMark.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChallengeText {
     /// The part before the first section.
     pub header: Header,
     /// The problem that the learner has to solve.
     pub situation: String,
-    /// What must hold in every run.
+    /// The limits that every run must keep.
     pub guarantees: Vec<MeasureText>,
-    /// What happens in a run.
+    /// The description of the faults.
     pub test: String,
     /// The learner reveals them one at a time.
     pub hints: Vec<String>,
@@ -96,7 +96,7 @@ impl Challenge {
     pub fn parse(file: &str) -> Result<Self, LessonError> {
         let sections = sections(file);
         let mut challenge = Self::default();
-        // A lesson's header takes more directives.
+        // Reject the header directives that only lessons support.
         sections[0].split(&["question", "chapter", "order", "minutes", "brokers", "controls", "symptoms"])?;
         challenge.text.header = Header::read(&sections[0])?;
         for name in REQUIRED_SECTIONS {

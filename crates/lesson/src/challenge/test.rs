@@ -49,7 +49,7 @@ pub struct RunStep {
     pub text: String,
 }
 
-/// What a [`RunStep`] reports.
+/// The kind of a line in a report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "the names say it all")]
 pub enum StepKind {
@@ -155,7 +155,7 @@ impl Run<'_> {
             Effect::Act(action) => {
                 self.actions.push((now, *action.clone()));
                 let result = self.world.act(*action);
-                // A run that has skipped a fault must not pass. One that has failed already may be too broken for it.
+                // A run must not pass without its fault. If the run has already failed, ignore a refused fault.
                 if self.report.broken_count() == 0 {
                     result
                         .map_err(|reason| format!("a fault of run {} is not possible: {reason}", self.report.number))?;

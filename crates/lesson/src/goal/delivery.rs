@@ -1,4 +1,4 @@
-//! Facts about the way of records from their producer to a group. They see the records whose details the ledger has.
+//! Facts about record delivery. Most of them cover only the records whose details the ledger still has.
 
 use std::collections::BTreeMap;
 

@@ -1,11 +1,11 @@
-//! The messages about a challenge. Its tests run in workers of their own.
+//! The messages about a challenge. Its tests run in separate workers.
 
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 use shore_lesson::challenge::{ChallengeText, Change, CrashedClient, RunReport};
 
-/// What the learner's cluster reports about its challenge.
+/// A message from the worker that runs the learner's cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "the names say it all")]
 pub enum ChallengeUpdate {
@@ -23,7 +23,7 @@ pub enum Solution {
     Reference,
 }
 
-/// What the worker of a test reports.
+/// A message from a test worker.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum TestUpdate {
     /// These changes were applied to the start state.

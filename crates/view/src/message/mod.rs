@@ -125,7 +125,7 @@ pub enum FromWorker {
     Lesson(Rc<LessonText>),
     /// The learner's progress in the lesson.
     Progress(Rc<LessonProgress>),
-    /// What a reload needs: a recording of the lesson so far, or the encoded changes of a challenge.
+    /// The state to restore after a reload: a recording of the lesson so far, or the encoded changes of a challenge.
     LessonRun(Vec<u8>),
     Challenge(ChallengeUpdate),
     Test(TestUpdate),

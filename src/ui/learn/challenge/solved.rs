@@ -49,7 +49,7 @@ fn cost_row(index: usize, cost: &MeasureText, own: &TestState, reference: &TestS
     }
 }
 
-/// The chapter's next challenge, or else the next chapter, whose lessons its challenges need.
+/// The chapter's next challenge, or else the first lesson of the next chapter.
 pub fn next_link(course: &Course, name: &str) -> Html {
     let entries = course.chapters.iter().flat_map(|chapter| chapter.lessons.iter().chain(&chapter.challenges));
     let mut rest = entries.skip_while(|entry| entry.name != name);
