@@ -30,13 +30,12 @@ export const SCALAR: Check = {
   isValid: (value) => ['string', 'number', 'boolean'].includes(typeof value),
 };
 export const MILLIS: Check = {
-  expected: 'a number of milliseconds',
+  expected: `a number of milliseconds from 0 to ${MAX_INT}`,
   isValid: (value) => typeof value === 'number' && value >= 0 && value < 2 ** 31,
 };
 
 export function integer(min: number, max = MAX_INT): Check {
-  const lowerBound = min > MIN_INT ? ` of at least ${min}` : '';
-  const expected = max >= MAX_INT ? `a whole number${lowerBound}` : `a number from ${min} to ${max}`;
+  const expected = `a whole number from ${min} to ${max}`;
   const isInRange = (value: number): boolean => value >= min && value <= max;
   return { expected, isValid: (value) => Number.isInteger(value) && isInRange(value as number) };
 }

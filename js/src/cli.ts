@@ -38,7 +38,7 @@ async function main(args: string[]): Promise<void> {
 
 async function serve(options: ServeOptions): Promise<void> {
   const { data, durability, memoryBytes, config, brokerCount, listen, port, advertise } = options;
-  const uri = data === null ? 'memory://' : `file://${data}`;
+  const uri = data === null ? 'memory://' : `file://${data.replaceAll('%', '%25')}`;
   const shore = await KafkaShore.create(uri, { brokers: brokerCount ?? undefined, config, memoryBytes, durability });
   shore.on('log', (line) => printError(line));
   shore.on('error', (error) => fail(error));

@@ -229,9 +229,9 @@ test('an error suggests the name that was meant', async (context) => {
     [() => shore.fail({ api: 'produce', error: 'INVALID_RECORD' }), "Did you mean 'Produce'?"],
     [() => shore.fail({ api: 'Produce', error: 'NOT_LEADER' }), "Did you mean 'NOT_LEADER_OR_FOLLOWER'?"],
     [() => shore.dropRequest({ groupId: 'g' }), "Did you mean 'group'?"],
-    [() => shore.waitForRecords('t', { count: '3' }), "count is a whole number of at least 0, not '3'"],
+    [() => shore.waitForRecords('t', { count: '3' }), "count is a whole number from 0 to 2147483647, not '3'"],
     [() => shore.waitUntilConsumed('g', 1000), 'the argument with the options is an object, not 1000'],
-    [() => shore.listen({ port: '9092' }), "port is a number from 0 to 65535, not '9092'"],
+    [() => shore.listen({ port: '9092' }), "port is a whole number from 0 to 65535, not '9092'"],
   ];
   for (const [call, text] of cases) {
     await assert.rejects(

@@ -248,3 +248,8 @@ test('an unusable directory is reported with the reason', async () => {
   }
   assert.ok(existsSync(file));
 });
+
+test('a percent-encoded URL names the same directory as its path', () =>
+  withShore(`file://${join(base, 'my data')}`, async () => {
+    await assert.rejects(KafkaShore.create(`file://${join(base, 'my%20data')}`), StoreLockedError);
+  }));

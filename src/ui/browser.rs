@@ -110,8 +110,11 @@ pub fn to_base64(bytes: &[u8]) -> String {
     text.replace('+', "-").replace('/', "_").replace('=', "")
 }
 
-/// Returns no bytes for malformed text.
+/// Returns the first bytes of a text that was cut anywhere, and no bytes for a malformed one.
 pub fn from_base64(text: &str) -> Vec<u8> {
+    // A single character after the last group of four is not a whole byte, and `atob` would reject it.
+    let whole_length = text.len() - usize::from(text.len() % 4 == 1);
+    let text = text.get(..whole_length).unwrap_or_default();
     let text = window().atob(&text.replace('-', "+").replace('_', "/")).unwrap_or_default();
     text.chars().map(|byte| byte as u8).collect()
 }

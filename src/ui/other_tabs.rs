@@ -1,4 +1,4 @@
-//! Messages between the tabs of this site, with which one takes over the stored cluster from another.
+//! Lets one tab take over the stored cluster from another.
 
 use gloo::events::EventListener;
 use wasm_bindgen::prelude::*;

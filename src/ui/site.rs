@@ -119,7 +119,7 @@ impl Route {
     /// Like [`Self::run`], for a recording that is too long for a URL. The route works until the page is reloaded.
     pub fn run_from_file(recording: Vec<u8>) -> Self {
         OPENED_FILES.with_borrow_mut(|files| {
-            let run = format!("file-{}", files.len() + 1);
+            let run = format!("{FILE_PREFIX}{}", files.len() + 1);
             files.insert(run.clone(), recording.into());
             Self::Run { run }
         })
@@ -142,6 +142,8 @@ impl Route {
     }
 }
 
+const FILE_PREFIX: &str = "file-";
+
 thread_local! {
     static OPENED_FILES: RefCell<BTreeMap<String, Rc<[u8]>>> = RefCell::default();
 }
@@ -163,11 +165,15 @@ pub fn Site() -> Html {
             Route::Sandbox => ("sandbox".to_owned(), Start::Stored),
             Route::Shared { brokers, script } => {
                 let text = String::from_utf8(from_base64(&script)).unwrap_or_default();
-                (script, Start::Shared { brokers, script: text.into() })
+                (format!("{brokers}/{script}"), Start::Shared { brokers, script: text.into() })
             }
             Route::Run { run } => {
                 let file = OPENED_FILES.with_borrow(|files| files.get(&run).cloned());
-                let start = Start::Recorded(file.unwrap_or_else(|| from_base64(&run).into()));
+                let start = match file {
+ Some(file) => Start::Recorded(file),
+ None if run.starts_with(FILE_PREFIX) => Start::Recorded(Rc::default()),
+ None => Start::Recorded(from_base64(&run).into()),
+};
                 (run, start)
             }
             Route::Lesson { name } => {

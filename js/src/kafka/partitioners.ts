@@ -25,7 +25,7 @@ function partitionerWith(hash: (key: Uint8Array) => number): ICustomPartitioner 
 let drawRandom = (): number => Math.floor(Math.random() * 2 ** 32);
 
 /**
- * Makes the built-in partitioners draw from a cluster's seed, also if a custom partitioner calls them.
+ * Makes the built-in partitioners draw from a cluster's seed, even when a custom partitioner calls them.
  *
  * @internal
  */

@@ -14,7 +14,9 @@ const SLICE_MICROS: u64 = 100_000;
 
 impl Cluster {
     pub async fn start_recorded(bytes: &[u8]) -> Result<Self, String> {
-        let recording = Recording::decode(bytes).map_err(|reason| format!("The link or file is invalid: {reason}."))?;
+        if bytes.is_empty() {
+ return Err("There is no run to replay. After a reload, open its file again with Share.".to_owned()); }
+let recording = Recording::decode(bytes).map_err(|reason| format!("The link or file is invalid: {reason}."))?;
         let reason = match recording.version == VERSION {
             true => "This run was opened from a shared link. Your sandbox is unchanged.",
             false => {

@@ -144,7 +144,7 @@ impl App {
         }
     }
 
-    fn header(&self) -> Option<&Header> {
+    pub(super) fn header(&self) -> Option<&Header> {
         let of_challenge = self.challenge.as_ref().map(|challenge| &challenge.text.header);
         self.lesson.as_ref().map(|lesson| &lesson.header).or(of_challenge)
     }

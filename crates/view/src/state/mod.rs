@@ -311,7 +311,8 @@ impl App {
             FromWorker::CommandResult { id, result } => self.handle_command_result(id, result),
             FromWorker::Details { id, details } => self.apply_details(id, *details),
             FromWorker::Crashed { trace } => {
-                self.crash = Some(Crash { trace, lost: self.screen.storage.memory_only.is_some() });
+                let lost = self.screen.storage.memory_only.is_some() || self.header().is_some();
+self.crash = Some(Crash { trace, lost });
                 self.worker_state = WorkerState::Starting;
                 if let Some(command) = self.command.as_mut().filter(|command| command.error.is_none()) {
                     command.error = Some("The cluster crashed before the command was done.".into());

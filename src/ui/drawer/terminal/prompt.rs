@@ -40,7 +40,7 @@ const BUTTONS: [(Key, &str); 5] =
     [(Key::Tab, "Tab"), (Key::Up, "Up"), (Key::Down, "Down"), (Key::Interrupt, "Ctrl-C"), (Key::EndOfInput, "Ctrl-D")];
 
 thread_local! {
-    /// Showing the tab again must not repeat a focus request, or the arrow keys could not move past this tab.
+    /// Reopening the Terminal tab must not take the focus from the tab bar.
     static HANDLED_FOCUS_REQUESTS: std::cell::Cell<u32> = const { std::cell::Cell::new(0) };
 }
 
@@ -97,7 +97,7 @@ pub fn Prompt(props: &PromptProps) -> Html {
         });
         html! { <button class="button slim" {onclick}>{ label }</button> }
     };
-    // The text area keeps the focus, and a phone its keyboard.
+    // Keep the focus in the text area, so that a phone's keyboard stays open.
     let keep_focus = Callback::from(|event: MouseEvent| event.prevent_default());
     let label = match &props.view.running {
         Some(command) => format!("Input of {command} in terminal {number}"),
