@@ -78,8 +78,8 @@ export interface Observer {
 export interface Transaction {
   readonly owner: Caller;
   isOpen(): boolean;
-  /** Whether half of its timeout has passed. */
-  isOld(): boolean;
+
+  isPastHalfTimeout(): boolean;
 }
 
 /** For how many real milliseconds an old transaction can keep the clock from skipping. */
@@ -119,7 +119,7 @@ export class Activity {
   }
 
   /** Whether the clock may skip: usually, when a call is pending and every running handler has a pending call. */
-  get waitsForCluster(): boolean {
+  get maySkipTime(): boolean {
     if (this.#calls.size === 0 || this.#isHeldByTransaction()) return false;
     // A handler without a pending call may wait for a lock whose holder waits for the cluster. `explore` skips anyway,
     // because its faults would take too long in real time.
@@ -201,7 +201,7 @@ export class Activity {
         continue;
       }
       const isOwnCall = ({ caller }: Call): boolean => caller.process === owner.process;
-      if (!transaction.isOld() || [...this.#calls].some(isOwnCall)) continue;
+      if (!transaction.isPastHalfTimeout() || [...this.#calls].some(isOwnCall)) continue;
       const now = performance.now();
       const waitingSince = since ?? now;
       this.#transactions.set(transaction, waitingSince);

@@ -29,8 +29,8 @@ export function topicHasRecords(topic: string, options: WaitForRecordsOptions): 
       const hidden = withUncommitted.length - countRecords();
       const counts = byPartition.flatMap(({ records }, index) => `${records.length} in partition ${index}`);
       let state = `It has ${countRecords()}`;
-      if (byPartition.length > 1) state += ` (${counts.join(', ')})`;
-      if (hidden > 0) state += `, and ${hidden} in open or aborted transactions`;
+      if (counts.length > 1) state += ` (${counts.join(', ')})`;
+      if (hidden > 0) state += `, and ${hidden} that are aborted, or in or behind an open transaction`;
       return `${state}.`;
     },
   };

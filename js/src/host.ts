@@ -489,7 +489,7 @@ export class ClusterHost implements ClusterCallbacks {
     this.#platform.soon(() => {
       const isOutdated = this.#isIterationScheduled || iterations !== this.#iterations;
       if (isOutdated) return;
-      const isAwaited = activity.waitsForCluster || this.#stopping !== undefined;
+      const isAwaited = activity.maySkipTime || this.#stopping !== undefined;
       const hasRealTimeClients = this.#connections.size > 0 || this.hasHttpRequests;
       const maySkip = isAwaited && !hasRealTimeClients;
       if (maySkip && this.#call((cluster) => cluster.skip())) this.#runIteration();

@@ -384,7 +384,7 @@ export class KafkaShore implements AsyncDisposable {
     return this.#wait(topicHasRecords(topic, options), options);
   }
 
-  /** Waits until a group has committed all records of its topics, and its handlers have returned. */
+  /** Waits until a group has committed all records that `read_committed` can read, and its handlers have returned. */
   async waitUntilConsumed(groupId: string, options: WaitOptions = {}): Promise<void> {
     const host = this.#hostOrThrow();
     check('a group id', groupId, NAME);
@@ -392,7 +392,7 @@ export class KafkaShore implements AsyncDisposable {
     await this.#wait(groupHasConsumed(host, groupId), options);
   }
 
-  /** The number of records that a group has not committed. Markers and aborted or open transactions do not count. */
+  /** The number of records that a group has not committed. Only those count that `read_committed` can read. */
   async lag(groupId: string): Promise<number> {
     check('a group id', groupId, NAME);
     const goal = `the coordinator of '${groupId}'`;

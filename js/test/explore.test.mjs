@@ -76,7 +76,7 @@ test('what cannot be recorded or explored is refused', async () => {
     /neither sent nor handled a record/,
   );
   await assert.rejects(explore({ faults: ['crash'] }, send), /Did you mean 'crashes'/);
-  await assert.rejects(explore({ replay: 'seed=1 crash@send:1' }, send), /'crash@send:1' is no part of a run/);
+  await assert.rejects(explore({ replay: 'seed=1 crash@send:1' }, send), /'crash@send:1' is not valid in a replay/);
 });
 
 const QUIET = { logLevel: 0, retry: { retries: 20, maxRetryTime: 1_000 } };
@@ -197,7 +197,7 @@ test('the report of a group that has skipped to the latest offset claims no comm
   assert.doesNotMatch(report, /was committed/);
 });
 
-test('a fault that has hit nothing is neither told nor counted, and its replay fails', async () => {
+test('a fault that has hit nothing is neither reported nor counted, and its replay fails', async () => {
   const neverCommits = async (shore) => {
     await send(1);
     await new Promise((eachMessage) => runConsumer(shore.kafka(QUIET), { eachMessage, autoCommit: false }));

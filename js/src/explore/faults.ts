@@ -197,7 +197,7 @@ export function formatFault({ name, trigger, number, delay }: PlannedFault): str
 /** @internal */
 export function parseRun(text: string): { seed: number; faults: PlannedFault[] } {
   const invalid = (word: string) =>
-    new InvalidOptionError(`'${word}' is no part of a run; copy the option replay from the error of explore()`);
+    new InvalidOptionError(`'${word}' is not valid in a replay; copy the option replay from the error of explore()`);
   const [first = '', ...words] = text.trim().split(/\s+/);
   const [, seed] = /^seed=(\d{1,15})$/.exec(first) ?? [];
   if (!seed) throw invalid(first);

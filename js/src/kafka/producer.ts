@@ -161,7 +161,7 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
     session.activity?.addTransaction({
       owner: transaction.owner,
       isOpen: () => transaction.isActive,
-      isOld: () => age() > timeout / 2,
+      isPastHalfTimeout: () => age() > timeout / 2,
     });
     let isReported = false;
     return (call) =>

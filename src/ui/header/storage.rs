@@ -24,6 +24,7 @@ pub fn StorageMenu(props: &StorageProps) -> Html {
     let ui = use_ui();
     let open = use_state(|| false);
     let button = use_node_ref();
+    let menu = use_node_ref();
     // The focus returns to the menu's button before a dialog opens, so that the dialog can return it there as well.
     let close = {
         let open = open.clone();
@@ -56,17 +57,17 @@ pub fn StorageMenu(props: &StorageProps) -> Html {
     };
     let on_focus_out = {
         let open = open.clone();
+        let menu = menu.clone();
         Callback::from(move |event: FocusEvent| {
-            let menu = event.current_target().and_then(|menu| menu.dyn_into::<Node>().ok());
             let next = event.related_target().and_then(|next| next.dyn_into::<Node>().ok());
-            if next.is_some() && !menu.is_some_and(|menu| menu.contains(next.as_ref())) {
+            if next.is_some() && !menu.get().is_some_and(|menu| menu.contains(next.as_ref())) {
                 open.set(false);
             }
         })
     };
     let storage = &props.storage;
     html! {
-        <div class="menu" onkeydown={on_key} onfocusout={on_focus_out}>
+        <div class="menu" ref={menu} onkeydown={on_key} onfocusout={on_focus_out}>
             <button class="button plain" ref={button} onclick={on_toggle(&open)} aria-expanded={open.to_string()}>
                 { icon(icons::STORAGE) }
                 <span class="sr-only">{ "Storage: " }</span>{ text::size(storage.used) }
