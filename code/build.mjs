@@ -34,11 +34,9 @@ export async function buildCodeTab(outdir) {
     setup: (plugin) => plugin.onResolve({ filter: /\/wasm\/kafka_shore\.js$/ }, () => ({ path: bindings })),
   };
   // Programs print class names. The runtime receives the wasm as bytes, so it needs no URL.
-  await bundle('sandbox/runtime.ts', {
-    keepNames: true,
-    define: { 'import.meta.url': 'undefined' },
-    plugins: [useTrunkBindings],
-  });
+  for (const runtime of ['sandbox/runtime.ts', 'sandbox/test-runtime.ts']) {
+    await bundle(runtime, { keepNames: true, define: { 'import.meta.url': 'undefined' }, plugins: [useTrunkBindings] });
+  }
   rmSync(bindings);
   renameSync(join(outdir, 'shore-js_bg.wasm'), join(outdir, 'kafka-shore.wasm'));
 

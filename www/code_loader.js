@@ -16,8 +16,16 @@
       cluster = worker;
       tab?.setCluster(worker);
     },
-    setLesson(name, programs) {
-      lesson = [name, programs];
+    setLesson(name, programs, system) {
+      lesson = [name, programs, system];
+    },
+    /** Returns a function that stops the test. */
+    startTest(challenge, source, numbers, onUpdate) {
+      const started = import('./code/tab.js').then(
+        (loaded) => loaded.startTest(challenge, source, [...numbers], onUpdate),
+        () => onUpdate('its code could not be loaded; check the connection'),
+      );
+      return async () => (await started)?.();
     },
     reset(name) {
       tab?.reset(name);

@@ -25,6 +25,3 @@ for (let read = 0; read < 5 && counts.length < 10; read += counts.at(-1)!) {
   counts.push(records.length)
 }
 console.log(`Records from each call: ${counts.join(', ')}`)
-
-// Corrected: a well-known tutorial explains the first [] with eventual
-// consistency. The records are there. The consumer is joining its group.

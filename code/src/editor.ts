@@ -1,7 +1,7 @@
 import { defaultKeymap, history, historyKeymap } from '@codemirror/commands';
 import { typescriptLanguage } from '@codemirror/lang-javascript';
 import { HighlightStyle, bracketMatching, indentOnInput, syntaxHighlighting } from '@codemirror/language';
-import { StateEffect, StateField } from '@codemirror/state';
+import { EditorState, StateEffect, StateField } from '@codemirror/state';
 import { Decoration, EditorView, keymap, lineNumbers } from '@codemirror/view';
 import { tags } from '@lezer/highlight';
 
@@ -11,11 +11,12 @@ export class Editor {
   readonly element = element('div', { className: 'editor' });
   readonly #view: EditorView;
 
-  constructor(name: string, source: string, on: { change(): void; run(): void }) {
+  /** Without `on`, the source cannot be changed. */
+  constructor(name: string, source: string, on?: { change(): void; run(): void }) {
     // In a shadow root, CodeMirror needs no <style> element, which the page's Content Security Policy forbids.
     const root = this.element.attachShadow({ mode: 'open' });
     const run = () => {
-      on.run();
+      on?.run();
       return true;
     };
     const extensions = [
@@ -30,10 +31,10 @@ export class Editor {
       theme,
       syntaxHighlighting(colors),
 
-      EditorView.lineWrapping,
+      EditorState.readOnly.of(!on),
       EditorView.contentAttributes.of({ 'aria-label': `Code of ${name}`, tabindex: '0' }),
       EditorView.updateListener.of(({ docChanged }) => {
-        if (docChanged) on.change();
+        if (docChanged) on?.change();
       }),
     ];
     this.#view = new EditorView({ doc: source, root, parent: root, extensions });

@@ -1,5 +1,7 @@
+import type { SourceFile } from './challenge/types.js';
 import { element } from './dom.js';
 import { Editor } from './editor.js';
+import { tellPage } from './page-events.js';
 import { Run } from './run.js';
 import { isEnd, type Entry } from './sandbox/messages.js';
 
@@ -16,10 +18,12 @@ export class Program {
   readonly lastEntry = element('span', {});
   readonly #entries = element('div', {}, element('p', { className: 'note' }, 'Press Run, or Ctrl+Enter in the editor'));
   readonly #onState: () => void;
+  readonly #system: SourceFile | undefined;
   #run: Run | undefined;
 
-  constructor(name: string, source: string, on: { edit(): void; state(): void }) {
+  constructor(name: string, source: string, on: { edit(): void; state(): void }, system?: SourceFile) {
     this.name = name;
+    this.#system = system;
     this.editor = new Editor(name, source, { change: on.edit, run: () => this.run() });
     this.output = element(
       'div',
@@ -40,11 +44,24 @@ export class Program {
     this.lastEntry.textContent = 'no output yet';
     this.editor.clearError();
     this.hasFailed = false;
-    const run: Run = new Run(this.editor.source, (entry) => {
+    const run: Run = this.startRun((entry) => {
       if (this.#run === run) this.#add(entry);
     });
     this.#run = run;
     this.#onState();
+  }
+
+  /** Runs the program as it is now, independently of the Run button. */
+  startRun(onEntry: (entry: Entry) => void): Run {
+    const isTest = /\.test(-\d+)?\.[jt]s$/.test(this.name);
+    tellPage('Started');
+    return new Run({ source: this.editor.source, isTest, system: this.#system }, (entry) => {
+      const { kind, text } = entry;
+      const hasResult = isTest && (kind === 'finished' || kind === 'failed');
+      if (hasResult) tellPage({ TestEnded: { file: this.name, passed: kind === 'finished' } });
+      if (kind === 'row' || kind === 'problem') tellPage({ Row: { kind, text } });
+      else onEntry(entry);
+    });
   }
 
   stop(): void {
@@ -52,9 +69,14 @@ export class Program {
   }
 
   #add(entry: Entry): void {
-    const { kind, text, line } = entry;
+    const { kind, text, line, payload } = entry;
     const row = element('p', { className: kind }, text);
     if (line) row.append(' ', element('button', { onclick: () => this.editor.goTo(line) }, `line ${line}`));
+    if (payload)
+      row.append(
+        '\n',
+        element('a', { href: `#/run/${encodeURIComponent(payload)}`, target: '_blank' }, 'Open this run in a new tab'),
+      );
     this.#entries.append(row);
     if (this.#entries.childElementCount > MAX_ENTRIES) this.#entries.firstElementChild?.remove();
     const isProgramOutput = !isEnd(entry) && kind !== 'note';

@@ -1,11 +1,11 @@
 // One run of a program, in a sandbox of its own.
 import { element } from './dom.js';
-import { isEnd, type Entry, type Start } from './sandbox/messages.js';
+import { isEnd, type Entry, type Start, type Task } from './sandbox/messages.js';
 
 const urlOf = (file: string) => new URL(file, import.meta.url).href;
 
 let cluster: Worker | undefined;
-let files: Promise<[ArrayBuffer, ArrayBuffer]> | undefined;
+const files = new Map<string, Promise<ArrayBuffer>>();
 const runs = new Set<Run>();
 
 /** Sets the worker whose cluster the programs use. */
@@ -21,10 +21,10 @@ export class Run {
   readonly #onEntry: (entry: Entry) => void;
   #port: MessagePort | undefined;
 
-  constructor(source: string, onEntry: (entry: Entry) => void) {
+  constructor(task: Task, onEntry: (entry: Entry) => void) {
     this.#onEntry = onEntry;
     runs.add(this);
-    this.#start(source).catch((error: Error) =>
+    this.#start(task).catch((error: Error) =>
       this.end({ kind: 'failed', text: `The program cannot start: ${error.message}` }),
     );
   }
@@ -43,20 +43,24 @@ export class Run {
     this.#onEntry(entry);
   }
 
-  async #start(source: string): Promise<void> {
-    const [[runtime, wasm], frame] = await Promise.all([loadFiles(), this.#openFrame()]);
+  async #start(task: Task): Promise<void> {
+    const runtimeFile = task.isTest ? 'test-runtime.js' : 'runtime.js';
+    const [runtime, wasm, frame] = await Promise.all([
+      loadFile(runtimeFile),
+      loadFile('kafka-shore.wasm'),
+      this.#openFrame(),
+    ]);
     if (!runs.has(this)) return;
-    if (!cluster) throw new Error('the cluster is not running yet');
     const toPage = new MessageChannel();
-    const toCluster = new MessageChannel();
+    const ports = task.isTest ? [toPage.port2] : [toPage.port2, connectToCluster()];
     this.#port = toPage.port1;
     this.#port.onmessage = ({ data }) => {
       if (isEnd(data)) this.end(data);
       else this.#onEntry(data);
     };
-    cluster.postMessage(toCluster.port1, [toCluster.port1]);
+
     // The frame has an opaque origin, so the target origin must be '*'.
-    frame.postMessage({ runtime, wasm, source } satisfies Start, '*', [toPage.port2, toCluster.port2]);
+    frame.postMessage({ runtime, wasm, ...task } satisfies Start, '*', ports);
   }
 
   #openFrame(): Promise<Window> {
@@ -74,15 +78,21 @@ export class Run {
   }
 }
 
-function loadFiles(): Promise<[ArrayBuffer, ArrayBuffer]> {
-  const load = async (file: string) => {
+function connectToCluster(): MessagePort {
+  if (!cluster) throw new Error('the cluster is not running yet');
+  const { port1, port2 } = new MessageChannel();
+  cluster.postMessage(port1, [port1]);
+  return port2;
+}
+
+function loadFile(file: string): Promise<ArrayBuffer> {
+  const download = async () => {
     const response = await fetch(urlOf(file));
     if (!response.ok) throw new Error(`${file} cannot be loaded (${response.status})`);
     return response.arrayBuffer();
   };
-  files ??= Promise.all([load('runtime.js'), load('kafka-shore.wasm')]);
-  files.catch(() => {
-    files = undefined;
-  });
-  return files;
+  const loading = files.get(file) ?? download();
+  files.set(file, loading);
+  loading.catch(() => files.delete(file));
+  return loading;
 }

@@ -1,10 +1,14 @@
 // The contents of the Code tab. www/code_loader.js calls the exported functions.
+import type { SourceFile } from './challenge/types.js';
 import { askForText, askToConfirm } from './dialog.js';
 import { element, icon } from './dom.js';
+import { Editor } from './editor.js';
+import { tellPage } from './page-events.js';
 import { Program } from './program.js';
 import type { Run } from './run.js';
 import { findFile, runInTerminal, type OnOutput } from './terminal.js';
 
+export { startTest } from './challenge/start.js';
 export { setCluster } from './run.js';
 
 /** The files of samples/, by name. The build fills it in. */
@@ -19,6 +23,8 @@ const MENU = {
   'kafka-node.ts': 'kafka-node',
   'writer.ts': 'Upstash writer',
   'reader.ts': 'Upstash reader',
+  'retry.test.ts': 'Test with a fault rule',
+  'explore.test.ts': 'Test with explore',
 };
 /** A program's name and source. Without a source, it is the sample of this name. */
 type InitialProgram = [name: string, source?: string];
@@ -29,14 +35,16 @@ const IS_EMBEDDED = document.documentElement.classList.contains('embedded');
 
 const tabs = new Map<string, Tab>();
 
-/** Each lesson has its own programs, initially `programs`. Both arguments are empty outside of lessons. */
-export function tabOf(lesson: string, programs: InitialProgram[]): Tab {
-  const existing = tabs.get(lesson);
-  if (existing) return existing;
+/**
+ * Each lesson has its own programs, initially `programs`. Both arguments are empty outside of lessons. Only a challenge
+ * has an outside `system`.
+ */
+export function tabOf(lesson: string, programs: InitialProgram[], system?: SourceFile): Tab {
   const storageKey = `kafka-shore programs ${lesson}`.trim();
   const isLesson = programs.length > 0;
-  const tab = new Tab(storageKey, isLesson ? programs : FIRST_PROGRAMS, isLesson);
+  const tab = tabs.get(lesson) ?? new Tab(storageKey, isLesson ? programs : FIRST_PROGRAMS, isLesson, system);
   tabs.set(lesson, tab);
+  tab.reportSource();
   return tab;
 }
 
@@ -52,6 +60,8 @@ class Tab {
   /** The programs, and the buttons that show them. */
   readonly #programs = new Map<Program, HTMLButtonElement>();
   #shown!: Program;
+  readonly #system: SourceFile | undefined;
+  readonly #systemChip = element('button', { className: 'chip system', title: 'Read-only' });
 
   readonly #chips = element('div', { className: 'programs', role: 'group', ariaLabel: 'Programs' });
   readonly #unsaved = element(
@@ -72,7 +82,8 @@ class Tab {
     'Stop',
   );
 
-  constructor(storageKey: string, initial: InitialProgram[], isLesson: boolean) {
+  constructor(storageKey: string, initial: InitialProgram[], isLesson: boolean, system: SourceFile | undefined) {
+    this.#system = system;
     this.#storageKey = storageKey;
     this.#initial = initial;
     const remove = plainButton('Delete', () => this.#deleteShown());
@@ -83,6 +94,12 @@ class Tab {
     this.tools = element('div', { className: 'code-tools' }, this.#chips, this.#unsaved, actions);
     for (const [name, source] of this.#load()) this.#add(name, source);
     this.#showFirst();
+    if (system) this.#addSystem(system);
+  }
+
+  /** Tells the page which solution of a challenge it would test. */
+  reportSource(): void {
+    if (this.#system) tellPage({ Edited: this.#shown.editor.source });
   }
 
   /** Replaces all programs with the initial ones. */
@@ -100,6 +117,16 @@ class Tab {
     const names = programs.map(({ name }) => name).join(', ');
     onOutput(`The Code tab has no file for "${file}". It has ${names}. Add a file there with New and Rename.`, true, 1);
     return undefined;
+  }
+
+  #addSystem([name, source]: SourceFile): void {
+    const editor = new Editor(name, source);
+    this.#systemChip.textContent = name;
+    this.#systemChip.onclick = () => {
+      this.body.firstElementChild!.replaceWith(editor.element);
+      this.#update();
+    };
+    this.#chips.append(this.#systemChip);
   }
 
   #menu(): HTMLElement {
@@ -124,7 +151,7 @@ class Tab {
     const usedNames = [...this.#programs.keys()].map(({ name }) => name);
     let name = baseName;
     for (let number = 2; usedNames.includes(name); number += 1) name = baseName.replace(/(\.ts)?$/, `-${number}.ts`);
-    const program = new Program(name, source, { edit: () => this.#save(), state: () => this.#update() });
+    const program = new Program(name, source, { edit: () => this.#save(), state: () => this.#update() }, this.#system);
     const chip = element('button', { className: 'chip', onclick: () => this.#show(program) }, element('i', {}), name);
     this.#programs.set(program, chip);
     this.#chips.append(chip);
@@ -180,11 +207,13 @@ class Tab {
   }
 
   #update(): void {
+    const showsProgram = this.body.contains(this.#shown.editor.element);
+    this.#systemChip.ariaPressed = String(!showsProgram);
     for (const [program, chip] of this.#programs) {
       const { dot, title } = statusOf(program);
       chip.firstElementChild!.className = `dot ${dot}`;
       chip.title = title;
-      chip.ariaPressed = String(program === this.#shown);
+      chip.ariaPressed = String(showsProgram && program === this.#shown);
       program.output.classList.toggle('running', program.isRunning);
     }
     // A disabled button would lose the focus.
@@ -203,6 +232,7 @@ class Tab {
   }
 
   #save(): void {
+    this.reportSource();
     if (IS_EMBEDDED) return;
     const sources = Object.fromEntries([...this.#programs.keys()].map(({ name, editor }) => [name, editor.source]));
     try {

@@ -1,6 +1,6 @@
 // Runs a file of the Code tab for a terminal: `node consumer.ts` or `npm run consume`.
 import type { Program } from './program.js';
-import { Run } from './run.js';
+import type { Run } from './run.js';
 import { isEnd } from './sandbox/messages.js';
 
 /** Receives a program's output. Only the last call has `status`, the exit status. */
@@ -21,9 +21,9 @@ export function findFile(programs: Program[], wanted: string): Program | undefin
   return best;
 }
 
-export function runInTerminal({ name, editor }: Program, onOutput: OnOutput): Run {
-  return new Run(editor.source, (entry) => {
-    const text = entry.line ? `${entry.text}\n    at ${name}:${entry.line}` : entry.text;
+export function runInTerminal(program: Program, onOutput: OnOutput): Run {
+  return program.startRun((entry) => {
+    const text = entry.line ? `${entry.text}\n    at ${program.name}:${entry.line}` : entry.text;
     if (!isEnd(entry)) onOutput(text, entry.kind !== 'info');
     else if (entry.kind === 'finished') onOutput(undefined, false, 0);
     else onOutput(text, true, 1);

@@ -182,7 +182,8 @@ export class ServiceProcess {
       },
       sleep: async (millis) => this.#host.sleep(check('the time', millis, MILLIS), 'work', this),
       signal: this.#controller.signal,
-      crash: () => this.crash('it called crash()'),
+      // As a callback of `catch`, this gets an error instead of a cause.
+      crash: (cause) => this.crash(typeof cause === 'string' ? cause : 'it called crash()'),
     };
   }
 

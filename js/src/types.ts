@@ -143,8 +143,8 @@ export interface ServiceContext {
   sleep(millis: number): Promise<void>;
   /** Aborts when the service crashes or stops. Release here what a dying process would: locks, transactions, timers. */
   readonly signal: AbortSignal;
-  /** Stands for `process.exit(1)`. */
-  crash(): void;
+  /** Stands for `process.exit(1)`. In the report of `explore`, `cause` completes "it crashed, because". */
+  crash(cause?: string): void;
 }
 
 /** A part of the program that crashes and restarts like a process. `T` is what its `start` returns. */

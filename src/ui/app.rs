@@ -15,9 +15,10 @@ use super::clicks::defer_during_clicks;
 use super::context::{PageState, Ui};
 use super::dialogs::dialogs;
 use super::drawer::drawer;
+use super::figure::{figure, figure_bar};
 use super::header::Header;
 use super::keys::listen_for_shortcuts;
-use super::learn::challenge::{Changes, replay_banner};
+use super::learn::challenge::{Changes, replay_banner, replayed_output, system_card};
 use super::learn::{LessonColumn, saved};
 use super::motion::Motion;
 use super::not_running::NotRunning;
@@ -124,7 +125,7 @@ pub fn Page(props: &PageProps) -> Html {
     let important = app.events.iter().rev().filter(|event| event.is_important());
     let announced: Vec<_> = important.take(MAX_ANNOUNCED).cloned().collect();
     html! {
-        <ContextProvider<Ui> context={ui}>
+        <ContextProvider<Ui> context={ui.clone()}>
             <div class={classes!("page", screen.clock.paused.then_some("paused"))}>
                 <Header clock={screen.clock} outage={screen.outage()} worker_state={app.worker_state.clone()}
                     {is_temporary} {storage} />
@@ -134,7 +135,7 @@ pub fn Page(props: &PageProps) -> Html {
                     <Welcome leader={welcome::leader(screen)} />
                 }
                 if has_cluster {
-                    { main_area(props, app, &motion) }
+                    { main_area(&ui, props, app, &motion) }
                 } else {
                     <NotRunning worker_state={app.worker_state.clone()} {is_temporary} />
                 }
@@ -147,7 +148,7 @@ pub fn Page(props: &PageProps) -> Html {
 }
 
 /// The stage or the topics, with the time bar and the drawer below them, and the lesson and the panel beside them.
-fn main_area(props: &PageProps, app: &App, motion: &Motion) -> Html {
+fn main_area(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
     let screen = &app.screen;
     let lesson = &props.lesson;
     let is_running = app.worker_state == WorkerState::Running;
@@ -159,19 +160,12 @@ fn main_area(props: &PageProps, app: &App, motion: &Motion) -> Html {
     let layout_class = match app.tab {
         _ if shows_topics => Some("with-topics"),
         _ if app.is_drawer_closed => Some("without-drawer"),
+        Tab::Code if lesson.is_some() => Some("with-editor"),
         Tab::Metrics => Some("with-metrics"),
         Tab::Terminal => Some("with-terminal"),
         _ => None,
     };
-    let changes = match (&app.challenge, &props.start) {
-        (Some(challenge), Start::Lesson { file, .. }) if challenge.open_run.is_none() => {
-            html! {
-                <Changes file={file.clone()} changes={challenge.changes.clone()} crashed={challenge.crashed.clone()}
-                    can_undo={is_running && screen.history.is_live} />
-            }
-        }
-        _ => Html::default(),
-    };
+
     let shared_app = Rc::new(app.clone());
     html! {
         <main class={classes!("work", lesson.is_some().then_some("in-lesson"), layout_class)} tabindex="-1">
@@ -179,9 +173,7 @@ fn main_area(props: &PageProps, app: &App, motion: &Motion) -> Html {
                 <section key="topics" class="topics-region" aria-label="Topics">{ topics(app, topic) }</section>
             } else {
                 <section key="cluster" class="stage-region" aria-label="Cluster">
-                    <Stage screen={screen.clone()} selection={app.selection.clone()} show_internal={app.show_internal}
-                        tapes={app.tapes.clone()} jumps={app.jumps} motion={motion.clone()}
-                        running={is_running && screen.is_ready()} below_producers={changes} />
+                    { stage(ui, props, app, motion) }
                 </section>
             }
             if is_running {
@@ -192,6 +184,7 @@ fn main_area(props: &PageProps, app: &App, motion: &Motion) -> Html {
             }
             if !shows_topics {
                 { drawer(app, lesson.clone()) }
+                { replayed_output(app) }
             }
             <div class="side">
                 if let Some(name) = lesson {
@@ -200,6 +193,36 @@ fn main_area(props: &PageProps, app: &App, motion: &Motion) -> Html {
                 <Panel app={shared_app} has_legend={lesson.is_none()} />
             </div>
         </main>
+    }
+}
+
+/// The brokers, or the figure of a lesson.
+fn stage(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
+    let screen = &app.screen;
+    let is_running = app.worker_state == WorkerState::Running;
+    let changes = match (&app.challenge, &props.start) {
+        (Some(challenge), Start::Lesson { file, .. })
+            if challenge.open_run.is_none() && challenge.text.program.is_none() =>
+        {
+            html! {
+                <Changes file={file.clone()} changes={challenge.changes.clone()} crashed={challenge.crashed.clone()}
+                    can_undo={is_running && screen.history.is_live} />
+            }
+        }
+        _ => Html::default(),
+    };
+    html! {
+        <>
+            { app.figure().map(|_| figure_bar(ui, app)) }
+            if let Some(shown) = app.figure().filter(|_| !app.hides_figure) {
+                { figure(ui, app, shown) }
+            } else {
+                <Stage screen={screen.clone()} selection={app.selection.clone()} show_internal={app.show_internal}
+                    tapes={app.tapes.clone()} jumps={app.jumps} motion={motion.clone()} below_producers={changes}
+                    running={is_running && screen.is_ready()} is_incident={app.incident.is_some()} />
+            }
+            { system_card(ui, app, &props.start) }
+        </>
     }
 }
 

@@ -8,6 +8,7 @@ mod dialogs;
 mod drawer;
 mod elements;
 mod faults;
+mod figure;
 mod header;
 mod icons;
 mod keys;

@@ -170,10 +170,10 @@ pub fn Site() -> Html {
             Route::Run { run } => {
                 let file = OPENED_FILES.with_borrow(|files| files.get(&run).cloned());
                 let start = match file {
- Some(file) => Start::Recorded(file),
- None if run.starts_with(FILE_PREFIX) => Start::Recorded(Rc::default()),
- None => Start::Recorded(from_base64(&run).into()),
-};
+                    Some(file) => Start::Recorded(file),
+                    None if run.starts_with(FILE_PREFIX) => Start::Recorded(Rc::default()),
+                    None => Start::Recorded(from_base64(&run).into()),
+                };
                 (run, start)
             }
             Route::Lesson { name } => {

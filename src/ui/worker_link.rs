@@ -4,7 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};
 
 use js_sys::{Array, ArrayBuffer, Uint8Array};
-use shore_lesson::challenge::is_challenge;
+use shore_lesson::Kind;
 use shore_sim::Action;
 use shore_view::message::{Command, FromWorker, Query, Start, ToWorker, decode, encode};
 use shore_view::state::{Msg, WorkerState};
@@ -261,7 +261,7 @@ impl WorkerLink {
     /// After a crash, a challenge must start with the learner's latest changes.
     fn remember_changes(&self, changes: &[u8]) {
         if let Some(RunningWorker { start: Start::Lesson { file, saved }, .. }) = &mut *self.worker.borrow_mut()
-            && is_challenge(file)
+            && Kind::of(file) == Kind::Challenge
         {
             *saved = Some(changes.into());
         }

@@ -20,7 +20,7 @@ mod test;
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-use shore_lesson::challenge::is_challenge;
+use shore_lesson::Kind;
 use shore_view::message::{Command, Details, FromWorker, Start, StartError, ToWorker};
 use shore_web::store::IndexedStore;
 use wasm_bindgen_futures::spawn_local;
@@ -62,8 +62,10 @@ impl Worker {
         match (message, cluster) {
             (ToWorker::Start { store, start }, _) => {
                 *self.store.borrow_mut() = store;
-                self.is_temporary
-                    .set(matches!(start, Start::Lesson { .. } | Start::Shared { .. } | Start::Recorded(_)));
+                self.is_temporary.set(matches!(
+                    start,
+                    Start::Incident { .. } | Start::Lesson { .. } | Start::Shared { .. } | Start::Recorded(_)
+                ));
                 let worker = self.clone();
                 match start {
                     Start::Stored => spawn_local(worker.open()),
@@ -77,11 +79,16 @@ impl Worker {
                             Err(reason) => worker.run(Err(reason)),
                         }
                     }),
-                    Start::Lesson { file, saved } if is_challenge(&file) => {
+                    Start::Lesson { file, saved } if Kind::of(&file) == Kind::Challenge => {
                         spawn_local(async move { worker.run(Cluster::start_challenge(&file, saved.as_deref()).await) })
                     }
                     Start::Lesson { file, saved } => {
                         spawn_local(async move { worker.run(Cluster::start_lesson(&file, saved.as_deref()).await) })
+                    }
+                    Start::Incident { file, seed, saved } => {
+                        spawn_local(
+                            async move { worker.run(Cluster::start_incident(&file, seed, saved.as_deref()).await) },
+                        )
                     }
                     Start::Recorded(bytes) => {
                         spawn_local(async move { worker.run(Cluster::start_recorded(&bytes).await) })
@@ -115,6 +122,7 @@ impl Worker {
             (ToWorker::ShowNodeRequests(shown), Some(cluster)) => cluster.show_node_requests(shown),
             (ToWorker::OpenRun(recording), Some(shown)) => spawn_local(self.clone().open_run(shown, recording)),
             (ToWorker::CloseRun, Some(replay)) => spawn_local(self.clone().close_run(replay)),
+            (ToWorker::RevealFaults, Some(cluster)) => cluster.reveal_faults(),
             (ToWorker::Suspend, Some(cluster)) => cluster.suspend(),
             (ToWorker::Resume, Some(cluster)) => cluster.resume(),
             (ToWorker::StorageEstimate { used, quota, persisted }, Some(cluster)) => {
@@ -127,6 +135,7 @@ impl Worker {
                 | ToWorker::ShowNodeRequests(_)
                 | ToWorker::OpenRun(_)
                 | ToWorker::CloseRun
+                | ToWorker::RevealFaults
                 | ToWorker::Suspend
                 | ToWorker::Resume
                 | ToWorker::StorageEstimate { .. },

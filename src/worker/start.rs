@@ -4,11 +4,12 @@ use std::rc::Rc;
 
 use shore_base::{Instant, WallTime};
 use shore_broker::NodeConfig;
-use shore_history::recording::Setup;
+use shore_history::recording::{Recording, Setup};
 use shore_history::timeline::{CHECK_INTERVAL, Watcher};
 use shore_ledger::WithLedger;
-use shore_lesson::challenge::{Challenge, Change, Prepared, Workbench};
-use shore_lesson::{Lesson, Play, Progress};
+use shore_lesson::challenge::{Challenge, Change, Prepared};
+use shore_lesson::incident::{Begun, Incident};
+use shore_lesson::{Lesson, Play};
 use shore_sim::layout::{Layout, base_config, on_localhost};
 use shore_sim::{Action, Disk, DiskFault, DiskModel, Event, NodeAction, RACK_CONFIG, ScriptLine, World, parse_script};
 use shore_view::capture::{Observer, restore, share};
@@ -18,6 +19,7 @@ use shore_web::browser::entropy;
 use shore_web::host::stored_layout;
 use shore_web::store::{CLUSTER_ID, OpenError, Store};
 
+use super::cluster::PageWatcher;
 use super::mirror::Mirror;
 use super::port;
 
@@ -43,9 +45,7 @@ pub struct Opened {
 /// A cluster that is ready.
 pub struct Started {
     pub world: World,
-    pub observer: Observer,
-    pub progress: Option<Progress>,
-    pub workbench: Option<Workbench>,
+    pub watcher: PageWatcher,
     /// `None` if the cluster has begun from stored data, so that its run cannot be replayed.
     pub setup: Option<Setup>,
 }
@@ -126,7 +126,7 @@ pub fn start(opened: &Opened, is_full: bool) -> Result<Started, String> {
 pub fn start_setup(setup: Setup) -> Result<Started, String> {
     let mut observer = Observer::default();
     let world = setup.start(observe(&mut observer))?;
-    Ok(Started { world, observer, progress: None, workbench: None, setup: Some(setup) })
+    Ok(Started { world, watcher: PageWatcher::new(observer), setup: Some(setup) })
 }
 
 /// Starts the nodes on their stored files, and then restores the faults and the clients.
@@ -151,21 +151,35 @@ fn start_stored(Opened { mirror, layout, .. }: &Opened, is_full: bool) -> Result
     for reason in errors {
         gloo::console::warn!(reason);
     }
-    Ok(Started { world, observer, progress: None, workbench: None, setup: None })
+    Ok(Started { world, watcher: PageWatcher::new(observer), setup: None })
 }
 
 /// Starts the cluster of a lesson, and runs its start script.
 pub fn start_lesson(lesson: Rc<Lesson>, setup: Setup) -> Result<Started, String> {
     let mut observer = Observer::default();
     let Play { world, progress } = Play::start(lesson, &setup, observe(&mut observer))?;
-    Ok(Started { world, observer, progress: Some(progress), workbench: None, setup: Some(setup) })
+    Ok(Started {
+        world,
+        watcher: PageWatcher { progress: Some(progress), ..PageWatcher::new(observer) },
+        setup: Some(setup),
+    })
 }
 
 /// Starts the cluster of a challenge, and applies the learner's changes.
 pub fn start_challenge(challenge: &Challenge, changes: &[Change]) -> Result<Started, String> {
     let mut observer = Observer::default();
     let Prepared { world, setup, workbench } = challenge.prepare(changes, observe(&mut observer))?;
-    Ok(Started { world, observer, progress: None, workbench: Some(workbench), setup: Some(setup) })
+    // If the solution is a program, the learner may do anything to the cluster, and nothing of it counts.
+    let workbench = challenge.text.program.is_none().then_some(workbench);
+    Ok(Started { world, watcher: PageWatcher { workbench, ..PageWatcher::new(observer) }, setup: Some(setup) })
+}
+
+/// Starts the healthy cluster of an incident. The recording leads to the learner's arrival.
+pub fn start_incident(incident: &Rc<Incident>) -> Result<(Started, Recording), String> {
+    let mut observer = Observer::default();
+    let Begun { world, monitor, recording } = incident.begin(observe(&mut observer))?;
+    let watcher = PageWatcher { monitor: Some(monitor), ..PageWatcher::new(observer) };
+    Ok((Started { world, watcher, setup: Some(recording.setup.clone()) }, recording))
 }
 
 /// Passes the events of a starting world to an observer. A full check is slow, so it runs only at intervals.

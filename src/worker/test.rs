@@ -15,7 +15,9 @@ pub fn run(file: &str, solution: Solution, runs: &[u32]) {
 
 fn report_runs(file: &str, solution: Solution, runs: &[u32]) -> Result<(), String> {
     let challenge = Challenge::parse(file).map_err(|error| error.to_string())?;
+
     let changes = match solution {
+        Solution::Program(_) => return Err("this challenge has no program".to_owned()),
         Solution::Own(changes) => changes,
         Solution::Reference => challenge.changes_of(&challenge.reference)?.into(),
     };

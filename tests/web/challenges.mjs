@@ -8,6 +8,7 @@ import {
   fill,
   open,
   panel,
+  setSpeed,
   showTab,
   tabTo,
   until,
@@ -32,7 +33,99 @@ async function assertSolved(page) {
   await column(page).getByText('All 20 runs kept all guarantees').waitFor(TEST_TIMEOUT);
 }
 
+const editor = (page) => page.getByRole('textbox', { name: /^Code of / });
+
+/** Replaces the first line of the program that contains `text`. */
+async function replaceLine(page, text, line) {
+  await editor(page).locator('.cm-line', { hasText: text }).first().click();
+  await page.keyboard.press('End');
+  await page.keyboard.press('Shift+Home');
+  await page.keyboard.insertText(line);
+}
+
 export const challenges = {
+  'a challenge is solved in code, after a crash was replayed': async ({ browser, url, watch, shots }) => {
+    const page = watch(await open(browser, `${url}#/learn/charge-exactly-once`));
+    const bank = page.getByRole('region', { name: 'Outside system' });
+    await button(page, 'Run').click();
+    await bank.getByText('charged 35 for order-3').waitFor(TEST_TIMEOUT);
+
+    await button(page, 'Test my solution').click();
+    await button(page, 'Run 2, failed').click(TEST_TIMEOUT);
+    await button(column(page), 'Stop').click();
+    await button(page, 'Open this run').click();
+    await bank
+      .getByText(/charged \d+ for order-\d+ again/)
+      .first()
+      .waitFor();
+    await page.getByText('The program has crashed, and starts again').waitFor();
+    await assertAccessible(page, 'the replay of a program');
+    await page.screenshot({ path: join(shots, 'challenge-code.png') });
+
+    await replaceLine(page, 'requestId', 'requestId: ,');
+    await replay(page).waitFor({ state: 'detached' });
+    await button(page, 'Test my solution').click();
+    await column(page)
+      .getByText(/could not finish: in line 21, SyntaxError/)
+      .waitFor(TEST_TIMEOUT);
+    await replaceLine(page, 'requestId', 'requestId: order.id,');
+    await page.reload();
+    await editor(page).waitFor();
+    await assertSolved(page);
+  },
+
+  'the lesson testing-kafka-code runs a fault rule and explore': async ({ browser, url, watch }) => {
+    const page = watch(await open(browser, `${url}#/learn/testing-kafka-code`));
+    await button(page, 'Run').click();
+    await page.getByRole('log').getByText("but got [ 'tea', 'tea' ]").waitFor(TEST_TIMEOUT);
+    await replaceLine(page, 'idempotent', 'const producer = kafka.producer({ idempotent: true })');
+    await button(page, 'Run').click();
+    await button(page, 'Next').click(TEST_TIMEOUT);
+    await page.getByRole('radio').first().check();
+    await button(page, 'explore.test.ts').click();
+    await button(page, 'Run').click();
+    const link = await page.getByRole('link', { name: /^Open this run/ }).getAttribute('href', TEST_TIMEOUT);
+    await replaceLine(page, 'database.push', 'if (!database.includes(order)) database.push(order)');
+    await button(page, 'Run').click();
+    await button(page, 'Next').click(TEST_TIMEOUT);
+    await page.goto(url + link);
+    await page.getByRole('region', { name: 'Group archive' }).waitFor();
+  },
+
+  'an incident hides its fault until it is named, and ends with a post-mortem': async ({ browser, url, watch }) => {
+    // This seed makes the disk of broker 2 slow.
+    const page = watch(await open(browser, `${url}#/learn/troubleshooting.7`));
+    const incident = page.getByRole('region', { name: 'Incident', exact: true });
+    const nameCause = async (name) => {
+      await incident.getByRole('radio', { name }).press('Space');
+      await button(incident, 'Name the cause').press('Enter');
+    };
+    await incident.getByText('Orders take over 200 ms').waitFor(TEST_TIMEOUT);
+    await nameCause('A broker is down');
+    await incident.getByText('All 3 brokers were running').waitFor();
+    await assertAccessible(page, 'an incident');
+    await showTab(page, 'Events');
+    await button(page, 'Broker 2').click();
+    await panel(page).getByText('400 ms').waitFor();
+    assert.equal(await page.getByText(/slow/i).count(), await incident.getByText(/slow/i).count());
+
+    await page.keyboard.press('Escape');
+    await nameCause('A broker has a slow disk');
+    await page.reload();
+    await incident.getByText('The disk of broker 2 becomes slow').waitFor(TEST_TIMEOUT);
+    await page.getByRole('article', { name: 'Broker 2' }).getByText('slow disk').first().waitFor();
+    await button(page, 'Broker 2').click();
+    await panel(page)
+      .getByRole('radio', { name: /^Normal/i })
+      .click();
+    await page.keyboard.press('Escape');
+    await setSpeed(page, 10);
+    await incident.getByText('The last alert clears').waitFor(TEST_TIMEOUT);
+    await assertAccessible(page, 'a post-mortem');
+    await button(incident, 'Another incident').click();
+    await page.waitForURL(/troubleshooting\.8$/);
+  },
+
   'a challenge is solved with dialogs, after a failed run was replayed': async ({ browser, url, watch, shots }) => {
     const page = watch(await open(browser, `${url}#/learn`));
     await page.getByRole('link', { name: /^Challenge: Book every payment/ }).click();

@@ -52,6 +52,7 @@ const SLOW = [
   'many generated clusters',
   'the cluster runs until a condition',
   'the lesson kafkajs-clients',
+  'the lesson testing-kafka-code',
   'the npm package and the page open',
   'the Upstash samples run',
   'topics have URLs',

@@ -64,6 +64,11 @@ const BENCHES: &[Bench] = &[
         run: |options| core("growth", options),
     },
     Bench {
+        name: "simulator",
+        about: "How fast the npm package simulates a cluster, and how fast `explore` runs",
+        run: simulator,
+    },
+    Bench {
         name: "tab",
         about: "A node in Chromium appends to IndexedDB, compared with plain puts of the same bytes",
         run: tab,
@@ -146,6 +151,11 @@ fn tools(options: &Options) -> Outcome<String> {
     Run::line("node bench/tools.mjs").args([target_directory().join("release/shore")]).args(&options.rounds).stdout()
 }
 
+fn simulator(options: &Options) -> Outcome<String> {
+    package::build(Profile::Release)?;
+    Run::line("node js/test/bench-simulator.mjs").args(&options.rounds).stdout()
+}
+
 fn clients(options: &Options) -> Outcome<String> {
     package::build(Profile::Release)?;
     Run::line("cargo build --locked --release -p shore").go()?;
@@ -208,7 +218,7 @@ mod tests {
         for (line, expected) in [
             (
                 "tabs",
-                "there is no benchmark `tabs`; there are start, produce, consume, send, clients, java, cluster, scale, tools, wasm, growth, tab, page, wire",
+                "there is no benchmark `tabs`; there are start, produce, consume, send, clients, java, cluster, scale, tools, wasm, growth, simulator, tab, page, wire",
             ),
             ("--rounds", "--rounds takes a number above 0"),
             ("--rounds 0 tab", "--rounds takes a number above 0"),

@@ -111,6 +111,22 @@ pub const LONG_RUN: &[Part] = &[
         },
     },
     Part {
+        name: "programs",
+        about: "The challenges in code: each reference passes 200 runs, and each wrong solution fails",
+        needs: &[setup::node, setup::wasm_target, setup::wasm_bindgen],
+        run: || {
+            package::build(Profile::Release)?;
+            setup::npm_packages("code")?;
+            Run::line("node code/test/challenges.mjs --seeds 200").go()
+        },
+    },
+    Part {
+        name: "incidents",
+        about: "In 100 incidents, the alerts fire, and only the right repair clears them",
+        needs: &[],
+        run: || Run::line("cargo test --locked --quiet --test it alerts_fire").env("SHORE_INCIDENT_SEEDS", "100").go(),
+    },
+    Part {
         name: "damage",
         about: "1,000 random combinations of damaged files, stale replicas and restarts",
         needs: &[],
@@ -260,6 +276,7 @@ fn web(profile: Profile) -> Outcome {
     package::build(profile)?;
     // The Code tab imports the package's types. Its bundler does not check them.
     Run::line("node code/node_modules/typescript/bin/tsc --project code").go()?;
+    Run::line("node code/test/challenges.mjs").go()?;
     setup::npm_packages("tests/web")?;
     let tests = native::script("tests/web/run.mjs")?.args(["--dist", page::output_directory(profile)]);
     tests.args((profile == Profile::Release).then_some("--all")).go()

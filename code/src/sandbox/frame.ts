@@ -4,6 +4,7 @@ import {
   ENDS,
   ENTRIES_PER_SECOND,
   ENTRIES_PER_TICK,
+  MAX_PAYLOAD_LENGTH,
   MAX_TEXT_LENGTH,
   OUTPUTS,
   RateLimiter,
@@ -15,19 +16,20 @@ import {
 // Without the attribute `sandbox`, a program would have the origin of the page, and with it the stored cluster.
 if (self.origin === 'null') {
   self.onmessage = ({ source, data, ports: [page, cluster] }) => {
-    if (source !== parent || !page || !cluster) return;
+    if (source !== parent || !page) return;
     self.onmessage = null;
     run(data, page, cluster);
   };
   parent.postMessage('ready', '*');
 }
 
-function run(start: Start, page: MessagePort, cluster: MessagePort): void {
+function run(start: Start, page: MessagePort, cluster: MessagePort | undefined): void {
   const worker = new Worker(URL.createObjectURL(new Blob([start.runtime], { type: 'text/javascript' })));
   // Higher than the runtime's own limit, because delayed messages can arrive in a burst.
   const entries = new RateLimiter(3 * ENTRIES_PER_SECOND);
   let entriesThisTick = 0;
   let mayReply = true;
+  let payloadLength = 0;
   let last: Entry | undefined;
 
   // The page removes the frame at the last entry, so that entry waits until the cluster has confirmed the end.
@@ -35,7 +37,8 @@ function run(start: Start, page: MessagePort, cluster: MessagePort): void {
     last ??= entry;
     worker.onmessage = null;
     worker.terminate();
-    cluster.postMessage(null);
+    if (cluster) cluster.postMessage(null);
+    else page.postMessage(last);
   };
   const stop = (reason: string) => end({ kind: 'stopped', text: `Stopped: ${reason}` });
 
@@ -50,11 +53,13 @@ function run(start: Start, page: MessagePort, cluster: MessagePort): void {
     if (data instanceof Uint8Array && mayReply) {
       mayReply = false;
       entriesThisTick = 0;
-      cluster.postMessage(data.slice());
+      cluster?.postMessage(data.slice());
       return;
     }
     const entry = readEntry(data);
+    payloadLength += entry?.payload?.length ?? 0;
     if (!entry) stop('the program sent a malformed message');
+    else if (payloadLength > MAX_PAYLOAD_LENGTH) stop('the program sent too much data');
     else if (isEnd(entry)) end(entry);
     else forward(entry);
   };
@@ -62,7 +67,8 @@ function run(start: Start, page: MessagePort, cluster: MessagePort): void {
     event.preventDefault();
     stop('the sandbox has failed');
   };
-  cluster.onmessage = ({ data }) => {
+  const onTick = ({ data }: MessageEvent) => {
+    // A string is the reason why the cluster has ended the run.
     if (typeof data === 'string') {
       stop(data);
       page.postMessage(last);
@@ -71,13 +77,19 @@ function run(start: Start, page: MessagePort, cluster: MessagePort): void {
       worker.postMessage(data, [data.buffer]);
     }
   };
+  if (cluster) cluster.onmessage = onTick;
   page.onmessage = () => end({ kind: 'stopped', text: 'Stopped' });
   worker.postMessage(start, [start.wasm]);
 }
 
 function readEntry(data: unknown): Entry | undefined {
-  const { kind, text, line } = Object(data);
+  const { kind, text, line, payload } = Object(data);
   if (![...OUTPUTS, ...ENDS].includes(kind) || typeof text !== 'string') return undefined;
   const hasLine = Number.isInteger(line) && line > 0;
-  return { kind, text: text.slice(0, MAX_TEXT_LENGTH), line: hasLine ? line : undefined };
+  return {
+    kind,
+    text: text.slice(0, MAX_TEXT_LENGTH),
+    line: hasLine ? line : undefined,
+    payload: typeof payload === 'string' ? payload : undefined,
+  };
 }

@@ -1,16 +1,30 @@
 // The messages between the page and a sandbox. Ticks and their replies are binary: see crates/sim/src/remote.
 
+import type { ProgramChallenge, SourceFile } from '../challenge/types.js';
+
 /**
- * The first message to the frame, and from there to its worker. The frame also gets ports to the page and to the
- * cluster.
+ * The first message to the frame, and from there to its worker. The frame also gets a port to the page and, unless it
+ * runs a test, one to the cluster.
  */
-export interface Start {
+export interface Start extends Task {
   readonly runtime: ArrayBuffer;
   readonly wasm: ArrayBuffer;
-  readonly source: string;
 }
 
-export const OUTPUTS = ['info', 'warn', 'error', 'note'] as const;
+/** What a sandbox runs. */
+export interface Task {
+  readonly source: string;
+  /** A test starts clusters of its own. */
+  readonly isTest: boolean;
+  /** The outside system that a program on the stage can import. */
+  readonly system?: SourceFile | undefined;
+  /** The challenge that tests `source`, and the numbers of the runs. */
+  readonly challenge?: ProgramChallenge;
+  readonly runs?: readonly number[];
+}
+
+/** An outside system adds `row` and `problem`, and the test of a challenge adds a `report` for each run. */
+export const OUTPUTS = ['info', 'warn', 'error', 'note', 'row', 'problem', 'report'] as const;
 export const ENDS = ['finished', 'failed', 'stopped'] as const;
 
 /** An entry of a program's output. An entry whose kind is in `ENDS` ends the output. */
@@ -19,11 +33,15 @@ export interface Entry {
   readonly text: string;
   /** The line of the program that has caused an error. */
   readonly line?: number | undefined;
+  /** The JSON of a report, or the recording of a failed `explore` in URL-safe base64. */
+  readonly payload?: string | undefined;
 }
 
 export const isEnd = ({ kind }: Entry): boolean => ENDS.some((end) => end === kind);
 
 export const MAX_TEXT_LENGTH = 5_000;
+/** The total length of the payloads of one sandbox. */
+export const MAX_PAYLOAD_LENGTH = 50_000_000;
 export const ENTRIES_PER_SECOND = 100;
 export const ENTRIES_PER_TICK = 250;
 

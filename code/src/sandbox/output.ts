@@ -1,11 +1,9 @@
 // What a program prints, and how it ends.
-import { format } from 'node-inspect-extracted';
+import { programLineOf } from './compile.js';
+import { formatValues } from './format.js';
 
-import { ENTRIES_PER_SECOND, ENTRIES_PER_TICK, MAX_TEXT_LENGTH, RateLimiter, type Entry } from './messages.js';
+import { ENTRIES_PER_SECOND, ENTRIES_PER_TICK, RateLimiter, type Entry } from './messages.js';
 import { clusterMillis } from './timers.js';
-
-/** The program's file name in stack traces. */
-export const FILE = 'shore-program';
 
 const rateLimiter = new RateLimiter(ENTRIES_PER_SECOND);
 let entriesThisTick = 0;
@@ -54,12 +52,25 @@ export function printer(kind: Entry['kind']): (...values: unknown[]) => void {
   return (...values) => {
     entriesThisTick += 1;
     if (entriesThisTick > ENTRIES_PER_TICK || !rateLimiter.take()) droppedEntries += 1;
-    else postMessage({ kind, text: textOf(values), line: values.map(lineOf).find(Boolean) } satisfies Entry);
+    else postMessage({ kind, text: formatValues(values), line: values.map(lineOf).find(Boolean) } satisfies Entry);
   };
 }
 
+/** Ends the program on an error that nothing has caught. */
+export function failOnUncaughtErrors(isHandled = (_rejection: unknown) => false): void {
+  addEventListener('unhandledrejection', (event) => {
+    event.preventDefault();
+    if (!isHandled(event.reason)) fail(event.reason);
+  });
+  addEventListener('error', (event) => {
+    event.preventDefault();
+    // The stack of a syntax error has no line of the program.
+    fail(event.error, event.error instanceof SyntaxError ? event.lineno : undefined);
+  });
+}
+
 export function fail(error: unknown, line?: number): void {
-  end({ kind: 'failed', text: textOf([error]), line: lineOf(error) ?? line });
+  end({ kind: 'failed', text: formatValues([error]), line: lineOf(error) ?? line });
 }
 
 /** Sends the program's last entry, which makes the frame terminate the worker. */
@@ -76,14 +87,7 @@ export function finishTickOutput(): void {
   droppedEntries = 0;
 }
 
-function textOf(values: unknown[]): string {
-  // A stack trace would mostly show runtime internals.
-  const text = format(...values.map((value) => (value instanceof Error ? `${value.name}: ${value.message}` : value)));
-  return text.length > MAX_TEXT_LENGTH ? `${text.slice(0, MAX_TEXT_LENGTH - 1)}…` : text;
-}
-
 function lineOf(error: unknown): number | undefined {
   if (!(error instanceof Error)) return undefined;
-  const line = error.stack?.match(`${FILE}:(\\d+)`)?.[1];
-  return line ? Number(line) : lineOf(callSites.get(error));
+  return programLineOf(error) ?? lineOf(callSites.get(error));
 }

@@ -1,16 +1,17 @@
 // Runs one program in the worker of a sandbox, and replies to the ticks of its cluster.
 import { Buffer } from 'buffer';
-import { transform } from 'sucrase';
 
 import { browser } from '../../../js/src/browser.js';
 import { ClusterHost } from '../../../js/src/host.js';
 import { onlyCluster, provideCluster } from '../../../js/src/kafka/kafka.js';
 import { Store, initSync } from '../../../js/src/wasm/kafka_shore.js';
+import { startSystem } from '../challenge/system.js';
+import { FILE, compile } from './compile.js';
 import { createFetch, upstashModule } from './fetch.js';
 import { kafkaNode } from './kafka-node/index.js';
 import { kafkaModule } from './kafka.js';
 import type { Start } from './messages.js';
-import { FILE, end, finishTickOutput, fail, replaceConsole } from './output.js';
+import { end, fail, failOnUncaughtErrors, finishTickOutput, printer, replaceConsole } from './output.js';
 import { hasTimers, replaceTimers, runTimers, sleep } from './timers.js';
 
 /**
@@ -21,22 +22,18 @@ const YIELDS_PER_TICK = 4;
 const yieldToEventLoop = () => new Promise<void>((resolve) => browser.soon(resolve));
 
 addEventListener('message', ({ data }) => start(data), { once: true });
-addEventListener('unhandledrejection', (event) => {
-  event.preventDefault();
-  fail(event.reason);
-});
-addEventListener('error', (event) => {
-  event.preventDefault();
-  // The stack of a syntax error has no line of the program.
-  fail(event.error, event.error instanceof SyntaxError ? event.lineno : undefined);
-});
+failOnUncaughtErrors();
 
-function start({ wasm, source }: Start): void {
+function start({ wasm, source, system }: Start): void {
   initSync({ module: wasm });
   const host = new ClusterHost(browser, Store.inMemory(), { log: () => undefined, failed: fail });
   provideCluster(onlyCluster(host));
-  const main = compile(source, host);
-  if (!main) return;
+  const program = compile(source);
+  provideGlobals(host);
+  const main = async () => {
+    const outside = system && (await startSystem(system, (kind, text) => printer(kind)('%s', text)));
+    await program({ ...modulesOf(host), ...outside?.programImports(sleep) });
+  };
 
   let state: 'new' | 'running' | 'returned' = 'new';
   const reply = () => postMessage(host.use((cluster) => cluster.takeReports()));
@@ -63,47 +60,29 @@ function start({ wasm, source }: Start): void {
   reply();
 }
 
-/** Wraps a program in a function and preserves its line numbers. Reports syntax errors. */
-function compile(source: string, host: ClusterHost): (() => Promise<void>) | undefined {
-  let code: string;
-  try {
-    ({ code } = transform(source, { transforms: ['typescript', 'imports'], disableESTransforms: true }));
-  } catch (error) {
-    fail(error, (error as { loc?: { line: number } }).loc?.line);
-    return undefined;
-  }
-  provideGlobals(host);
-  // biome-ignore lint/security/noGlobalEval: the sandbox exists to run this code. An indirect eval hides our variables.
-  return globalThis.eval(`(async () => {${code}\n})\n//# sourceURL=${FILE}`);
+function modulesOf(host: ClusterHost): Record<string, object> {
+  const kafka = kafkaModule(host);
+  return {
+    kafkajs: kafka,
+    'kafka-shore': kafka,
+    'kafka-node': kafkaNode,
+    '@upstash/kafka': upstashModule,
+    buffer: { Buffer },
+    'timers/promises': { setTimeout: sleep },
+  };
 }
 
 /** Defines the globals that Node programs expect. */
 function provideGlobals(host: ClusterHost): void {
-  const kafka = kafkaModule(host);
-  const modules = new Map<string, object>([
-    ['kafkajs', kafka],
-    ['kafka-shore', kafka],
-    ['kafka-node', kafkaNode],
-    ['@upstash/kafka', upstashModule],
-    ['buffer', { Buffer }],
-    ['timers/promises', { setTimeout: sleep }],
-  ]);
-  const require = (name: string) => {
-    const found = modules.get(name.replace(/^node:/, ''));
-    if (!found) {
-      throw new Error(`There is no module '${name}' here. A program can import ${[...modules.keys()].join(', ')}.`);
-    }
-    return found;
-  };
   const exit = (code = 0) => {
     if (code === 0) end({ kind: 'finished', text: 'Finished' });
     else end({ kind: 'failed', text: `Exit code ${code}` });
   };
-  const exports = {};
+
   // Many samples wait for SIGTERM to disconnect. No signal arrives here.
   const on = (): object => process;
   const process = { env: {}, argv: ['node', FILE], exit, on, once: on };
-  Object.assign(globalThis, { Buffer, require, exports, module: { exports }, process, fetch: createFetch(host) });
+  Object.assign(globalThis, { Buffer, process, fetch: createFetch(host) });
   replaceConsole();
   replaceTimers();
 }

@@ -10,8 +10,8 @@ use std::process::ExitCode;
 use std::rc::Rc;
 
 use shore_base::Duration;
-use shore_lesson::challenge::{Challenge, RUNS, RunReport, Test, is_challenge};
-use shore_lesson::{Course, Lesson};
+use shore_lesson::challenge::{Challenge, RUNS, RunReport, Test};
+use shore_lesson::{Course, Kind, Lesson};
 use shore_sim::ScriptLine;
 
 fn main() -> ExitCode {
@@ -28,7 +28,11 @@ fn main() -> ExitCode {
 fn play(course: &Course, name: &str) -> Result<(), String> {
     let entry = course.lesson(name).ok_or_else(|| format!("no folder of lessons/ has a file {name}.md"))?;
     println!("\n# {name}: {}", entry.header.title);
-    if is_challenge(&entry.file) {
+    if entry.kind == Kind::Incident {
+        println!("Test it with `cargo test -p shore-lesson incidents`.");
+        return Ok(());
+    }
+    if entry.kind == Kind::Challenge {
         return test_solutions(
             &Challenge::parse(&entry.file).map_err(|error| format!("lessons/{}, {error}", entry.path))?,
         );
@@ -45,6 +49,10 @@ fn play(course: &Course, name: &str) -> Result<(), String> {
 }
 
 fn test_solutions(challenge: &Challenge) -> Result<(), String> {
+    if challenge.text.program.is_some() {
+        println!("Test it with `node code/test/challenges.mjs`, as docs/CHALLENGES.md describes.");
+        return Ok(());
+    }
     test_solution(challenge, "The start state", &[])?;
     test_solution(challenge, "The reference", &challenge.reference)?;
     for wrong in &challenge.wrong_solutions {

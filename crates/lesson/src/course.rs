@@ -1,6 +1,6 @@
 //! All lessons in their chapters, the reviews of the chapters, and the glossary.
 
-use crate::challenge::is_challenge;
+use crate::Kind;
 use crate::lesson::{ConfigNote, Header};
 use crate::syntax::{Choice, LessonError, Section, join, sections};
 
@@ -24,7 +24,7 @@ pub struct Chapter {
     pub title: String,
     /// Sorted by their `order:`.
     pub lessons: Vec<Entry>,
-    /// They follow the review. Sorted by their `order:`.
+    /// The challenges and incidents. They follow the review. Sorted by their `order:`.
     pub challenges: Vec<Entry>,
     /// The questions after the last lesson.
     pub review: Vec<Question>,
@@ -37,6 +37,8 @@ pub struct Entry {
     pub name: String,
     /// Within `lessons/`, such as `replication/acks.md`.
     pub path: String,
+    /// Decides which parser reads `file`.
+    pub kind: Kind,
     /// What the index shows.
     pub header: Header,
     /// The configs that the lesson explains.
@@ -100,7 +102,7 @@ impl Course {
             let Some(chapter) = course.chapters.iter_mut().find(|chapter| chapter.title == entry.header.chapter) else {
                 return Err(format!("lessons/{}: its chapter is not in lessons/course/chapters.md", entry.path));
             };
-            let list = if is_challenge(&entry.file) { &mut chapter.challenges } else { &mut chapter.lessons };
+            let list = if entry.kind == Kind::Lesson { &mut chapter.lessons } else { &mut chapter.challenges };
             list.push(entry);
         }
         Ok(course)
@@ -158,7 +160,14 @@ impl Entry {
         }
         let file_name = path.rsplit('/').next().unwrap_or(path);
         let name = file_name.trim_end_matches(".md").to_owned();
-        Ok(Self { name, path: path.to_owned(), header: Header::read(&sections[0])?, configs, file: file.to_owned() })
+        Ok(Self {
+            name,
+            path: path.to_owned(),
+            kind: Kind::of(file),
+            header: Header::read(&sections[0])?,
+            configs,
+            file: file.to_owned(),
+        })
     }
 }
 

@@ -6,6 +6,7 @@ use shore_history::recording::Setup;
 use shore_sim::layout::{Layout, base_config, fixed_node_configs, on_localhost};
 use shore_sim::{ScriptLine, parse_script};
 
+use crate::figure::Figure;
 use crate::goal::{Goal, parse_goals};
 use crate::syntax::{Choice, Directive, LessonError, Line, Section, group_under, join, sections};
 use crate::target::{Control, Drawer, check_kind};
@@ -35,6 +36,8 @@ pub struct LessonText {
     pub steps: Vec<StepText>,
     /// The drawer of each step, and then of "What happened".
     pub drawers: Vec<Drawer>,
+    /// The figure of each of these pages.
+    pub figures: Vec<Option<Figure>>,
     /// The configs that "In production" lists.
     pub configs: Vec<ConfigNote>,
     /// The text of "In production".
@@ -126,6 +129,8 @@ pub(crate) struct Failure {
 const HEADER_DIRECTIVES: [&str; 10] =
     ["question", "chapter", "order", "minutes", "brokers", "controls", "samples", "symptoms", "fails", "because"];
 const SECTIONS: &str = "Start, one or more Steps, What happened, In production, and any Programs, in this order";
+/// The start of clusters that must be the same for every learner: the first of January 2026.
+pub(crate) const FIXED_WALL_TIME: WallTime = WallTime::from_millis(1_767_225_600_000);
 const MAX_CALLOUTS: usize = 3;
 /// A longer start would keep the learner waiting.
 const MAX_START: Duration = Duration::from_secs(3_600);
@@ -150,7 +155,7 @@ impl Lesson {
             lesson.read_step(step)?;
         }
         let outcome = expect_section(rest.next(), "What happened", file)?;
-        let (directives, text) = outcome.split(&["callout", "tab"])?;
+        let (directives, text) = outcome.split(&["callout", "tab", "figure"])?;
         lesson.read_page(outcome, &directives, &text)?;
         let (configs, advice) = expect_section(rest.next(), "In production", file)?.split(&["config"])?;
         lesson.text.configs = configs.iter().map(ConfigNote::read).collect::<Result<_, _>>()?;
@@ -174,6 +179,7 @@ impl Lesson {
             "hint",
             "callout",
             "tab",
+            "figure",
         ];
         let (directives, text) = section.split(&known)?;
         self.read_page(section, &directives, &text)?;
@@ -181,7 +187,7 @@ impl Lesson {
         let mut of_tasks = Vec::new();
         for directive in &directives {
             match directive.name {
-                "callout" | "tab" => {}
+                "callout" | "tab" | "figure" => {}
                 "predict" => directive.set_once(&mut step.prediction, directive.choice()?)?,
                 "hint" => step.hints.push(directive.value.to_owned()),
                 _ => of_tasks.push(directive),
@@ -201,6 +207,7 @@ impl Lesson {
     fn read_page(&mut self, section: &Section, directives: &[Directive], text: &[Line]) -> Result<(), LessonError> {
         let mut page = PageTemplate::default();
         let mut drawer = None;
+        let mut figure = None;
         for line in text {
             let template = Template::parse(line.text);
             page.text.append_line(template.map_err(|(column, message)| LessonError { column, ..line.error(message) })?);
@@ -214,6 +221,8 @@ impl Lesson {
             match directive.name {
                 "tab" => directive
                     .set_once(&mut drawer, Drawer::parse(directive.value).map_err(|error| directive.error(error))?)?,
+                "figure" => directive
+                    .set_once(&mut figure, Figure::parse(directive.value).map_err(|error| directive.error(error))?)?,
                 "callout" if number > MAX_CALLOUTS => {
                     return Err(directive.error("a section has three callouts at most"));
                 }
@@ -230,6 +239,7 @@ impl Lesson {
             );
         }
         self.text.drawers.push(drawer.or(self.text.drawers.last().cloned()).unwrap_or_default());
+        self.text.figures.push(figure.or(self.text.figures.last().cloned()).flatten());
         self.pages.push(page);
         Ok(())
     }
@@ -312,7 +322,7 @@ fn read_task(directives: &[&Directive]) -> Result<(TaskText, Task), LessonError>
                 directive.set_once(&mut presets, script(action.into_iter())?)?;
             }
             "status" => {
-                let status = Template::parse(directive.value).map_err(|error| directive.error_at(error))?;
+                let status = Template::read(directive)?;
                 directive.set_once(&mut task.status, status)?;
             }
             _ => {}
@@ -382,9 +392,5 @@ fn program(section: &Section) -> Result<(String, String), LessonError> {
     let Some(name) = section.name.strip_prefix("Program ") else {
         return Err(section.error(format!("\"{}\" cannot be here; a lesson has the sections {SECTIONS}", section.name)));
     };
-    if let Some(line) = section.lines.iter().find(|line| !line.is_code && !line.text.is_empty()) {
-        return Err(line.error("a program's section has only its code, between two lines of ```"));
-    }
-    let code: Vec<Line> = section.lines.iter().filter(|line| !line.text.starts_with("```")).copied().collect();
-    Ok((name.trim().to_owned(), join(&code) + "\n"))
+    Ok((name.trim().to_owned(), section.only_code()?))
 }

@@ -2,7 +2,7 @@
 //!
 //! A [`Lesson`] begins with a cluster in a known state. Each of its steps has tasks, which are checked by conditions on
 //! the state of the cluster ([`goal`]). [`Play`] runs a lesson, and a [`Course`] has all lessons, the chapter reviews
-//! and the glossary. A [`challenge`] has guarantees instead of steps.
+//! and the glossary. A [`challenge`] has guarantees instead of steps, and an [`incident`] has alerts.
 //!
 //! The build joins the files of `lessons/` into `lessons.txt`, which the page fetches when it first needs a text. A
 //! lesson runs in a worker of its own, in memory. This crate parses the file, and its `Play` watches the timeline: it
@@ -20,7 +20,10 @@
 
 pub mod challenge;
 mod course;
+mod figure;
 pub mod goal;
+pub mod incident;
+mod kind;
 mod lesson;
 mod near_miss;
 mod play;
@@ -31,6 +34,8 @@ mod target;
 mod template;
 
 pub use course::{Chapter, Course, Entry, Question, Term};
+pub use figure::{Figure, SequenceFilter};
+pub use kind::Kind;
 pub use lesson::{ConfigNote, Header, Lesson, LessonText, StepText, TaskText};
 pub use play::{Page, Play, Progress, ProgressReport, Solver};
 pub use renamed::{RENAMED_LESSONS, current_name};

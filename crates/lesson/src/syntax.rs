@@ -90,9 +90,36 @@ impl<'a> Section<'a> {
         Ok((directives, text))
     }
 
+    /// The code of a section that has nothing else.
+    pub fn only_code(&self) -> Result<String, LessonError> {
+        match self.lines.iter().find(|line| !line.is_code && !line.text.is_empty()) {
+            Some(line) => Err(line.error("a program's section has only its code, between two lines of ```")),
+            None => Ok(split_code(&self.lines).1),
+        }
+    }
+
     pub fn error(&self, message: impl Into<String>) -> LessonError {
         LessonError { line: self.line, column: 1, message: message.into() }
     }
+}
+
+/// Separates the text from the contents of its code blocks.
+pub(crate) fn split_code(lines: &[Line]) -> (String, String) {
+    let without_fences = lines.iter().copied().filter(|line| !line.text.starts_with("```"));
+    let (code, text): (Vec<Line>, Vec<Line>) = without_fences.partition(|line| line.is_code);
+    (join(&text), join(&code) + "\n")
+}
+
+/// Fails unless each of these sections occurs once. `kind` names the file in the error: "a challenge".
+pub(crate) fn require_sections(kind: &str, sections: &[Section], names: &[&str]) -> Result<(), LessonError> {
+    for name in names {
+        let found: Vec<&Section> = sections.iter().filter(|section| section.name == *name).collect();
+        if found.len() != 1 {
+            let culprit = found.last().copied().unwrap_or(&sections[0]);
+            return Err(culprit.error(format!("{kind} needs exactly one section \"## {name}\"")));
+        }
+    }
+    Ok(())
 }
 
 /// Splits directives into groups, each of which begins with the directive `head`.

@@ -130,7 +130,7 @@ const BUTTONS: [&str; 22] = [
 type Exists = fn(&ClusterState, &str) -> bool;
 
 /// The kinds of targets. The page marks each element with `data-anchor="KIND:NAME"`.
-const KINDS: [(&str, Exists); 17] = [
+const KINDS: [(&str, Exists); 18] = [
     ("client", |cluster, name| cluster.has_client(name)),
     ("rate", |cluster, name| cluster.has_client(name)),
     ("group", |cluster, name| cluster.group(name).is_some()),
@@ -151,6 +151,7 @@ const KINDS: [(&str, Exists); 17] = [
         let Some((partition, offset)) = name.split_once('/') else { return false };
         cluster.records(partition).iter().any(|record| record.offset.to_string() == offset)
     }),
+    ("figure", |_, name| crate::figure::PARTS.contains(&name)),
     ("chart", |_, name| CHARTS.contains(&name)),
     ("tab", |_, name| ["records", "events", "metrics", "requests", "terminal", "code"].contains(&name)),
     ("control", |_, name| BUTTONS.contains(&name)),

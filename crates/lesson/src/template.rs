@@ -1,6 +1,7 @@
 //! Text with figures from the run: `lost {lost(orders)} records`.
 
 use crate::goal::{ClusterState, Query, SyntaxError, parse_query};
+use crate::syntax::{Directive, LessonError};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Template {
@@ -27,6 +28,11 @@ impl Template {
             done = open + length + 2;
         }
         Ok(Self { parts, end: text[done..].to_owned() })
+    }
+
+    /// Parses the value of a directive.
+    pub fn read(directive: &Directive) -> Result<Self, LessonError> {
+        Self::parse(directive.value).map_err(|error| directive.error_at(error))
     }
 
     pub fn append_line(&mut self, mut line: Self) {

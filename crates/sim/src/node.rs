@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use shore_base::{ConnId, Instant, Random, WallTime};
+use shore_base::{ConnId, Duration, Instant, Random, WallTime};
 use shore_broker::{Durability, Node, NodeConfig, Role};
 use shore_log::memory::MemoryStore;
 use shore_log::storage::StoreCall;
@@ -25,6 +25,8 @@ pub(crate) struct NodeSlot {
     pub crash_is_power_loss: bool,
     /// The node starts again when it has stopped: in a rolling restart, or to read a new static config.
     pub is_restarting: bool,
+    /// The host and port that the broker advertises instead of those in `config`, at which it still listens.
+    pub advertised: Option<(String, u16)>,
 }
 
 /// The broker config with the name of a node's rack.
@@ -60,6 +62,7 @@ impl NodeSlot {
             conns: BTreeMap::new(),
             crash_is_power_loss: false,
             is_restarting: false,
+            advertised: None,
         }
     }
 
@@ -79,6 +82,23 @@ impl NodeSlot {
         self.config.static_configs.get(RACK_CONFIG).cloned()
     }
 
+    pub fn advertised_address(&self) -> String {
+        match &self.advertised {
+            Some((host, port)) => format!("{host}:{port}"),
+            None => format!("{}:{}", self.config.advertised_host, self.config.advertised_port),
+        }
+    }
+
+    /// How long a small write takes. `None` if writes fail.
+    pub fn write_latency(&self) -> Option<Duration> {
+        match (self.disk_fault(), &self.disk) {
+            (Some(DiskFault::Slow { latency }), _) => Some(latency),
+            (Some(_), _) => None,
+            (None, NodeDisk::Model(disk)) => Some(disk.model.latency),
+            (None, NodeDisk::External(_)) => Some(Duration::ZERO),
+        }
+    }
+
     /// The listener at an address, if it is one of this node's.
     pub fn listener(&self, host: &str, port: u16) -> Option<Role> {
         let config = &self.config;
@@ -94,6 +114,9 @@ impl NodeSlot {
     pub fn start(&mut self, now: Instant, wall: WallTime, is_observed: bool) -> Result<(), String> {
         self.incarnation += 1;
         let mut config = self.config.clone();
+        if let Some(address) = self.advertised.clone() {
+            (config.advertised_host, config.advertised_port) = address;
+        }
         if self.incarnation > 1 {
             config.seed = Random::stream(config.seed ^ u64::from(self.incarnation), "life").next_u64();
         }

@@ -34,7 +34,11 @@ pub struct NodeSnapshot {
     pub is_controller: bool,
     pub state: NodeState,
     pub rack: Option<String>,
+    /// The `HOST:PORT` that a broker tells clients.
+    pub advertised_address: String,
     pub disk_fault: Option<DiskFault>,
+    /// How long a small write to the disk takes. `None` if writes fail.
+    pub write_latency: Option<Duration>,
     /// The nodes that this node cannot send messages to.
     pub cut_off: Vec<NodeId>,
     /// The shortest latency of its links to other nodes.
@@ -108,7 +112,9 @@ impl World {
                 Lifecycle::Stopping { .. } => NodeState::Stopping,
             },
             rack: slot.rack(),
+            advertised_address: slot.advertised_address(),
             disk_fault: slot.disk_fault(),
+            write_latency: slot.write_latency(),
             cut_off: others.clone().filter(|&other| link(other).cut).collect(),
             latency: others.map(|other| link(other).latency).min().unwrap_or_default(),
         }

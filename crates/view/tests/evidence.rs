@@ -3,6 +3,7 @@
 use shore_base::{Duration, NodeId, Uuid};
 use shore_history::timeline::{Input, Timeline};
 use shore_ledger::WithLedger;
+use shore_lesson::SequenceFilter;
 use shore_sim::layout::{Layout, base_config, fixed_node_configs, on_localhost};
 use shore_sim::shell::LineKind;
 use shore_sim::{Action, Disk, DiskModel, TerminalAction, World};
@@ -21,6 +22,34 @@ const ISOLATED_LEADER: &[(&str, u64)] = &[
     ("isolate of=1", 15),
     ("reconnect of=1", 10),
 ];
+
+#[test]
+fn the_sequence_diagram_tells_a_duplicate_from_an_idempotent_retry() {
+    for (idempotence, offset, log) in [(false, 2, "0, 1, 2 duplicate"), (true, 1, "0, 1")] {
+        let add_producer = format!("add-producer name=shop topic=t rate=0 idempotence={idempotence}");
+        let script = [
+            ("create-topic name=t partitions=1", 1),
+            (&*add_producer, 1),
+            ("send topic=t value=tea by=shop", 1),
+            ("drop-connections from=shop responses=1", 0),
+            ("send topic=t value=lamp by=shop", 2),
+            // Its fetches evict all earlier requests from the list.
+            ("add-consumer group=g topics=t", 300),
+        ];
+        let cluster = Cluster::run(1, &script);
+        let filter =
+            SequenceFilter { senders: vec!["shop".to_owned()], apis: vec![0], count: 3, is_one_per_sender: false };
+        let arrows = cluster.0.watcher().exchanges.sequence(&filter, cluster.0.world()).arrows;
+        let [_, _, first, lost, retry, response] = &arrows[..] else { panic!("{arrows:#?}") };
+        assert_eq!((first.is_retry, lost.is_lost, retry.is_retry), (false, true, true));
+        assert_eq!(response.details, format!("offset {offset}"));
+        let append = retry.append.as_ref().unwrap();
+        let batches =
+            append.batches.iter().map(|it| format!("{}{}", it.offset, if it.is_duplicate { " duplicate" } else { "" }));
+        assert_eq!(batches.collect::<Vec<_>>().join(", "), log);
+        assert_eq!(append.is_new, !idempotence);
+    }
+}
 
 #[test]
 fn the_command_line_of_each_dialog_has_its_effect() {

@@ -24,6 +24,7 @@ import { Shrinker } from '../wasm/kafka_shore.js';
 import { FAILOVER_CONFIG, KINDS, formatFault, formatRun, parseRun, planFaults } from './faults.js';
 import type { FaultKind, PlannedFault } from './faults.js';
 import { Injector } from './injector.js';
+import { formatLine, type Line } from './run-log.js';
 import { RunTimeoutError, Watchdog } from './watchdog.js';
 
 export interface ExploreOptions extends Pick<CreateOptions, 'config' | 'wasm'> {
@@ -92,10 +93,37 @@ interface Outcome {
   readonly heading: string;
 }
 
-interface Failure extends Run, Outcome {
-  readonly fired: readonly PlannedFault[];
-  readonly log: string[];
+/** @internal */
+export interface RunRecord {
+  readonly log: Line[];
   readonly recording: Uint8Array;
+}
+
+interface Failure extends Run, Outcome, RunRecord {
+  readonly fired: readonly PlannedFault[];
+}
+
+/** @internal */
+export interface RunContext {
+  readonly seed: number;
+  /** The cluster's time until which the faults so far can still affect a correct program. */
+  faultsEndAt(): number;
+}
+
+/** @internal */
+export interface FinishedRun extends RunRecord {
+  readonly seed: number;
+  /** Set if the test has thrown or has not finished. */
+  readonly error: unknown;
+}
+
+type TestWithContext = (shore: KafkaShore, context: RunContext) => unknown;
+
+interface RunResult {
+  readonly injector: Injector;
+  readonly fired: PlannedFault[];
+  readonly record?: RunRecord;
+  readonly failure?: Failure | undefined;
 }
 
 const CLUSTER_CONFIG = {
@@ -105,6 +133,8 @@ const CLUSTER_CONFIG = {
 };
 /** The maximum number of repetitions of a failed run that is not deterministic. */
 const REPETITIONS = 10;
+/** Large enough for `Date.now()`, and small enough for the 15 digits in the option `replay`. */
+const MAX_SEED = 10 ** 14;
 /** After this time no further repetition begins, so that the report comes before a test runner gives up. */
 const REPETITION_MILLIS = 3_000;
 /** If a report takes longer than this, a warning prints the `replay` value of the failed run. */
@@ -123,24 +153,39 @@ export async function explore(first: ExploreOptions | Test, second?: Test): Prom
   const hasOnlyTest = typeof first === 'function' && second === undefined;
   const options = hasOnlyTest ? {} : (first as ExploreOptions);
   const test = hasOnlyTest ? (first as Test) : second!;
-  const search = new Search(options, check('the test', test, FUNCTION));
+  check('the test', test, FUNCTION);
+  const search = new Search(options, (shore) => test(shore));
   const result = queue.then(() => search.run());
   queue = result.catch(() => undefined);
   return result;
 }
 
+/**
+ * Takes the runs of `explore` that have these seeds. It reports each one, and neither stops at a failure nor shrinks it.
+ *
+ * @internal
+ */
+export function exploreEach(
+  options: ExploreOptions,
+  seeds: readonly number[],
+  test: TestWithContext,
+  report: (run: FinishedRun) => void,
+): Promise<void> {
+  return new Search(options, test).runEach(seeds, report);
+}
+
 class Search {
   readonly #options: ExploreOptions;
-  readonly #test: Test;
+  readonly #test: TestWithContext;
   /** Returns whether an unhandled rejection belongs to the latest run. */
   #claimRejection = (_error: unknown): boolean => false;
 
-  constructor(options: ExploreOptions, test: Test) {
+  constructor(options: ExploreOptions, test: TestWithContext) {
     this.#options = checkOptions(options, {
       runs: integer(1),
       brokers: integer(1, 16),
       faults: { expected: 'an array of names', isValid: Array.isArray },
-      seed: integer(0),
+      seed: integer(0, MAX_SEED),
       replay: NAME,
       timeout: MILLIS,
       directory: NAME,
@@ -151,13 +196,31 @@ class Search {
     this.#test = test;
   }
 
-  async run(): Promise<ExploreResult> {
+  run(): Promise<ExploreResult> {
     const { replay } = this.#options;
-    consoleLog.isMuted = replay === undefined;
+    return this.#withGlobalHooks(() => (replay === undefined ? this.#search() : this.#replay(parseRun(replay))));
+  }
+
+  runEach(seeds: readonly number[], report: (run: FinishedRun) => void): Promise<void> {
+    return this.#withGlobalHooks(async () => {
+      const first = await this.#runOnce({ seed: 1, faults: [] }, { keepsRecord: true });
+      for (const seed of seeds) {
+        const faults = planFaults(seed, this.#kinds(), first.injector.counts);
+        const { record, failure } = seed === 1 ? first : await this.#runOnce({ seed, faults }, { keepsRecord: true });
+        report({ seed, error: failure?.error, ...record! });
+      }
+    });
+  }
+
+  #kinds(): FaultKind[] {
+    return [...new Set(this.#options.faults ?? (Object.keys(KINDS) as FaultKind[]))];
+  }
+
+  async #withGlobalHooks<T>(work: () => Promise<T>): Promise<T> {
+    consoleLog.isMuted = this.#options.replay === undefined;
     const release = currentPlatform().catchRejections((error) => this.#claimRejection(error));
     try {
-      if (replay === undefined) return await this.#search();
-      return await this.#replay(parseRun(replay));
+      return await work();
     } finally {
       release();
       consoleLog.isMuted = false;
@@ -166,8 +229,7 @@ class Search {
 
   async #search(): Promise<ExploreResult> {
     const { runs = 100, seed: firstSeed = 1 } = this.#options;
-    const allKinds = Object.keys(KINDS) as FaultKind[];
-    const kinds = [...new Set(this.#options.faults ?? allKinds)];
+    const kinds = this.#kinds();
     // The first run has no faults. It counts the triggers for the later runs.
     let first: Injector | undefined;
     let faults = 0;
@@ -250,7 +312,7 @@ class Search {
     const faultCount = fired.length > 0 ? `with ${plural(fired.length, 'fault')}` : 'without any fault';
     const lines = [
       `${title}, ${faultCount}:`,
-      ...log,
+      ...log.map(formatLine),
       `${heading}: ${messageOf(error).trim()}`,
       repeatability,
       `To repeat it, add this option: replay: '${replay}'`,
@@ -275,7 +337,7 @@ class Search {
     }
   }
 
-  async #runOnce({ seed, faults }: Run): Promise<{ injector: Injector; fired: PlannedFault[]; failure?: Failure }> {
+  async #runOnce({ seed, faults }: Run, { keepsRecord = false } = {}): Promise<RunResult> {
     const { brokers = 3, config, wasm, timeout = 10_000 } = this.#options;
     const configs = { ...CLUSTER_CONFIG, 'min.insync.replicas': brokers >= 3 ? 2 : 1, ...config };
     const { shore, host, discard } = await KafkaShore.seal({ brokers, seed, config: configs, wasm });
@@ -283,7 +345,8 @@ class Search {
     const injector = new Injector(host, faults);
     activity.observer = injector;
     try {
-      const outcome = await this.#runTest(shore, injector, timeout);
+      const faultsEndAt = () => Math.max(activity.faultsEndAt, injector.outageEnd);
+      const outcome = await this.#runTest(shore, { seed, faultsEndAt }, injector, timeout);
       activity.freeze();
       activity.observer = undefined;
       // Unhandled rejections are reported only in the next task. Those of this run must not outlive it.
@@ -291,19 +354,24 @@ class Search {
       if (outcome?.error instanceof CoreFailedError || outcome?.error instanceof UnsupportedError) throw outcome.error;
       const refusal = host.use((cluster) => cluster.programError());
       if (refusal) throw new UnsupportedError(`explore() cannot record this test: ${refusal}`);
-      if (!outcome) return { injector, fired: injector.fired };
+      if (!outcome && !keepsRecord) return { injector, fired: injector.fired };
       // Records are only lost at the end of a failover.
       if (injector.outageEnd > host.wall) await host.fastForward(injector.outageEnd - host.wall);
       const { fired, log } = injector;
-      const recording = host.use((cluster) => cluster.recording());
-      return { injector, fired, failure: { seed, faults, fired, ...outcome, log: log.format(), recording } };
+      const record = { recording: host.use((cluster) => cluster.recording()), log: log.lines() };
+      return { injector, fired, record, failure: outcome && { seed, faults, fired, ...outcome, ...record } };
     } finally {
       discard();
     }
   }
 
   /** Returns nothing if the test has passed. */
-  async #runTest(shore: KafkaShore, injector: Injector, timeout: number): Promise<Outcome | undefined> {
+  async #runTest(
+    shore: KafkaShore,
+    context: RunContext,
+    injector: Injector,
+    timeout: number,
+  ): Promise<Outcome | undefined> {
     const outcome = new Deferred<Outcome | undefined>();
     const endWith = (heading: string) => (error: unknown) => outcome.resolve({ heading, error });
     const watchdog = new Watchdog(injector, timeout);
@@ -316,7 +384,7 @@ class Search {
       else if (caller) endWith('Then a call failed, and nothing handled its error')(error);
       return caller !== undefined;
     };
-    const runTest = async () => this.#test(shore);
+    const runTest = async () => this.#test(shore, context);
     runTest().then(() => outcome.resolve(undefined), endWith('Then the test threw'));
     return outcome.promise.finally(() => watchdog.stop());
   }

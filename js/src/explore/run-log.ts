@@ -8,7 +8,7 @@ import { formatSeconds, plural } from '../text.js';
 /** Of many lines that differ only in their numbers, this many are shown. */
 const MAX_SIMILAR_LINES = 2;
 
-interface Line {
+export interface Line {
   /** The cluster's uptime in milliseconds. */
   readonly at: number;
   readonly text: string;
@@ -113,7 +113,8 @@ export class RunLog {
     }
   }
 
-  format(): string[] {
+  /** The lines of the report, oldest first. */
+  lines(): Line[] {
     const observed = this.#lines.filter(({ hasHappened }) => hasHappened?.() ?? true);
     const interruptions = [...this.#interruptions.values()].map((interruption) => this.#describe(interruption));
     // The program reacts to a failed send within the same millisecond. Other incidents follow from what was observed.
@@ -124,7 +125,7 @@ export class RunLog {
       list.push(this.#resolveAliases(at, text));
     }
     const lines = [...failedSends, ...observed, ...interruptions, ...others].sort((one, other) => one.at - other.at);
-    return summarize(lines.map(formatLine));
+    return summarize(lines);
   }
 
   #resolveAliases(at: number, text: string): Line {
@@ -161,25 +162,27 @@ export class RunLog {
   }
 }
 
-function formatLine({ at, text }: Line): string {
+export function formatLine({ at, text }: Line): string {
   const seconds = (at / 1_000).toFixed(3);
   return `${seconds.padStart(8)} s  ${text}`;
 }
 
 /** Of lines that differ only in their numbers, keeps the first few and appends how many were left out. */
-function summarize(lines: readonly string[]): string[] {
-  const kindOf = (line: string): string => line.trim().replace(/\d+/g, '');
-  const kinds = new Map<string, { shown: string[]; hidden: number }>();
+function summarize(lines: readonly Line[]): Line[] {
+  const kindOf = ({ text }: Line): string => text.replace(/\d+/g, '');
+  const kinds = new Map<string, { shown: Line[]; hidden: number }>();
   for (const line of lines) {
     const kind = kinds.get(kindOf(line)) ?? { shown: [], hidden: 0 };
     kinds.set(kindOf(line), kind);
-    if (kind.shown.length < MAX_SIMILAR_LINES && !kind.shown.includes(line)) kind.shown.push(line);
+    const isRepeated = kind.shown.some(({ at, text }) => at === line.at && text === line.text);
+    if (kind.shown.length < MAX_SIMILAR_LINES && !isRepeated) kind.shown.push(line);
     else kind.hidden += 1;
   }
-  return [...new Set(lines)].flatMap((line) => {
+  return lines.flatMap((line) => {
     const { shown, hidden } = kinds.get(kindOf(line))!;
     if (!shown.includes(line)) return [];
-    return hidden > 0 && line === shown.at(-1) ? `${line} (and ${hidden} more like this)` : line;
+    const standsForMore = hidden > 0 && line === shown.at(-1);
+    return standsForMore ? { at: line.at, text: `${line.text} (and ${hidden} more like this)` } : line;
   });
 }
 

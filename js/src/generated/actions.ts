@@ -46,6 +46,8 @@ export interface Actions {
   driftClock(fields: { speed: `${number}%`; node: number }): Promise<void>;
   /** Sets or removes a broker's `broker.rack`. A running broker restarts cleanly to read it. */
   setRack(fields: { node: number; rack?: string }): Promise<void>;
+  /** Sets the `HOST:PORT` that a broker tells clients, or else restores the address at which it listens. Other nodes reach the broker at both, and clients only where it listens. A running broker restarts cleanly. */
+  advertise(fields: { node: number; address?: string }): Promise<void>;
   /** Begins to restart the brokers one after the other. Each stops only when all replicas are in sync. */
   rollingRestart(): Promise<void>;
   /** Divides the brokers among these racks, with a rolling restart. Without `racks`, removes the racks. */
@@ -126,6 +128,8 @@ export interface Actions {
   closeTerminal(fields?: { terminal?: number }): Promise<void>;
   /** The page reports a line or the exit of a program that a terminal has started with `node`. */
   programOutput(fields: { process: number; line?: string; error?: boolean; status?: number }): Promise<void>;
+  /** The page reports the result of a test of the Code tab. Only the tasks of lessons read it. */
+  testResult(fields: { file: string; passed: boolean }): Promise<void>;
 }
 
 /** @internal */
@@ -152,6 +156,7 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   replaceDisk: { node: 'number' },
   driftClock: { speed: 'percent', node: 'number' },
   setRack: { node: 'number', rack: 'text' },
+  advertise: { node: 'number', address: 'text' },
   rollingRestart: {  },
   assignRacks: { racks: 'text list' },
   cancelRollingRestart: {  },
@@ -192,6 +197,7 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   endInput: { terminal: 'number' },
   closeTerminal: { terminal: 'number' },
   programOutput: { process: 'number', line: 'text', error: 'boolean', status: 'number' },
+  testResult: { file: 'text', passed: 'boolean' },
 };
 
 export const API_NAMES = [

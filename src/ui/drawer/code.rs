@@ -2,12 +2,19 @@
 
 use std::rc::Rc;
 
-use js_sys::Array;
+use gloo::events::EventListener;
+use gloo::utils::window;
+use js_sys::Function;
+use serde::{Deserialize, Serialize};
 use shore_lesson::LessonText;
-use shore_sim::TerminalAction;
+use shore_lesson::challenge::{ChallengeText, ProgramLine, ProgramLineKind};
+use shore_sim::{Action, TerminalAction};
+use shore_view::state::{ChallengeMsg, Msg};
 use wasm_bindgen::prelude::*;
-use web_sys::{Element, Worker};
+use web_sys::{Element, MessageEvent, Worker};
 use yew::prelude::*;
+
+use crate::ui::context::{Ui, use_ui};
 
 #[wasm_bindgen]
 extern "C" {
@@ -15,7 +22,12 @@ extern "C" {
     fn show(container: Option<Element>);
 
     #[wasm_bindgen(js_namespace = codeTab, js_name = setLesson)]
-    fn set_lesson(lesson: &str, programs: Array);
+    fn set_lesson(lesson: &str, programs: JsValue, system: JsValue);
+
+    /// `on_update` gets the report of each run, or a string with the reason why the test has ended. Returns a function
+    /// that stops the test.
+    #[wasm_bindgen(js_namespace = codeTab, js_name = startTest)]
+    pub fn start_test(challenge: JsValue, source: &str, runs: Vec<u32>, on_update: JsValue) -> Function;
 
     /// `on_output` gets a line, whether it is an error, and the exit status at the end.
     #[wasm_bindgen(js_namespace = codeTab, js_name = runFile)]
@@ -33,22 +45,78 @@ extern "C" {
     pub fn set_cluster(worker: Option<&Worker>);
 }
 
-/// Fills the element with the Code tab while `is_shown`. A lesson has its own programs, under its name.
+/// Whose programs the Code tab shows. A lesson or a challenge has its own, under its name.
+#[derive(Clone, PartialEq)]
+pub enum CodeOwner {
+    Sandbox,
+    Lesson(AttrValue, Rc<LessonText>),
+    Challenge(AttrValue, Rc<ChallengeText>),
+}
+
+/// What the Code tab reports. `code/src/page-events.ts` has the same variants.
+#[derive(Deserialize)]
+enum CodeEvent {
+    Started,
+    Edited(String),
+    Row { kind: ProgramLineKind, text: String },
+    TestEnded { file: String, passed: bool },
+}
+
+/// Fills the element with the Code tab while `is_shown`.
 #[hook]
-pub fn use_code_tab(is_shown: bool, lesson: Option<(AttrValue, Rc<LessonText>)>) -> NodeRef {
+pub fn use_code_tab(is_shown: bool, owner: CodeOwner) -> NodeRef {
+    let ui = use_ui();
     let container = use_node_ref();
-    use_effect_with(lesson, |lesson| {
-        let (name, text) = lesson.clone().unwrap_or_default();
-        let samples = text.header.samples.iter().map(|name| Array::of1(&name.into()));
-        let own = text.programs.iter().map(|(name, source)| Array::of2(&name.into(), &source.into()));
-        set_lesson(&name, samples.chain(own).collect());
+    use_effect_with(owner.clone(), move |owner| {
+        set_programs(owner);
+        let owner = owner.clone();
+        let listener = EventListener::new(&window(), "code-tab", move |event| {
+            if let Ok(event) = serde_wasm_bindgen::from_value(event.unchecked_ref::<MessageEvent>().data()) {
+                handle_event(&ui, &owner, event);
+            }
+        });
+        move || drop(listener)
     });
-    use_effect_with((is_shown, container.clone()), |(is_shown, container)| {
+    use_effect_with((is_shown, container.clone(), owner), |(is_shown, container, _)| {
         if *is_shown {
             show(container.cast());
         }
     });
     container
+}
+
+fn set_programs(owner: &CodeOwner) {
+    match owner {
+        CodeOwner::Sandbox => set_lesson("", js_sys::Array::new().into(), JsValue::UNDEFINED),
+        CodeOwner::Lesson(name, text) => {
+            let samples = text.header.samples.iter().map(|name| (name, None));
+            let own = text.programs.iter().map(|(name, source)| (name, Some(source)));
+            set_lesson(name, to_js(&samples.chain(own).collect::<Vec<_>>()), JsValue::UNDEFINED);
+        }
+        CodeOwner::Challenge(name, text) => {
+            let programs: Vec<_> = text.program.iter().map(|code| &code.program).collect();
+            set_lesson(name, to_js(&programs), to_js(&text.program.as_ref().map(|code| &code.system)));
+        }
+    }
+}
+
+fn handle_event(ui: &Ui, owner: &CodeOwner, event: CodeEvent) {
+    let message = match (owner, event) {
+        (CodeOwner::Lesson(..), CodeEvent::TestEnded { file, passed }) => {
+            return ui.command(Action::Terminal(TerminalAction::TestResult { file, passed }));
+        }
+        (CodeOwner::Challenge(..), CodeEvent::Started) => ChallengeMsg::ClearLiveRows,
+        (CodeOwner::Challenge(..), CodeEvent::Edited(source)) => ChallengeMsg::SetSource(source.into()),
+        (CodeOwner::Challenge(..), CodeEvent::Row { kind, text }) => {
+            ChallengeMsg::AddLiveRow(ProgramLine { at_micros: 0, kind, text })
+        }
+        _ => return,
+    };
+    ui.send(Msg::Challenge(message));
+}
+
+pub fn to_js(value: &impl Serialize) -> JsValue {
+    serde_wasm_bindgen::to_value(value).expect("plain data can always be converted")
 }
 
 /// Runs a file for a terminal, or stops the process if there is no file. `report` gets the program's output.

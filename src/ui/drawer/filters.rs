@@ -14,11 +14,14 @@ use crate::ui::elements::name_option;
 
 pub(super) fn of_tab(ui: &Ui, props: &HeadProps) -> Html {
     match props.tab {
-        Tab::Events | Tab::Requests if ui.guide.is_limited => Html::default(),
+        Tab::Events if ui.guide.is_limited => Html::default(),
+        Tab::Requests if ui.guide.is_limited || props.filter.diagram_client.is_some() => {
+            html! { <>{ view_choice(ui, props) }{ freeze_chip(ui, &props.filter) }</> }
+        }
         Tab::Records => record_filters(ui, props),
         Tab::Events => event_filters(ui, &props.filter),
         Tab::Metrics => metric_filters(ui, props),
-        Tab::Requests => request_filters(ui, &props.filter),
+        Tab::Requests => html! { <>{ view_choice(ui, props) }{ request_filters(ui, &props.filter) }</> },
         Tab::Terminal | Tab::Code => Html::default(),
     }
 }
@@ -113,6 +116,25 @@ fn search(ui: &Ui, filter: &Filter, placeholder: &'static str, label: &'static s
         ui.send(Msg::SetFilter(Filter { text, ..old.clone() }));
     });
     html! { <input type="search" {placeholder} aria-label={label} value={filter.text.to_string()} {oninput} /> }
+}
+
+fn view_choice(ui: &Ui, props: &HeadProps) -> Html {
+    let ui = ui.clone();
+    let old = props.filter.clone();
+    let chosen = props.filter.diagram_client.as_ref();
+    let onchange = Callback::from(move |event: Event| {
+        let client: Rc<str> = event.target_unchecked_into::<HtmlSelectElement>().value().into();
+        let diagram_client = Some(client).filter(|client| !client.is_empty());
+        ui.send(Msg::SetFilter(Filter { diagram_client, is_frozen: false, ..old.clone() }));
+    });
+    html! {
+        <select class="request-view" aria-label="List or sequence diagram" {onchange}>
+            <option value="" selected={chosen.is_none()}>{ "List" }</option>
+            <optgroup label="Sequence diagram of">
+                { for props.clients.iter().map(|client| name_option(client, chosen == Some(client))) }
+            </optgroup>
+        </select>
+    }
 }
 
 fn range_choice(ui: &Ui, filter: &Filter) -> Html {

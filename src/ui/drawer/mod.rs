@@ -8,16 +8,17 @@ mod records;
 mod requests;
 pub mod terminal;
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use shore_lesson::LessonText;
+use shore_lesson::SequenceFilter;
 use shore_view::message::Counts;
 use shore_view::state::{App, Filter, Msg, Selection, Tab};
 use wasm_bindgen::JsCast;
 use web_sys::{Element, HtmlElement};
 use yew::prelude::*;
 
-use self::code::use_code_tab;
+use self::code::{CodeOwner, use_code_tab};
 use self::events::EventList;
 use self::metrics::MetricCharts;
 use self::records::SentList;
@@ -25,6 +26,7 @@ use self::requests::RequestList;
 use self::terminal::TerminalPanes;
 use super::context::{Ui, use_ui};
 use super::elements::tabindex;
+use super::figure::sequence_diagram;
 use super::icons::{self, icon};
 use super::measure::use_size;
 
@@ -47,14 +49,35 @@ pub fn drawer(app: &App, lesson: Option<AttrValue>) -> Html {
     let topics: Vec<_> =
         app.screen.topics.iter().filter(|topic| !topic.internal).map(|topic| topic.name.clone()).collect();
     let counts = app.sent.as_ref().filter(|_| app.tab == Tab::Records).map(|page| page.counts).unwrap_or_default();
+    let code_owner = match (lesson, &app.lesson, &app.challenge) {
+        (Some(name), Some(text), _) => CodeOwner::Lesson(name, text.clone()),
+        (Some(name), _, Some(challenge)) => CodeOwner::Challenge(name, challenge.text.clone()),
+        _ => CodeOwner::Sandbox,
+    };
     let shows_code = app.tab == Tab::Code && !app.is_drawer_closed;
     let class = classes!("drawer", shows_code.then_some("with-code"));
     html! {
         <section {class} aria-label="Records, events, metrics, requests, terminal and code">
-            <DrawerHead filter={app.filter.clone()} tab={app.tab} lesson={lesson.zip(app.lesson.clone())} {topics}
+            <DrawerHead filter={app.filter.clone()} tab={app.tab} {code_owner} clients={diagram_clients(app)} {topics}
                 {counts} is_closed={app.is_drawer_closed} />
             { tab_content(app) }
         </section>
+    }
+}
+
+fn diagram_clients(app: &App) -> BTreeSet<Rc<str>> {
+    let recent = app.log.iter().filter(|exchange| app.tab == Tab::Requests && !exchange.is_from_node);
+    recent.map(|exchange| exchange.client.clone()).chain(app.filter.diagram_client.clone()).collect()
+}
+
+fn client_diagram(app: &App) -> Html {
+    let senders = app.filter.diagram_client.iter().map(|client| client.to_string()).collect();
+    let filter =
+        SequenceFilter { senders, apis: Vec::new(), count: SequenceFilter::MAX_COUNT, is_one_per_sender: false };
+    html! {
+        <div class="drawer-list with-sequence" id="drawer-list" role="tabpanel" aria-label="Requests">
+            { sequence_diagram(app, filter, app.filter.is_frozen) }
+        </div>
     }
 }
 
@@ -80,6 +103,7 @@ fn tab_content(app: &App) -> Html {
                 shown_micros={(!app.screen.history.is_live).then_some(app.screen.clock.now_micros)}
                 refresh={app.refresh_key(METRICS_REFRESH_MILLIS)} />
         },
+        Tab::Requests if app.filter.diagram_client.is_some() => client_diagram(app),
         Tab::Requests => html! {
             <RequestList requests={app.filtered_log().take(MAX_REQUESTS).cloned().collect::<Vec<_>>()}
                 has_requests={!app.log.is_empty()} selected={selected_request} />
@@ -97,8 +121,9 @@ struct HeadProps {
     filter: Filter,
     tab: Tab,
     is_closed: bool,
-    /// The name and the text of the lesson.
-    lesson: Option<(AttrValue, Rc<LessonText>)>,
+    code_owner: CodeOwner,
+    /// The choices for the sequence diagram of the Requests tab.
+    clients: BTreeSet<Rc<str>>,
     topics: Vec<Rc<str>>,
     /// For the filters of the Records tab.
     counts: Counts,
@@ -111,7 +136,7 @@ fn DrawerHead(props: &HeadProps) -> Html {
     let ui = use_ui();
     let is_open = !props.is_closed;
     let shows_code = is_open && props.tab == Tab::Code;
-    let code = use_code_tab(shows_code, props.lesson.clone());
+    let code = use_code_tab(shows_code, props.code_owner.clone());
     // As usual for tabs: the Tab key focuses the current tab, and the arrow keys switch.
     let on_arrow = {
         let ui = ui.clone();

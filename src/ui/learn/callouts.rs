@@ -62,13 +62,17 @@ fn mark(attribute: &str, elements: &[(&HtmlElement, char)]) {
 }
 
 pub fn reveal_callout(letter: char) {
-    for element in &query_all(&document_element(), &format!("[{CALLOUT}~='{letter}']")) {
-        reveal(element);
-    }
+    reveal_all(&format!("[{CALLOUT}~='{letter}']"));
 }
 
-pub fn reveal(element: &HtmlElement) {
+fn reveal(element: &HtmlElement) {
     let options = ScrollIntoViewOptions::new();
     options.set_block(ScrollLogicalPosition::Nearest);
     element.scroll_into_view_with_scroll_into_view_options(&options);
+}
+
+pub fn reveal_all(selector: &str) {
+    for element in &query_all(&document_element(), selector) {
+        reveal(element);
+    }
 }

@@ -23,7 +23,7 @@ fn mark(index: usize, y: f64, kind: &'static str) -> Html {
     html! { <path class={classes!("mark", kind)} d={format!("M{} {}h7l-3.5-6z", x(index) + 1.0, y + 6.0)} /> }
 }
 
-pub fn figure(chapter: &str) -> Html {
+pub fn chapter_icon(chapter: &str) -> Html {
     let drawing = match chapter {
         "Topics and offsets" => html! { <>{ boxes(0..8, 10.0, 14.0, "") }{ mark(5, 27.0, "kind-group") }</> },
         "Command line and code" => html! {

@@ -12,9 +12,10 @@ use shore_view::text;
 use yew::prelude::*;
 use yew_router::components::Link;
 
-use super::callouts::{reveal, use_callouts};
+use super::callouts::{reveal_all, use_callouts};
 use super::challenge::ChallengeColumn;
 use super::course::use_course;
+use super::incident::IncidentColumn;
 use super::markdown::{Markdown, inline};
 use super::saved;
 use crate::ui::browser;
@@ -52,6 +53,12 @@ pub fn LessonColumn(props: &ColumnProps) -> Html {
         return html! {
             <ChallengeColumn name={props.name.clone()} file={file.clone()} {state} notes={app.notes.clone()}
                 is_pinned={app.selection.is_some()} is_restarting={app.worker_state != WorkerState::Running} />
+        };
+    }
+    if let Some(state) = app.incident.clone().filter(|state| state.report.is_some()) {
+        return html! {
+            <IncidentColumn name={props.name.clone()} start={props.start.clone()} {state} notes={app.notes.clone()}
+                is_pinned={app.selection.is_some()} is_paused={app.screen.clock.paused} />
         };
     }
     let (Some(lesson), Some(index)) = (app.lesson.clone(), app.page_index()) else {
@@ -105,17 +112,13 @@ fn Column(props: &Props) -> Html {
             if is_turned {
                 browser::focus(&heading);
             }
-            if is_end && !name.starts_with(super::OWN_LESSON) {
+            if is_end && !name.starts_with(super::SHARED_LESSON_PREFIX) {
                 saved::add_finished(&[&name]);
             }
         }
     });
     // The tasks appear after the prediction, and must not cover it.
-    use_effect_with(props.awaits_prediction, |_| {
-        for element in &browser::query_all(&document_element(), ".lesson .prediction:focus-within") {
-            reveal(element);
-        }
-    });
+    use_effect_with(props.awaits_prediction, |_| reveal_all(".lesson .prediction:focus-within"));
     let earlier = index.checked_sub(1).and_then(|earlier| {
         Some((lesson.steps[earlier].prediction.as_ref()?, props.notes.predictions.get(&earlier).copied()))
     });
@@ -147,7 +150,7 @@ fn Column(props: &Props) -> Html {
 
 fn header(props: &Props, is_folded: &UseStateHandle<bool>, heading: NodeRef) -> Html {
     let lesson = &props.lesson;
-    let is_shared = lesson.header.chapter.is_empty() || props.name.starts_with(super::OWN_LESSON);
+    let is_shared = lesson.header.chapter.is_empty() || props.name.starts_with(super::SHARED_LESSON_PREFIX);
     let chapter = if is_shared { "A shared lesson" } else { &lesson.header.chapter };
     let position = if props.index < lesson.steps.len() {
         format!("Step {} of {}", props.index + 1, lesson.steps.len())

@@ -4,15 +4,15 @@ use std::cell::Cell;
 use std::rc::Rc;
 
 use gloo::utils::window;
-use shore_lesson::Course;
-use shore_lesson::challenge::{RUNS, StepKind, is_challenge};
-use shore_view::message::{FromWorker, Solution, Start, StartError, TestUpdate};
+use shore_lesson::challenge::{ChallengeText, RUNS, StepKind};
+use shore_lesson::{Course, Kind};
+use shore_view::message::{ChallengeUpdate, FromWorker, Solution, Start, StartError, TestUpdate};
 use shore_view::state::{Msg, WorkerState};
 use web_sys::HtmlTextAreaElement;
 use yew::prelude::*;
 use yew_router::components::Link;
 
-use super::OWN_LESSON;
+use super::SHARED_LESSON_PREFIX;
 use super::challenge::use_test_workers;
 use crate::ui::app::STORE;
 use crate::ui::browser;
@@ -31,6 +31,8 @@ pub struct EditorProps {
 enum Check {
     NotDone,
     Running,
+    /// A challenge has started, and its reference solution is being tested.
+    Testing(Rc<ChallengeText>),
     Passed,
     Failed(Rc<str>),
 }
@@ -74,7 +76,7 @@ pub fn Editor(props: &EditorProps) -> Html {
         html! { <li class={classes!(is_wrong.then_some("wrong"))}>{ line }</li> }
     };
     let facts = shore_lesson::goal::fact_docs().map(|doc| html! { <li>{ super::markdown::inline(doc) }</li> });
-    let route = Route::Lesson { name: format!("{OWN_LESSON}{}", browser::to_base64(text.as_bytes())) };
+    let route = Route::Lesson { name: format!("{SHARED_LESSON_PREFIX}{}", browser::to_base64(text.as_bytes())) };
     html! {
         <div class="lesson-editor">
             <header>
@@ -133,6 +135,7 @@ fn check_result(check: &Check, route: &Route) -> Html {
     match check {
         Check::NotDone => Html::default(),
         Check::Running => html! { <p class="muted" role="status">{ "Running its cluster" }</p> },
+        Check::Testing(_) => html! { <p class="muted" role="status">{ "Testing its solution" }</p> },
         Check::Passed => html! { <CopyField label="Link to your lesson" action="Copy link" text={route.url()} /> },
         Check::Failed(reason) => html! {
             <p class="form-error" role="alert">{ "There is a mistake: " }{ reason.clone() }</p>
@@ -145,9 +148,13 @@ fn check_result(check: &Check, route: &Route) -> Html {
 #[hook]
 fn use_check(file: Rc<str>, check: &UseStateHandle<Check>) {
     let is_running = **check == Check::Running;
+    let tested = if let Check::Testing(text) = &**check { Some(text.clone()) } else { None };
+    let reference = tested.as_ref().map(|text| match &text.program {
+        Some(program) => Solution::Program(program.reference.as_str().into()),
+        None => Solution::Reference,
+    });
     let check = check.setter();
-    let is_test = is_running && is_challenge(&file);
-    use_test_workers(file.clone(), is_test.then_some(Solution::Reference), {
+    use_test_workers(file.clone(), tested.unwrap_or_default(), reference, {
         let check = check.clone();
         let passed_runs = Rc::new(Cell::new(0));
         move |_, update| {
@@ -156,12 +163,19 @@ fn use_check(file: Rc<str>, check: &UseStateHandle<Check>) {
             }
         }
     });
-    use_effect_with((is_running && !is_test).then_some(file), move |file| {
+    use_effect_with(is_running.then_some(file), move |file| {
         let link = file.clone().map(|file| {
-            let start = Start::Lesson { file, saved: None };
+            let kind = Kind::of(&file);
+            let start = match kind {
+                Kind::Incident => Start::Incident { file, seed: 0, saved: None },
+                Kind::Lesson | Kind::Challenge => Start::Lesson { file, saved: None },
+            };
             let link = WorkerLink::for_cluster(STORE, &start);
             link.start(start, move |message| match message {
-                Msg::FromWorker(FromWorker::Opened) => check.set(Check::Passed),
+                Msg::FromWorker(FromWorker::Opened) if kind != Kind::Challenge => check.set(Check::Passed),
+                Msg::FromWorker(FromWorker::Challenge(ChallengeUpdate::Began { text, .. })) => {
+                    check.set(Check::Testing(text))
+                }
                 Msg::FromWorker(FromWorker::StartFailed(StartError::Failed { reason })) => {
                     check.set(Check::Failed(reason))
                 }

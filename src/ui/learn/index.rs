@@ -2,14 +2,13 @@
 
 use std::rc::Rc;
 
-use shore_lesson::challenge::is_challenge;
-use shore_lesson::{Chapter, Course, Entry};
+use shore_lesson::{Chapter, Course, Entry, Kind};
 use shore_view::text;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
 use yew_router::components::Link;
 
-use super::figures::figure;
+use super::chapter_icons::chapter_icon;
 use super::review::review_name;
 use super::{glossary, saved};
 use crate::ui::browser;
@@ -114,7 +113,7 @@ fn chapter(index: usize, chapter: &Chapter, finished: &[String]) -> Html {
     html! {
         <section class="chapter">
             <header style={format!("--done:{}%", done * 100 / total.max(1))}>
-                { figure(&chapter.title) }
+                { chapter_icon(&chapter.title) }
                 <h3>{ &chapter.title }</h3>
                 <span class="small muted">{ format!("{done} of {total}") }</span>
             </header>
@@ -130,7 +129,11 @@ fn chapter(index: usize, chapter: &Chapter, finished: &[String]) -> Html {
 fn lesson(entry: &Entry, finished: &[String]) -> Html {
     let header = &entry.header;
     let route = Route::Lesson { name: entry.name.clone() };
-    let kind = if is_challenge(&entry.file) { "Challenge: " } else { "" };
+    let kind = match entry.kind {
+        Kind::Lesson => "",
+        Kind::Challenge => "Challenge: ",
+        Kind::Incident => "Incident: ",
+    };
     let title = format!("{kind}{}", header.title);
     item(route, [&title, &header.question, &format!("{} min", header.minutes)], finished.contains(&entry.name))
 }

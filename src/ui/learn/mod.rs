@@ -2,11 +2,13 @@
 
 mod callouts;
 pub mod challenge;
+mod chapter_icons;
 mod column;
 mod course;
 mod editor;
-mod figures;
+
 mod glossary;
+mod incident;
 mod index;
 mod markdown;
 mod review;
@@ -15,7 +17,7 @@ pub mod saved;
 use std::rc::Rc;
 
 use gloo::utils::window;
-use shore_lesson::Course;
+use shore_lesson::{Course, Kind};
 use shore_view::message::Start;
 use yew::prelude::*;
 
@@ -42,7 +44,7 @@ pub struct LearnProps {
 }
 
 /// The name prefix of a lesson from the editor. The rest of the name is the lesson's text, in base64.
-const OWN_LESSON: char = '~';
+const SHARED_LESSON_PREFIX: char = '~';
 
 #[component]
 pub fn Learn(props: &LearnProps) -> Html {
@@ -77,7 +79,8 @@ pub fn Learn(props: &LearnProps) -> Html {
 }
 
 fn lesson_text(course: &Course, name: &str) -> Option<Rc<str>> {
-    match name.strip_prefix(OWN_LESSON) {
+    let (name, _) = incident::split_seed(name);
+    match name.strip_prefix(SHARED_LESSON_PREFIX) {
         Some(encoded) => Some(String::from_utf8_lossy(&browser::from_base64(encoded)).into()),
         None => course.lesson(name).map(|entry| entry.file.as_str().into()),
     }
@@ -93,6 +96,17 @@ struct LessonProps {
 #[component]
 fn LessonPage(props: &LessonProps) -> Html {
     // The saved run changes while the lesson is open. Read it only once, so that the lesson does not restart.
-    let start = use_memo((), |()| Start::Lesson { file: props.file.clone(), saved: saved::run(&props.name) });
-    html! { <Page start={(*start).clone()} view={props.view.clone()} lesson={props.name.clone()} /> }
+    let start = use_memo((), |()| {
+        let file = props.file.clone();
+        let saved = saved::run(&props.name);
+        let (_, seed) = incident::split_seed(&props.name);
+        match Kind::of(&file) {
+            Kind::Incident => seed.map(|seed| Start::Incident { file, seed, saved }),
+            Kind::Lesson | Kind::Challenge => Some(Start::Lesson { file, saved }),
+        }
+    });
+    match (*start).clone() {
+        Some(start) => html! { <Page {start} view={props.view.clone()} lesson={props.name.clone()} /> },
+        None => html! { <incident::ChooseSeed name={props.name.clone()} /> },
+    }
 }

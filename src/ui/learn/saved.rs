@@ -9,6 +9,7 @@ use shore_view::state::Notes;
 use crate::ui::browser::{self, from_base64, to_base64};
 
 const FINISHED_KEY: &str = "kafka-shore lessons";
+const INCIDENT_KEY: &str = "kafka-shore incident";
 
 pub fn finished() -> Vec<String> {
     browser::load(FINISHED_KEY).unwrap_or_default().split_whitespace().map(current_name).map(str::to_owned).collect()
@@ -62,4 +63,13 @@ fn move_value(from: &str, to: &str) {
     if browser::load(to).is_some() {
         browser::store(from, None);
     }
+}
+
+/// The seed of the incident that the learner has opened last.
+pub fn incident_seed() -> Option<u32> {
+    browser::load(INCIDENT_KEY)?.parse().ok()
+}
+
+pub fn set_incident_seed(seed: u32) {
+    browser::store(INCIDENT_KEY, Some(&seed.to_string()));
 }

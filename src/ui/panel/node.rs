@@ -5,11 +5,11 @@ use std::rc::Rc;
 
 use shore_base::NodeId;
 use shore_sim::{Action, NodeAction};
-use shore_view::message::{EventEntry, Node, NodeState, Subject};
+use shore_view::message::{EventEntry, MachineMetrics, Node, NodeState, Subject};
 use shore_view::state::App;
 use shore_view::state::summary::racks::{self, Rack};
 use shore_view::text;
-use web_sys::HtmlSelectElement;
+use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 
 use super::{Sheet, events, facts};
@@ -44,11 +44,26 @@ pub fn node(app: &App, id: i32) -> Html {
         let role = if node.is_active { "leads the quorum" } else { "not active" };
         rows.extend([("Controller", role.to_owned()), ("Epoch", node.epoch.to_string())]);
     }
+    if node.state != NodeState::Down {
+        rows.extend(machine_rows(&node.machine));
+    }
     rows.push(("Date and time", text::timestamp(app.screen.clock.wall_millis)));
     let events = events::latest(app, &Subject::Node(id, node.name().into()));
     let racks = racks::of(&app.screen);
     let faults = FaultProps::new(node, &app.screen, false);
     html! { <NodePanel node={node.clone()} {rows} {events} {faults} {racks} /> }
+}
+
+fn machine_rows(machine: &MachineMetrics) -> Vec<(&'static str, String)> {
+    let mut rows = vec![("Disk write", machine.write_micros.map_or("fails".to_owned(), text::duration))];
+    // The only node of a cluster has no links.
+    if machine.ping_micros > 0 {
+        rows.push(("Fastest ping", text::duration(machine.ping_micros)));
+    }
+    if !machine.unreachable.is_empty() {
+        rows.push(("No response from node", text::list(&machine.unreachable)));
+    }
+    rows
 }
 
 #[derive(PartialEq, Properties)]
@@ -85,11 +100,48 @@ fn NodePanel(props: &NodeProps) -> Html {
             </div>
             { facts(&props.rows) }
             if node.is_broker {
+                <AdvertisedAddress key={node.id} id={node.id} address={node.advertised_address.clone()} />
                 { rack_controls(&ui, props) }
             }
-            <FaultMenus ..props.faults.clone() />
+            if !ui.guide.hides_faults {
+                <FaultMenus ..props.faults.clone() />
+            }
             { events::list(&props.events) }
         </Sheet>
+    }
+}
+
+#[derive(PartialEq, Properties)]
+struct AddressProps {
+    id: i32,
+    address: Rc<str>,
+}
+
+#[component]
+fn AdvertisedAddress(props: &AddressProps) -> Html {
+    let ui = use_ui();
+    let input = use_node_ref();
+    let id = NodeId(props.id);
+    use_effect_with((input.clone(), props.address.clone()), |(input, address)| {
+        if let Some(input) = input.cast::<HtmlInputElement>() {
+            input.set_value(address);
+        }
+    });
+    let onsubmit = {
+        let input = input.clone();
+        Callback::from(move |event: SubmitEvent| {
+            event.prevent_default();
+            let typed = input.cast::<HtmlInputElement>().map(|input| input.value().trim().to_owned());
+            ui.command(Action::Node(id, NodeAction::Advertise { address: typed.filter(|text| !text.is_empty()) }));
+        })
+    };
+    html! {
+        <form class="advertised" {onsubmit}>
+            <label class="field"><span>{ "Advertised address" }</span>
+                <input ref={input} type="text" spellcheck="false" autocapitalize="off" />
+            </label>
+            <button class="button" title="The broker restarts to read advertised.listeners">{ "Apply" }</button>
+        </form>
     }
 }
 

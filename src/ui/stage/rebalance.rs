@@ -106,9 +106,9 @@ fn figure(rebalance: &Rebalance, group: &Group, now: u64) -> Html {
 
 /// The time range that is drawn. Starts a little before the first interruption or generation: until then members only
 /// wait for their next heartbeat.
-struct Window {
-    from: f64,
-    length: f64,
+pub struct Window {
+    pub from: f64,
+    pub length: f64,
 }
 
 impl Window {
@@ -126,11 +126,11 @@ impl Window {
         ((micros as f64 - self.from) * 100.0 / self.length).clamp(0.0, 100.0)
     }
 
-    fn point_style(&self, micros: u64) -> String {
+    pub fn point_style(&self, micros: u64) -> String {
         format!("left:{:.2}%", self.x(micros))
     }
 
-    fn span_style(&self, from: u64, until: u64) -> String {
+    pub fn span_style(&self, from: u64, until: u64) -> String {
         let left = self.x(from);
         let right = self.x(until);
         format!("left:{left:.2}%;width:{:.2}%", right - left)
@@ -186,12 +186,12 @@ fn lane(lane: &Lane, rebalance: &Rebalance, group: &Group, window: &Window, now:
 }
 
 /// The colour of a member's card. Members that have left the group are grey.
-fn consumer_color(group: &Group, consumer: &str) -> String {
+pub fn consumer_color(group: &Group, consumer: &str) -> String {
     let index = group.members.iter().position(|member| member.actor.as_deref() == Some(consumer));
     index.map_or("mark-removed".into(), member_color)
 }
 
-fn kind(rebalance: &Rebalance) -> &'static str {
+pub fn kind(rebalance: &Rebalance) -> &'static str {
     if rebalance.is_cooperative() { "Cooperative" } else { "Eager" }
 }
 

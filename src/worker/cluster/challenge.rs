@@ -26,7 +26,7 @@ impl Cluster {
             Ok(started) => (started, None),
             Err(reason) => (start::start_challenge(&challenge, &[])?, Some(reason)),
         };
-        let consumers = started.workbench.iter().flat_map(|workbench| workbench.start_consumers()).collect();
+        let consumers = started.watcher.workbench.iter().flat_map(|workbench| workbench.start_consumers()).collect();
         let cluster = Self::new(start::open_in_memory("").await, started);
         let mut inner = cluster.0.borrow_mut();
         inner.screen.storage.memory_only = None;
@@ -49,10 +49,13 @@ impl Cluster {
 }
 
 impl Inner {
-    /// Refuses an action that a challenge does not allow.
+    /// Refuses an action that a challenge or an incident does not allow.
     pub(super) fn permit(&self, action: &Action) -> Result<(), String> {
         if self.challenge.is_replay {
             return Err("this is a replay; go back to your set-up to change something".to_owned());
+        }
+        if let Some(monitor) = &self.timeline.watcher().monitor {
+            return self.permit_fork().and_then(|()| monitor.permit(action));
         }
         self.timeline.watcher().workbench.as_ref().map_or(Ok(()), |workbench| workbench.permit(action))
     }

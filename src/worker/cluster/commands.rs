@@ -35,10 +35,10 @@ impl Inner {
             }),
             Command::ResetStep => self.reset_step(false).map(|()| None),
             Command::ShowSolution => self.reset_step(true).map(|()| None),
-            Command::Fork => {
+            Command::Fork => self.permit_fork().map(|()| {
                 self.timeline.fork();
-                Ok(None)
-            }
+                None
+            }),
             Command::AddBroker if self.has_fixed_brokers() => Err("this cluster has a fixed number of brokers".into()),
             Command::AddBroker => self.add_broker(),
             Command::SaveToSandbox | Command::Export | Command::Reset => {

@@ -127,7 +127,12 @@ impl Inner {
         if run.sent.replace(progress.clone()).as_ref() != Some(&progress) {
             self.messages.push(FromWorker::Progress(progress));
         }
-        if let Some(setup) = self.setup.as_ref().filter(|_| std::mem::take(&mut run.has_unsaved_changes)) {
+        self.save_run();
+    }
+
+    /// Sends the page a recording from which a reload continues.
+    pub(super) fn save_run(&mut self) {
+        if let Some(setup) = self.setup.as_ref().filter(|_| std::mem::take(&mut self.lesson.has_unsaved_changes)) {
             let bytes = Recording::new(setup.clone(), &self.timeline).encode().ok();
             self.messages.extend(bytes.filter(|bytes| bytes.len() <= MAX_SAVED_BYTES).map(FromWorker::LessonRun));
         }

@@ -8,6 +8,7 @@
 
 mod challenge;
 mod commands;
+mod incident;
 mod lesson;
 mod programs;
 mod replay;
@@ -24,6 +25,7 @@ use shore_base::{Duration, Instant, WallTime};
 use shore_history::recording::{Recording, Setup};
 use shore_history::timeline::{Input, Position, Timeline};
 use shore_lesson::goal::Condition;
+use shore_lesson::incident::IncidentReport;
 use shore_sim::layout::Layout;
 use shore_sim::pace::Pace;
 use shore_sim::{Action, ActionId, ActorEvent, ClockAction, Event, EventKind, Speed, World};
@@ -38,7 +40,7 @@ use wasm_bindgen_futures::spawn_local;
 use self::challenge::ChallengeRun;
 use self::lesson::LessonRun;
 use self::programs::Programs;
-use self::watcher::PageWatcher;
+pub use self::watcher::PageWatcher;
 use super::mirror::Mirror;
 use super::port;
 use super::start::{self, Opened, Started};
@@ -102,6 +104,8 @@ struct Inner {
     recovered: RecoveredLogs,
     lesson: LessonRun,
     challenge: ChallengeRun,
+    /// The report of an incident that the page has.
+    sent_report: Option<Rc<IncidentReport>>,
     /// The generation of the newest timer. Timers of older generations do nothing.
     timer_generation: u64,
     is_stopped: bool,
@@ -139,7 +143,7 @@ impl Cluster {
     }
 
     fn new(Opened { mirror, layout, memory_only, .. }: Opened, started: Started) -> Self {
-        let Started { mut world, observer, progress, workbench, setup } = started;
+        let Started { mut world, watcher, setup } = started;
         let speed = world.speed();
         let is_paused = world.is_paused();
         if is_paused {
@@ -147,12 +151,14 @@ impl Cluster {
             let _ = world.act(Action::Clock(ClockAction::Resume));
         }
         let kind = if mirror.store().is_in_memory() { "memory" } else { "IndexedDB" };
-        let is_lesson = progress.is_some();
-        let storage =
-            Storage { kind: kind.into(), memory_only: memory_only.filter(|_| !is_lesson), ..Storage::default() };
+
+        let storage = Storage {
+            kind: kind.into(),
+            memory_only: memory_only.filter(|_| !watcher.is_for_learner()),
+            ..Storage::default()
+        };
         let mut marks = EventMarks::default();
-        marks.record(&observer);
-        let watcher = PageWatcher { observer, progress, workbench };
+        marks.record(&watcher.observer);
         let timeline = Timeline::new(world, watcher, HISTORY_BYTES, || MEMORY.allocated() as u64);
         Self(Rc::new(RefCell::new(Inner {
             persisted: timeline.position(),
@@ -182,6 +188,7 @@ impl Cluster {
             recovered: RecoveredLogs::default(),
             lesson: LessonRun::default(),
             challenge: ChallengeRun::default(),
+            sent_report: None,
             timer_generation: 0,
             is_stopped: false,
         })))
@@ -242,6 +249,7 @@ impl Cluster {
         inner.persisted = inner.timeline.position();
         inner.send_progress();
         inner.send_changes();
+        inner.send_incident_report();
         inner.send_ticks();
         for message in std::mem::take(&mut inner.messages) {
             port::post(&message);

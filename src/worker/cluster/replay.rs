@@ -15,8 +15,9 @@ const SLICE_MICROS: u64 = 100_000;
 impl Cluster {
     pub async fn start_recorded(bytes: &[u8]) -> Result<Self, String> {
         if bytes.is_empty() {
- return Err("There is no run to replay. After a reload, open its file again with Share.".to_owned()); }
-let recording = Recording::decode(bytes).map_err(|reason| format!("The link or file is invalid: {reason}."))?;
+            return Err("There is no run to replay. After a reload, open its file again with Share.".to_owned());
+        }
+        let recording = Recording::decode(bytes).map_err(|reason| format!("The link or file is invalid: {reason}."))?;
         let reason = match recording.version == VERSION {
             true => "This run was opened from a shared link. Your sandbox is unchanged.",
             false => {
@@ -38,8 +39,9 @@ impl Inner {
         let Some(recording) = &mut self.replay else { return };
         let begin = now_micros();
         let pause = Command::from(Action::Clock(ClockAction::Pause));
-        // A long replay can be cut short.
-        let mut has_more = !self.commands.iter().any(|(_, command)| *command == pause);
+        // A long replay can be cut short, except for an incident, which would then lack its fault.
+        let mut has_more =
+            self.timeline.watcher().monitor.is_some() || !self.commands.iter().any(|(_, command)| *command == pause);
         while has_more && now_micros() - begin < SLICE_MICROS {
             has_more = recording.replay(&mut self.timeline, CLOCK_CHECK_INTERVAL);
             self.marks.entry(self.branch).or_default().record(&self.timeline.watcher().observer);
@@ -49,7 +51,7 @@ impl Inner {
             self.is_paused = true;
             self.screen.jump();
             self.history_updated_micros = 0;
-            if self.timeline.watcher().progress.is_some() {
+            if self.timeline.watcher().is_for_learner() {
                 return self.follow_lesson();
             }
             if self.challenge.is_replay {

@@ -3,6 +3,7 @@
 use shore_history::timeline::{Input, Watcher};
 use shore_lesson::Progress;
 use shore_lesson::challenge::Workbench;
+use shore_lesson::incident::Monitor;
 use shore_sim::{Event, World};
 use shore_view::capture::Observer;
 
@@ -14,11 +15,17 @@ pub struct PageWatcher {
     pub progress: Option<Progress>,
     /// Set if this is the cluster of a challenge.
     pub workbench: Option<Workbench>,
+    /// Set if this is the cluster of an incident.
+    pub monitor: Option<Monitor>,
 }
 
 impl PageWatcher {
+    pub fn new(observer: Observer) -> Self {
+        Self { observer, progress: None, workbench: None, monitor: None }
+    }
+
     pub fn is_for_learner(&self) -> bool {
-        self.progress.is_some() || self.workbench.is_some()
+        self.progress.is_some() || self.workbench.is_some() || self.monitor.is_some()
     }
 }
 
@@ -32,11 +39,13 @@ impl Watcher for PageWatcher {
         self.observer.observe(world, events);
         self.progress.observe(world, events);
         self.workbench.observe(world, events);
+        self.monitor.observe(world, events);
     }
 
     fn check(&mut self, world: &World) {
         self.observer.check(world);
         self.progress.check(world);
         self.workbench.check(world);
+        self.monitor.check(world);
     }
 }

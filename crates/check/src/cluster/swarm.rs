@@ -513,7 +513,7 @@ mod tests {
     const EXCEPTIONS: &[(&[&str], &str)] = &[
         (&["pause", "resume", "set-speed"], "only a host reads the state of the clock"),
         (
-            &["type", "interrupt", "end-input", "close-terminal", "program-output"],
+            &["type", "interrupt", "end-input", "close-terminal", "program-output", "test-result"],
             "tools reach the cluster as ordinary clients, and transcripts test the terminal",
         ),
         (
@@ -528,6 +528,7 @@ mod tests {
             &["rolling-restart", "assign-racks", "cancel-rolling-restart"],
             "they consist of stop-node, set-rack and start-node, which the swarm takes without waiting for the ISR",
         ),
+        (&["advertise"], "it consists of a restart and of links that are cut for clients"),
         (&["send"], "it is a Produce request like those of the simulated producers"),
     ];
 

@@ -26,7 +26,7 @@ enum Targets {
 }
 
 /// The names, each with its `$`, and the values that replace them in the steps.
-type Variables = Vec<(String, String)>;
+pub(crate) type Variables = Vec<(String, String)>;
 
 #[derive(Debug)]
 enum Step {
@@ -109,10 +109,7 @@ impl Targets {
         if let Some(group) = directive.value.strip_prefix("member of ") {
             return Ok(Self::Members(group.to_owned()));
         }
-        let variable = |word: &str| word.split_once('=').map(|(name, value)| (format!("${name}"), value.to_owned()));
-        let target = |text: &str| text.split_whitespace().map(variable).collect::<Option<Variables>>();
-        let listed = directive.value.split('|').map(target).collect::<Option<_>>();
-        listed.map(Self::Listed).ok_or_else(|| directive.error("write \"member of GROUP\", or \"node=1 | node=2\""))
+        read_choices(directive).map(Self::Listed)
     }
 
     fn resolve(&self, consumers: &[ConsumerSpec]) -> Vec<Variables> {
@@ -131,6 +128,14 @@ impl Targets {
             Self::Members(group) => vec![member_variables(&ConsumerSpec::new("member", group, "topic"))],
         }
     }
+}
+
+/// Reads `node=1 | node=2`.
+pub(crate) fn read_choices(directive: &Directive) -> Result<Vec<Variables>, LessonError> {
+    let variable = |word: &str| word.split_once('=').map(|(name, value)| (format!("${name}"), value.to_owned()));
+    let choice = |text: &str| text.split_whitespace().map(variable).collect::<Option<Variables>>();
+    let choices: Option<_> = directive.value.split('|').map(choice).collect();
+    choices.ok_or_else(|| directive.error("write choices such as \"node=1 | node=2\""))
 }
 
 fn member_variables(spec: &ConsumerSpec) -> Variables {
@@ -164,7 +169,7 @@ fn parse_action(text: &str, variables: &Variables) -> Result<Action, String> {
 }
 
 /// Replaces the variables in one pass, so that a value cannot expand again. The longest name wins.
-fn substitute(text: &str, variables: &Variables) -> String {
+pub(crate) fn substitute(text: &str, variables: &Variables) -> String {
     let mut result = String::new();
     let mut rest = text;
     while let Some(dollar) = rest.find('$') {

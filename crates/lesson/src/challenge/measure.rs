@@ -7,7 +7,7 @@ use crate::syntax::{Directive, LessonError, group_under};
 use crate::template::Template;
 
 #[derive(Debug)]
-pub(super) struct Measure {
+pub(crate) struct Measure {
     pub text: MeasureText,
     query: Query,
     /// Only the value at the end of the run counts. Otherwise the highest one does.
@@ -50,7 +50,7 @@ impl Measure {
                 "limit" => directive.set_once(&mut limit, directive.number(0, 1_000_000_000)?.into())?,
                 "unit" => directive.set_once(&mut unit, directive.value.to_owned())?,
                 "broken" => {
-                    let text = Template::parse(directive.value).map_err(|error| directive.error_at(error))?;
+                    let text = Template::read(directive)?;
                     directive.set_once(&mut broken, text)?;
                 }
                 _ => directive.set_once(&mut source, directive)?,

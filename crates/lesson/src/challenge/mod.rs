@@ -5,11 +5,14 @@
 //!
 //! A [`Test`] applies the changes to the start state once, and clones that world for each run. The number of a run is
 //! the seed of its faults. Each [`RunReport`] has a recording, which the page replays like a shared run.
+//!
+//! If the solution is a program, this crate only parses the file. `code/src/challenge` runs its test.
 
 mod apply;
 mod change;
-mod fault;
-mod measure;
+pub(crate) mod fault;
+pub(crate) mod measure;
+mod program;
 mod test;
 mod workbench;
 
@@ -21,11 +24,13 @@ pub use self::change::{Change, Difference, Setting};
 use self::fault::Fault;
 use self::measure::Measure;
 pub use self::measure::MeasureText;
+pub use self::program::{ProgramChallenge, ProgramLine, ProgramLineKind};
 pub use self::test::{RUNS, RunReport, RunStep, StepKind, Test};
+pub(crate) use self::workbench::permit_consumer;
 pub use self::workbench::{CrashedClient, Prepared, Workbench};
 use crate::goal::Goal;
 use crate::lesson::{Header, read_goals, read_start, script};
-use crate::syntax::{Directive, LessonError, Section, group_under, join, sections};
+use crate::syntax::{Directive, LessonError, Section, group_under, join, require_sections, sections};
 use crate::template::Template;
 
 /// A parsed challenge file.
@@ -43,7 +48,7 @@ pub struct Challenge {
     /// The length of a run.
     duration: Duration,
     faults: Vec<Fault>,
-    symptoms: Vec<Symptom>,
+    observations: Vec<Observation>,
 }
 
 /// The parts of a challenge that the page shows. The longer texts are CommonMark.
@@ -63,6 +68,8 @@ pub struct ChallengeText {
     pub costs: Vec<MeasureText>,
     /// Shown once the challenge is solved.
     pub explanation: String,
+    /// Set if the solution is a program instead of a set-up.
+    pub program: Option<ProgramChallenge>,
 }
 
 /// A plausible solution that the test must reject.
@@ -78,18 +85,13 @@ pub struct WrongSolution {
 
 /// A state that helps to explain a run. The report mentions its first occurrence.
 #[derive(Clone, Debug)]
-struct Symptom {
+struct Observation {
     text: Template,
     when: Vec<Goal>,
 }
 
 const REQUIRED_SECTIONS: [&str; 4] = ["Start", "Guarantees", "Test", "Solution"];
 const MAX_SECONDS: u32 = 900;
-
-/// Whether a file of the course is a challenge rather than a lesson.
-pub fn is_challenge(file: &str) -> bool {
-    sections(file).iter().any(|section| section.name == "Guarantees")
-}
 
 impl Challenge {
     /// Reads the text of a challenge file, and stops at the first mistake.
@@ -99,12 +101,10 @@ impl Challenge {
         // Reject the header directives that only lessons support.
         sections[0].split(&["question", "chapter", "order", "minutes", "brokers", "controls", "symptoms"])?;
         challenge.text.header = Header::read(&sections[0])?;
-        for name in REQUIRED_SECTIONS {
-            let found: Vec<&Section> = sections.iter().filter(|section| section.name == name).collect();
-            if found.len() != 1 {
-                let culprit = found.last().copied().unwrap_or(&sections[0]);
-                return Err(culprit.error(format!("a challenge needs exactly one section \"## {name}\"")));
-            }
+        require_sections("a challenge", &sections, &REQUIRED_SECTIONS)?;
+        if sections.iter().any(|section| section.name.starts_with("Program ")) {
+            challenge.read_program_sections(&sections)?;
+            return Ok(challenge);
         }
         for section in &sections[1..] {
             challenge.read_section(section)?;
@@ -154,8 +154,8 @@ impl Challenge {
             let [report, when] = group[..] else {
                 return Err(group[0].line.error("\"report:\" needs one \"when:\" with a condition after it"));
             };
-            let text = Template::parse(report.value).map_err(|error| report.error_at(error))?;
-            self.symptoms.push(Symptom { text, when: read_goals(when)? });
+            let text = Template::read(report)?;
+            self.observations.push(Observation { text, when: read_goals(when)? });
         }
         self.text.test = join(&text);
         Ok(())
@@ -194,9 +194,9 @@ fn read_actions(section: &Section, actions: &[&Directive]) -> Result<Vec<ScriptL
     without_pause(section, script(actions.iter().map(|directive| (directive.line, directive.value)))?)
 }
 
-fn without_pause(section: &Section, script: Vec<ScriptLine>) -> Result<Vec<ScriptLine>, LessonError> {
+pub(crate) fn without_pause(section: &Section, script: Vec<ScriptLine>) -> Result<Vec<ScriptLine>, LessonError> {
     if script.iter().any(|line| line.action == Action::Clock(ClockAction::Pause)) {
-        return Err(section.error("a challenge cannot pause the clock; to let time pass, write \"@10s resume\""));
+        return Err(section.error("only a lesson can pause the clock; to let time pass, write \"@10s resume\""));
     }
     Ok(script)
 }

@@ -10,7 +10,7 @@ use shore_ledger::MAX_DETAILED;
 use shore_sim::{Action, ClientSpec, World};
 
 use super::fault::Effect;
-use super::{Challenge, Change, Prepared, Symptom};
+use super::{Challenge, Change, Observation, Prepared, ProgramLine};
 use crate::goal::{ClusterState, History, all_hold};
 
 /// The number of runs in a test on the page. The first run is 1.
@@ -35,6 +35,8 @@ pub struct RunReport {
     pub costs: Vec<i64>,
     /// What has happened, oldest first.
     pub steps: Vec<RunStep>,
+    /// What a program has printed and done, oldest first. Empty for a set-up.
+    pub lines: Vec<ProgramLine>,
     /// An encoded [`Recording`], which opens where the first guarantee broke.
     pub recording: Rc<[u8]>,
 }
@@ -42,6 +44,7 @@ pub struct RunReport {
 /// A line in the report of a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "the names say it all")]
+#[serde(rename_all = "camelCase")]
 pub struct RunStep {
     pub at_micros: u64,
     pub kind: StepKind,
@@ -85,7 +88,7 @@ impl<'a> Test<'a> {
             challenge,
             world: self.prepared.world.clone(),
             history: self.history.clone(),
-            unseen_symptoms: challenge.symptoms.clone(),
+            pending_observations: challenge.observations.clone(),
             actions: Vec::new(),
             report: RunReport {
                 number,
@@ -105,6 +108,9 @@ impl<'a> Test<'a> {
             }
             run.advance(sample_at);
             run.sample(sample_at >= end)?;
+        }
+        if !effects.is_empty() {
+            return Err(format!("a fault of run {number} continues after its end; raise \"seconds:\""));
         }
         let first_failure = run.report.steps.iter().find(|step| step.kind == StepKind::BrokenGuarantee);
         let shown = first_failure.map_or(end, |step| Instant::from_micros(step.at_micros));
@@ -131,7 +137,7 @@ struct Run<'a> {
     challenge: &'a Challenge,
     world: World,
     history: History,
-    unseen_symptoms: Vec<Symptom>,
+    pending_observations: Vec<Observation>,
     actions: Vec<(Instant, Action)>,
     report: RunReport,
 }
@@ -172,8 +178,10 @@ impl Run<'_> {
         }
         let RunReport { values, costs, steps, .. } = &mut self.report;
         let at_micros = self.world.now().as_micros();
-        for symptom in self.unseen_symptoms.extract_if(.., |symptom| all_hold(&mut symptom.when, &cluster)) {
-            steps.push(RunStep { at_micros, kind: StepKind::Symptom, text: symptom.text.fill(&cluster) });
+        for observation in
+            self.pending_observations.extract_if(.., |observation| all_hold(&mut observation.when, &cluster))
+        {
+            steps.push(RunStep { at_micros, kind: StepKind::Symptom, text: observation.text.fill(&cluster) });
         }
         let measures = self.challenge.guarantees.iter().zip(values).chain(self.challenge.costs.iter().zip(costs));
         for (measure, highest) in measures.filter(|(measure, _)| is_end || !measure.is_final) {

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
-use shore_base::{Duration, WallTime};
+use shore_base::Duration;
 use shore_broker::Node;
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::group::GroupEvent;
@@ -19,6 +19,7 @@ use shore_wire::records::metadata::MetadataRecord;
 use super::change::{Change, Setting, Settings, changes_between, with_changes};
 use super::{Challenge, apply};
 use crate::goal::{ClusterState, History};
+use crate::lesson::FIXED_WALL_TIME;
 
 /// Knows the learner's changes, and rewinds with the clock.
 #[derive(Clone, Default)]
@@ -52,8 +53,7 @@ pub struct CrashedClient {
 
 /// All clusters of a challenge begin alike, so that a test has the replicas and the offsets that the learner has seen.
 const SEED: u64 = 1;
-/// The first of January 2026.
-const WALL_MILLIS: i64 = 1_767_225_600_000;
+
 /// The time between two actions of a solution in a file.
 const ACTION_TIME: Duration = Duration::from_secs(1);
 /// The `resource_type` of a broker in a ConfigRecord.
@@ -63,7 +63,7 @@ const FIXED_LOAD: &str = "the load is a part of the challenge";
 impl Challenge {
     /// Runs the start script, and applies changes. `on_events` gets all events.
     pub fn prepare(&self, changes: &[Change], mut on_events: impl FnMut(&World, &[Event])) -> Result<Prepared, String> {
-        let mut setup = self.text.header.empty_setup(SEED, WallTime::from_millis(WALL_MILLIS));
+        let mut setup = self.text.header.empty_setup(SEED, FIXED_WALL_TIME);
         let mut world = setup.start(&mut on_events)?;
         let ready_at = world.now();
         let mut run_script = |world: &mut World, script: &[ScriptLine]| {
@@ -166,29 +166,9 @@ impl Workbench {
             (_, Some(old)) => {
                 Err(format!("{FIXED_LOAD}, so {} must keep its records per second and its keys", old.name))
             }
-            (ClientSpec::Consumer(new), None) => self.permit_consumer(new),
+            (ClientSpec::Consumer(new), None) => permit_consumer(new, apply::clients(&self.start)),
             (_, None) => Err(format!("{FIXED_LOAD}, so only consumers can be added")),
         }
-    }
-
-    /// All members of a group run the same application.
-    fn permit_consumer(&self, new: &ConsumerSpec) -> Result<(), String> {
-        let group = &new.group;
-        let old = apply::clients(&self.start).find_map(|client| match client {
-            ClientSpec::Consumer(old) if old.group == *group => Some(old),
-            _ => None,
-        });
-        let requirement = match old {
-            Some(old) if old.records_per_second != new.records_per_second => match old.records_per_second {
-                0 => "has no limit for its records per second".to_owned(),
-                pace => format!("handles {pace} records per second"),
-            },
-            Some(old) if old.fails_on != new.fails_on => {
-                old.fails_on.map_or("fails on no records".to_owned(), |text| format!("fails on records with {text}"))
-            }
-            _ => return Ok(()),
-        };
-        Err(format!("in this challenge, each consumer of {group} {requirement}; keep that setting"))
     }
 
     /// Checks saved changes, which may be from another version of the challenge.
@@ -326,4 +306,27 @@ fn running_clients(world: &World) -> impl Iterator<Item = (Setting, String)> {
         Action::Add(client) => Some((Setting::Client { name: client.name().to_owned() }, action.to_string())),
         _ => None,
     })
+}
+
+/// All members of a group run the same application.
+pub(crate) fn permit_consumer(
+    new: &ConsumerSpec,
+    mut start_clients: impl Iterator<Item = ClientSpec>,
+) -> Result<(), String> {
+    let group = &new.group;
+    let old = start_clients.find_map(|client| match client {
+        ClientSpec::Consumer(old) if old.group == *group => Some(old),
+        _ => None,
+    });
+    let requirement = match old {
+        Some(old) if old.records_per_second != new.records_per_second => match old.records_per_second {
+            0 => "has no limit for its records per second".to_owned(),
+            pace => format!("handles {pace} records per second"),
+        },
+        Some(old) if old.fails_on != new.fails_on => {
+            old.fails_on.map_or("fails on no records".to_owned(), |text| format!("fails on records with {text}"))
+        }
+        _ => return Ok(()),
+    };
+    Err(format!("here, each consumer of {group} {requirement}; keep that setting"))
 }

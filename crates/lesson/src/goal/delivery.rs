@@ -1,6 +1,6 @@
 //! Facts about record delivery. Most of them cover only the records whose details the ledger still has.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use shore_base::{Duration, Instant};
 use shore_ledger::{Outcome, RecordEntry, RecordEvent};
@@ -50,6 +50,38 @@ pub(super) fn count_reordered(cluster: &ClusterState, query: &Query) -> Value {
     Value::count(count)
 }
 
+pub(super) fn count_skipped(cluster: &ClusterState, query: &Query) -> Value {
+    let mut read_partitions = BTreeSet::new();
+    let mut count = 0;
+    for entry in sent_to_topic(cluster, query).filter(|entry| entry.is_in_log()) {
+        if handled_at(entry, query).is_some() {
+            read_partitions.insert(entry.partition);
+        } else if read_partitions.contains(&entry.partition) {
+            count += 1;
+        }
+    }
+    Value::count(count)
+}
+
+pub(super) fn count_rehandled(cluster: &ClusterState, query: &Query) -> Value {
+    let is_recent = |at: Instant| cluster.world.now().since(at) < Duration::from_secs(15);
+    let is_by_group = |event: &RecordEvent| matches!(event, RecordEvent::Handled { group, .. } if query.option("group").is_none_or(|name| name == &**group));
+    let is_rehandled = |entry: &&RecordEntry| {
+        let events = entry.details.iter().flat_map(|details| &details.events);
+        events.filter(|(_, event)| is_by_group(event)).skip(1).any(|(at, _)| is_recent(*at))
+    };
+    Value::count(sent_to_topic(cluster, query).filter(is_rehandled).count())
+}
+
+pub(super) fn skew(cluster: &ClusterState, query: &Query) -> Value {
+    let mut counts = BTreeMap::<i32, u64>::new();
+    for partition in sent_to_topic(cluster, query).filter_map(|entry| entry.partition).take(100) {
+        *counts.entry(partition).or_default() += 1;
+    }
+    let total: u64 = counts.values().sum();
+    Value::count(counts.into_values().max().map_or(0, |busiest| busiest * 100 / total))
+}
+
 /// Counts the keys whose newest record with a result is not in the log.
 pub(super) fn count_missing_keys(cluster: &ClusterState, query: &Query) -> Value {
     let mut newest = BTreeMap::new();
@@ -65,7 +97,13 @@ pub(super) fn count_missing_keys(cluster: &ClusterState, query: &Query) -> Value
 fn sent_to_topic<'a>(cluster: &'a ClusterState, query: &'a Query) -> impl Iterator<Item = &'a RecordEntry> {
     let records = cluster.ledger.records();
     let detailed = records.newest_first().map(|(_, entry)| entry).take_while(|entry| entry.details.is_some());
-    detailed.filter(|entry| *records.stream_of(entry).topic == *query.argument)
+    let producer = query.option("by").unwrap_or("*");
+    let must_be_stored = query.option("stored").is_some();
+    detailed.filter(move |entry| {
+        let stream = records.stream_of(entry);
+        let is_selected = *stream.topic == *query.argument && matches(producer, &stream.producer);
+        is_selected && (entry.is_in_log() || !must_be_stored)
+    })
 }
 
 fn unhandled<'a>(cluster: &'a ClusterState, query: &'a Query) -> impl Iterator<Item = &'a RecordEntry> {

@@ -206,9 +206,37 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "age",
         argument: Argument::Topic,
-        options: &["group"],
-        doc: "`age(t, group=g)`: the seconds since the oldest unhandled record was sent",
+        options: &["group", "by", "stored"],
+        doc: "`age(t, group=g, by=c, stored)`: the seconds since the oldest unhandled record was sent; with `stored`, the oldest in the log",
         evaluate: delivery::age,
+    },
+    Fact {
+        name: "skipped",
+        argument: Argument::Topic,
+        options: &["group", "by"],
+        doc: "`skipped(t, group=g, by=c)`: unhandled records in front of a handled one of their partition",
+        evaluate: delivery::count_skipped,
+    },
+    Fact {
+        name: "rehandled",
+        argument: Argument::Topic,
+        options: &["group"],
+        doc: "`rehandled(t, group=g)`: records that the group has handled again in the last 15 s",
+        evaluate: delivery::count_rehandled,
+    },
+    Fact {
+        name: "skew",
+        argument: Argument::Topic,
+        options: &[],
+        doc: "`skew(t)`: the percentage of the last 100 records that went to the busiest partition",
+        evaluate: delivery::skew,
+    },
+    Fact {
+        name: "unstable",
+        argument: Argument::Topic,
+        options: &[],
+        doc: "`unstable(t-p)`: the offsets between the last stable offset and the high watermark",
+        evaluate: |cluster, query| of_logs(cluster, query, |log| log.high_watermark - log.last_stable_offset),
     },
     Fact {
         name: "slowest",
@@ -437,6 +465,33 @@ pub const FACTS: &[Fact] = &[
         },
     },
     Fact {
+        name: "generation",
+        argument: Argument::Group,
+        options: &[],
+        doc: "`generation(g)`: the group's generation, which each rebalance increases",
+        evaluate: |cluster, query| Value::count(cluster.group(&query.argument).map_or(0, |group| group.generation)),
+    },
+    Fact {
+        name: "errors",
+        argument: Argument::Client,
+        options: &[],
+        doc: "`errors(c)`: how many errors a client has reported, apart from failed sends and commits",
+        evaluate: |cluster, query| {
+            let selected = cluster.history.errors.iter().filter(|(client, _)| matches(&query.argument, client));
+            Value::count(selected.map(|(_, count)| count).sum::<u64>())
+        },
+    },
+    Fact {
+        name: "test",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`test(retry.test.ts)`: the last result of a test in the Code tab: `passed`, `failed` or `none`",
+        evaluate: |cluster, query| {
+            let result = cluster.history.test_results.get(&query.argument);
+            Value::parse(result.map(|&has_passed| if has_passed { "passed" } else { "failed" }))
+        },
+    },
+    Fact {
         name: "printed",
         argument: Argument::Other,
         options: &[],
@@ -490,6 +545,40 @@ pub const FACTS: &[Fact] = &[
             let running = cluster.nodes.iter().filter(|node| node.state == NodeState::Ready);
             Value::count(running.filter(|node| matches(&query.argument, &node.id.0.to_string())).count())
         },
+    },
+    Fact {
+        name: "disk",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`disk()`: the milliseconds that a write takes on the slowest disk, rounded up",
+        evaluate: |cluster, _| {
+            let slowest = cluster.nodes.iter().filter_map(|node| node.write_latency).max();
+            Value::count(slowest.unwrap_or_default().as_micros().div_ceil(1_000))
+        },
+    },
+    Fact {
+        name: "unwritable",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`unwritable()`: how many nodes cannot write to their disk",
+        evaluate: |cluster, _| Value::count(cluster.nodes.iter().filter(|node| node.write_latency.is_none()).count()),
+    },
+    Fact {
+        name: "ping",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`ping()`: the milliseconds of a round trip to the node with the slowest network",
+        evaluate: |cluster, _| {
+            let slowest = cluster.nodes.iter().map(|node| node.latency).max();
+            Value::count(2 * slowest.unwrap_or_default().as_millis())
+        },
+    },
+    Fact {
+        name: "unreachable",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`unreachable()`: how many nodes have a cut link to another node",
+        evaluate: |cluster, _| Value::count(cluster.nodes.iter().filter(|node| !node.cut_off.is_empty()).count()),
     },
     Fact {
         name: "brokers",

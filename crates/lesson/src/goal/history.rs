@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use shore_base::{ConnId, Duration};
-use shore_sim::{Action, ActorEvent, ActorId, ClientAction, ClientSpec, Event, EventKind};
+use shore_sim::{Action, ActorEvent, ActorId, ClientAction, ClientSpec, Event, EventKind, TerminalAction};
 use shore_wire::api::ApiKey;
 use shore_wire::frame::{decode_request_head, decode_response, response_correlation_id};
 use shore_wire::messages::ProduceResponse;
@@ -28,6 +28,10 @@ pub(crate) struct History {
     pub revoked_partitions: BTreeMap<String, u64>,
     /// All revocations of partitions, by group.
     pub revocations: BTreeMap<String, u64>,
+    /// The number of problems that each client has reported.
+    pub errors: BTreeMap<String, u64>,
+    /// Whether each test of the Code tab has passed when it last ran.
+    pub test_results: BTreeMap<String, bool>,
     /// How long the last finished task has taken.
     pub waited: Duration,
 }
@@ -45,6 +49,11 @@ impl History {
                 if let Some(group) = self.names.get(actor).and_then(|name| self.groups.get(name)) {
                     *self.revoked_partitions.entry(group.clone()).or_default() += partitions.len() as u64;
                     *self.revocations.entry(group.clone()).or_default() += partitions.len() as u64;
+                }
+            }
+            EventKind::Actor { actor, event: ActorEvent::Problem(_) } => {
+                if let Some(name) = self.names.get(actor) {
+                    *self.errors.entry(name.clone()).or_default() += 1;
                 }
             }
             EventKind::RequestSent { conn, frame } => {
@@ -77,6 +86,9 @@ impl History {
             }
             Action::Add(ClientSpec::Processor(spec)) | Action::Restart(ClientSpec::Processor(spec)) => {
                 self.add_member(&spec.name, &spec.group);
+            }
+            Action::Terminal(TerminalAction::TestResult { file, passed }) => {
+                self.test_results.insert(file.clone(), *passed);
             }
             Action::Client(name, change @ (ClientAction::Vanish | ClientAction::Stop)) => {
                 if *change == ClientAction::Vanish && self.names.values().any(|known| known == name) {

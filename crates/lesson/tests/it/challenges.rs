@@ -4,6 +4,7 @@ use shore_base::Duration;
 use shore_history::recording::Recording;
 use shore_history::timeline::Timeline;
 use shore_ledger::WithLedger;
+use shore_lesson::Kind;
 use shore_lesson::challenge::{Challenge, Change, RUNS, Test};
 use shore_sim::{ScriptLine, parse_script};
 
@@ -40,9 +41,10 @@ fn each_start_state_fails_and_each_wrong_solution_breaks_its_guarantee_twice() {
 #[test]
 fn each_challenge_has_wrong_solutions_and_hints_that_name_lessons() {
     let course = course();
-    for entry in course.challenges() {
+    for entry in course.challenges().filter(|entry| entry.kind == Kind::Challenge) {
         let challenge = Challenge::parse(&entry.file).unwrap();
-        assert!(challenge.wrong_solutions.len() >= 3 && challenge.text.hints.len() >= 2, "{}", entry.name);
+        let wrong_solutions = entry.file.matches("## Wrong solution").count();
+        assert!(wrong_solutions >= 3 && challenge.text.hints.len() >= 2, "{}", entry.name);
         for title in challenge.text.hints.iter().flat_map(|hint| hint.split('*').skip(1).step_by(2)) {
             assert!(course.lessons().any(|lesson| lesson.header.title == title), "there is no lesson {title}");
         }
@@ -167,10 +169,12 @@ fn a_mistake_in_a_challenge_is_explained() {
     for (from, to, expected) in [
         ("## Test", "## Exam", "line 1, column 1: a challenge needs exactly one section \"## Test\""),
         ("## Fault", "## Faults", "\"Faults\" cannot be here"),
-        ("@2s resume", "pause", "line 5, column 1: a challenge cannot pause the clock"),
+        ("@2s resume", "pause", "line 5, column 1: only a lesson can pause the clock"),
         ("  limit: 0\n", "", "line 13, column 1: a guarantee needs a \"limit:\""),
         ("highest: lost(orders)", "highest: lost(order)", "there is no topic \"order\""),
         ("highest: lost(orders)", "highest: value(orders)", "which is not a number"),
+        ("highest: lost(orders)", "highest: reordered(orders, group=x)", "there is no group \"x\""),
+        ("1s to 8s", "800s", "continues after its end"),
         ("1s to 8s", "8s to 1s", "write \"5s\" or \"5s to 20s\""),
         ("=$applied", "=$other", "applied=$other"),
         ("close-connection applied=$applied api=Produce", "kill-node node=7", "is not possible: there is no node 7"),
@@ -196,10 +200,12 @@ fn no_shortened_challenge_panics() {
     }
 }
 
+/// `code/test/challenges.mjs` tests those whose solution is a program.
 fn all_challenges() -> Vec<Challenge> {
     let course = course();
-    let files = course.challenges().map(|entry| &entry.file).chain([&course.example_challenge]);
-    files.map(|file| Challenge::parse(file).unwrap()).collect()
+    let entries = course.challenges().filter(|entry| entry.kind == Kind::Challenge);
+    let files = entries.map(|entry| &entry.file).chain([&course.example_challenge]);
+    files.map(|file| Challenge::parse(file).unwrap()).filter(|challenge| challenge.text.program.is_none()).collect()
 }
 
 fn challenge_named(name: &str) -> Challenge {

@@ -76,7 +76,7 @@ fn after_the_first_chapter_the_last_action_has_no_highlight_and_no_filled_in_dia
     let guided_lessons = course().chapters[0].lessons.len();
     check_all(|index, entry| {
         let task = entry.file.rsplit("\ntask: ").find(|task| task.contains("  do: ")).unwrap_or_default();
-        let uses_dialog = entry.header.samples.is_empty()
+        let uses_dialog = !entry.file.contains("tab: code")
             && VERBS_WITH_DIALOGS.iter().any(|verb| task.contains(&format!("do: {verb}")));
         let is_guided = task.contains("highlight: ") || (uses_dialog && !task.contains("dialog: "));
         if is_guided && index >= guided_lessons { Err("its last action is guided".to_owned()) } else { Ok(()) }
@@ -183,7 +183,7 @@ pub fn check_all(check: impl Fn(usize, &Entry) -> Result<(), String>) {
 
 /// The lines that every learner reads.
 fn prose(entry: &Entry) -> String {
-    const UNREAD: [&str; 13] = [
+    const UNREAD: [&str; 14] = [
         "until:",
         "do:",
         "status:",
@@ -195,10 +195,12 @@ fn prose(entry: &Entry) -> String {
         "hint:",
         "callout:",
         "tab:",
+        "figure:",
         "config:",
         "## ",
     ];
     let lines = entry.file.lines().skip_while(|line| *line != "## Step");
+    let lines = lines.take_while(|line| !line.starts_with("## Program "));
     lines.filter(|line| !UNREAD.iter().any(|start| line.trim_start().starts_with(start))).collect::<Vec<_>>().join("\n")
 }
 

@@ -17,8 +17,6 @@ use shore_sim::{Action, ClientSpec};
 use crate::course::check_all;
 use crate::player::start;
 
-/// The incident lesson states goals instead of steps, so any action may reach them.
-const OPEN_ENDED: &str = "troubleshooting";
 const MAX_DETOURS: u64 = 3;
 
 #[test]
@@ -27,7 +25,7 @@ fn random_learners_find_no_defect() {
     let selection = std::env::var("SHORE_LESSONS").ok();
     check_all(|_, entry| {
         let is_selected = selection.as_ref().is_none_or(|names| names.split(' ').any(|name| name == entry.name));
-        if is_selected && entry.name != OPEN_ENDED { play_all(entry, count) } else { Ok(()) }
+        if is_selected { play_all(entry, count) } else { Ok(()) }
     });
 }
 

@@ -39,14 +39,25 @@ actions! {
         "drift-clock" => DriftClock { speed: Speed },
         /// Sets or removes a broker's `broker.rack`. A running broker restarts cleanly to read it.
         "set-rack" => SetRack { rack: Option<String> = None },
+        /// Sets the `HOST:PORT` that a broker tells clients, or else restores the address at which it listens. Other
+        /// nodes reach the broker at both, and clients only where it listens. A running broker restarts cleanly.
+        "advertise" => Advertise { address: Option<String> = None },
     }
 }
 
 impl World {
-    /// The actions that give the brokers of another cluster the same racks.
-    pub fn rack_actions(&self) -> Vec<Action> {
-        let racks = self.nodes.iter().filter_map(|(&id, slot)| Some((id, slot.rack()?)));
-        racks.map(|(id, rack)| Action::Node(id, NodeAction::SetRack { rack: Some(rack) })).collect()
+    /// The actions that give the brokers of another cluster the same racks and advertised addresses.
+    pub fn broker_config_actions(&self) -> Vec<Action> {
+        let mut actions = Vec::new();
+        for (&id, slot) in &self.nodes {
+            if let rack @ Some(_) = slot.rack() {
+                actions.push(Action::Node(id, NodeAction::SetRack { rack }));
+            }
+            if slot.advertised.is_some() {
+                actions.push(Action::Node(id, NodeAction::Advertise { address: Some(slot.advertised_address()) }));
+            }
+        }
+        actions
     }
 
     pub(super) fn act_on_node(&mut self, id: NodeId, action: NodeAction) -> Result<(), String> {
@@ -75,14 +86,20 @@ impl World {
                     self.kill_node(id, false);
                 }
             }
-            NodeAction::SetRack { .. } if !slot.is_broker() => return Err(format!("node {id} is not a broker")),
+            NodeAction::SetRack { .. } | NodeAction::Advertise { .. } if !slot.is_broker() => {
+                return Err(format!("node {id} is not a broker"));
+            }
             NodeAction::SetRack { rack } if rack == slot.rack() => {}
             NodeAction::SetRack { rack } => {
                 slot.config.static_configs.remove(RACK_CONFIG);
                 slot.config.static_configs.extend(rack.map(|rack| (RACK_CONFIG.to_owned(), rack)));
-                if matches!(slot.lifecycle, Lifecycle::Up { .. }) {
-                    slot.is_restarting = true;
-                    self.stop_node(id);
+                self.restart_if_up(id);
+            }
+            NodeAction::Advertise { address } => {
+                let old = slot.advertised_address();
+                slot.advertised = address.as_deref().map(parse_address).transpose()?;
+                if slot.advertised_address() != old {
+                    self.restart_if_up(id);
                 }
             }
             NodeAction::DriftClock { speed } => {
@@ -91,5 +108,23 @@ impl World {
             }
         }
         Ok(())
+    }
+
+    fn restart_if_up(&mut self, id: NodeId) {
+        if let Some(slot) = self.nodes.get_mut(&id).filter(|slot| matches!(slot.lifecycle, Lifecycle::Up { .. })) {
+            slot.is_restarting = true;
+            self.stop_node(id);
+        }
+    }
+}
+
+fn parse_address(address: &str) -> Result<(String, u16), String> {
+    let (host, port) = address.trim_start_matches("PLAINTEXT://").split_once(':').unwrap_or_default();
+    let is_name_byte = |byte: u8| byte.is_ascii_alphanumeric() || b".-_".contains(&byte);
+    let is_host = (1..=253).contains(&host.len()) && host.bytes().all(is_name_byte);
+    match port.parse() {
+        _ if host == "0.0.0.0" => Err("a broker can listen at 0.0.0.0, but clients cannot connect to it".to_owned()),
+        Ok(port @ 1..) if is_host => Ok((host.to_owned(), port)),
+        _ => Err(format!("\"{address}\" is not an address; write a host and a port, such as kafka:9092")),
     }
 }

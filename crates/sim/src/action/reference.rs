@@ -74,6 +74,7 @@ const EXAMPLES: &[&str] = &[
     "replace-disk node=1",
     "drift-clock node=1 speed=110%",
     "set-rack node=1 rack=a",
+    "advertise node=1 address=kafka:9092",
     "rolling-restart",
     "assign-racks racks=a,b,c",
     "cancel-rolling-restart",
@@ -110,4 +111,5 @@ const EXAMPLES: &[&str] = &[
     "end-input terminal=1",
     "close-terminal terminal=1",
     "program-output process=3 line=done error=false status=0",
+    "test-result file=retry.test.ts passed=true",
 ];

@@ -22,6 +22,8 @@ actions! {
         "close-terminal" => Close { terminal: u32 = 1 },
         /// The page reports a line or the exit of a program that a terminal has started with `node`.
         "program-output" => ProgramOutput { process: u32, line: Option<String> = None, error: bool = false, status: Option<u32> = None },
+        /// The page reports the result of a test of the Code tab. Only the tasks of lessons read it.
+        "test-result" => TestResult { file: String, passed: bool },
     }
 }
 
@@ -56,6 +58,7 @@ impl World {
             TerminalAction::Interrupt { terminal } => shell.handle_input(now, terminal, TerminalInput::Interrupt)?,
             TerminalAction::EndInput { terminal } => shell.handle_input(now, terminal, TerminalInput::EndOfInput)?,
             TerminalAction::Close { terminal } => shell.handle_input(now, terminal, TerminalInput::Close)?,
+            TerminalAction::TestResult { .. } => {}
             TerminalAction::ProgramOutput { process, line, error, status } => {
                 shell.handle_program_output(
                     ProcessId(process),

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use shore_app::ActorEvent;
 use shore_base::{ConnId, NodeId};
 use shore_broker::Role;
 use shore_wire::frame::Frame;
@@ -31,7 +32,11 @@ impl World {
 
     /// Connects a client to the node that listens at an address.
     pub(crate) fn dial(&mut self, endpoint: Endpoint, local_id: LocalId, host: &str, port: u16) {
-        let listener = self.nodes.iter().find_map(|(&node, slot)| Some((node, slot.listener(host, port)?)));
+        let listener = self.find_listener(endpoint, host, port);
+        if let (Endpoint::Actor(actor), None) = (endpoint, listener) {
+            let event = ActorEvent::Problem(format!("cannot connect to {host}:{port}"));
+            self.recorder.add(self.now, || EventKind::Actor { actor, event });
+        }
         if let (Endpoint::Node(node), None, Some(peers)) = (endpoint, listener, &mut self.peers) {
             let conn = self.links.new_conn();
             peers.insert(conn, (node, local_id.conn));
@@ -49,6 +54,16 @@ impl World {
             conns.insert(local_id, conn);
         }
         self.send_over(conn, Direction::ToNode, Pending::Dialled { conn });
+    }
+
+    fn find_listener(&self, from: Endpoint, host: &str, port: u16) -> Option<(NodeId, Role)> {
+        let listener = self.nodes.iter().find_map(|(&node, slot)| Some((node, slot.listener(host, port)?)));
+        if listener.is_some() || !matches!(from, Endpoint::Node(_)) {
+            return listener;
+        }
+        // As in a Docker network, nodes resolve names that clients do not.
+        let address = Some((host.to_owned(), port));
+        self.nodes.iter().find(|(_, slot)| slot.advertised == address).map(|(&node, _)| (node, Role::Broker))
     }
 
     pub(crate) fn send_request(&mut self, endpoint: Endpoint, local_id: LocalId, frame: Bytes) {

@@ -25,6 +25,7 @@ pub mod record_tape;
 pub mod records;
 pub mod restore;
 mod screen;
+mod segments;
 pub mod sent;
 pub mod share;
 mod stored_batches;

@@ -9,7 +9,9 @@ use shore_wire::batch;
 
 use super::records::{self, RecoveredLogs};
 use super::screen::topics::cleaning;
-use super::{Nodes, Observer, decode, ledger, metrics, record_history, record_tape, sent, share, stored_batches};
+use super::{
+    Nodes, Observer, decode, ledger, metrics, record_history, record_tape, segments, sent, share, stored_batches,
+};
 use crate::message::{
     Charts, Config, Details, FromWorker, MetricsQuery, PartitionDetails, ProducerState, Query, RecordHistory,
     RecordRef, SegmentDetails, Share,
@@ -46,6 +48,10 @@ pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromWorker {
             let name = format!("metrics-{}.csv", query.topic.as_deref().unwrap_or("all-topics"));
             let csv = charts(query, world, last_world, u64::MAX).to_csv();
             return FromWorker::Exported { name: name.into(), bytes: csv.into() };
+        }
+        Query::Sequence(filter) => Details::Sequence(filter.clone(), observer.exchanges.sequence(filter, world)),
+        Query::Segments(topic) => {
+            Details::Segments(segments::files(topic, world, &observer.nodes(world)).unwrap_or_default())
         }
         Query::Share => Details::Share(shareable(world, observer, record())),
         Query::Complete { terminal, line } => {

@@ -29,7 +29,7 @@ pub fn actions(world: &World) -> Vec<Action> {
     let may_be_full_store = world.snapshot().nodes.iter().all(|node| node.disk_fault.is_some());
     let mut faults = share::fault_actions(world);
     faults.retain(|action| !(may_be_full_store && matches!(action, Action::Node(_, NodeAction::FillDisk))));
-    [world.rack_actions(), faults, world.client_actions()].concat()
+    [world.broker_config_actions(), faults, world.client_actions()].concat()
 }
 
 /// Starts a world whose nodes have just booted on their old disks, and applies [`actions`]. Returns the observer of
@@ -141,7 +141,7 @@ fn run_until(world: &mut World, deadline: Instant, is_done: impl Fn(&World) -> b
 
 fn is_fault(action: &Action) -> bool {
     match action {
-        Action::Node(_, action) => !matches!(action, NodeAction::SetRack { .. }),
+        Action::Node(_, action) => !matches!(action, NodeAction::SetRack { .. } | NodeAction::Advertise { .. }),
         _ => matches!(action, Action::Link(_)),
     }
 }

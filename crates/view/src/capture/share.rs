@@ -16,7 +16,7 @@ const RESTART_TIME: Duration = Duration::from_secs(10);
 /// Writes the script for a world. Its first line states its length, for [`is_truncated`].
 pub fn script(world: &World, screen: &Screen) -> String {
     let topics = screen.topics.iter().filter(|topic| !topic.internal).flat_map(|topic| topic_actions(topic));
-    let racks = world.rack_actions().into_iter().map(|action| ScriptLine { at: Duration::ZERO, action });
+    let racks = world.broker_config_actions().into_iter().map(|action| ScriptLine { at: Duration::ZERO, action });
     let start = if racks.len() == 0 { Duration::ZERO } else { RESTART_TIME };
     let setup = racks.chain(topics.chain(world.client_actions()).map(|action| ScriptLine { at: start, action }));
     let faults = fault_actions(world).into_iter().map(|action| ScriptLine { at: start + FAULT_DELAY, action });

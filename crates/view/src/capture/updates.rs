@@ -7,7 +7,7 @@ use shore_sim::{Speed, World};
 
 use super::exchanges::SentExchanges;
 use super::{Observer, key_hues, ledger};
-use crate::message::{BackgroundTasks, Delta, History, Screen, Storage};
+use crate::message::{BackgroundTasks, Delta, EventEntry, EventType, Faults, History, Screen, Storage};
 
 /// The shortest time between two updates, however fast the page draws.
 const MIN_INTERVAL: Duration = Duration::from_millis(45);
@@ -20,6 +20,8 @@ pub struct ScreenUpdates {
     pub is_scheduled: bool,
     /// The page shows the partitions of internal topics.
     pub show_internal: bool,
+    /// The page must not learn which faults were injected, because the learner has to find them.
+    pub hides_faults: bool,
     /// The state of the store. The host keeps it up to date.
     pub storage: Storage,
     /// The replay or rolling restart in progress. The host keeps it up to date.
@@ -40,6 +42,7 @@ impl ScreenUpdates {
             is_requested: false,
             is_scheduled: false,
             show_internal: false,
+            hides_faults: false,
             storage,
             tasks: BackgroundTasks::default(),
             sent: Screen::default(),
@@ -89,10 +92,19 @@ impl ScreenUpdates {
         next.tasks = Rc::new(self.tasks.clone());
         key_hues::add_to_screen(&mut next, ledger(world));
         next.terminals = world.shell().views().into_iter().map(Rc::new).collect();
+        if self.hides_faults {
+            for node in &mut next.nodes {
+                Rc::make_mut(node).faults = Faults::default();
+            }
+            Rc::make_mut(&mut next.history).marks.clear();
+        }
         let mut delta = self.sent.delta_to(&next);
         delta.has_jumped = std::mem::take(&mut self.has_jumped);
         delta.exchanges = self.exchanges.take(&observer.exchanges, ledger(world), self.shows_node_requests);
         delta.events = observer.events.take_changes(&mut self.event_revision);
+        if self.hides_faults {
+            keep_logged_events(&mut delta.events);
+        }
         self.sent = next;
         delta
     }
@@ -117,5 +129,14 @@ mod tests {
         assert_eq!(updates.next_update(1_000_000), Some(MIN_INTERVAL));
         updates.jump();
         assert_eq!(updates.next_update(1_000_000), Some(Duration::ZERO), "a jump is sent at once");
+    }
+}
+
+/// Keeps only what the logs of a real cluster would say.
+fn keep_logged_events(events: &mut Vec<EventEntry>) {
+    use EventType::{ClientCrashed, FaultCleared, FaultSet, Killed};
+    events.retain(|event| !matches!(event.kind, FaultSet { .. } | FaultCleared { .. } | ClientCrashed | Killed));
+    for event in events {
+        event.cause = None;
     }
 }

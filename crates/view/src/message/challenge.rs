@@ -15,12 +15,14 @@ pub enum ChallengeUpdate {
     SetUp { changes: Rc<[Change]>, crashed: Vec<CrashedClient> },
 }
 
-/// The set-up that a test runs.
+/// What a test runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "the names say it all")]
 pub enum Solution {
     Own(Rc<[Change]>),
     Reference,
+    /// The source of the learner's program.
+    Program(Rc<str>),
 }
 
 /// A message from a test worker.

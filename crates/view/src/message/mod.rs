@@ -13,6 +13,7 @@ mod challenge;
 mod delta;
 mod event;
 mod exchange;
+mod figure;
 pub mod format;
 mod group;
 mod history;
@@ -32,6 +33,7 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 pub use shore_ledger::{Counts, Handling, Outcome, RecordId};
+use shore_lesson::incident::{IncidentReport, IncidentText};
 use shore_lesson::{LessonText, ProgressReport};
 use shore_sim::Action;
 
@@ -39,13 +41,14 @@ pub use self::challenge::{ChallengeUpdate, Solution, TestUpdate};
 pub use self::delta::{Delta, ListDelta, PartitionChange, TopicChange};
 pub use self::event::{Cause, EventEntry, EventType, Subject};
 pub use self::exchange::{Exchange, NoResponse, Response};
+pub use self::figure::{Append, AppendedBatch, Arrow, SegmentFile, SegmentFiles, Sequence};
 pub use self::group::{
     AssignedPartition, CommittedOffset, Group, Member, NO_COORDINATOR, Ownership, ProcessorState, Silence,
 };
 pub use self::history::{Branch, EventMark, History};
 pub use self::key_hues::{KeyHues, MAX_HUES};
 pub use self::metrics::{Chart, ChartUnit, Charts, MetricsQuery, Series};
-pub use self::node::{DiskState, Faults, Node, NodeState};
+pub use self::node::{DiskState, Faults, MachineMetrics, Node, NodeState};
 pub use self::producer::{Producer, Transaction, TransactionStats};
 pub use self::query::{
     BatchDetails, Config, Details, ExchangeDetails, Field, FrameDetails, PartitionDetails, ProducerState, Query,
@@ -72,6 +75,8 @@ pub enum ToWorker {
     ShowInternal(bool),
     /// The page lists the requests between nodes, or hides them. At first they are hidden.
     ShowNodeRequests(bool),
+    /// The learner has named the cause of an incident, so the screen may show the faults.
+    RevealFaults,
     /// The visitor has left the cluster for a lesson. Its clock stops.
     Suspend,
     /// The visitor is back. The worker replies as it does to [`ToWorker::Start`].
@@ -100,6 +105,8 @@ pub enum Start {
     /// Runs the cluster of a lesson or a challenge in memory. The store is not modified. `saved` is from
     /// [`FromWorker::LessonRun`].
     Lesson { file: Rc<str>, saved: Option<Rc<[u8]>> },
+    /// Like [`Start::Lesson`], for the incident that this seed draws.
+    Incident { file: Rc<str>, seed: u32, saved: Option<Rc<[u8]>> },
     /// Runs the cluster of a shared link in memory. The store is not modified.
     Shared { brokers: i32, script: Rc<str> },
     /// Replays a recording in memory. The store is not modified.
@@ -129,6 +136,9 @@ pub enum FromWorker {
     LessonRun(Vec<u8>),
     Challenge(ChallengeUpdate),
     Test(TestUpdate),
+    /// An incident begins.
+    Incident(Rc<IncidentText>),
+    IncidentReport(Rc<IncidentReport>),
     /// The cluster has been saved as the sandbox. Its files are as they would be after a crash.
     SavedToSandbox,
     /// The result of a command, as text for the visitor. The `id` 0 marks a notice that no command has caused.

@@ -28,7 +28,21 @@ pub struct Node {
     pub connections: u32,
     /// The number of requests that the node has received from clients.
     pub requests: u64,
+    /// The `HOST:PORT` that a broker tells clients.
+    pub advertised_address: Rc<str>,
+    pub machine: MachineMetrics,
     pub faults: Faults,
+}
+
+/// What an operator could measure on a node's machine. An incident hides the [`Faults`], but not these.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MachineMetrics {
+    /// How long a small write to the disk takes. `None` if writes fail.
+    pub write_micros: Option<u64>,
+    /// The shortest round trip to another node.
+    pub ping_micros: u64,
+    /// The nodes to which its link is cut.
+    pub unreachable: Vec<i32>,
 }
 
 impl Node {

@@ -3,11 +3,12 @@
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
+use shore_lesson::SequenceFilter;
 use shore_sim::shell::Completion;
 
 use super::{
-    Charts, Cleaning, MetricsQuery, Record, RecordHistory, RecordId, RecordPage, RecordQuery, RecordTape, SentPage,
-    SentQuery, TapeQuery,
+    Charts, Cleaning, MetricsQuery, Record, RecordHistory, RecordId, RecordPage, RecordQuery, RecordTape, SegmentFiles,
+    SentPage, SentQuery, Sequence, TapeQuery,
 };
 
 /// Asks for [`Details`] at the point in time that is shown.
@@ -52,6 +53,9 @@ pub enum Query {
     /// What has happened to one record.
     History(RecordRef),
     Tape(TapeQuery),
+    Sequence(SequenceFilter),
+    /// The segment files of a topic's first partition.
+    Segments(String),
     Metrics(MetricsQuery),
     /// The metrics as CSV, at full resolution. The reply is [`FromWorker::Exported`](super::FromWorker::Exported).
     MetricsFile(MetricsQuery),
@@ -80,6 +84,8 @@ pub enum Details {
     /// `None` if the history is unknown.
     History(RecordRef, Option<RecordHistory>),
     Tape(RecordTape),
+    Sequence(SequenceFilter, Sequence),
+    Segments(SegmentFiles),
     Metrics(Charts),
     Configs {
         topic: Option<Rc<str>>,

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use shore_lesson::challenge::{ChallengeText, Change, CrashedClient, RUNS, RunReport};
+use shore_lesson::challenge::{ChallengeText, Change, CrashedClient, ProgramLine, RUNS, RunReport};
 
 use crate::message::{ChallengeUpdate, Solution, TestUpdate};
 
@@ -17,6 +17,10 @@ pub struct ChallengeState {
     pub consumers: Vec<String>,
     /// How the learner's cluster differs from the start state.
     pub changes: Rc<[Change]>,
+    /// The learner's program. `None` for a set-up, and until the editor has loaded.
+    pub source: Option<Rc<str>>,
+    /// What the outside system has done since the learner last pressed Run.
+    pub live_rows: Vec<ProgramLine>,
     /// The clients of the set-up that are not running.
     pub crashed: Vec<CrashedClient>,
     /// The last test of the learner's set-up.
@@ -36,6 +40,8 @@ pub struct ChallengeState {
 pub struct TestState {
     /// The set-up that is tested.
     pub changes: Rc<[Change]>,
+    /// The program that is tested.
+    pub source: Option<Rc<str>>,
     /// The finished runs, by number.
     pub runs: BTreeMap<u32, Rc<RunReport>>,
     /// Why the test could not continue.
@@ -53,13 +59,20 @@ pub enum ChallengeMsg {
     SelectRun(u32),
     SetOpenRun(Option<u32>),
     ShowExplanation(bool),
+    SetSource(Rc<str>),
+    AddLiveRow(ProgramLine),
+    ClearLiveRows,
 }
+
+const MAX_LIVE_ROWS: usize = 100;
 
 impl ChallengeState {
     /// The solution that workers should be testing now.
     pub fn solution_under_test(&self) -> Option<Solution> {
         match (&self.test, &self.reference) {
-            (Some(test), _) if test.is_running() => Some(Solution::Own(test.changes.clone())),
+            (Some(test), _) if test.is_running() => {
+                Some(test.source.clone().map_or(Solution::Own(test.changes.clone()), Solution::Program))
+            }
             (_, Some(reference)) if reference.is_running() => Some(Solution::Reference),
             _ => None,
         }
@@ -67,7 +80,7 @@ impl ChallengeState {
 
     /// Whether the learner has changed the set-up since the last test began.
     pub fn is_test_outdated(&self) -> bool {
-        self.test.as_ref().is_some_and(|test| test.changes != self.changes)
+        self.test.as_ref().is_some_and(|test| test.changes != self.changes || test.source != self.source)
     }
 
     /// Whether the current set-up has passed all runs.
@@ -85,6 +98,7 @@ impl ChallengeState {
             ChallengeUpdate::Began { text, consumers } => {
                 self.text = text;
                 self.consumers = consumers;
+                self.live_rows.clear();
                 self.open_run = None;
             }
             ChallengeUpdate::SetUp { changes, crashed } => {
@@ -98,7 +112,11 @@ impl ChallengeState {
     pub(super) fn update(&mut self, message: ChallengeMsg) {
         match message {
             ChallengeMsg::StartTest => {
-                self.test = Some(TestState { changes: self.changes.clone(), ..TestState::default() });
+                self.test = Some(TestState {
+                    changes: self.changes.clone(),
+                    source: self.source.clone(),
+                    ..TestState::default()
+                });
                 self.selected_run = None;
             }
             ChallengeMsg::StopTest => {
@@ -108,7 +126,18 @@ impl ChallengeState {
             }
             ChallengeMsg::Tested(solution, _) if self.solution_under_test().as_ref() != Some(&solution) => {}
             ChallengeMsg::Tested(Solution::Reference, update) => self.reference.get_or_insert_default().apply(update),
-            ChallengeMsg::Tested(Solution::Own(_), update) => self.apply_to_own_test(update),
+            ChallengeMsg::Tested(_, update) => self.apply_to_own_test(update),
+            ChallengeMsg::SetSource(source) => {
+                self.source = Some(source);
+                self.shows_explanation &= self.is_solved();
+            }
+            ChallengeMsg::AddLiveRow(row) => {
+                if self.live_rows.len() == MAX_LIVE_ROWS {
+                    self.live_rows.remove(0);
+                }
+                self.live_rows.push(row);
+            }
+            ChallengeMsg::ClearLiveRows => self.live_rows.clear(),
             ChallengeMsg::SelectRun(number) => self.selected_run = Some(number),
             ChallengeMsg::SetOpenRun(number) => {
                 self.open_run = number;
@@ -122,7 +151,10 @@ impl ChallengeState {
         let Some(test) = &mut self.test else { return };
         test.apply(update);
         if test.has_passed() {
-            self.reference.get_or_insert_default();
+            // A program has no costs to compare.
+            if self.text.program.is_none() {
+                self.reference.get_or_insert_default();
+            }
             self.shows_explanation = self.is_solved() && self.open_run.is_none();
         } else if !test.is_running() {
             let worst = test.failed_runs().min_by_key(|run| Reverse(run.broken_count()));

@@ -27,6 +27,8 @@ pub struct Filter {
     pub shows_routine: bool,
     /// Lists the requests between nodes. The worker sends them only while this is set.
     pub shows_node_requests: bool,
+    /// Draws the requests of this client as a sequence diagram, instead of listing all.
+    pub diagram_client: Option<Rc<str>>,
 }
 
 impl Filter {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use shore_lesson::{Control, Drawer, Header, Page, StepText, TaskText};
+use shore_lesson::{Control, Drawer, Figure, Header, Page, StepText, TaskText};
 use shore_sim::Action;
 
 use super::{App, Selection, Tab};
@@ -29,6 +29,8 @@ pub struct Guide {
     pub is_lesson: bool,
     /// Only the listed controls are shown.
     pub is_limited: bool,
+    /// The fault menus would give away the cause of an incident.
+    pub hides_faults: bool,
     listed: Vec<Control>,
     /// The names of the charts. Empty for all.
     charts: Vec<String>,
@@ -39,6 +41,9 @@ pub struct Guide {
 impl Guide {
     /// Whether the page has this control. Some controls appear only in the lessons that list them.
     pub fn shows(&self, control: Control) -> bool {
+        if self.hides_faults && control == Control::Faults {
+            return false;
+        }
         let is_only_for_lessons = matches!(control, Control::Batching | Control::Lookup);
         self.listed.contains(&control) || !(self.is_limited || is_only_for_lessons)
     }
@@ -69,6 +74,11 @@ impl App {
     /// The step of the page that is shown. `None` on the page "What happened".
     pub fn step(&self) -> Option<&StepText> {
         self.lesson.as_ref()?.steps.get(self.page_index()?)
+    }
+
+    /// The figure of the page that is shown, even if the learner has switched to the brokers.
+    pub fn figure(&self) -> Option<&Figure> {
+        self.lesson.as_ref()?.figures.get(self.page_index()?)?.as_ref()
     }
 
     /// The tasks could reveal the answer, so they are hidden until the learner has predicted it.
@@ -108,11 +118,13 @@ impl App {
     }
 
     /// The presets of the lesson's tasks, from the current one on. Dialogs take their initial values from them.
-    /// In a challenge, a new consumer begins like those of the start state.
+    /// In a challenge or an incident, a new consumer begins like those of the start state.
     pub fn presets(&self) -> impl Iterator<Item = Action> {
         let steps = self.lesson.iter().flat_map(|lesson| &lesson.steps).skip(self.progress.report.step);
         let tasks = steps.flat_map(|step| &step.tasks).skip(self.progress.report.task);
         let consumers = self.challenge.iter().flat_map(|challenge| &challenge.consumers);
+        let of_incident = self.incident.iter().flat_map(|incident| &incident.text.clients);
+        let consumers = consumers.chain(of_incident.filter(|action| action.starts_with("add-consumer")));
         let mut consumers: Vec<Action> = consumers.filter_map(|action| action.parse().ok()).collect();
         // The learner most likely wants to replace a consumer that is gone.
         consumers
@@ -135,7 +147,11 @@ impl App {
             // A replay refuses all actions.
             listed.retain(|control| matches!(control, Control::Overview | Control::Rebalances | Control::Batching));
         }
+        if self.incident.is_some() {
+            listed = vec![Control::AddProducer, Control::AddConsumer, Control::Power, Control::Faults];
+        }
         Guide {
+            hides_faults: self.hides_faults(),
             is_lesson,
             is_limited: is_lesson && !self.notes.shows_all_controls,
             listed,
@@ -146,7 +162,8 @@ impl App {
 
     pub(super) fn header(&self) -> Option<&Header> {
         let of_challenge = self.challenge.as_ref().map(|challenge| &challenge.text.header);
-        self.lesson.as_ref().map(|lesson| &lesson.header).or(of_challenge)
+        let of_incident = self.incident.as_ref().map(|incident| &incident.text.header);
+        self.lesson.as_ref().map(|lesson| &lesson.header).or(of_challenge).or(of_incident)
     }
 
     /// Arranges the drawer and the panel for another page of the lesson.
@@ -154,6 +171,7 @@ impl App {
         let Some((lesson, index)) = self.lesson.clone().zip(self.page_index()) else { return };
         let drawer = &lesson.drawers[index];
         self.selection = None;
+        self.hides_figure = false;
         self.filter.outcome = if *drawer == Drawer::LostRecords { OutcomeFilter::Lost } else { OutcomeFilter::All };
         match drawer {
             Drawer::Closed => self.is_drawer_closed = true,

@@ -7,6 +7,7 @@ mod challenge;
 pub mod command_line;
 mod dialog;
 mod filter;
+mod incident;
 pub mod layout;
 mod learner;
 mod record_list;
@@ -19,11 +20,12 @@ mod terminals;
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
-use shore_lesson::LessonText;
+use shore_lesson::{LessonText, SequenceFilter};
 
 pub use self::challenge::{ChallengeMsg, ChallengeState, TestState};
 pub use self::dialog::{Dialog, SentCommand};
 pub use self::filter::{EventCategory, Filter, RANGES};
+pub use self::incident::IncidentState;
 pub use self::learner::{Guide, Notes};
 pub use self::record_list::RecordList;
 pub use self::request_kind::RequestKind;
@@ -32,7 +34,8 @@ pub use self::terminals::{Menu, TerminalMsg, Terminals};
 use crate::message::format::Format;
 use crate::message::{
     Charts, Config, Details, EventEntry, Exchange, FromWorker, LOG_LENGTH, LessonProgress, OutcomeFilter,
-    RecordHistory, RecordPage, RecordRef, RecordTape, Screen, SentPage, Share, StartError, Subject,
+    RecordHistory, RecordPage, RecordRef, RecordTape, Screen, SegmentFiles, SentPage, Sequence, Share, StartError,
+    Subject,
 };
 
 /// Everything that the page knows. Each change clones it, so its large parts are in an `Rc`.
@@ -87,6 +90,12 @@ pub struct App {
     pub progress: Rc<LessonProgress>,
     pub notes: Rc<Notes>,
     pub challenge: Option<Rc<ChallengeState>>,
+    pub incident: Option<Rc<IncidentState>>,
+    /// The learner has switched from the figure of this page to the brokers.
+    pub hides_figure: bool,
+    /// The last data of the figures.
+    pub sequences: BTreeMap<SequenceFilter, Rc<Sequence>>,
+    pub segments: Rc<SegmentFiles>,
     /// The last crash of the worker, until it is dismissed.
     pub crash: Option<Crash>,
 }
@@ -167,6 +176,7 @@ pub enum Msg {
     Challenge(ChallengeMsg),
     /// Switches between the controls of the lesson and all of them.
     ToggleControls,
+    ShowFigure(bool),
     SetFilter(Filter),
     /// Opens the Records tab with these filters.
     ShowRecords {
@@ -226,6 +236,7 @@ impl App {
                 Rc::make_mut(next.challenge.get_or_insert_default()).update(message);
             }
             Msg::ToggleControls => Rc::make_mut(&mut next.notes).shows_all_controls ^= true,
+            Msg::ShowFigure(is_shown) => next.hides_figure = !is_shown,
             Msg::SetFilter(filter) => next.filter = filter,
             Msg::ShowRecords { outcome, topic } => {
                 next.show_tab(Tab::Records);
@@ -300,7 +311,18 @@ impl App {
                 self.lesson = Some(lesson);
                 self.progress = Rc::default();
             }
-            FromWorker::Challenge(update) => Rc::make_mut(self.challenge.get_or_insert_default()).apply(update),
+            FromWorker::Challenge(update) => {
+                let challenge = Rc::make_mut(self.challenge.get_or_insert_default());
+                challenge.apply(update);
+                if challenge.text.program.is_some() {
+                    self.show_tab(Tab::Code);
+                }
+            }
+            FromWorker::Incident(text) => {
+                self.incident = Some(Rc::new(IncidentState { text, ..IncidentState::default() }));
+                self.show_tab(Tab::Metrics);
+            }
+            FromWorker::IncidentReport(report) => Rc::make_mut(self.incident.get_or_insert_default()).apply(report),
             FromWorker::Progress(progress) => {
                 // A dialog that waits for its command would cover the next task.
                 if self.command.is_some() && progress.report.task != self.progress.report.task {
@@ -312,7 +334,7 @@ impl App {
             FromWorker::Details { id, details } => self.apply_details(id, *details),
             FromWorker::Crashed { trace } => {
                 let lost = self.screen.storage.memory_only.is_some() || self.header().is_some();
-self.crash = Some(Crash { trace, lost });
+                self.crash = Some(Crash { trace, lost });
                 self.worker_state = WorkerState::Starting;
                 if let Some(command) = self.command.as_mut().filter(|command| command.error.is_none()) {
                     command.error = Some("The cluster crashed before the command was done.".into());
@@ -327,6 +349,10 @@ self.crash = Some(Crash { trace, lost });
                 Some(topic) => self.configs = Some((topic, Rc::new(configs))),
                 None => self.defaults = Some(Rc::new(configs)),
             },
+            Details::Sequence(filter, sequence) => {
+                self.sequences.insert(filter, Rc::new(sequence));
+            }
+            Details::Segments(files) => self.segments = Rc::new(files),
             Details::Share(share) => self.share = Some(Rc::new(share)),
             Details::Records(page) => self.records = Some((id, Rc::new(page))),
             Details::Sent(page) => self.sent = Some(Rc::new(page)),

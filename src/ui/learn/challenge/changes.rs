@@ -49,7 +49,7 @@ pub fn Changes(props: &ChangesProps) -> Html {
     let crashed_item = |client: &CrashedClient| {
         html! {
             <li>
-                <p><code>{ &client.name }</code>{ " has crashed, but tests still start it." }</p>
+                <p><code>{ &client.name }</code>{ " has crashed here. Each test run starts it again." }</p>
                 <button class="button plain slim icon" aria-label={format!("Start {} again", client.name)}
                     title="Start it again" onclick={ui.on_command(Command::Act(client.action.as_str().into()))}>
                     { icon(icons::PLAY) }

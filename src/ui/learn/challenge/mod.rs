@@ -3,11 +3,11 @@
 mod changes;
 mod runs;
 mod solved;
+mod system;
 mod workers;
 
 use std::rc::Rc;
 
-use gloo::utils::document_element;
 use shore_lesson::Course;
 use shore_lesson::challenge::{MeasureText, RUNS};
 use shore_view::state::{ChallengeMsg, ChallengeState, Msg, Notes, TestState};
@@ -15,14 +15,15 @@ use shore_view::text;
 use yew::prelude::*;
 
 pub use self::changes::Changes;
-pub use self::runs::replay_banner;
+pub use self::runs::{replay_banner, step};
+pub use self::system::{replayed_output, system_card};
 pub use self::workers::use_test_workers;
-use super::callouts::reveal;
+use super::callouts::reveal_all;
 use super::column::{on_note, sheet_toggle};
 use super::course::use_course;
 use super::markdown::{Markdown, inline};
-use super::{OWN_LESSON, saved};
-use crate::ui::browser;
+use super::{SHARED_LESSON_PREFIX, saved};
+
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::icons::{self, icon};
 
@@ -34,7 +35,7 @@ pub struct Props {
     pub notes: Rc<Notes>,
     /// A panel is open below the column.
     pub is_pinned: bool,
-    /// The cluster starts with other changes, so the old ones must not be tested.
+    /// Disables testing while the cluster restarts.
     pub is_restarting: bool,
 }
 
@@ -45,10 +46,15 @@ pub fn ChallengeColumn(props: &Props) -> Html {
     let state = &props.state;
     let header = &state.text.header;
     let is_folded = use_state_eq(|| false);
-    let is_shared = props.name.starts_with(OWN_LESSON);
-    use_test_workers(props.file.clone(), state.solution_under_test(), {
+    let is_shared = props.name.starts_with(SHARED_LESSON_PREFIX);
+    use_test_workers(props.file.clone(), state.text.clone(), state.solution_under_test(), {
         let ui = ui.clone();
         move |solution, update| ui.send(Msg::Challenge(ChallengeMsg::Tested(solution, update)))
+    });
+    // An edit ends a replay, because the replay shows another program.
+    use_effect_with(state.source.clone(), {
+        let close_run = state.open_run.map(|_| runs::on_open(&ui, None)).unwrap_or_default();
+        move |_| close_run.emit(())
     });
     let has_passed = state.test.as_ref().is_some_and(TestState::has_passed);
     use_effect_with((has_passed && !is_shared).then(|| props.name.clone()), |solved| {
@@ -99,13 +105,17 @@ pub fn ChallengeColumn(props: &Props) -> Html {
 
 fn problem(ui: &Ui, state: &ChallengeState) -> Html {
     let situation = html! { <div class="prose"><Markdown text={state.text.situation.clone()} /></div> };
+    let beginning = match state.text.program {
+        Some(_) => "a new cluster. Only your program counts, and not the cluster on this page.",
+        None => {
+            "the start state and your changes. Faults that you cause, records that you send or delete, and \
+                 running programs do not count as changes."
+        }
+    };
     let description = html! {
         <div class="prose">
             <Markdown text={state.text.test.clone()} />
-            <p class="muted">
-                { format!("Each of the {RUNS} runs begins with the start state and your changes. Faults that you \
-                           cause, records that you send or delete, and running programs do not count as changes.") }
-            </p>
+            <p class="muted">{ format!("Each of the {RUNS} runs begins with {beginning}") }</p>
         </div>
     };
     let Some(test) = &state.test else {
@@ -127,10 +137,10 @@ fn problem(ui: &Ui, state: &ChallengeState) -> Html {
 
 fn guarantees(state: &ChallengeState) -> Html {
     let caption = match (&state.test, state.open_run) {
-        (_, Some(number)) => format!("in all of run {number}"),
+        (_, Some(number)) => format!("throughout run {number}"),
         (None, _) => String::new(),
         _ if state.is_test_outdated() => "before your last change".to_owned(),
-        (Some(test), _) if test.is_complete() => "runs that kept it".to_owned(),
+        (Some(test), _) if test.is_complete() => "runs passed".to_owned(),
         _ => "kept so far".to_owned(),
     };
     let rows = state.text.guarantees.iter().enumerate().map(|(index, it)| guarantee(state, index, it));
@@ -156,10 +166,14 @@ fn guarantee(state: &ChallengeState, index: usize, guarantee: &MeasureText) -> H
         }
         _ => (Verdict::Pending, String::new()),
     };
+    verdict_row(verdict, &guarantee.label, figure)
+}
+
+pub fn verdict_row(verdict: Verdict, label: &str, figure: String) -> Html {
     html! {
         <li class={verdict.name()}>
             { verdict.icon() }
-            <span>{ inline(&guarantee.label) }<span class="sr-only">{ format!(", {}: ", verdict.name()) }</span></span>
+            <span>{ inline(label) }<span class="sr-only">{ format!(", {}: ", verdict.name()) }</span></span>
             <small>{ figure }</small>
         </li>
     }
@@ -174,7 +188,7 @@ fn buttons(ui: &Ui, props: &Props, course: Option<&Course>) -> Html {
         html! { <button {class} aria-disabled={onclick.is_none().to_string()} {onclick}>{ label }</button> }
     };
     let secondary = if state.shows_explanation {
-        ("Keep trying", send(ChallengeMsg::ShowExplanation(false)))
+        ("Try another way", send(ChallengeMsg::ShowExplanation(false)))
     } else if is_testing {
         ("Stop", send(ChallengeMsg::StopTest))
     } else {
@@ -188,7 +202,8 @@ fn buttons(ui: &Ui, props: &Props, course: Option<&Course>) -> Html {
     } else if state.is_solved() {
         ("Show the explanation", send(ChallengeMsg::ShowExplanation(true)))
     } else {
-        ("Test my solution", send(ChallengeMsg::StartTest))
+        let awaits_editor = state.text.program.is_some() && state.source.is_none();
+        ("Test my solution", send(ChallengeMsg::StartTest).filter(|_| !awaits_editor))
     };
     html! {
         <>
@@ -206,26 +221,20 @@ fn shown_hints(props: &Props) -> usize {
     props.notes.hints.get(&0).copied().unwrap_or(0).min(props.state.text.hints.len())
 }
 
-fn reveal_all(selector: &str) {
-    for element in &browser::query_all(&document_element(), selector) {
-        reveal(element);
-    }
-}
-
-fn with_unit(value: i64, measure: &MeasureText) -> String {
+pub fn with_unit(value: i64, measure: &MeasureText) -> String {
     format!("{} {}", text::format_number(value), measure.unit)
 }
 
 /// The state of a guarantee or of a run.
 #[derive(Clone, Copy)]
-enum Verdict {
+pub enum Verdict {
     Pending,
     Passed,
     Failed,
 }
 
 impl Verdict {
-    fn failed_if(is_broken: bool) -> Self {
+    pub fn failed_if(is_broken: bool) -> Self {
         if is_broken { Self::Failed } else { Self::Passed }
     }
 

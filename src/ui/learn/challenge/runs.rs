@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use gloo::utils::document_element;
-use shore_lesson::challenge::{RUNS, RunReport, RunStep, StepKind};
+use shore_lesson::challenge::{ProgramLineKind, RUNS, RunReport, RunStep, StepKind};
 use shore_view::message::{Command, Screen, ToWorker};
 use shore_view::state::{ChallengeMsg, ChallengeState, Msg, TestState};
 use shore_view::text;
@@ -94,7 +94,7 @@ fn report(ui: &Ui, run: &Rc<RunReport>, is_open: bool) -> Html {
     }
 }
 
-fn step(ui: &Ui, step: &RunStep, is_open: bool) -> Html {
+pub fn step(ui: &Ui, step: &RunStep, is_open: bool) -> Html {
     let time = text::clock_in_seconds(step.at_micros);
     let dot = match step.kind {
         StepKind::Fault => "dot busy",
@@ -151,6 +151,10 @@ pub fn on_open<E>(ui: &Ui, run: Option<&Rc<RunReport>>) -> Callback<E> {
     let run = run.cloned();
     Callback::from(move |_| {
         ui.link.send(&run.as_ref().map_or(ToWorker::CloseRun, |run| ToWorker::OpenRun(run.recording.clone())));
+        let mut lines = run.iter().flat_map(|run| &run.lines);
+        if let Some(problem) = lines.find(|line| line.kind == ProgramLineKind::Problem) {
+            ui.command(Command::GoTo { micros: problem.at_micros });
+        }
         ui.send(Msg::Select(None));
         ui.send(Msg::Challenge(ChallengeMsg::SetOpenRun(run.as_ref().map(|run| run.number))));
     })

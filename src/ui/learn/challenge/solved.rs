@@ -14,6 +14,18 @@ use crate::ui::learn::markdown::{Markdown, inline};
 use crate::ui::site::Route;
 
 pub fn explanation(state: &ChallengeState) -> Html {
+    if let Some(program) = &state.text.program {
+        return html! {
+            <>
+                { success_note(format!("All {RUNS} runs kept all guarantees")) }
+                <div class="prose"><Markdown text={state.text.explanation.clone()} /></div>
+                <details class="more-settings">
+                    <summary>{ "The reference solution" }</summary>
+                    <pre class="reference" tabindex="0">{ &program.reference }</pre>
+                </details>
+            </>
+        };
+    }
     let (Some(own), Some(reference)) = (&state.test, &state.reference) else { return Html::default() };
     let costs = state.text.costs.iter().enumerate().map(|(index, cost)| cost_row(index, cost, own, reference));
     html! {

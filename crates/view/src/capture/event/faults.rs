@@ -62,6 +62,10 @@ fn describe_node_action(action: &NodeAction) -> Option<(EventType, String)> {
         NodeAction::LockDisk => "The disk is read-only".to_owned(),
         NodeAction::ReplaceDisk => "The disk was replaced by an empty one".to_owned(),
         NodeAction::DriftClock { speed } => format!("The clock runs at {} % of the normal speed", speed.0),
+        NodeAction::Advertise { address } => {
+            let address = address.as_deref().unwrap_or("the address at which it listens");
+            return Some((EventType::ConfigChanged, format!("Advertises {address}")));
+        }
         NodeAction::SetRack { rack } => {
             return Some((
                 EventType::ConfigChanged,

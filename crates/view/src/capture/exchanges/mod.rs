@@ -1,5 +1,7 @@
 //! The newest requests with their responses. Only those that are sent to the page are decoded.
 
+mod sequence;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
@@ -8,7 +10,7 @@ use shore_base::{ConnId, Instant, NodeId, Uuid};
 use shore_ledger::Ledger;
 use shore_sim::{Event, EventKind, World};
 use shore_wire::api::ApiKey;
-use shore_wire::frame::{decode_request_head, response_correlation_id};
+use shore_wire::frame::{Frame, decode_request_head, response_correlation_id};
 
 use super::decode::{
     RecordSet, Summary, TopicRef, request_details, response_details, summarize_request, summarize_response, topic_names,
@@ -18,6 +20,8 @@ use crate::text;
 
 /// The maximum total size of the frames of one queue.
 const MAX_FRAME_BYTES: usize = 8 * 1024 * 1024;
+const SMALL_FRAME_BYTES: usize = 2 * 1024;
+const MAX_ARCHIVED: usize = 40;
 const METADATA_TOPIC_ID: [u8; 16] = 1_u128.to_be_bytes();
 
 /// The frames of the newest requests and responses, limited by their number and by their total size.
@@ -45,6 +49,8 @@ struct Connection {
 #[derive(Clone, Default)]
 struct Queue {
     recorded: VecDeque<Recorded>,
+    /// Small evicted exchanges that are not periodic. Fetches and heartbeats would soon empty a sequence diagram.
+    archive: VecDeque<Recorded>,
     bytes: usize,
 }
 
@@ -59,6 +65,8 @@ struct Recorded {
     request: Bytes,
     has_arrived: bool,
     response: Option<(Instant, Bytes)>,
+    /// The response to a Produce request when the broker sent it. It may never arrive.
+    sent_response: Option<(Instant, Bytes)>,
     no_response: Option<NoResponse>,
 }
 
@@ -76,6 +84,7 @@ impl Exchanges {
                     recorded.has_arrived = true;
                 }
             }
+            EventKind::Response { conn, frame } => self.add_sent_response(event.at, *conn, frame),
             EventKind::ResponseArrived { conn, frame } => self.add_response(event.at, *conn, frame),
             EventKind::Dropped { conn } => self.end_requests(*conn, true),
             EventKind::Closed { conn, .. } => {
@@ -121,6 +130,7 @@ impl Exchanges {
             name: world.proxy_name(conn).map(Into::into),
             request: frame.clone(),
             has_arrived: false,
+            sent_response: None,
             response: None,
             no_response: None,
         };
@@ -135,12 +145,24 @@ impl Exchanges {
         let queue = if is_node { &mut self.of_nodes } else { &mut self.of_clients };
         let Some(recorded) = queue.find(conn, response_correlation_id(frame)) else { return };
         recorded.response = Some((at, frame.clone()));
-        if recorded.request.starts_with(&ApiKey::Metadata.key().to_be_bytes())
+        if recorded.api() == Some(ApiKey::Metadata)
             && let Ok((head, _)) = decode_request_head(&recorded.request)
         {
             self.topic_names.extend(topic_names(head.api_version, frame));
         }
         queue.add_bytes(frame.len());
+    }
+
+    fn add_sent_response(&mut self, at: Instant, conn: ConnId, frame: &Frame) {
+        let is_to_client = self.connections.get(&conn).is_some_and(|connection| connection.from.is_none());
+        if !is_to_client || frame.len() > SMALL_FRAME_BYTES {
+            return;
+        }
+        let body = frame.body();
+        let recorded = self.of_clients.find(conn, response_correlation_id(&body));
+        if let Some(recorded) = recorded.filter(|recorded| recorded.api() == Some(ApiKey::Produce)) {
+            recorded.sent_response = Some((at, body));
+        }
     }
 
     fn end_requests(&mut self, conn: ConnId, is_dropped: bool) {
@@ -221,6 +243,16 @@ impl Exchanges {
     }
 }
 
+impl Recorded {
+    fn api(&self) -> Option<ApiKey> {
+        ApiKey::from_key(i16::from_be_bytes(*self.request.first_chunk()?))
+    }
+
+    fn size(&self) -> usize {
+        self.request.len() + self.response.as_ref().map_or(0, |(_, frame)| frame.len())
+    }
+}
+
 impl Queue {
     fn find(&mut self, conn: ConnId, correlation_id: Option<i32>) -> Option<&mut Recorded> {
         let mut of_connection = self.recorded.iter_mut().rev().filter(|recorded| recorded.conn == conn);
@@ -232,7 +264,17 @@ impl Queue {
         self.bytes += bytes;
         while self.recorded.len() > LOG_LENGTH || (self.bytes > MAX_FRAME_BYTES && self.recorded.len() > 1) {
             let Some(oldest) = self.recorded.pop_front() else { return };
-            self.bytes -= oldest.request.len() + oldest.response.map_or(0, |(_, frame)| frame.len());
+            self.bytes -= oldest.size();
+            let is_periodic = matches!(
+                oldest.api(),
+                Some(ApiKey::Fetch | ApiKey::Heartbeat | ApiKey::BrokerHeartbeat | ApiKey::OffsetCommit)
+            );
+            if !is_periodic && oldest.size() <= SMALL_FRAME_BYTES {
+                if self.archive.len() == MAX_ARCHIVED {
+                    self.archive.pop_front();
+                }
+                self.archive.push_back(oldest);
+            }
         }
     }
 }

@@ -13,7 +13,7 @@ use shore_sim::snapshot::{self, NodeSnapshot, Snapshot};
 use shore_sim::{DiskFault, Speed};
 
 use super::Nodes;
-use crate::message::{Clock, DiskState, Faults, Node, NodeState, Screen};
+use crate::message::{Clock, DiskState, Faults, MachineMetrics, Node, NodeState, Screen};
 
 /// The last error of each client, until its next success.
 pub type Errors = BTreeMap<String, Rc<str>>;
@@ -70,6 +70,12 @@ fn node(node: &NodeSnapshot, nodes: &Nodes, node_count: usize) -> Node {
         epoch: quorum.epoch,
         metadata_end: quorum.end_offset,
         is_fenced: node.is_broker && registered.is_none_or(|broker| broker.is_fenced),
+        advertised_address: node.advertised_address.as_str().into(),
+        machine: MachineMetrics {
+            write_micros: node.write_latency.map(|latency| latency.as_micros() as u64),
+            ping_micros: 2 * node.latency.as_micros() as u64,
+            unreachable: node.cut_off.iter().map(|other| other.0).collect(),
+        },
         faults: Faults {
             disk: match node.disk_fault {
                 None => DiskState::Normal,

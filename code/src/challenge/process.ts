@@ -1,0 +1,77 @@
+// Gives one start of the learner's program what a process of Node has. All of it ends when the program crashes.
+
+import { Buffer } from 'buffer';
+
+import * as api from '../../../js/src/entry/api.js';
+import { formatValues } from '../sandbox/format.js';
+
+export interface Environment {
+  readonly imports: Record<string, object>;
+  readonly globals: object;
+}
+
+export function createEnvironment(
+  service: api.ServiceContext,
+  now: () => number,
+  print: (text: string) => void,
+): Environment {
+  const log = (...values: unknown[]) => print(formatValues(values));
+  const printClientError = ({ namespace, level, log: entry }: api.LogEntry) => {
+    if (level === api.logLevel.ERROR) log(`[${namespace}] ${entry.message}`, entry.error ?? '');
+  };
+  // The program calls this with `new`, so it cannot be an arrow function.
+  function Kafka(config: api.KafkaConfig) {
+    return service.kafka({ logCreator: () => printClientError, ...config });
+  }
+  const { KafkaShore, explore, ...kafkajs } = { ...api, Kafka };
+  const sleep = (millis?: number, value?: unknown) => service.sleep(Math.max(1, Number(millis) || 0)).then(() => value);
+  const on = (): object => process;
+  const process = { env: {}, argv: [], exit: () => service.crash(), on, once: on };
+  return {
+    imports: { kafkajs, 'kafka-shore': kafkajs, buffer: { Buffer }, 'timers/promises': { setTimeout: sleep } },
+    globals: {
+      ...createTimers(sleep),
+      Buffer,
+      process,
+      Date: createDate(now),
+      console: new Proxy({}, { get: () => log }),
+    },
+  };
+}
+
+function createTimers(sleep: (millis?: number) => Promise<unknown>): object {
+  const active = new Set<number>();
+  let lastId = 0;
+  const run = async (id: number, repeats: boolean, millis: number | undefined, call: () => void) => {
+    do {
+      await sleep(millis);
+      if (!active.has(id)) return;
+      call();
+    } while (repeats);
+  };
+  const timerFactory =
+    (repeats: boolean) =>
+    (callback: (...values: unknown[]) => void, millis?: number, ...values: unknown[]) => {
+      lastId += 1;
+      active.add(lastId);
+      void run(lastId, repeats, millis, () => callback(...values));
+      return lastId;
+    };
+  const clear = (id: number) => void active.delete(id);
+  const setTimeout = timerFactory(false);
+  return {
+    setTimeout,
+    setImmediate: setTimeout,
+    setInterval: timerFactory(true),
+    clearTimeout: clear,
+    clearInterval: clear,
+  };
+}
+
+/** A `Date` that follows the cluster's clock. */
+function createDate(now: () => number): DateConstructor {
+  return new Proxy(Date, {
+    construct: (target, values) => Reflect.construct(target, values.length > 0 ? values : [now()]),
+    get: (target, key) => (key === 'now' ? now : Reflect.get(target, key)),
+  });
+}

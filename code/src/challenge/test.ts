@@ -1,0 +1,169 @@
+// Tests the learner's program with `explore`. The program runs as a service, so a crash evaluates its file again.
+
+import type { FaultKind, KafkaShore, ServiceContext } from '../../../js/src/entry/api.js';
+import { exploreEach, type FinishedRun, type RunContext } from '../../../js/src/explore/explore.js';
+import { currentPlatform } from '../../../js/src/platform.js';
+import { SEEDED_START } from '../../../js/src/shore.js';
+import { compile, programLineOf, type Module } from '../sandbox/compile.js';
+import { formatValues } from '../sandbox/format.js';
+import { createEnvironment } from './process.js';
+import { startSystem, stemOf, type OutsideSystem } from './system.js';
+import type { ProgramChallenge, ProgramLine, RunReport, RunStep } from './types.js';
+
+/** The default export of a challenge's test. It returns the violations of each guarantee. */
+type Test = (shore: KafkaShore, tools: TestTools) => Promise<Record<string, string[]>>;
+
+interface TestTools {
+  readonly seed: number;
+  /** Starts the program. Resolves when it is done and has recovered from all faults, or when it makes no progress. */
+  runProgram(isDone: () => boolean | Promise<boolean>): Promise<void>;
+}
+
+const POLL_MILLIS = 500;
+/** A program that is done keeps running for this long after the faults, in which it may repeat some work. */
+const SETTLE_MILLIS = 5_000;
+/** A program is stuck if it has not changed the outside system for this long after the faults: over two request timeouts. */
+const STUCK_MILLIS = 70_000;
+const MAX_RUN_MILLIS = 300_000;
+/** The most lines of each kind in a report. */
+const MAX_LINES = 300;
+
+/** Takes the runs with these numbers. Throws if the program or the challenge cannot run at all. */
+export async function testProgram(
+  challenge: ProgramChallenge,
+  source: string,
+  numbers: readonly number[],
+  report: (run: RunReport) => void,
+): Promise<void> {
+  const program = compile(source);
+  let run: Run;
+  const test = (shore: KafkaShore, context: RunContext) => {
+    run = new Run(challenge, program, shore, context);
+    return run.execute();
+  };
+  const release = currentPlatform().catchRejections((error) => {
+    run.crashOn(error);
+    return true;
+  });
+  const options = { brokers: challenge.brokers, faults: challenge.faults as FaultKind[], timeout: 30_000 };
+  await exploreEach(options, numbers, test, (finished) => report(run.report(finished))).finally(release);
+}
+
+class Run {
+  readonly #challenge: ProgramChallenge;
+  readonly #program: Module;
+  readonly #shore: KafkaShore;
+  readonly #context: RunContext;
+  readonly #lines: ProgramLine[] = [];
+  readonly #lineCounts = { output: 0, row: 0, problem: 0 };
+  #service: ServiceContext | undefined;
+  #progressAt = 0;
+  #endMicros = 0;
+  #violations: Record<string, string[]> = {};
+
+  constructor(challenge: ProgramChallenge, program: Module, shore: KafkaShore, context: RunContext) {
+    this.#challenge = challenge;
+    this.#program = program;
+    this.#shore = shore;
+    this.#context = context;
+  }
+
+  async execute(): Promise<void> {
+    const system = await startSystem(this.#challenge.system, (kind, text) => this.#addLine(kind, text));
+    const test = (await compile(this.#challenge.test, 'test')(system.testImports)).default as Test;
+    const tools: TestTools = { seed: this.#context.seed, runProgram: (isDone) => this.#runProgram(system, isDone) };
+    this.#violations = await test(this.#shore, tools);
+    this.#endMicros = this.#nowMicros();
+  }
+
+  /** As in Node, an error that nothing handles ends the process. */
+  crashOn(error: unknown): void {
+    this.#printError(error);
+    this.#service?.crash(`nothing handled an error: ${formatValues([error])}`);
+  }
+
+  report({ seed, error, log, recording }: FinishedRun): RunReport {
+    if (error !== undefined) throw error;
+    const steps: RunStep[] = log.map(({ at, text }) => ({
+      atMicros: at * 1_000,
+      kind: 'Fault',
+      text: toSentence(text),
+    }));
+    const problem = this.#lines.find(({ kind }) => kind === 'problem');
+    if (problem)
+      steps.push({ ...problem, kind: 'Symptom', text: `\`${stemOf(this.#challenge.system[0])}\`: ${problem.text}` });
+    steps.sort((one, other) => one.atMicros - other.atMicros);
+
+    const values = [];
+    for (const check of this.#challenge.checks) {
+      const violations = this.#violations?.[check];
+      if (!Array.isArray(violations)) throw new Error(`the test returns no list with the name ${check}`);
+      values.push(violations.length);
+      if (violations.length === 0) continue;
+      const others = violations.length > 1 ? ` (and ${violations.length - 1} more like this)` : '';
+      steps.push({ atMicros: this.#endMicros, kind: 'BrokenGuarantee', text: `${violations[0]}${others}.` });
+    }
+    return { number: seed, values, costs: [], steps, lines: this.#lines, recording: [...recording] };
+  }
+
+  async #runProgram(system: OutsideSystem, isDone: () => boolean | Promise<boolean>): Promise<void> {
+    const shore = this.#shore;
+    const deadline = shore.now() + MAX_RUN_MILLIS;
+    const realGlobals = new Set(Reflect.ownKeys(globalThis));
+    const start = (service: ServiceContext) => {
+      removeGlobalsExcept(realGlobals);
+      return this.#startProcess(service, system);
+    };
+    this.#progressAt = shore.now();
+    // The program may never return. If it keeps throwing, the log has its errors.
+    shore.service(stemOf(this.#challenge.program[0]), start).catch(() => undefined);
+    while (shore.now() < deadline) {
+      await shore.sleep(POLL_MILLIS);
+      const quietMillis = () => shore.now() - Math.max(this.#progressAt, this.#context.faultsEndAt());
+      if (quietMillis() >= STUCK_MILLIS) break;
+      if (quietMillis() >= SETTLE_MILLIS && (await isDone())) break;
+    }
+    removeGlobalsExcept(realGlobals);
+  }
+
+  async #startProcess(service: ServiceContext, system: OutsideSystem): Promise<void> {
+    const print = (text: string) => this.#addLine('output', text);
+    if (this.#service) print('The program has crashed, and starts again');
+    this.#service = service;
+    const { imports, globals } = createEnvironment(service, () => this.#shore.now(), print);
+    try {
+      await this.#program({ ...imports, ...system.programImports(service.sleep) }, globals);
+    } catch (error) {
+      this.#printError(error);
+      throw error;
+    }
+  }
+
+  #printError(error: unknown): void {
+    const line = error instanceof Error ? programLineOf(error) : undefined;
+    this.#addLine('output', formatValues([error]) + (line ? ` (line ${line})` : ''));
+  }
+
+  #addLine(kind: ProgramLine['kind'], text: string): void {
+    this.#lineCounts[kind] += 1;
+    if (this.#lineCounts[kind] > MAX_LINES) return;
+    if (kind === 'row') this.#progressAt = this.#shore.now();
+    this.#lines.push({ atMicros: this.#nowMicros(), kind, text });
+  }
+
+  #nowMicros(): number {
+    return (this.#shore.now() - SEEDED_START) * 1_000;
+  }
+}
+
+/** A crash also loses what the program has stored in `globalThis`. */
+function removeGlobalsExcept(kept: ReadonlySet<string | symbol>): void {
+  for (const key of Reflect.ownKeys(globalThis)) {
+    if (!kept.has(key)) Reflect.deleteProperty(globalThis, key);
+  }
+}
+
+/** A line that begins with the name of a client keeps its case. */
+function toSentence(text: string): string {
+  return `${text.replace(/^(the|a|broker|offset) /, (word) => word[0]!.toUpperCase() + word.slice(1))}.`;
+}

@@ -1,0 +1,37 @@
+// The data of a challenge whose solution is a program. crates/lesson/src/challenge has the same types.
+
+export type SourceFile = readonly [name: string, source: string];
+
+export interface ProgramChallenge {
+  readonly program: SourceFile;
+  /** The outside system that the program calls, such as a bank. */
+  readonly system: SourceFile;
+  readonly test: string;
+  readonly brokers: number;
+  /** The kinds of faults, as `explore` names them. */
+  readonly faults: readonly string[];
+  /** For each guarantee, the name of the list of violations that the test returns. */
+  readonly checks: readonly string[];
+}
+
+export interface RunReport {
+  readonly number: number;
+  /** The number of violations of each guarantee. */
+  readonly values: number[];
+  readonly costs: [];
+  readonly steps: RunStep[];
+  readonly lines: ProgramLine[];
+  readonly recording: number[];
+}
+
+export interface RunStep {
+  readonly atMicros: number;
+  readonly kind: 'Fault' | 'Symptom' | 'BrokenGuarantee';
+  readonly text: string;
+}
+
+export interface ProgramLine {
+  readonly atMicros: number;
+  readonly kind: 'output' | 'row' | 'problem';
+  readonly text: string;
+}

@@ -1,0 +1,10 @@
+/** What the Code tab tells the page. `CodeEvent` in src/ui/drawer/code.rs has the same variants. */
+export type CodeEvent =
+  | 'Started'
+  | { Edited: string }
+  | { Row: { kind: 'row' | 'problem'; text: string } }
+  | { TestEnded: { file: string; passed: boolean } };
+
+export function tellPage(data: CodeEvent): void {
+  dispatchEvent(new MessageEvent('code-tab', { data }));
+}

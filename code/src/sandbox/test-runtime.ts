@@ -1,0 +1,56 @@
+// Runs a test in the worker of a sandbox: a `.test.ts` file, or the test of a challenge. A test has no link to the
+// cluster on the stage. It starts clusters of its own, and its timers are real.
+
+import { Buffer } from 'buffer';
+
+import { browser } from '../../../js/src/browser.js';
+import * as api from '../../../js/src/entry/api.js';
+import { providePlatform, provideWasm } from '../../../js/src/platform.js';
+import { testProgram } from '../challenge/test.js';
+import { assert } from './assert.js';
+import { compile } from './compile.js';
+import type { Entry, Start } from './messages.js';
+import { end, fail, failOnUncaughtErrors, replaceConsole } from './output.js';
+
+/** Each decides whether an unhandled rejection crashes a service instead of failing the test. Oldest first. */
+const claims = new Set<(reason: unknown) => boolean>();
+
+addEventListener('message', ({ data }) => start(data), { once: true });
+failOnUncaughtErrors((reason) => [...claims].some((claim) => claim(reason)));
+
+function start({ wasm, source, challenge, runs = [] }: Start): void {
+  providePlatform({ ...browser, catchRejections });
+  provideWasm(async () => wasm);
+  Object.assign(globalThis, { Buffer });
+  // A syntax error has its line only if it is thrown from here.
+  const program = compile(source);
+  if (challenge) {
+    const report = (run: object) =>
+      postMessage({ kind: 'report', text: '', payload: JSON.stringify(run) } satisfies Entry);
+    testProgram(challenge, source, runs, report).then(pass, fail);
+    return;
+  }
+  replaceConsole();
+  const imports = { 'kafka-shore': api, kafkajs: api, assert, 'assert/strict': assert, buffer: { Buffer } };
+  program(imports).then(pass, failWithRun);
+}
+
+function catchRejections(claim: (reason: unknown) => boolean): () => void {
+  claims.add(claim);
+  return () => claims.delete(claim);
+}
+
+function pass(): void {
+  end({ kind: 'finished', text: 'Passed' });
+}
+
+/** The page offers a link to the failed run of `explore`, so the instructions for its file are left out. */
+function failWithRun(error: unknown): void {
+  if (!(error instanceof api.ExploreError)) {
+    fail(error);
+    return;
+  }
+  const [text = ''] = error.message.split('\nTo rewind and inspect it:');
+  const base64 = Buffer.from(error.recording).toString('base64');
+  end({ kind: 'failed', text, payload: base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '') });
+}

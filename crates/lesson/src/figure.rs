@@ -1,0 +1,75 @@
+//! The figures that a page of a lesson can show in place of the brokers.
+
+use serde::{Deserialize, Serialize};
+use shore_wire::api::ApiKey;
+
+/// A large drawing of the running cluster.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Figure {
+    /// Who reads each partition over time, in all groups.
+    Rebalances,
+    /// A sequence diagram of requests and responses.
+    Sequence(SequenceFilter),
+    /// The segment files of a topic's first partition.
+    Segments(String),
+}
+
+/// Selects the requests of a sequence diagram.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct SequenceFilter {
+    /// The names of clients, or the ids of nodes. Empty for all clients.
+    pub senders: Vec<String>,
+    /// API keys. Empty for all.
+    pub apis: Vec<i16>,
+    /// How many of the newest requests are drawn.
+    pub count: usize,
+    /// Draws only the newest finished request of each sender, for senders that have many in flight.
+    pub is_one_per_sender: bool,
+}
+
+/// The parts of figures that a callout can name, as `figure:NAME`.
+pub(crate) const PARTS: [&str; 8] = ["lost", "retry", "log", "last", "deleted", "oldest", "active", "deadline"];
+
+impl Figure {
+    /// `None` stands for the brokers.
+    pub(crate) fn parse(text: &str) -> Result<Option<Self>, String> {
+        let words: Vec<&str> = text.split_whitespace().collect();
+        match words[..] {
+            ["none"] => Ok(None),
+            ["rebalances"] => Ok(Some(Self::Rebalances)),
+            ["segments", topic] => Ok(Some(Self::Segments(topic.to_owned()))),
+            ["sequence", ref options @ ..] => Ok(Some(Self::Sequence(SequenceFilter::parse(options)?))),
+            _ => {
+                Err("write none, rebalances, \"segments TOPIC\" or \"sequence from=shop api=Produce last=3\""
+                    .to_owned())
+            }
+        }
+    }
+}
+
+impl SequenceFilter {
+    /// The most requests in a diagram.
+    pub const MAX_COUNT: usize = 30;
+
+    fn parse(options: &[&str]) -> Result<Self, String> {
+        let api_key = |name: &str| {
+            let api = ApiKey::ALL.iter().find(|api| api.name() == name);
+            api.map(|api| api.key()).ok_or_else(|| format!("there is no API \"{name}\""))
+        };
+        let mut filter = Self { senders: Vec::new(), apis: Vec::new(), count: 4, is_one_per_sender: false };
+        for option in options {
+            match option.split_once('=') {
+                Some(("from", names)) => filter.senders = names.split(',').map(str::to_owned).collect(),
+                Some(("api", names)) => filter.apis = names.split(',').map(api_key).collect::<Result<_, _>>()?,
+                Some(("last", "each")) => filter.is_one_per_sender = true,
+                Some(("last", count)) => {
+                    let count = count.parse().ok().filter(|count| (1..=Self::MAX_COUNT).contains(count));
+                    filter.count = count
+                        .ok_or_else(|| format!("last takes \"each\" or a number from 1 to {}", Self::MAX_COUNT))?;
+                }
+                _ => return Err(format!("a sequence has no option \"{option}\"; it has from, api and last")),
+            }
+        }
+        Ok(filter)
+    }
+}

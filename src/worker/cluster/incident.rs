@@ -1,0 +1,57 @@
+//! Runs the cluster of an incident.
+
+use std::rc::Rc;
+
+use shore_history::recording::{Recording, VERSION};
+use shore_lesson::incident::Incident;
+use shore_view::message::FromWorker;
+
+use super::{Cluster, Inner};
+use crate::worker::start;
+
+impl Cluster {
+    /// Replays the incident up to the learner's arrival, or else their saved run, which begins in the same way.
+    pub async fn start_incident(file: &str, seed: u32, saved: Option<&[u8]>) -> Result<Self, String> {
+        let incident = Rc::new(Incident::parse(file, seed).map_err(|error| error.to_string())?);
+        let (started, arrival) =
+            start::start_incident(&incident).map_err(|reason| format!("in its start, {reason}"))?;
+        let saved = saved.and_then(|bytes| Recording::decode(bytes).ok());
+        let saved = saved.filter(|saved| saved.version == VERSION && saved.setup.script == arrival.setup.script);
+        let cluster = Self::new(start::open_in_memory("").await, started);
+        let mut inner = cluster.0.borrow_mut();
+        inner.messages.push(FromWorker::Incident(Rc::new(incident.text.clone())));
+        inner.screen.hides_faults = true;
+        inner.lesson.is_pausing = true;
+        inner.replay = Some(saved.unwrap_or(arrival));
+        drop(inner);
+        Ok(cluster)
+    }
+
+    pub fn reveal_faults(&self) {
+        let screen = &mut self.0.borrow_mut().screen;
+        screen.hides_faults = false;
+        screen.jump();
+    }
+}
+
+impl Inner {
+    pub(super) fn permit_fork(&self) -> Result<(), String> {
+        let monitor = self.timeline.watcher().monitor.as_ref();
+        monitor.map_or(Ok(()), |monitor| monitor.permit_change_at(self.timeline.world().now()))
+    }
+
+    /// Sends the report and the run to the page, if they have changed.
+    pub(super) fn send_incident_report(&mut self) {
+        let Some(monitor) = self.timeline.watcher().monitor.as_ref().filter(|_| self.replay.is_none()) else { return };
+        if self.sent_report.as_deref() != Some(monitor.report()) {
+            let report = Rc::new(monitor.report().clone());
+            self.lesson.has_unsaved_changes |= report.is_resolved;
+            self.messages.push(FromWorker::IncidentReport(report.clone()));
+            self.sent_report = Some(report);
+        }
+        // After a reload, the learner should be at the live end.
+        if self.timeline.is_live() {
+            self.save_run();
+        }
+    }
+}
