@@ -1,11 +1,17 @@
 import { Kafka } from 'kafkajs'
 
-const kafka = new Kafka({ clientId: 'my-app', brokers: ['localhost:9092'] })
+const kafka = new Kafka({
+  clientId: 'my-app',
+  brokers: ['localhost:9092'],
+})
 const consumer = kafka.consumer({ groupId: 'my-app3' })
 await consumer.connect()
 
-// fromBeginning applies only until the group has committed an offset.
-await consumer.subscribe({ topic: 'quickstart-events', fromBeginning: true })
+// fromBeginning applies only without a committed offset.
+await consumer.subscribe({
+  topic: 'quickstart-events',
+  fromBeginning: true,
+})
 await consumer.run({
   eachMessage: async ({ partition, message }) => {
     const value = message.value?.toString()

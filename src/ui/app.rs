@@ -239,7 +239,7 @@ fn start_worker(ui: Ui, motion: Motion, start: Start, navigator: Navigator, less
     let dispatch = ui.dispatch.clone();
     let pending_exchanges = Rc::new(RefCell::new(Vec::new()));
     let updates = Cell::new(0_u32);
-    if !ui.link.is_suspended() && !browser::is_embedded() {
+    if !ui.link.has_open_cluster() && !browser::is_embedded() {
         report_storage_estimate(Rc::downgrade(&ui.link));
     }
     ui.link.start(

@@ -66,7 +66,7 @@ pub fn Banners(props: &BannersProps) -> Html {
 fn recovery_text(is_running: bool, is_lost: bool) -> &'static str {
     match (is_running, is_lost) {
         (false, _) => "",
-        (true, true) => "It was in memory only, so it has started over.",
+        (true, true) => "It was in memory only, so it has restarted from an earlier point.",
         (true, false) => "It has restarted with all acknowledged records.",
     }
 }

@@ -4,7 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};
 
 use js_sys::{Array, ArrayBuffer, Uint8Array};
-use shore_lesson::Kind;
+
 use shore_sim::Action;
 use shore_view::message::{Command, FromWorker, Query, Start, ToWorker, decode, encode};
 use shore_view::state::{Msg, WorkerState};
@@ -75,11 +75,11 @@ impl WorkerLink {
     /// Starts or resumes the worker, and passes its messages to `on_message`.
     pub fn start(&self, start: Start, on_message: impl Fn(Msg) + 'static) {
         *self.on_message.borrow_mut() = Box::new(on_message);
-        if self.is_suspended() { self.send(&ToWorker::Resume) } else { self.spawn(start) }
+        if self.has_open_cluster() { self.send(&ToWorker::Resume) } else { self.spawn(start) }
     }
 
     /// Whether the worker has a cluster for [`Self::start`] to resume.
-    pub fn is_suspended(&self) -> bool {
+    pub fn has_open_cluster(&self) -> bool {
         self.worker.borrow().as_ref().is_some_and(|running| running.is_open)
     }
 
@@ -137,7 +137,7 @@ impl WorkerLink {
     /// Sends a command. Returns the id that its response will have.
     pub fn command(&self, command: Command) -> u32 {
         if command == Command::SaveToSandbox {
-            // A suspended Sandbox that is stored holds the lock. One in memory must survive if the command fails.
+            // Stop a stored Sandbox to release its lock. Keep one that is in memory, in case saving fails.
             stop_suspended_if(|start| *start == Start::Stored);
         }
         let id = self.allocate_id();
@@ -172,7 +172,7 @@ impl WorkerLink {
         });
         let link = self.weak_self.clone();
         let on_error = Closure::<dyn Fn(Event)>::new(move |event: Event| {
-            // If the script cannot be loaded, the event is no `ErrorEvent`.
+            // If the script cannot be loaded, the event is not an `ErrorEvent`.
             let message = event.dyn_ref::<ErrorEvent>().map(ErrorEvent::message);
             if let Some(link) = link.upgrade() {
                 link.handle_error(&message.unwrap_or_default());
@@ -196,7 +196,7 @@ impl WorkerLink {
 
     fn stop(&self) {
         if let Some(running) = self.worker.borrow_mut().take() {
-            // The workers of a test have no cluster, and must leave the programs of the page running.
+            // Workers that test a challenge have no cluster, and must leave the programs of the page running.
             if running.is_open {
                 code::set_cluster(None);
             }
@@ -251,19 +251,19 @@ impl WorkerLink {
                 self.restart(start.filter(|start| *start != Start::WithoutCluster).unwrap_or(Start::Stored));
             }
             Some(FromWorker::LessonRun(run)) => {
-                self.remember_changes(&run);
+                self.remember_run(&run);
                 self.deliver(Msg::FromWorker(FromWorker::LessonRun(run)));
             }
             Some(message) => self.deliver(Msg::FromWorker(message)),
         }
     }
 
-    /// After a crash, a challenge must start with the learner's latest changes.
-    fn remember_changes(&self, changes: &[u8]) {
-        if let Some(RunningWorker { start: Start::Lesson { file, saved }, .. }) = &mut *self.worker.borrow_mut()
-            && Kind::of(file) == Kind::Challenge
+    /// After a crash, the worker must start with the learner's latest progress.
+    fn remember_run(&self, run: &[u8]) {
+        if let Some(running) = &mut *self.worker.borrow_mut()
+            && let Start::Lesson { saved, .. } | Start::Incident { saved, .. } = &mut running.start
         {
-            *saved = Some(changes.into());
+            *saved = Some(run.into());
         }
     }
 

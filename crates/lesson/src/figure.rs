@@ -27,8 +27,11 @@ pub struct SequenceFilter {
     pub is_one_per_sender: bool,
 }
 
-/// The parts of figures that a callout can name, as `figure:NAME`.
-pub(crate) const PARTS: [&str; 8] = ["lost", "retry", "log", "last", "deleted", "oldest", "active", "deadline"];
+/// Whether a callout can name this part of a figure, as `figure:NAME`.
+pub(crate) fn is_part(name: &str) -> bool {
+    ["lost", "retry", "log", "response", "deleted", "oldest", "active"].contains(&name)
+        || ApiKey::ALL.iter().any(|api| api.name() == name)
+}
 
 impl Figure {
     /// `None` stands for the brokers.

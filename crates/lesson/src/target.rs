@@ -151,7 +151,7 @@ const KINDS: [(&str, Exists); 18] = [
         let Some((partition, offset)) = name.split_once('/') else { return false };
         cluster.records(partition).iter().any(|record| record.offset.to_string() == offset)
     }),
-    ("figure", |_, name| crate::figure::PARTS.contains(&name)),
+    ("figure", |_, name| crate::figure::is_part(name)),
     ("chart", |_, name| CHARTS.contains(&name)),
     ("tab", |_, name| ["records", "events", "metrics", "requests", "terminal", "code"].contains(&name)),
     ("control", |_, name| BUTTONS.contains(&name)),

@@ -2,8 +2,8 @@ import { encoder } from '../bytes.js';
 import type { ICustomPartitioner } from './types/producer.js';
 
 /**
- * Chooses the partition by a hash of the key. Messages without a key are distributed round-robin, from a random
- * partition on. An explicit `partition` takes precedence.
+ * Chooses the partition by a hash of the key. Messages without a key are distributed round-robin, starting at a
+ * random partition. An explicit `partition` takes precedence.
  */
 function partitionerWith(hash: (key: Uint8Array) => number): ICustomPartitioner {
   return () => {
@@ -60,18 +60,18 @@ function bytesOf(key: Uint8Array | string): Uint8Array {
 /** The hash that Kafka's Java client uses for keys. */
 function murmur2(bytes: Uint8Array): number {
   const factor = 0x5bd1e995;
-  const words = bytes.length & ~3;
+  const tailStart = bytes.length & ~3;
   let hash = 0x9747b28c ^ bytes.length;
-  for (let position = 0; position < words; position += 4) {
+  for (let position = 0; position < tailStart; position += 4) {
     let word =
       bytes[position]! | (bytes[position + 1]! << 8) | (bytes[position + 2]! << 16) | (bytes[position + 3]! << 24);
     word = Math.imul(word, factor);
     word = Math.imul(word ^ (word >>> 24), factor);
     hash = Math.imul(hash, factor) ^ word;
   }
-  if (words < bytes.length) {
+  if (tailStart < bytes.length) {
     let rest = 0;
-    for (let position = bytes.length - 1; position >= words; position -= 1) rest = (rest << 8) | bytes[position]!;
+    for (let position = bytes.length - 1; position >= tailStart; position -= 1) rest = (rest << 8) | bytes[position]!;
     hash = Math.imul(hash ^ rest, factor);
   }
   hash = Math.imul(hash ^ (hash >>> 13), factor);
@@ -89,10 +89,10 @@ function legacyMurmur2(bytes: Uint8Array): number {
     word ^= word >>> 24;
     hash = (hash * factor) ^ (word * factor);
   }
-  const words = bytes.length & ~3;
-  if (words < bytes.length) {
-    for (let position = bytes.length - 1; position >= words; position -= 1) {
-      hash ^= bytes[position]! << (8 * (position - words));
+  const tailStart = bytes.length & ~3;
+  if (tailStart < bytes.length) {
+    for (let position = bytes.length - 1; position >= tailStart; position -= 1) {
+      hash ^= bytes[position]! << (8 * (position - tailStart));
     }
     hash *= factor;
   }

@@ -46,7 +46,7 @@ pub fn Segments(props: &Props) -> Html {
                 }
                 <>{ for (1..all.files.len()).map(|index| file(all, index, per_mark)) }</>
             </ol>
-            <p class="figure-key record-marks" data-anchor="figure:deadline">
+            <p class="figure-key record-marks">
                 <span><i class="old"></i>{ "Older than the retention time" }</span>
                 <span><i></i>{ "Younger" }</span>
                 <span>{ format!("One mark is {}", text::count(per_mark, "record")) }</span>

@@ -66,13 +66,14 @@ fn row(sequence: &Sequence, index: usize, shows_log: bool) -> Html {
     );
     let is_newest = |is_match: fn(&Arrow) -> bool| sequence.arrows.iter().rposition(is_match) == Some(index);
     let is_newest_retry = is_newest(|arrow| arrow.is_retry);
-    let anchor = if is_newest_retry {
-        Some("figure:retry")
-    } else if is_newest(|arrow| arrow.is_lost) {
-        Some("figure:lost")
-    } else {
-        is_newest(|arrow| !arrow.details.is_empty()).then_some("figure:last")
+    let is_newest_request = sequence.arrows[index + 1..].iter().all(|later| later.title != arrow.title);
+    let part = match arrow {
+        _ if is_newest_retry => Some("retry"),
+        _ if is_newest(|arrow| arrow.is_lost) => Some("lost"),
+        Arrow { is_response: true, .. } => is_newest(|arrow| arrow.is_response).then_some("response"),
+        Arrow { title, .. } => is_newest_request.then_some(title.as_str()),
     };
+    let anchor = part.map(|part| format!("figure:{part}"));
     let title = if arrow.is_retry { "Retry" } else { &arrow.title };
     let loss = (arrow.is_lost && !arrow.is_response).then_some(" (lost)");
     html! {

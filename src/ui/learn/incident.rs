@@ -48,7 +48,7 @@ pub fn IncidentColumn(props: &Props) -> Html {
     let IncidentState { text, post_mortem, .. } = &*props.state;
     let report = props.state.report.clone().unwrap_or_default();
     let phase = match post_mortem {
-        _ if !props.notes.has_named(text.drawn) => Phase::Diagnosis,
+        _ if !props.notes.has_named(text.actual_cause) => Phase::Diagnosis,
         None => Phase::Repair,
         Some(_) => Phase::PostMortem,
     };
@@ -157,11 +157,11 @@ fn repair(ui: &Ui, props: &Props, report: &IncidentReport) -> Html {
         report.requirements.iter().map(|it| verdict_row(Verdict::failed_if(!it.is_met), &it.label, it.status.clone()));
     let clock_note = match props.is_paused {
         true => "The clock is paused. Alerts clear only while it runs.",
-        false => "A backlog takes time. You can raise the speed at the right of the time bar.",
+        false => "A backlog takes time to clear. You can raise the speed at the right of the time bar.",
     };
     html! {
         <>
-            <div role="status">{ success_note(text.causes[text.drawn].clone()) }</div>
+            <div role="status">{ success_note(text.causes[text.actual_cause].clone()) }</div>
             <p>{ inline(&text.diagnosis) }</p>
             <div class="guarantees">
                 <h3>{ "The repair" }</h3>
@@ -181,7 +181,7 @@ fn post_mortem(ui: &Ui, state: &IncidentState, course: Option<&Course>) -> Html 
     });
     html! {
         <>
-            { success_note(format!("Resolved: {}", text.causes[text.drawn])) }
+            { success_note(format!("Resolved: {}", text.causes[text.actual_cause])) }
             <h3>{ "Post-mortem" }</h3>
             <table class="table costs"><tbody>{ for impacts }</tbody></table>
             <div class="run-report"><ol>{ for report.steps.iter().map(|it| step(ui, it, true)) }</ol></div>
@@ -239,7 +239,7 @@ fn on_undo(ui: &Ui, props: &Props) -> Callback<MouseEvent> {
     })
 }
 
-/// Deletes the saved state, because each seed has its own.
+/// Opens the next seed, and deletes this seed's saved state.
 fn on_next(props: &Props, navigator: Navigator) -> Callback<MouseEvent> {
     let name = props.name.clone();
     let seed = props.state.text.seed;

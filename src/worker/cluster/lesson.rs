@@ -27,7 +27,7 @@ pub(super) struct LessonRun {
 
 /// The time to read a task before "Show me" does it.
 const SOLUTION_DELAY: Duration = Duration::from_secs(2);
-const INSTANT: Duration = Duration::from_micros(1);
+const ONE_MICROSECOND: Duration = Duration::from_micros(1);
 /// Programs can make a run too large for local storage. A reload then continues from an earlier point.
 const MAX_SAVED_BYTES: usize = 100_000;
 
@@ -43,7 +43,7 @@ impl Cluster {
         let cluster = Self::new(start::open_in_memory("").await, started);
         let mut inner = cluster.0.borrow_mut();
         // A rewind to the start of the first step must land before the learner's first action.
-        let begin = inner.timeline.world().now() + INSTANT;
+        let begin = inner.timeline.world().now() + ONE_MICROSECOND;
         inner.timeline.advance(begin);
         inner.messages.push(FromWorker::Lesson(Rc::new(lesson.text.clone())));
         inner.lesson.is_pausing = inner.is_paused || saved.is_some();
@@ -98,7 +98,7 @@ impl Inner {
         self.timeline.go_to(begin);
         self.timeline.fork();
         // The check that begins the step comes just after this time.
-        self.timeline.advance(begin + INSTANT);
+        self.timeline.advance(begin + ONE_MICROSECOND);
         self.follow_lesson();
         let task = self.timeline.watcher().progress.as_ref().and_then(|progress| progress.task_text());
         self.is_paused = !shows_solution && task.is_some_and(|task| !task.solution.is_empty());

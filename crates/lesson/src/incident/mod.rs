@@ -44,7 +44,7 @@ pub struct IncidentText {
     /// The names of all causes.
     pub causes: Vec<String>,
     /// The index of the drawn cause.
-    pub drawn: usize,
+    pub actual_cause: usize,
     /// They help to find the cause, and are the same for all causes.
     pub diagnosis_hints: Vec<String>,
     /// What has happened. Shown once the learner has named the cause.
@@ -92,11 +92,11 @@ impl Incident {
             return Err(sections[0].error("an incident needs two or more sections \"## Cause\""));
         }
 
-        let drawn = draw_cause(seed as usize, incident.causes.len());
-        let cause = &incident.causes[drawn];
+        let actual_cause = draw_cause(seed as usize, incident.causes.len());
+        let cause = &incident.causes[actual_cause];
         incident.text = IncidentText {
             seed,
-            drawn,
+            actual_cause,
             causes: incident.causes.iter().map(|cause| cause.name.clone()).collect(),
             diagnosis: cause.diagnosis.clone(),
             repair_hints: cause.hints.clone(),
@@ -110,7 +110,7 @@ impl Incident {
 
     /// The cause that the seed has drawn.
     pub fn cause(&self) -> &Cause {
-        &self.causes[self.text.drawn]
+        &self.causes[self.text.actual_cause]
     }
 
     fn read_alerts(&mut self, section: &Section) -> Result<(), LessonError> {

@@ -60,7 +60,7 @@ fn consecutive_seeds_draw_all_causes_and_each_names_a_lesson() {
     let count = incident(0).text.causes.len();
     let incidents: Vec<_> = (0..count as u32).map(incident).collect();
     assert!(count >= 10);
-    assert_eq!(incidents.iter().map(|incident| incident.text.drawn).collect::<BTreeSet<_>>().len(), count);
+    assert_eq!(incidents.iter().map(|incident| incident.text.actual_cause).collect::<BTreeSet<_>>().len(), count);
     for incident in incidents {
         assert!(course.lesson(&incident.text.lesson).is_some(), "{}", incident.text.lesson);
         assert!(!incident.cause().wrong_repair.is_empty() && !incident.text.repair_hints.is_empty());
