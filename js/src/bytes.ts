@@ -2,11 +2,16 @@ import type { Buffer } from './types.js';
 
 export const encoder = new TextEncoder();
 export const decoder = new TextDecoder();
+const decoderWithBom = new TextDecoder('utf-8', { ignoreBOM: true });
 
 /** A fallback for `Buffer`: its `toString()` decodes UTF-8, as Node programs expect. */
 class TextBytes extends Uint8Array {
-  override toString(): string {
-    return decoder.decode(this);
+  override toString(encoding = 'utf8', start?: number, end?: number): string {
+    const bytes = this.subarray(start, end);
+    if (/^utf-?8$/i.test(encoding)) return decoderWithBom.decode(bytes);
+    if (encoding === 'hex') return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
+    if (encoding === 'base64') return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''));
+    throw new TypeError(`The encoding '${encoding}' needs a global Buffer. Without one, use utf8, hex or base64.`);
   }
 }
 

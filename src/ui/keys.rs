@@ -17,7 +17,10 @@ pub fn listen_for_shortcuts(ui: Ui, paused: bool) -> EventListener {
     let options = EventListenerOptions::enable_prevent_default();
     EventListener::new_with_options(&window(), "keydown", options, move |event| {
         let Some(event) = event.dyn_ref::<KeyboardEvent>() else { return };
-        if event.ctrl_key() || event.meta_key() || event.alt_key() || event.default_prevented() {
+        // Many keyboards need AltGr or Option for brackets.
+        let is_typed_with_alt = event.alt_key() && matches!(event.key().as_str(), "[" | "]");
+        let has_modifier = event.ctrl_key() || event.meta_key() || event.alt_key();
+        if (has_modifier && !is_typed_with_alt) || event.default_prevented() {
             return;
         }
         let target = event.target().and_then(|target| target.dyn_into::<Element>().ok());

@@ -8,7 +8,7 @@ use shore_history::recording::{Recording, Setup};
 use shore_history::timeline::{CHECK_INTERVAL, Watcher};
 use shore_ledger::WithLedger;
 use shore_lesson::challenge::{Challenge, Change, Prepared};
-use shore_lesson::incident::{Begun, Incident};
+use shore_lesson::incident::{Incident, IncidentStart};
 use shore_lesson::{Lesson, Play};
 use shore_sim::layout::{Layout, base_config, on_localhost};
 use shore_sim::{Action, Disk, DiskFault, DiskModel, Event, NodeAction, RACK_CONFIG, ScriptLine, World, parse_script};
@@ -177,7 +177,7 @@ pub fn start_challenge(challenge: &Challenge, changes: &[Change]) -> Result<Star
 /// Starts the healthy cluster of an incident. The recording leads to the learner's arrival.
 pub fn start_incident(incident: &Rc<Incident>) -> Result<(Started, Recording), String> {
     let mut observer = Observer::default();
-    let Begun { world, monitor, recording } = incident.begin(observe(&mut observer))?;
+    let IncidentStart { world, monitor, recording } = incident.begin(observe(&mut observer))?;
     let watcher = PageWatcher { monitor: Some(monitor), ..PageWatcher::new(observer) };
     Ok((Started { world, watcher, setup: Some(recording.setup.clone()) }, recording))
 }

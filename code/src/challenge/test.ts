@@ -91,7 +91,7 @@ class Run {
     }));
     const problem = this.#lines.find(({ kind }) => kind === 'problem');
     if (problem)
-      steps.push({ ...problem, kind: 'Symptom', text: `\`${stemOf(this.#challenge.system[0])}\`: ${problem.text}` });
+      steps.push({ ...problem, kind: 'Note', text: `\`${stemOf(this.#challenge.system[0])}\`: ${problem.text}` });
     steps.sort((one, other) => one.atMicros - other.atMicros);
 
     const values = [];

@@ -26,7 +26,7 @@ export interface RunReport {
 
 export interface RunStep {
   readonly atMicros: number;
-  readonly kind: 'Fault' | 'Symptom' | 'BrokenGuarantee';
+  readonly kind: 'Fault' | 'Note' | 'BrokenGuarantee';
   readonly text: string;
 }
 

@@ -60,7 +60,7 @@ pub fn fixed_node_configs(base: NodeConfig, brokers: &[NodeAddress], controllers
     }
 }
 
-/// What a store has of one node.
+/// One node's stored files.
 #[derive(Clone, Debug)]
 #[expect(missing_docs, reason = "the names say it all")]
 pub struct StoredNode {

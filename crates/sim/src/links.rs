@@ -3,7 +3,7 @@
 //! Messages are delayed by the latency of their link, and stay in order within their connection. The host's own
 //! connections have no link. Outside clients bypass their link until the first link fault or rule.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use core::time::Duration;
 use shore_app::ClientId;
@@ -35,7 +35,7 @@ pub(crate) struct Connection {
     pub is_client_closed: bool,
     /// The node has closed its side, or is down. The client may not have noticed yet.
     pub is_node_closed: bool,
-    /// The connection is broken. Nothing arrives any more, except that both sides notice the break.
+    /// The connection is broken. Only the disconnect notices are still delivered.
     pub dropped: bool,
     /// Why the node has closed its side.
     pub close_reason: Option<String>,
@@ -90,7 +90,9 @@ pub(crate) struct Links {
     next_conn: u64,
     /// The default latency and jitter.
     default: (Duration, Duration),
-    links: BTreeMap<Route, Link>,
+    /// The latency and jitter of the links that override the default.
+    latencies: BTreeMap<Route, (Duration, Duration)>,
+    cuts: BTreeSet<Route>,
     /// Messages sent over a cut link, in order. They are delivered when the link is healed.
     held: BTreeMap<Route, Vec<HeldMessage>>,
     /// The number of responses until a connection breaks: 1 is the next response. By client and node, or `None` for the
@@ -110,7 +112,8 @@ impl Links {
             conns: BTreeMap::new(),
             next_conn: 1,
             default: (Duration::from_millis(1), Duration::ZERO),
-            links: BTreeMap::new(),
+            latencies: BTreeMap::new(),
+            cuts: BTreeSet::new(),
             held: BTreeMap::new(),
             responses_left: BTreeMap::new(),
             bytes_in_transit: BTreeMap::new(),
@@ -237,11 +240,7 @@ impl Links {
 
     /// How long the next message takes, or `None` if the link is cut.
     fn next_delay(&mut self, route: Route) -> Option<Duration> {
-        let (latency, jitter) = match self.links.get(&route) {
-            Some(link) if link.cut => return None,
-            Some(link) => (link.latency, link.jitter),
-            None => self.default,
-        };
+        let Link { latency, jitter, cut: false } = self.link(route) else { return None };
         Some(latency + Duration::from_micros(self.random.below(jitter.as_micros() as u64 + 1)))
     }
 
@@ -252,24 +251,22 @@ impl Links {
 
     pub fn set_latency(&mut self, one: Endpoint, other: Endpoint, latency: Duration, jitter: Duration) {
         for route in [(one, other), (other, one)] {
-            let link = self.link(route);
-            link.latency = latency;
-            link.jitter = jitter;
+            self.latencies.insert(route, (latency, jitter));
         }
     }
 
     /// Holds back the messages from one endpoint to another.
     pub fn cut(&mut self, route: Route) {
-        self.link(route).cut = true;
+        self.cuts.insert(route);
     }
 
     pub fn is_cut(&self, route: Route) -> bool {
-        self.links.get(&route).is_some_and(|link| link.cut)
+        self.cuts.contains(&route)
     }
 
     /// Ends a cut and delivers the messages that were held back, as TCP retransmits lost packets.
     pub fn heal(&mut self, queue: &mut Queue, now: Instant, route: Route) {
-        self.link(route).cut = false;
+        self.cuts.remove(&route);
         for (direction, pending, cause) in self.held.remove(&route).unwrap_or_default() {
             match pending.conn().zip(direction) {
                 Some((conn, direction)) => self.send(queue, now, conn, direction, pending, cause),
@@ -313,18 +310,12 @@ impl Links {
 
     /// The link over which a node sends messages to another.
     pub fn between_nodes(&self, one: NodeId, other: NodeId) -> Link {
-        let link = self.links.get(&(Endpoint::Node(one), Endpoint::Node(other)));
-        link.cloned().unwrap_or_else(|| self.default_link())
+        self.link((Endpoint::Node(one), Endpoint::Node(other)))
     }
 
-    fn link(&mut self, route: Route) -> &mut Link {
-        let default = self.default_link();
-        self.links.entry(route).or_insert(default)
-    }
-
-    fn default_link(&self) -> Link {
-        let (latency, jitter) = self.default;
-        Link { latency, jitter, cut: false }
+    fn link(&self, route: Route) -> Link {
+        let (latency, jitter) = self.latencies.get(&route).copied().unwrap_or(self.default);
+        Link { latency, jitter, cut: self.is_cut(route) }
     }
 }
 

@@ -25,7 +25,7 @@ pub(crate) struct NodeSlot {
     pub crash_is_power_loss: bool,
     /// The node starts again when it has stopped: in a rolling restart, or to read a new static config.
     pub is_restarting: bool,
-    /// The host and port that the broker advertises instead of those in `config`, at which it still listens.
+    /// Overrides the advertised host and port, but not those at which the broker listens.
     pub advertised: Option<(String, u16)>,
 }
 

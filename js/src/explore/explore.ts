@@ -1,9 +1,10 @@
-// `explore` runs a test in a *sealed* world (`crates/explore/src/sealed.rs`), which is built like the page's: its disks
-// are inside, and the test's clients report to proxies, as those of the Code tab do. So the page can replay the
-// recording. The random choice of faults and the shrinker are in `crates/explore/src/search.rs`, which `crates/check`
-// uses too. The injector counts the program's sends, handlers and calls, and begins a fault at one of them, its
-// *trigger*. An *injection* is one fault in one run. It has *fired* only if it has had an effect, and the run's log has
-// only what was observed.
+// `explore` runs a test many times, each time with other faults.
+//
+// Each run gets a *sealed* cluster (`crates/explore/src/sealed.rs`). It simulates its disks and records the clients'
+// requests, so the page can replay the run. `crates/explore/src/search.rs` draws the faults, and shrinks a failure.
+//
+// The `Injector` counts the program's sends, handlers and calls. Each fault begins at one of them, its *trigger*.
+// A fault has *fired* if it has had an effect, and only then does the report mention it.
 import { FUNCTION, MILLIS, NAME, OBJECT, check, checkName, checkOptions, integer } from '../arguments.js';
 import { isSameBytes } from '../bytes.js';
 import { Deferred } from '../deferred.js';
@@ -37,7 +38,7 @@ export interface ExploreOptions extends Pick<CreateOptions, 'config' | 'wasm'> {
   /** The seed of the first run, by default 1. The next runs have the next seeds. */
   readonly seed?: number;
   /**
-   * Runs only this run, with the logs of the clients. Take the value from `ExploreError.replay`.
+   * Replays one run, with client logging on. Take the value from `ExploreError.replay`.
    * Each of its faults must fire.
    */
   readonly replay?: string;
@@ -161,7 +162,7 @@ export async function explore(first: ExploreOptions | Test, second?: Test): Prom
 }
 
 /**
- * Takes the runs of `explore` that have these seeds. It reports each one, and neither stops at a failure nor shrinks it.
+ * Runs the test once per seed. It reports each run, and neither stops at a failure nor shrinks it.
  *
  * @internal
  */
@@ -355,7 +356,7 @@ class Search {
       const refusal = host.use((cluster) => cluster.programError());
       if (refusal) throw new UnsupportedError(`explore() cannot record this test: ${refusal}`);
       if (!outcome && !keepsRecord) return { injector, fired: injector.fired };
-      // Records are only lost at the end of a failover.
+      // Finish the failover, so that the log shows any lost records.
       if (injector.outageEnd > host.wall) await host.fastForward(injector.outageEnd - host.wall);
       const { fired, log } = injector;
       const record = { recording: host.use((cluster) => cluster.recording()), log: log.lines() };

@@ -75,6 +75,7 @@ fn EventRow(props: &EventRowProps) -> Html {
     });
     let selection = match &event.subject {
         Subject::Node(id, _) => Selection::Node { id: *id },
+        // `Msg::Select` finds the member if the client is a consumer.
         Subject::Client(name) => Selection::Producer { name: name.clone() },
         Subject::Topic(name) => Selection::Topic { name: name.clone() },
         Subject::Partition(topic, partition) => Selection::Partition { topic: topic.clone(), partition: *partition },

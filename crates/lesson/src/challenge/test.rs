@@ -57,7 +57,7 @@ pub struct RunStep {
 #[expect(missing_docs, reason = "the names say it all")]
 pub enum StepKind {
     Fault,
-    Symptom,
+    Note,
     BrokenGuarantee,
 }
 
@@ -181,7 +181,7 @@ impl Run<'_> {
         for observation in
             self.pending_observations.extract_if(.., |observation| all_hold(&mut observation.when, &cluster))
         {
-            steps.push(RunStep { at_micros, kind: StepKind::Symptom, text: observation.text.fill(&cluster) });
+            steps.push(RunStep { at_micros, kind: StepKind::Note, text: observation.text.fill(&cluster) });
         }
         let measures = self.challenge.guarantees.iter().zip(values).chain(self.challenge.costs.iter().zip(costs));
         for (measure, highest) in measures.filter(|(measure, _)| is_end || !measure.is_final) {

@@ -69,7 +69,13 @@ impl Challenge {
         let mut run_script = |world: &mut World, script: &[ScriptLine]| {
             let offset = world.now().since(ready_at);
             setup.script.extend(script.iter().map(|line| ScriptLine { at: offset + line.at, ..line.clone() }));
-            world.start(script, &mut on_events)
+            let mut command_error = None;
+            world.start(script, |world, events| {
+                on_events(world, events);
+                let mut errors = world.shell().lines().filter(|line| line.text.starts_with("Error"));
+                command_error = command_error.take().or_else(|| errors.next().map(|line| line.text.to_string()));
+            })?;
+            command_error.map_or(Ok(()), Err)
         };
         run_script(&mut world, &self.start).map_err(|reason| format!("in its start, {reason}"))?;
         self.check_names(&world)?;

@@ -12,7 +12,7 @@ use shore_base::Random;
 use shore_sim::ScriptLine;
 
 pub use self::cause::Cause;
-pub use self::monitor::{Alert, Begun, IncidentReport, Monitor, QUIET_TIME, Requirement};
+pub use self::monitor::{Alert, IncidentReport, IncidentStart, Monitor, QUIET_TIME, Requirement};
 use crate::challenge::measure::Measure;
 use crate::challenge::without_pause;
 use crate::goal::Goal;

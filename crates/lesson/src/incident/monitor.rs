@@ -67,7 +67,7 @@ pub struct Requirement {
 }
 
 /// An incident before its fault.
-pub struct Begun {
+pub struct IncidentStart {
     /// The healthy cluster.
     pub world: World,
     /// The watcher for the timeline of `world`.
@@ -83,12 +83,12 @@ pub(super) const RESPONSE_TIME: Duration = Duration::from_secs(60);
 /// An alert keeps firing for this long after its condition last held, so that it does not flap.
 const KEEP_FIRING_TIME: Duration = Duration::from_secs(10);
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
-/// Further actions of the learner are left out of the post-mortem.
-const MAX_STEPS: usize = 40;
+/// The options that say what a tool does.
+const VERBS: [&str; 6] = ["--alter", "--create", "--delete", "--describe", "--list", "--reset-offsets"];
 
 impl Incident {
     /// Runs the start script. `on_events` gets all events.
-    pub fn begin(self: &Rc<Self>, mut on_events: impl FnMut(&World, &[Event])) -> Result<Begun, String> {
+    pub fn begin(self: &Rc<Self>, mut on_events: impl FnMut(&World, &[Event])) -> Result<IncidentStart, String> {
         let seed = self.text.seed.into();
         let mut setup = self.text.header.empty_setup(seed, FIXED_WALL_TIME);
         setup.script.clone_from(&self.start);
@@ -122,7 +122,7 @@ impl Incident {
             quiet_since: None,
             report,
         };
-        Ok(Begun { world, monitor, recording: Recording::of_actions(setup, actions, arrival, arrival) })
+        Ok(IncidentStart { world, monitor, recording: Recording::of_actions(setup, actions, arrival, arrival) })
     }
 
     pub(super) fn start_clients(&self) -> impl Iterator<Item = ClientSpec> {
@@ -208,7 +208,7 @@ impl Monitor {
         self.report.quiet_seconds = quiet_time.as_secs();
         self.report.is_resolved = quiet_time == QUIET_TIME && self.report.requirements.iter().all(|it| it.is_met);
         if let Some(since) = self.quiet_since.filter(|_| self.report.is_resolved) {
-            self.report.add_step(since, StepKind::Symptom, "The last alert clears.".to_owned());
+            self.report.add_step(since, StepKind::Note, "The last alert clears.".to_owned());
         }
     }
 
@@ -234,11 +234,11 @@ impl Watcher for Monitor {
     fn observe(&mut self, _: &World, events: &[Event]) {
         for event in events {
             self.history.observe(event);
-            let is_noted = event.at >= self.arrival && !self.report.is_resolved && self.report.steps.len() < MAX_STEPS;
+            let is_noted = event.at >= self.arrival && !self.report.is_resolved;
             if let EventKind::Acted(action) = &event.kind
                 && let Some(text) = describe_action(action).filter(|_| is_noted)
             {
-                self.report.add_step(event.at, StepKind::Symptom, text);
+                self.report.add_step(event.at, StepKind::Note, text);
             }
         }
     }
@@ -265,7 +265,10 @@ impl IncidentReport {
 fn describe_action(action: &Action) -> Option<String> {
     match action {
         Action::Terminal(TerminalAction::Type { line, .. }) => {
-            Some(format!("You run `{}`.", line.split_whitespace().next()?))
+            let mut words = line.split_whitespace();
+            let command = words.next()?;
+            let verb = words.find(|word| VERBS.contains(word)).map(|verb| format!(" {verb}")).unwrap_or_default();
+            Some(format!("You run `{command}{verb}`."))
         }
         Action::Clock(_) | Action::Terminal(_) => None,
         Action::Add(client) => Some(format!("You start `{}`.", client.name())),

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use shore_base::{Duration, Instant};
 use shore_history::timeline::{Input, Timeline};
-use shore_lesson::incident::{Begun, Incident, Monitor};
+use shore_lesson::incident::{Incident, IncidentStart, Monitor};
 use shore_sim::ScriptLine;
 
 use crate::player::course;
@@ -69,7 +69,7 @@ fn consecutive_seeds_draw_all_causes_and_each_names_a_lesson() {
 
 #[test]
 fn neither_the_past_nor_the_applications_can_be_changed() {
-    let Begun { monitor, recording, .. } = incident(0).begin(|_, _| {}).unwrap();
+    let IncidentStart { monitor, recording, .. } = incident(0).begin(|_, _| {}).unwrap();
     assert!(monitor.permit_change_at(Instant::from_micros(recording.end().as_micros() - 1)).is_err());
     assert!(monitor.permit_change_at(recording.end()).is_ok());
     for (action, expected) in [
@@ -107,7 +107,7 @@ fn incident(seed: u32) -> Rc<Incident> {
 }
 
 fn arrive(incident: &Rc<Incident>) -> Timeline<Monitor> {
-    let Begun { world, monitor, mut recording } = incident.begin(|_, _| {}).unwrap();
+    let IncidentStart { world, monitor, mut recording } = incident.begin(|_, _| {}).unwrap();
     let mut timeline = Timeline::new(world, monitor, u64::MAX, || 0);
     while recording.replay(&mut timeline, Duration::from_secs(1)) {}
     timeline

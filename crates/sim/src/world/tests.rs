@@ -100,6 +100,10 @@ fn http_requests_find_their_service_and_cross_its_link() {
         ("isolate of=terminal; curl counter; drop-connections from=terminal", "503"),
         ("drop-connections from=terminal responses=1; curl counter", "503"),
         ("set-latency of=counter latency=700ms; curl counter", ""),
+        (
+            "cut-link from=terminal to=counter; heal-link from=terminal to=counter; set-latency latency=700ms; curl counter",
+            "",
+        ),
         ("set-latency of=counter latency=700ms; curl counter; wait", "1"),
         ("drop-connections from=terminal to=counter responses=1; curl counter; curl counter", "503 2"),
     ];

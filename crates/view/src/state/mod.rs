@@ -208,6 +208,7 @@ impl App {
                 }
             }
             Msg::Select(selection) => {
+                let selection = selection.map(|selection| self.resolve_client(selection));
                 if selection != next.selection {
                     next.details = None;
                     next.exchange = next.selected_exchange(&selection);
@@ -405,6 +406,15 @@ impl App {
     /// The events of one subject, newest first.
     pub fn events_for(&self, subject: &Subject) -> impl Iterator<Item = &Rc<EventEntry>> {
         self.events.iter().rev().filter(move |event| event.subject == *subject)
+    }
+
+    /// Events name a client without its kind, and select it as a producer.
+    fn resolve_client(&self, selection: Selection) -> Selection {
+        let Selection::Producer { name } = &selection else { return selection };
+        let mut as_members =
+            self.screen.groups.iter().map(|group| Selection::Member { group: group.id.clone(), name: name.clone() });
+        let member = as_members.find(|member| self.selection_exists(member));
+        member.filter(|_| !self.selection_exists(&selection)).unwrap_or(selection)
     }
 
     fn selected_exchange(&self, selection: &Option<Selection>) -> Option<Rc<Exchange>> {

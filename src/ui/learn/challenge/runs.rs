@@ -98,7 +98,7 @@ pub fn step(ui: &Ui, step: &RunStep, is_open: bool) -> Html {
     let time = text::clock_in_seconds(step.at_micros);
     let dot = match step.kind {
         StepKind::Fault => "dot busy",
-        StepKind::Symptom => "dot",
+        StepKind::Note => "dot",
         StepKind::BrokenGuarantee => "dot dot-error",
     };
     let seek = ui.on_command(Command::GoTo { micros: step.at_micros });

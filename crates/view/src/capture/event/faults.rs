@@ -98,7 +98,8 @@ fn describe_link_action(action: &LinkAction, screen: &Screen) -> Option<EventEnt
         LinkAction::Isolate { of } => (of, None, true, "Isolated from all other nodes".to_owned()),
         LinkAction::Reconnect { of } => (of, None, false, "Connected to all other nodes again".to_owned()),
         LinkAction::DropConnections { from, to, responses: 0 } => {
-            (from, to.as_ref(), true, "Its connections broke".to_owned())
+            let text = if to.is_some() { "Its connections over one link broke" } else { "Its connections broke" };
+            (from, to.as_ref(), true, text.to_owned())
         }
         LinkAction::DropConnections { from, to, .. } => (from, to.as_ref(), true, "A response will be lost".to_owned()),
         LinkAction::SetLatency { of, latency, .. } => {
