@@ -52,7 +52,7 @@ export interface Files {
   read(file: string, position: number, length: number): Promise<Uint8Array>;
   /** Name and length of each file below the directory, sorted by name. */
   list(directory: string): Promise<[file: string, length: number][]>;
-  /** Returns the stored cluster id. A new store saves and returns `fresh`. */
-  clusterId(fresh: string): Promise<string>;
+  /** Returns the stored cluster id. A new store saves and returns `idIfNew`. */
+  clusterId(idIfNew: string): Promise<string>;
   close(): Promise<void>;
 }

@@ -89,7 +89,7 @@ export class Inspector {
       group,
       partitions: null,
     });
-    // A consumer whose session has expired is no member, but it will join again.
+    // A consumer whose session has expired is no longer a member, but it will join again.
     const consumers = this.#client.host.consumersOf(group);
     const topics = new Set([
       ...members.flatMap(subscribedTopicsOf),
@@ -133,7 +133,7 @@ export class Inspector {
     );
   }
 
-  /** Reads up to the end, or until it has at least `limit` records. Transaction markers are no records. */
+  /** Reads up to the end, or until it has at least `limit` records. Transaction markers are skipped. */
   async read(
     topic: string,
     partition: number,

@@ -544,6 +544,10 @@ export class KafkaShore implements AsyncDisposable {
   }
 
   async #listenForEachBroker(options: ListenOptions): Promise<Listener[]> {
+    const { brokers } = this.#layout;
+    if (options.port && !PORT.isValid(options.port + brokers - 1)) {
+      throw new ListenError(`${brokers} brokers need consecutive ports, so choose a port below ${options.port}.`);
+    }
     const listeners: Listener[] = [];
     try {
       for (let broker = 1; broker <= this.#layout.brokers; broker += 1) {

@@ -60,7 +60,7 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
   /** Settles when the sends that wait for a client or for metadata have started. Later sends queue up behind them. */
   #queuedSends: Promise<unknown> | undefined;
   /** The client that has a producer id for transactions. */
-  #initialized: CoreClient | undefined;
+  #initializedClient: CoreClient | undefined;
   #latestTransaction: ProducerTransaction | undefined;
   #state: 'disconnected' | 'connected' | 'disconnecting' = 'disconnected';
   #timeouts = 0;
@@ -140,8 +140,8 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
     this.#latestTransaction = transaction;
     try {
       transaction.client = await this.#transactional.get();
-      if (this.#initialized !== transaction.client) await transaction.runStep({ type: 'init' });
-      this.#initialized = transaction.client;
+      if (this.#initializedClient !== transaction.client) await transaction.runStep({ type: 'init' });
+      this.#initializedClient = transaction.client;
       await transaction.runStep({ type: 'begin' });
       return transaction;
     } catch (error) {
@@ -182,7 +182,7 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
     const isTransactional = source !== this.#plain;
     const send = this.#readSend(options, topicMessages, isTransactional || this.isIdempotent());
     const client = source.current;
-    const isReady = client && !this.#queuedSends && this.#unknownTopics(send).length === 0;
+    const isReady = client && !this.#queuedSends && this.#topicsNeedingMetadata(send).length === 0;
     const batches = isReady ? this.#startSend(client, send) : await this.#startSendLater(source, send);
     const earlierTimeouts = this.#timeouts;
     const { process } = this.session.context;
@@ -234,14 +234,14 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
     );
   }
 
-  #unknownTopics({ topics }: SendArgs): string[] {
+  #topicsNeedingMetadata({ topics }: SendArgs): string[] {
     const now = this.session.now();
     return [...topics.keys()].filter((topic) => (this.#topics.get(topic)?.expires ?? 0) <= now);
   }
 
   #startSendLater(source: ClientSource, send: SendArgs): Promise<Promise<RecordMetadata>[]> {
     // Sends look up their topics concurrently, so that they also fail together if no broker responds.
-    const ready = Promise.all([source.get(), this.#loadTopics(this.#unknownTopics(send)), this.#queuedSends]);
+    const ready = Promise.all([source.get(), this.#loadTopics(this.#topicsNeedingMetadata(send)), this.#queuedSends]);
     const started = ready.then(([client]) => this.#startSend(client, send));
     const waiting: Promise<unknown> = Promise.allSettled([this.#queuedSends, started]).then(() => {
       if (this.#queuedSends === waiting) this.#queuedSends = undefined;

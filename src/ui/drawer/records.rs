@@ -30,7 +30,9 @@ pub fn SentList(props: &SentListProps) -> Html {
     let rows = props.page.as_ref().map_or(&[][..], |page| &page.rows);
     let empty_text = match props.page.as_ref().map(|page| filter.outcome.count(&page.counts)) {
         None => "Loading",
-        Some(0) if filter.outcome == OutcomeFilter::All => "No records have been sent since this page was loaded",
+        Some(0) if filter.outcome == OutcomeFilter::All && filter.topic.is_none() => {
+            "No records have been sent since this page was loaded"
+        }
         Some(1..) if filter.text.is_empty() => "The matching records are too old. Rewind the clock to see them.",
         Some(_) => "No records match the filter",
     };

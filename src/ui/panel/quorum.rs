@@ -26,7 +26,7 @@ struct QuorumProps {
 fn QuorumPanel(props: &QuorumProps) -> Html {
     let ui = use_ui();
     let controllers = &props.controllers;
-    let active = controllers.iter().find(|node| node.is_active);
+    let active = controllers.iter().filter(|node| node.is_active).max_by_key(|node| node.epoch);
     let majority = controllers.len() / 2 + 1;
     let rows = [
         ("Active controller", active.map_or("none: topics and leaders cannot change".to_owned(), |node| node.name())),
@@ -35,9 +35,15 @@ fn QuorumPanel(props: &QuorumProps) -> Html {
     ];
     let row = |node: &Rc<Node>| {
         let (verb, action) = power_action(node);
+        let is_cut_off = active.is_some_and(|leader| {
+            leader.machine.unreachable.contains(&node.id) || node.machine.unreachable.contains(&leader.id)
+        });
+        let records =
+            if node.state == NodeState::Down { "-".to_owned() } else { text::format_number(node.metadata_end) };
         let state = match node.state {
+            NodeState::Running if is_cut_off => "cut off",
             NodeState::Running if node.is_active => "leads",
-            NodeState::Running if active.is_none() => "waits",
+            NodeState::Running if active.is_none_or(|leader| leader.epoch != node.epoch) => "waits",
             NodeState::Running => "follows",
             NodeState::Starting => "starting",
             NodeState::Stopping => "stopping",
@@ -47,7 +53,7 @@ fn QuorumPanel(props: &QuorumProps) -> Html {
             <tr key={node.id}>
                 <td>{ select_button(&ui, node.name(), Selection::Node { id: node.id }) }</td>
                 <td>{ state }</td>
-                <td>{ text::format_number(node.metadata_end) }</td>
+                <td>{ records }</td>
                 <td>
                     <button data-anchor={format!("power:{}", node.id)} class="button slim"
                         onclick={ui.on_command(action)} aria-label={format!("{verb} controller {}", node.id)}>
@@ -58,7 +64,7 @@ fn QuorumPanel(props: &QuorumProps) -> Html {
         }
     };
     html! {
-        <Sheet title="Controllers" subtitle="Keep the metadata and elect leaders">
+        <Sheet title="Controllers" subtitle="They store the metadata and elect partition leaders">
             { facts(&rows) }
             <table class="table members">
                 <thead>
