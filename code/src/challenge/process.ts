@@ -4,6 +4,7 @@ import { Buffer } from 'buffer';
 
 import * as api from '../../../js/src/entry/api.js';
 import { formatValues } from '../sandbox/format.js';
+import { timerHandle } from '../sandbox/timers.js';
 
 export interface Environment {
   readonly imports: Record<string, object>;
@@ -55,9 +56,9 @@ function createTimers(sleep: (millis?: number) => Promise<unknown>): object {
       lastId += 1;
       active.add(lastId);
       void run(lastId, repeats, millis, () => callback(...values));
-      return lastId;
+      return timerHandle(lastId);
     };
-  const clear = (id: number) => void active.delete(id);
+  const clear = (handle: unknown) => void active.delete(Number(handle));
   const setTimeout = timerFactory(false);
   return {
     setTimeout,

@@ -4,6 +4,7 @@ interface Timer {
   due: number;
   readonly interval: number | undefined;
   readonly call: () => void;
+  keepsProgramAlive: boolean;
 }
 
 const timers = new Map<number, Timer>();
@@ -12,7 +13,7 @@ let lastId = 0;
 let now = 0;
 
 export function replaceTimers(): void {
-  const clear = (id: number) => void timers.delete(id);
+  const clear = (handle: unknown) => void timers.delete(Number(handle));
   const setImmediate = (callback: () => void, ...values: unknown[]) => timerFactory(false)(callback, 0, ...values);
   Object.assign(globalThis, {
     setTimeout: timerFactory(false),
@@ -25,12 +26,32 @@ export function replaceTimers(): void {
 }
 
 function timerFactory(repeats: boolean) {
-  return (callback: (...values: unknown[]) => void, millis?: number, ...values: unknown[]): number => {
+  return (callback: (...values: unknown[]) => void, millis?: number, ...values: unknown[]): object => {
     const delay = Math.max(1, Number(millis) || 0);
     lastId += 1;
-    timers.set(lastId, { due: now + delay, interval: repeats ? delay : undefined, call: () => callback(...values) });
-    return lastId;
+    const timer = {
+      due: now + delay,
+      interval: repeats ? delay : undefined,
+      call: () => callback(...values),
+      keepsProgramAlive: true,
+    };
+    timers.set(lastId, timer);
+    return timerHandle(lastId, timer);
   };
+}
+
+/** What `setTimeout` returns in Node. It converts to its id. */
+export function timerHandle(id: number, timer = { keepsProgramAlive: true }): object {
+  const setReferenced = (isReferenced: boolean) => {
+    timer.keepsProgramAlive = isReferenced;
+    return handle;
+  };
+  const handle: object = {
+    ref: () => setReferenced(true),
+    unref: () => setReferenced(false),
+    [Symbol.toPrimitive]: () => id,
+  };
+  return handle;
 }
 
 export const sleep = (millis: number, value?: unknown) =>
@@ -38,7 +59,7 @@ export const sleep = (millis: number, value?: unknown) =>
 
 export const clusterMillis = (): number => now;
 
-export const hasTimers = (): boolean => timers.size > 0;
+export const hasTimers = (): boolean => [...timers.values()].some((timer) => timer.keepsProgramAlive);
 
 /** Fires each due timer once, in order. It yields after each one, so that its promises settle first. */
 export async function runTimers(millis: number, yieldToEventLoop: () => Promise<void>): Promise<void> {

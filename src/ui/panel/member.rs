@@ -82,7 +82,7 @@ fn actions(ui: &Ui, actor: &Rc<str>, member: &Member) -> Html {
                 </button>
             }
             <button data-anchor="control:crash" class="button" onclick={act(ClientAction::Vanish)}
-                title="The process dies. Its group has to notice that">
+                title="The process dies. Its group notices when the session times out">
                 { "Crash" }
             </button>
             if has_controls && !member.assignment.is_empty() {
