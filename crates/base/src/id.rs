@@ -15,8 +15,23 @@ impl fmt::Display for NodeId {
 pub struct ConnId(pub u64);
 
 /// Kafka's `Uuid`. Its text form is 22 characters of URL-safe base64 without padding.
-#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub struct Uuid(pub [u8; 16]);
+
+/// The order of the bytes. The derived one calls `memcmp`, which compares one byte at a time in WebAssembly.
+impl Ord for Uuid {
+    #[inline]
+    fn cmp(&self, other: &Self) -> core::cmp::Ordering {
+        u128::from_be_bytes(self.0).cmp(&u128::from_be_bytes(other.0))
+    }
+}
+
+impl PartialOrd for Uuid {
+    #[inline]
+    fn partial_cmp(&self, other: &Self) -> Option<core::cmp::Ordering> {
+        Some(self.cmp(other))
+    }
+}
 
 impl Uuid {
     /// Stands for "no id" in the protocol.

@@ -309,14 +309,16 @@ impl<T> Channels<T> {
     }
 
     pub fn next_wake(&self) -> Option<Instant> {
-        let of_channel = |channel: &Channel<T>| {
-            let retry = match channel.state {
-                State::Closed { retry_at } if !channel.requests.is_empty() => Some(retry_at),
-                _ => None,
-            };
-            channel.requests.iter().map(|request| request.deadline).chain(retry).min()
-        };
-        self.channels.values().filter_map(of_channel).min()
+        let mut earliest = Instant::MAX;
+        for channel in self.channels.values().filter(|channel| !channel.requests.is_empty()) {
+            if let State::Closed { retry_at } = channel.state {
+                earliest = earliest.min(retry_at);
+            }
+            for request in &channel.requests {
+                earliest = earliest.min(request.deadline);
+            }
+        }
+        (earliest != Instant::MAX).then_some(earliest)
     }
 
     pub fn poll(&mut self) -> Option<ChannelOutput> {

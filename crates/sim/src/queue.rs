@@ -1,6 +1,6 @@
 //! The schedule: everything that will happen, in order.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 use shore_app::RequestId;
@@ -31,8 +31,8 @@ pub(crate) enum Pending {
     Http(RequestId),
     /// A disk completes its oldest store call. Ignored if `incarnation` is no longer the node's current one.
     Disk { node: NodeId, incarnation: u32 },
-    /// A scheduled action.
-    Act(Action),
+    /// A scheduled action. The box keeps the far more frequent messages small.
+    Act(Box<Action>),
 }
 
 /// A state machine that asked to be woken at some time.
@@ -54,8 +54,8 @@ pub(crate) enum Due {
 /// The pending items, ordered by time and then by insertion, and the next wake-up of each state machine.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Queue {
-    pending: BTreeMap<(Instant, u64), (Pending, Option<EventId>)>,
-    next_sequence: u64,
+    /// Most items are due after nearly all others, so an insertion moves few of them.
+    pending: VecDeque<(Instant, Pending, Option<EventId>)>,
     wakes: BTreeMap<(Instant, WakeTarget), &'static str>,
     /// An index into `wakes`: the wake-up time of each target.
     wake_times: BTreeMap<WakeTarget, Instant>,
@@ -65,28 +65,21 @@ pub(crate) struct Queue {
 
 impl Queue {
     pub fn push(&mut self, at: Instant, pending: Pending, cause: Option<EventId>) {
-        self.pending.insert((at, self.next_sequence), (pending, cause));
-        self.next_sequence += 1;
+        let index = self.pending.partition_point(|(other, ..)| *other <= at);
+        self.pending.insert(index, (at, pending, cause));
     }
 
     /// Sets, moves or removes a wake-up.
     pub fn set_wake(&mut self, target: WakeTarget, wake: Option<(Instant, &'static str)>) {
-        let at = wake.map(|(at, _)| at);
-        let old = self.wake_times.get(&target).copied();
-        if let Some(old) = old
-            && Some(old) != at
-        {
+        let old = match wake {
+            Some((at, _)) => self.wake_times.insert(target, at),
+            None => self.wake_times.remove(&target),
+        };
+        if let Some(old) = old.filter(|old| wake.is_none_or(|(at, _)| at != *old)) {
             self.wakes.remove(&(old, target));
         }
-        match wake {
-            Some((at, reason)) => {
-                self.wakes.insert((at, target), reason);
-                self.wake_times.insert(target, at);
-            }
-            None if old.is_some() => {
-                self.wake_times.remove(&target);
-            }
-            None => {}
+        if let Some((at, reason)) = wake {
+            self.wakes.insert((at, target), reason);
         }
     }
 
@@ -101,7 +94,7 @@ impl Queue {
     }
 
     pub fn next_due(&self) -> Option<(Instant, &'static str)> {
-        let pending = self.pending.first_key_value().map(|((at, _), (pending, _))| (*at, pending.reason()));
+        let pending = self.pending.front().map(|(at, pending, _)| (*at, pending.reason()));
         let wake = self.wakes.first_key_value().map(|((at, _), reason)| (*at, *reason));
         match (pending, wake) {
             (Some(pending), Some(wake)) if wake.0 < pending.0 => Some(wake),
@@ -112,11 +105,11 @@ impl Queue {
 
     /// Takes the next item that is due at `until` or before. On a tie, messages come before wake-ups.
     pub fn pop(&mut self, until: Instant) -> Option<(Instant, Due)> {
-        let pending = self.pending.first_key_value().map(|((at, _), _)| *at).filter(|at| *at <= until);
+        let pending = self.pending.front().map(|(at, ..)| *at).filter(|at| *at <= until);
         let wake = self.wakes.first_key_value().map(|((at, _), _)| *at).filter(|at| *at <= until);
         match (pending, wake) {
             (Some(pending), wake) if wake.is_none_or(|wake| pending <= wake) => {
-                let ((at, _), (pending, cause)) = self.pending.pop_first()?;
+                let (at, pending, cause) = self.pending.pop_front()?;
                 Some((at, Due::Pending(pending, cause)))
             }
             (_, Some(_)) => {

@@ -111,7 +111,7 @@ impl ReplicaManager {
             has_recorded_progress: false,
             ctx,
         };
-        self.try_fetch(env, parked);
+        self.try_fetch(env, Box::new(parked));
     }
 
     /// Drops a fetch whose connection is closed.
@@ -123,7 +123,7 @@ impl ReplicaManager {
     }
 
     /// Responds to a fetch if it has enough records. Otherwise parks it.
-    fn try_fetch(&mut self, env: &mut Env, mut parked: ParkedFetch) {
+    fn try_fetch(&mut self, env: &mut Env, mut parked: Box<ParkedFetch>) {
         let request = parked.ctx.id;
         match self.read_fetch(env, &parked) {
             ReadOutcome::Load(ranges) => {
@@ -276,7 +276,7 @@ impl ReplicaManager {
     pub(super) fn follower_fetches_of(&self, id: PartitionId) -> Vec<RequestId> {
         let waits = |fetch: &ParkedFetch| self.sessions.contains(&fetch.session, id) || fetch.waits_for.contains(&id);
         let requests = self.follower_fetches.iter().copied();
-        requests.filter(|request| self.parked_fetches.get(request).is_some_and(waits)).collect()
+        requests.filter(|request| self.parked_fetches.get(request).is_some_and(|fetch| waits(fetch))).collect()
     }
 
     fn resolve_partition(&self, env: &Env, requested: &RequestedPartition) -> Result<&Partition, ErrorCode> {

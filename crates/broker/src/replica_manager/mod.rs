@@ -80,7 +80,7 @@ pub(crate) struct ReplicaManager {
     /// The replica fetchers, by leader id.
     fetchers: BTreeMap<i32, Fetcher>,
     salvages: BTreeMap<PartitionId, Salvage>,
-    parked_fetches: BTreeMap<RequestId, ParkedFetch>,
+    parked_fetches: BTreeMap<RequestId, Box<ParkedFetch>>,
     /// The parked fetches of followers. There are few, and each waits for stored records of many partitions.
     follower_fetches: BTreeSet<RequestId>,
     is_isr_check_scheduled: bool,
@@ -127,7 +127,7 @@ impl ReplicaManager {
     /// Applies the node's memory limits. `is_loading` tells whether a request other than a fetch waits for a load.
     pub fn limit_memory(&mut self, env: &mut Env, is_loading: impl Fn(RequestId) -> bool) {
         let is_waiting =
-            |request| is_loading(request) || self.parked_fetches.get(&request).is_some_and(ParkedFetch::is_loading);
+            |request| is_loading(request) || self.parked_fetches.get(&request).is_some_and(|fetch| fetch.is_loading());
         self.loads.evict(&mut self.replicas, env.node.cache_bytes, is_waiting);
         self.retention.limit_memory(env, &mut self.replicas);
     }

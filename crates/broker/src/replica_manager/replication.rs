@@ -133,7 +133,8 @@ impl ReplicaManager {
 
     /// Sends the fetches that no longer have to wait for their backoff or for the store.
     pub fn continue_fetches(&mut self, env: &mut Env) {
-        for leader in self.fetchers.keys().copied().collect::<Vec<_>>() {
+        let idle = self.fetchers.iter().filter(|(_, fetcher)| !fetcher.is_in_flight);
+        for leader in idle.map(|(leader, _)| *leader).collect::<Vec<_>>() {
             self.fetch_from(env, leader);
         }
     }

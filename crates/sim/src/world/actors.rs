@@ -128,6 +128,7 @@ impl World {
         // An output may already have given the application more to do.
         let wake = running.app.next_wake().map(|(at, reason)| (at.max(self.now), reason));
         self.queue.set_wake(WakeTarget::Actor(id), wake);
+
         for client_actor in running.client_actors.clone().into_values() {
             self.update_card(client_actor);
         }

@@ -252,7 +252,7 @@ impl World {
 
     /// Schedules an action.
     pub fn act_at(&mut self, at: Instant, action: Action) {
-        self.queue.push(at.max(self.now), Pending::Act(action), self.recorder.cause);
+        self.queue.push(at.max(self.now), Pending::Act(Box::new(action)), self.recorder.cause);
     }
 
     /// Starts to collect events for [`World::events`].
@@ -368,7 +368,7 @@ impl World {
             Pending::Http(id) => self.deliver_http(id),
             Pending::Disk { node, incarnation } => self.complete_store_call(node, incarnation),
             Pending::Act(action) => {
-                if let Err(reason) = self.act(action) {
+                if let Err(reason) = self.act(*action) {
                     self.recorder.add(self.now, || EventKind::ActionFailed { reason });
                 }
             }

@@ -9,7 +9,7 @@ pub use split::{FrameError, FrameSplitter};
 
 pub use crate::codec::DecodeError;
 
-use bytes::{Bytes, BytesMut};
+use bytes::{Buf, Bytes, BytesMut};
 use kafka_wire_core::{ApiVersion, DecodeLimits, Decoder, Encoder, KafkaDecode, KafkaEncode, StrBytes};
 
 use crate::api::{ApiKey, request_header_version, response_header_version};
@@ -74,7 +74,12 @@ impl Frame {
 
     /// The header and the message body as one slice, without the length prefix. Copies a frame of several parts.
     pub fn body(&self) -> Bytes {
-        self.clone().into_bytes().slice(LENGTH_PREFIX..)
+        if let [whole] = &self.parts[..] {
+            return whole.slice(LENGTH_PREFIX..);
+        }
+        let mut body = Bytes::from(self.parts.concat());
+        body.advance(LENGTH_PREFIX);
+        body
     }
 }
 
@@ -155,7 +160,7 @@ fn request_head(
     version: i16,
 ) -> Result<Writer, EncodeError> {
     let header_version = request_header_version(api, version);
-    let mut head = Writer::with_capacity(LENGTH_PREFIX + 16);
+    let mut head = Writer::with_capacity(INITIAL_CAPACITY);
     head.i32(0);
     head.i16(api.key());
     head.i16(version);
@@ -201,12 +206,12 @@ pub fn response_with_body(api: ApiKey, correlation_id: i32, version: i16, body: 
     append_body(response_head(api, correlation_id, version), body)
 }
 
-/// The initial capacity for a response in bytes. Enough for most, so that few reallocate.
-const RESPONSE_CAPACITY: usize = 128;
+/// The initial capacity for a request or a response in bytes. Enough for most, so that few reallocate.
+const INITIAL_CAPACITY: usize = 160;
 
 /// Starts a response: room for the length prefix, then the header.
 pub(crate) fn response_head(api: ApiKey, correlation_id: i32, version: i16) -> Writer {
-    let mut head = Writer::with_capacity(RESPONSE_CAPACITY);
+    let mut head = Writer::with_capacity(INITIAL_CAPACITY);
     head.i32(0);
     head.i32(correlation_id);
     if response_header_version(api, version) >= 1 {
