@@ -74,6 +74,23 @@ export const challenges = {
     await assertSolved(page);
   },
 
+  'the Requests tab draws a sequence diagram of any client': async ({ browser, url, watch, shots }) => {
+    const page = watch(await open(browser, `${url}#/learn/book-every-payment`));
+    await changes(page).waitFor();
+    await showTab(page, 'Requests');
+    const diagram = page.getByRole('group', { name: /^Sequence diagram/ });
+    await page.getByLabel('List or sequence diagram').selectOption('shop');
+    await diagram
+      .getByText(/^Produce: shop-\d+, acks=1$/)
+      .first()
+      .waitFor();
+    await page.getByLabel('List or sequence diagram').selectOption('ledger-1');
+    await diagram.getByText('OffsetCommit: ledger').first().waitFor();
+    await button(page, 'Freeze').click();
+    await assertAccessible(page, 'a sequence diagram');
+    await page.screenshot({ path: join(shots, 'sequence.png') });
+  },
+
   'the lesson testing-kafka-code runs a fault rule and explore': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, `${url}#/learn/testing-kafka-code`));
     await button(page, 'Run').click();
@@ -100,7 +117,7 @@ export const challenges = {
       await incident.getByRole('radio', { name }).press('Space');
       await button(incident, 'Name the cause').press('Enter');
     };
-    await incident.getByText('Orders take over 200 ms').waitFor(TEST_TIMEOUT);
+    await incident.getByText('Orders take over 100 ms').waitFor(TEST_TIMEOUT);
     await nameCause('A broker is down');
     await incident.getByText('All 3 brokers were running').waitFor();
     await assertAccessible(page, 'an incident');

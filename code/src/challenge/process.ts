@@ -11,18 +11,23 @@ export interface Environment {
   readonly globals: object;
 }
 
-export function createEnvironment(
-  service: api.ServiceContext,
-  now: () => number,
-  print: (text: string) => void,
-): Environment {
+interface Host {
+  now(): number;
+  print(text: string): void;
+  printError(error: unknown): void;
+}
+
+export function createEnvironment(service: api.ServiceContext, { now, print, printError }: Host): Environment {
   const log = (...values: unknown[]) => print(formatValues(values));
   const printClientError = ({ namespace, level, log: entry }: api.LogEntry) => {
     if (level === api.logLevel.ERROR) log(`[${namespace}] ${entry.message}`, entry.error ?? '');
   };
   // The program calls this with `new`, so it cannot be an arrow function.
   function Kafka(config: api.KafkaConfig) {
-    return service.kafka({ logCreator: () => printClientError, ...config });
+    const kafka = service.kafka({ logCreator: () => printClientError, ...config });
+    const createConsumer = kafka.consumer.bind(kafka);
+    kafka.consumer = (options) => reportHandlerErrors(createConsumer(options), printError);
+    return kafka;
   }
   const { KafkaShore, explore, ...kafkajs } = { ...api, Kafka };
   const sleep = (millis?: number, value?: unknown) => service.sleep(Math.max(1, Number(millis) || 0)).then(() => value);
@@ -38,6 +43,28 @@ export function createEnvironment(
       console: new Proxy({}, { get: () => log }),
     },
   };
+}
+
+/** The consumer catches these errors and retries, so the learner would not see them otherwise. */
+function reportHandlerErrors(consumer: api.Consumer, report: (error: unknown) => void): api.Consumer {
+  function watch<T>(handler: (payload: T) => Promise<void>) {
+    return async (payload: T) => {
+      try {
+        await handler(payload);
+      } catch (error) {
+        report(error);
+        throw error;
+      }
+    };
+  }
+  const run = consumer.run.bind(consumer);
+  consumer.run = (config = {}) => {
+    const watched = { ...config };
+    if (config.eachMessage) watched.eachMessage = watch(config.eachMessage);
+    if (config.eachBatch) watched.eachBatch = watch(config.eachBatch);
+    return run(watched);
+  };
+  return consumer;
 }
 
 function createTimers(sleep: (millis?: number) => Promise<unknown>): object {

@@ -58,6 +58,7 @@ class Run {
   readonly #lineCounts = { output: 0, row: 0, problem: 0 };
   #service: ServiceContext | undefined;
   #progressAt = 0;
+  #firstError: RunStep | undefined;
   #endMicros = 0;
   #violations: Record<string, string[]> = {};
 
@@ -92,6 +93,7 @@ class Run {
     const problem = this.#lines.find(({ kind }) => kind === 'problem');
     if (problem)
       steps.push({ ...problem, kind: 'Note', text: `\`${stemOf(this.#challenge.system[0])}\`: ${problem.text}` });
+    if (this.#firstError) steps.push(this.#firstError);
     steps.sort((one, other) => one.atMicros - other.atMicros);
 
     const values = [];
@@ -130,7 +132,11 @@ class Run {
     const print = (text: string) => this.#addLine('output', text);
     if (this.#service) print('The program has crashed, and starts again');
     this.#service = service;
-    const { imports, globals } = createEnvironment(service, () => this.#shore.now(), print);
+    const { imports, globals } = createEnvironment(service, {
+      now: () => this.#shore.now(),
+      print,
+      printError: (error) => this.#printError(error),
+    });
     try {
       await this.#program({ ...imports, ...system.programImports(service.sleep) }, globals);
     } catch (error) {
@@ -141,7 +147,11 @@ class Run {
 
   #printError(error: unknown): void {
     const line = error instanceof Error ? programLineOf(error) : undefined;
-    this.#addLine('output', formatValues([error]) + (line ? ` (line ${line})` : ''));
+    const text = formatValues([error]) + (line ? ` (line ${line})` : '');
+    this.#addLine('output', text);
+    // Without a line, the error is from a client or from the outside system.
+    if (line)
+      this.#firstError ??= { atMicros: this.#nowMicros(), kind: 'Note', text: `The program threw \`${text}\`.` };
   }
 
   #addLine(kind: ProgramLine['kind'], text: string): void {

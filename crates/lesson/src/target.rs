@@ -30,10 +30,12 @@ pub enum Control {
     Batching,
     /// How a fetch finds the committed offset.
     Lookup,
+    /// The advertised address in the panel of a broker.
+    Address,
 }
 
 impl Control {
-    const ALL: [(&str, Self); 16] = [
+    const ALL: [(&str, Self); 17] = [
         ("add-producer", Self::AddProducer),
         ("add-consumer", Self::AddConsumer),
         ("add-processor", Self::AddProcessor),
@@ -50,6 +52,7 @@ impl Control {
         ("rebalances", Self::Rebalances),
         ("batching", Self::Batching),
         ("lookup", Self::Lookup),
+        ("address", Self::Address),
     ];
 
     pub(crate) fn parse(name: &str) -> Result<Self, String> {

@@ -102,7 +102,9 @@ impl NodeSlot {
     /// The listener at an address, if it is one of this node's.
     pub fn listener(&self, host: &str, port: u16) -> Option<Role> {
         let config = &self.config;
-        if self.is_broker() && (&*config.advertised_host, config.advertised_port) == (host, port) {
+        let is_own_host =
+            host == config.advertised_host || (host, &*config.advertised_host) == ("127.0.0.1", "localhost");
+        if self.is_broker() && is_own_host && port == config.advertised_port {
             return Some(Role::Broker);
         }
         let voter = config.voters().into_iter().find(|voter| voter.id == config.node_id)?;

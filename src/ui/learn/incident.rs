@@ -157,7 +157,7 @@ fn repair(ui: &Ui, props: &Props, report: &IncidentReport) -> Html {
         report.requirements.iter().map(|it| verdict_row(Verdict::failed_if(!it.is_met), &it.label, it.status.clone()));
     let clock_note = match props.is_paused {
         true => "The clock is paused. Alerts clear only while it runs.",
-        false => "A backlog takes time to clear. You can raise the speed at the right of the time bar.",
+        false => "To see sooner whether a repair works, raise the speed at the right of the time bar.",
     };
     html! {
         <>
@@ -210,8 +210,8 @@ fn buttons(ui: &Ui, props: &Props, phase: Phase, choice: Option<usize>, navigato
         let name_cause = untried.map(|cause| on_note(ui, &props.notes, move |notes| notes.name_cause(cause)));
         button("button primary next", "Name the cause", name_cause)
     } else {
-        let open_next = (phase == Phase::PostMortem).then(|| on_next(props, navigator));
-        button("button primary next", "Another incident", open_next)
+        let class = if phase == Phase::PostMortem { "button primary next" } else { "button next" };
+        button(class, "Another incident", Some(on_next(props, navigator)))
     };
     html! { <>{ button("button plain", "Show a hint", has_more_hints.then_some(show_hint)) }{ primary }</> }
 }

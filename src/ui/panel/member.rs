@@ -132,7 +132,7 @@ fn fact_rows(props: &MemberProps) -> Vec<(&'static str, String)> {
         rows.extend(settings(spec));
     }
     if let Some(error) = &member.last_error {
-        rows.push(("Last error", error.to_string()));
+        rows.push(("Current error", error.to_string()));
     }
     rows
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use shore_base::NodeId;
+use shore_lesson::Control;
 use shore_sim::{Action, NodeAction};
 use shore_view::message::{EventEntry, MachineMetrics, Node, NodeState, Subject};
 use shore_view::state::App;
@@ -31,7 +32,11 @@ pub fn node(app: &App, id: i32) -> Html {
         NodeState::Stopping => "stopping".to_owned(),
         NodeState::Down => format!("down for {} s", node.down_seconds(now)),
     };
-    let mut rows = vec![("State", state), ("Cluster id", app.screen.cluster_id.to_string())];
+    let mut rows = vec![("State", state)];
+    if node.state != NodeState::Down {
+        rows.extend(machine_rows(&node.machine));
+    }
+    rows.push(("Cluster id", app.screen.cluster_id.to_string()));
     if node.is_broker {
         rows.extend([
             ("Leads", text::count(leads, "partition")),
@@ -44,9 +49,7 @@ pub fn node(app: &App, id: i32) -> Html {
         let role = if node.is_active { "leads the quorum" } else { "not active" };
         rows.extend([("Controller", role.to_owned()), ("Epoch", node.epoch.to_string())]);
     }
-    if node.state != NodeState::Down {
-        rows.extend(machine_rows(&node.machine));
-    }
+
     rows.push(("Date and time", text::timestamp(app.screen.clock.wall_millis)));
     let events = events::latest(app, &Subject::Node(id, node.name().into()));
     let racks = racks::of(&app.screen);
@@ -98,9 +101,11 @@ fn NodePanel(props: &NodeProps) -> Html {
                     <button class="button danger" onclick={act(NodeAction::Kill)}>{ "Kill" }</button>
                 }
             </div>
+            if node.is_broker && ui.guide.shows(Control::Address) {
+                <AdvertisedAddress key={node.id} id={node.id} address={node.advertised_address.clone()} />
+            }
             { facts(&props.rows) }
             if node.is_broker {
-                <AdvertisedAddress key={node.id} id={node.id} address={node.advertised_address.clone()} />
                 { rack_controls(&ui, props) }
             }
             if !ui.guide.hides_faults {

@@ -47,7 +47,7 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
         ("Duplicated", number(counts.duplicated)),
         ("Retried", number(counts.retried)),
         ("Records per batch", number(producer.batching.0.into())),
-        ("Last error", producer.last_error.as_deref().unwrap_or("none").to_owned()),
+        ("Current error", producer.last_error.as_deref().unwrap_or("none").to_owned()),
     ];
     let spec = match props.client.as_deref() {
         // The producer that sends the visitor's own records has no topic, and no settings to show.

@@ -55,7 +55,7 @@ impl Inner {
             return Err("this is a replay; go back to your set-up to change something".to_owned());
         }
         if let Some(monitor) = &self.timeline.watcher().monitor {
-            return self.permit_fork().and_then(|()| monitor.permit(action));
+            return monitor.permit(action);
         }
         self.timeline.watcher().workbench.as_ref().map_or(Ok(()), |workbench| workbench.permit(action))
     }

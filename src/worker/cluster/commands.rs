@@ -73,6 +73,11 @@ impl Inner {
             }
             action => {
                 self.permit(&action)?;
+                if self.permit_fork().is_err() {
+                    // The past of an incident cannot be changed, so the action applies to the present.
+                    self.seek(|timeline| timeline.go_to(timeline.end().at))?;
+                    self.is_paused = false;
+                }
                 self.resume_lesson();
                 return self.timeline.input(Input::Act(action));
             }

@@ -120,7 +120,7 @@ impl Change {
             Setting::BrokerConfig { broker, name } if broker.is_empty() => format!("`{name}` of all brokers"),
             Setting::BrokerConfig { broker, name } => format!("`{name}` of broker {broker}"),
             Setting::Topic { topic } => format!("Partitions of `{topic}`"),
-            Setting::Replicas { topic, partition } => format!("Replicas of `{topic}-{partition}`"),
+            Setting::Replicas { topic, partition } => format!("Brokers of `{topic}-{partition}`"),
             Setting::TopicConfig { topic, name } => format!("`{name}` of `{topic}`"),
             Setting::DeletedOffsets { group } => format!("Offsets of `{group}`"),
             Setting::Offset { group, topic, partition } => format!("Offset of `{group}` in `{topic}-{partition}`"),
@@ -143,7 +143,7 @@ impl Change {
     }
 }
 
-fn client_differences(from: &str, to: &str) -> Vec<Difference> {
+pub(crate) fn client_differences(from: &str, to: &str) -> Vec<Difference> {
     let fields = |action: &str| action.parse::<Action>().map(|action| action.fields()).unwrap_or_default();
     let from = fields(from);
     let to = fields(to);

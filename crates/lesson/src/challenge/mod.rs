@@ -20,6 +20,7 @@ use serde::{Deserialize, Serialize};
 use shore_base::Duration;
 use shore_sim::{Action, ClockAction, ScriptLine};
 
+pub(crate) use self::change::client_differences;
 pub use self::change::{Change, Difference, Setting};
 use self::fault::Fault;
 use self::measure::Measure;

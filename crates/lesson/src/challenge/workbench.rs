@@ -11,7 +11,7 @@ use shore_history::recording::Setup;
 use shore_history::timeline::{Input, Timeline, Watcher};
 use shore_sim::snapshot::ActorState;
 use shore_sim::{
-    Action, ActorEvent, ClientAction, ClientSpec, ConsumerSpec, Event, EventKind, NodeAction, ProducerSpec,
+    Acks, Action, ActorEvent, ClientAction, ClientSpec, ConsumerSpec, Event, EventKind, NodeAction, ProducerSpec,
     RestartAction, ScriptLine, World,
 };
 use shore_wire::records::metadata::MetadataRecord;
@@ -167,7 +167,12 @@ impl Workbench {
 
     fn permit_client(&self, client: &ClientSpec) -> Result<(), String> {
         let load = |spec: &ProducerSpec| (spec.topic.clone(), spec.rate, spec.generator, spec.keys, spec.limit);
+        let enables_idempotence_in_vain =
+            |new: &ProducerSpec, old: &ProducerSpec| new.idempotence && !old.idempotence && new.acks != Acks::All;
         match (client, self.start_producer(client.name())) {
+            (ClientSpec::Producer(new), Some(old)) if enables_idempotence_in_vain(new, &old) => {
+                Err("idempotence needs acks=all; change both, or leave it off".to_owned())
+            }
             (ClientSpec::Producer(new), Some(old)) if load(new) == load(&old) => Ok(()),
             (_, Some(old)) => {
                 Err(format!("{FIXED_LOAD}, so {} must keep its records per second and its keys", old.name))

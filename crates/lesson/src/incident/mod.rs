@@ -135,9 +135,9 @@ impl Incident {
     }
 }
 
-/// Each block of `count` consecutive seeds has all causes in a random order, so the next seed seldom repeats one.
+/// Any `count` consecutive seeds have all causes, in another order than the list of answers.
 fn draw_cause(seed: usize, count: usize) -> usize {
-    let mut random = Random::stream((seed / count) as u64, "causes");
+    let mut random = Random::stream(0, "causes");
     let mut order: Vec<(u64, usize)> = (0..count).map(|index| (random.next_u64(), index)).collect();
     order.sort_unstable();
     let (_, index) = order[seed % count];

@@ -1,15 +1,18 @@
 //! Evaluates the alerts of an incident, and keeps the notes for its post-mortem.
 
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 use shore_base::{Duration, Instant, Random};
 use shore_history::recording::Recording;
 use shore_history::timeline::Watcher;
-use shore_sim::{Action, ClientAction, ClientSpec, Event, EventKind, TerminalAction, World};
+use shore_sim::{
+    Action, AdminAction, ClientAction, ClientSpec, Event, EventKind, LinkAction, NodeAction, TerminalAction, World,
+};
 
 use super::{Check, Incident};
-use crate::challenge::{MeasureText, RunStep, StepKind, permit_consumer};
+use crate::challenge::{MeasureText, RunStep, StepKind, client_differences, permit_consumer};
 use crate::goal::{ClusterState, History, all_hold};
 use crate::lesson::FIXED_WALL_TIME;
 
@@ -18,6 +21,8 @@ use crate::lesson::FIXED_WALL_TIME;
 pub struct Monitor {
     incident: Rc<Incident>,
     history: History,
+    /// The action that would add each client with its latest settings.
+    clients: BTreeMap<String, String>,
     alerts: Vec<Check>,
     requirements: Vec<Check>,
     /// When each alert's condition last held.
@@ -114,6 +119,10 @@ impl Incident {
         let monitor = Monitor {
             incident: self.clone(),
             history,
+            clients: self
+                .start_clients()
+                .map(|client| (client.name().to_owned(), Action::Add(client).to_string()))
+                .collect(),
             alerts: self.alerts.clone(),
             requirements: self.requirements.clone(),
             last_held: vec![Instant::ZERO; self.alerts.len()],
@@ -225,6 +234,8 @@ impl Monitor {
                 }
             } else if now.since(self.last_held[index]) >= KEEP_FIRING_TIME {
                 alert.firing_since_micros = None;
+            } else {
+                alert.status.insert_str(0, "Recovering. ");
             }
         }
     }
@@ -236,7 +247,7 @@ impl Watcher for Monitor {
             self.history.observe(event);
             let is_noted = event.at >= self.arrival && !self.report.is_resolved;
             if let EventKind::Acted(action) = &event.kind
-                && let Some(text) = describe_action(action).filter(|_| is_noted)
+                && let Some(text) = describe_action(action, &mut self.clients).filter(|_| is_noted)
             {
                 self.report.add_step(event.at, StepKind::Note, text);
             }
@@ -262,7 +273,8 @@ impl IncidentReport {
     }
 }
 
-fn describe_action(action: &Action) -> Option<String> {
+/// Also notes the new settings of a client in `clients`.
+fn describe_action(action: &Action, clients: &mut BTreeMap<String, String>) -> Option<String> {
     match action {
         Action::Terminal(TerminalAction::Type { line, .. }) => {
             let mut words = line.split_whitespace();
@@ -271,8 +283,24 @@ fn describe_action(action: &Action) -> Option<String> {
             Some(format!("You run `{command}{verb}`."))
         }
         Action::Clock(_) | Action::Terminal(_) => None,
-        Action::Add(client) => Some(format!("You start `{}`.", client.name())),
-        Action::Restart(client) => Some(format!("You restart `{}`.", client.name())),
+        Action::Add(client) | Action::Restart(client) => {
+            let name = client.name();
+            let new = Action::Add(client.clone()).to_string();
+            let old = clients.insert(name.to_owned(), new.clone()).filter(|_| matches!(action, Action::Restart(_)));
+            let Some(old) = old else { return Some(format!("You start `{name}`.")) };
+            let changes =
+                client_differences(&old, &new).into_iter().map(|it| format!(", with {}{}", it.lead, it.value));
+            Some(format!("You restart `{name}`{}.", changes.collect::<String>()))
+        }
+        Action::Client(name, ClientAction::Stop) => Some(format!("You stop `{name}`.")),
+        Action::Node(node, NodeAction::Start) => Some(format!("You start node {node}.")),
+        Action::Node(node, NodeAction::Kill | NodeAction::Stop) => Some(format!("You stop node {node}.")),
+        Action::Node(node, NodeAction::HealDisk) => Some(format!("You repair the disk of node {node}.")),
+        Action::Link(LinkAction::Heal { .. } | LinkAction::Reconnect { .. }) => Some("You repair a link.".to_owned()),
+        Action::Link(LinkAction::SetLatency { latency, .. }) => {
+            Some(format!("You bring the latency of some links to {} ms.", latency.as_millis()))
+        }
+        Action::Admin(AdminAction::AlterConfigs { topic, .. }) => Some(format!("You change the configs of `{topic}`.")),
         other => Some(format!("Your action: `{other}`.")),
     }
 }

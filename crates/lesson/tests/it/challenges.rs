@@ -140,6 +140,7 @@ fn the_problem_cannot_be_changed() {
         ("stop actor=shop", "shop cannot be removed"),
         ("set-rate actor=shop rate=0", "the records per second cannot be changed"),
         ("restart-producer name=shop topic=orders rate=6 generator=goods keys=0", "shop must keep"),
+        ("restart-producer name=shop topic=orders rate=6 generator=goods acks=1", "idempotence needs acks=all"),
         ("add-producer topic=orders", "only consumers can be added"),
         ("add-consumer group=packing topics=orders", "each consumer of packing handles 7 records per second"),
         ("set-rack node=1 rack=a", "stay in their racks"),

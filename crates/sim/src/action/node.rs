@@ -125,6 +125,6 @@ fn parse_address(address: &str) -> Result<(String, u16), String> {
     match port.parse() {
         _ if host == "0.0.0.0" => Err("a broker can listen at 0.0.0.0, but clients cannot connect to it".to_owned()),
         Ok(port @ 1..) if is_host => Ok((host.to_owned(), port)),
-        _ => Err(format!("\"{address}\" is not an address; write a host and a port, such as kafka:9092")),
+        _ => Err(format!("\"{address}\" is not an address; write a host and a port, as in HOST:9092")),
     }
 }

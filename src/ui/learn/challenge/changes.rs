@@ -62,7 +62,7 @@ pub fn Changes(props: &ChangesProps) -> Html {
             <h2>{ "Your changes" }</h2>
             if props.changes.is_empty() {
                 <p class="muted">
-                    { "None yet. Click the name of a client, a group or a topic, or use the terminal." }
+                    { "None yet. Click the name of a client, a group, a topic or a partition, or use the terminal." }
                 </p>
             }
             <ul>{ for props.changes.iter().map(item).chain(props.crashed.iter().map(crashed_item)) }</ul>

@@ -67,7 +67,7 @@ pub fn ChallengeColumn(props: &Props) -> Html {
         let is_folded = is_folded.setter();
         move |_| {
             is_folded.set(false);
-            reveal_all(".challenge .run-report");
+            reveal_all(".challenge .run-report > .button");
             reveal_all(".challenge .runs");
         }
     });
@@ -173,7 +173,7 @@ pub fn verdict_row(verdict: Verdict, label: &str, figure: String) -> Html {
     html! {
         <li class={verdict.name()}>
             { verdict.icon() }
-            <span>{ inline(label) }<span class="sr-only">{ format!(", {}: ", verdict.name()) }</span></span>
+            <span>{ inline(label) }<span class="sr-only">{ format!(": {}. ", verdict.name()) }</span></span>
             <small>{ figure }</small>
         </li>
     }

@@ -79,6 +79,8 @@ fn report(ui: &Ui, run: &Rc<RunReport>, is_open: bool) -> Html {
         0 => "kept all guarantees".to_owned(),
         count => format!("broke {}", text::count(count, "guarantee")),
     };
+    // The verdict comes first, because a long timeline would push it out of view.
+    let (verdicts, timeline): (Vec<_>, Vec<_>) = run.steps.iter().partition(|it| it.kind == StepKind::BrokenGuarantee);
     let toggle = on_open(ui, Some(run).filter(|_| !is_open));
     html! {
         <div class="run-report" role="group" aria-label="Report">
@@ -86,10 +88,11 @@ fn report(ui: &Ui, run: &Rc<RunReport>, is_open: bool) -> Html {
             if run.steps.is_empty() {
                 <p class="muted">{ "This run had no faults." }</p>
             }
-            <ol>{ for run.steps.iter().map(|it| step(ui, it, is_open)) }</ol>
+            <ol>{ for verdicts.iter().map(|it| step(ui, it, is_open)) }</ol>
             <button class="button" onclick={toggle}>
                 { if is_open { "Close this run" } else { "Open this run" } }
             </button>
+            <ol>{ for timeline.iter().map(|it| step(ui, it, is_open)) }</ol>
         </div>
     }
 }

@@ -64,7 +64,7 @@ fn describe_node_action(action: &NodeAction) -> Option<(EventType, String)> {
         NodeAction::DriftClock { speed } => format!("The clock runs at {} % of the normal speed", speed.0),
         NodeAction::Advertise { address } => {
             let address = address.as_deref().unwrap_or("the address at which it listens");
-            return Some((EventType::ConfigChanged, format!("Advertises {address}")));
+            return Some((EventType::ConfigChanged, format!("Was asked to advertise {address}")));
         }
         NodeAction::SetRack { rack } => {
             return Some((

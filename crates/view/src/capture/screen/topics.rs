@@ -38,7 +38,8 @@ fn partition(topic: &TopicView, view: &PartitionView, nodes: &Nodes, ledger: &Le
     let diverges_at = |broker: i32| diverges_at(leader?, log_of(broker)?);
     let replica = |&broker: &i32| Replica {
         broker,
-        log_end: log_of(broker).map(|log| log.end_offset),
+        // A follower with a full disk keeps fetching, but stores nothing.
+        log_end: log_of(broker).map(|log| if view.isr.contains(&broker) { log.end_offset } else { log.durable_end }),
         diverges_at: diverges_at(broker),
         is_in_sync: view.isr.contains(&broker),
         is_lagging: nodes.caught_up_at(topic, view, broker).is_none_or(|at| at + LAG_THRESHOLD < now),
