@@ -170,10 +170,11 @@ fn guarantee(state: &ChallengeState, index: usize, guarantee: &MeasureText) -> H
 }
 
 pub fn verdict_row(verdict: Verdict, label: &str, figure: String) -> Html {
+    let spoken = if matches!(verdict, Verdict::Pending) { "open" } else { verdict.name() };
     html! {
         <li class={verdict.name()}>
             { verdict.icon() }
-            <span>{ inline(label) }<span class="sr-only">{ format!(": {}. ", verdict.name()) }</span></span>
+            <span>{ inline(label) }<span class="sr-only">{ format!(": {spoken}. ") }</span></span>
             <small>{ figure }</small>
         </li>
     }
