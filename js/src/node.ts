@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { mkdirSync, writeFileSync, writeSync } from 'node:fs';
+import { existsSync, mkdirSync, writeFileSync, writeSync } from 'node:fs';
 import * as net from 'node:net';
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
@@ -9,6 +9,7 @@ import { StoreFailedError, UnsupportedError, messageOf } from './errors.js';
 import { listen } from './listener.js';
 import type { AsyncContext, Platform, Sleep } from './platform.js';
 import { FileStore } from './store/file.js';
+import { decodePath } from './uri.js';
 import { initSync, Store } from './wasm/kafka_shore.js';
 
 /** Jest gives each test file a copy of `process`, whose `nextTick` its fake timers replace. */
@@ -26,7 +27,9 @@ export const node: Platform = {
         `${uri.text} needs a browser's IndexedDB. In Node use 'file://directory' or 'memory://'.`,
       );
     }
-    const files = await FileStore.open(uri.text, uri.path);
+    // A directory can really have `%20` in its name.
+    const path = existsSync(uri.path) ? uri.path : decodePath(uri.path);
+    const files = await FileStore.open(uri.text, path);
     return Store.files(files).catch(async (error: unknown) => {
       await files.close();
       throw new StoreFailedError(`${uri.text} cannot be opened: ${messageOf(error)}`, error);

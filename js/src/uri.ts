@@ -23,17 +23,17 @@ export function parseUri(uri: unknown): StoreUri {
       }
       return { kind: 'idb', text: uri, name: rest };
     case 'file':
-      if (!rest || rest.includes('\0')) {
+      if (!rest || decodePath(rest).includes('\0')) {
         throw new InvalidUriError(`'${uri}' needs a directory. Use 'file://./data' or 'file:///var/lib/shore'.`);
       }
-      return { kind: 'file', text: uri, path: decodePath(rest) };
+      return { kind: 'file', text: uri, path: rest };
     default:
       throw new InvalidUriError(`'${uri}' is not the URI of a store. ${EXAMPLES}`);
   }
 }
 
 /** Decodes `%20`, as `pathToFileURL` writes it. A path that is not percent-encoded, such as `100%`, stays as it is. */
-function decodePath(path: string): string {
+export function decodePath(path: string): string {
   try {
     return decodeURIComponent(path);
   } catch {

@@ -102,6 +102,10 @@ export const challenges = {
     await button(page, 'explore.test.ts').click();
     await button(page, 'Run').click();
     const link = await page.getByRole('link', { name: /^Open this run/ }).getAttribute('href', TEST_TIMEOUT);
+    await replaceLine(page, 'await explore', 'explore({ runs: 10, faults }, async (shore) => {');
+    await button(page, 'Run').click();
+    await page.getByRole('log').getByText('Add the missing await').waitFor(TEST_TIMEOUT);
+    await replaceLine(page, 'explore({', 'await explore({ runs: 10, faults }, async (shore) => {');
     await replaceLine(page, 'database.push', 'if (!database.includes(order)) database.push(order)');
     await button(page, 'Run').click();
     await button(page, 'Next').click(TEST_TIMEOUT);
@@ -216,7 +220,7 @@ export const challenges = {
     const file = page.getByLabel('Lesson file');
     await until(async () => (await file.inputValue()).includes('## Guarantees'));
     const example = await file.inputValue();
-    await file.fill(example.replace('idempotence=true', 'acks=1'));
+    await file.fill(example.replace('idempotence=true', 'idempotence=false acks=1'));
     await button(page, 'Check').click();
     await page
       .getByRole('alert')

@@ -32,7 +32,11 @@ export function createEnvironment(service: api.ServiceContext, { now, print, pri
   const { KafkaShore, explore, ...kafkajs } = { ...api, Kafka };
   const sleep = (millis?: number, value?: unknown) => service.sleep(Math.max(1, Number(millis) || 0)).then(() => value);
   const on = (): object => process;
-  const process = { env: {}, argv: [], exit: () => service.crash(), on, once: on };
+  // A program that has finished its work must not start again.
+  const exit = (code = 0) => {
+    if (code !== 0) service.crash(`it called process.exit(${code})`);
+  };
+  const process = { env: {}, argv: [], exit, on, once: on };
   return {
     imports: { kafkajs, 'kafka-shore': kafkajs, buffer: { Buffer }, 'timers/promises': { setTimeout: sleep } },
     globals: {

@@ -36,8 +36,8 @@ export async function testProgram(
   report: (run: RunReport) => void,
 ): Promise<void> {
   const program = compile(source);
-// The test shares these with the program, which could otherwise patch them to hide its violations.
-for (const shared of [Array, Map, Set, String]) Object.freeze(shared.prototype);
+  // The test shares these with the program, which could otherwise patch them to hide its violations.
+  for (const shared of [Array, Map, Set, String]) Object.freeze(shared.prototype);
   let run: Run;
   const test = (shore: KafkaShore, context: RunContext) => {
     run = new Run(challenge, program, shore, context);

@@ -5,6 +5,9 @@ import { formatValues } from './format.js';
 import { ENTRIES_PER_SECOND, ENTRIES_PER_TICK, RateLimiter, type Entry } from './messages.js';
 import { clusterMillis } from './timers.js';
 
+/** Keeps working after the global `postMessage` was removed. */
+export const post: (entry: Entry) => void = postMessage.bind(globalThis);
+
 const rateLimiter = new RateLimiter(ENTRIES_PER_SECOND);
 let entriesThisTick = 0;
 let droppedEntries = 0;
@@ -52,7 +55,7 @@ export function printer(kind: Entry['kind']): (...values: unknown[]) => void {
   return (...values) => {
     entriesThisTick += 1;
     if (entriesThisTick > ENTRIES_PER_TICK || !rateLimiter.take()) droppedEntries += 1;
-    else postMessage({ kind, text: formatValues(values), line: values.map(lineOf).find(Boolean) } satisfies Entry);
+    else post({ kind, text: formatValues(values), line: values.map(lineOf).find(Boolean) });
   };
 }
 
@@ -76,12 +79,12 @@ export function fail(error: unknown, line?: number): void {
 /** Sends the program's last entry, which makes the frame terminate the worker. */
 export function end(entry: Entry): void {
   finishTickOutput();
-  postMessage(entry);
+  post(entry);
 }
 
 export function finishTickOutput(): void {
   if (droppedEntries > 0) {
-    postMessage({ kind: 'note', text: `Too much output: ${droppedEntries} left out` } satisfies Entry);
+    post({ kind: 'note', text: `Too much output: ${droppedEntries} left out` });
   }
   entriesThisTick = 0;
   droppedEntries = 0;

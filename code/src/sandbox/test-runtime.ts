@@ -9,11 +9,14 @@ import { providePlatform, provideWasm } from '../../../js/src/platform.js';
 import { testProgram } from '../challenge/test.js';
 import { assert } from './assert.js';
 import { compile } from './compile.js';
-import type { Entry, Start } from './messages.js';
-import { end, fail, failOnUncaughtErrors, replaceConsole } from './output.js';
+import type { Start } from './messages.js';
+import { end, fail, failOnUncaughtErrors, post, replaceConsole } from './output.js';
 
 /** Each decides whether an unhandled rejection crashes a service instead of failing the test. Oldest first. */
 const claims = new Set<(reason: unknown) => boolean>();
+
+/** The calls of `explore` and `KafkaShore.create` that have not returned yet. */
+let pendingCalls = 0;
 
 addEventListener('message', ({ data }) => start(data), { once: true });
 failOnUncaughtErrors((reason) => [...claims].some((claim) => claim(reason)));
@@ -25,13 +28,15 @@ function start({ wasm, source, challenge, runs = [] }: Start): void {
   // A syntax error has its line only if it is thrown from here.
   const program = compile(source);
   if (challenge) {
-    const report = (run: object) =>
-      postMessage({ kind: 'report', text: '', payload: JSON.stringify(run) } satisfies Entry);
+    // The program could otherwise send reports of its own.
+    Reflect.deleteProperty(globalThis, 'postMessage');
+    const report = (run: object) => post({ kind: 'report', text: '', payload: JSON.stringify(run) });
     testProgram(challenge, source, runs, report).then(pass, fail);
     return;
   }
   replaceConsole();
-  const imports = { 'kafka-shore': api, kafkajs: api, assert, 'assert/strict': assert, buffer: { Buffer } };
+  const shore = { ...api, explore: track(api.explore), KafkaShore: { create: track(api.KafkaShore.create) } };
+  const imports = { 'kafka-shore': shore, kafkajs: api, assert, 'assert/strict': assert, buffer: { Buffer } };
   program(imports).then(pass, failWithRun);
 }
 
@@ -40,8 +45,20 @@ function catchRejections(claim: (reason: unknown) => boolean): () => void {
   return () => claims.delete(claim);
 }
 
+function track<Values extends unknown[]>(call: (...values: Values) => Promise<unknown>) {
+  return async (...values: Values) => {
+    pendingCalls += 1;
+    try {
+      return await call(...values);
+    } finally {
+      pendingCalls -= 1;
+    }
+  };
+}
+
 function pass(): void {
-  end({ kind: 'finished', text: 'Passed' });
+  if (pendingCalls > 0) end({ kind: 'failed', text: 'The file has ended before its test. Add the missing await.' });
+  else end({ kind: 'finished', text: 'Passed' });
 }
 
 /** The page offers a link to the failed run of `explore`, so the instructions for its file are left out. */

@@ -51,7 +51,9 @@ pub fn drawer(app: &App, lesson: Option<AttrValue>) -> Html {
     let counts = app.sent.as_ref().filter(|_| app.tab == Tab::Records).map(|page| page.counts).unwrap_or_default();
     let code_owner = match (lesson, &app.lesson, &app.challenge) {
         (Some(name), Some(text), _) => CodeOwner::Lesson(name, text.clone()),
-        (Some(name), _, Some(challenge)) => CodeOwner::Challenge(name, challenge.text.clone()),
+        (Some(name), _, Some(challenge)) if challenge.text.program.is_some() => {
+            CodeOwner::Challenge(name, challenge.text.clone())
+        }
         _ => CodeOwner::Sandbox,
     };
     let shows_code = app.tab == Tab::Code && !app.is_drawer_closed;

@@ -172,7 +172,15 @@ fn use_check(file: Rc<str>, check: &UseStateHandle<Check>) {
             };
             let link = WorkerLink::for_cluster(STORE, &start);
             link.start(start, move |message| match message {
-                Msg::FromWorker(FromWorker::Opened) if kind != Kind::Challenge => check.set(Check::Passed),
+                Msg::FromWorker(FromWorker::Opened) if kind == Kind::Lesson => check.set(Check::Passed),
+                Msg::FromWorker(FromWorker::IncidentReport(report)) => {
+                    let is_firing = report.alerts.iter().any(|alert| alert.firing_since_micros.is_some());
+                    check.set(if is_firing {
+                        Check::Passed
+                    } else {
+                        Check::Failed("no alert fires with seed 0.".into())
+                    });
+                }
                 Msg::FromWorker(FromWorker::Challenge(ChallengeUpdate::Began { text, .. })) => {
                     check.set(Check::Testing(text))
                 }

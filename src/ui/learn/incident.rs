@@ -57,11 +57,14 @@ pub fn IncidentColumn(props: &Props) -> Html {
         let is_folded = is_folded.setter();
         move |(phase, name, seed)| {
             is_folded.set(false);
-            saved::set_incident_seed(*seed);
+            let is_in_course = !name.starts_with(SHARED_LESSON_PREFIX);
+            if is_in_course {
+                saved::set_incident_seed(*seed);
+            }
             if *phase != Phase::Diagnosis {
                 link.send(&ToWorker::RevealFaults);
             }
-            if *phase == Phase::PostMortem && !name.starts_with(SHARED_LESSON_PREFIX) {
+            if *phase == Phase::PostMortem && is_in_course {
                 saved::add_finished(&[split_seed(name).0]);
             }
         }

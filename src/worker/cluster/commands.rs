@@ -71,13 +71,12 @@ impl Inner {
             output @ Action::Terminal(TerminalAction::ProgramOutput { .. }) => {
                 self.programs.terminal_output.push(output)
             }
+            result @ Action::Terminal(TerminalAction::TestResult { .. }) if !self.timeline.is_live() => {
+                self.programs.terminal_output.push(result)
+            }
             action => {
                 self.permit(&action)?;
-                if self.permit_fork().is_err() {
-                    // The past of an incident cannot be changed, so the action applies to the present.
-                    self.seek(|timeline| timeline.go_to(timeline.end().at))?;
-                    self.is_paused = false;
-                }
+                self.leave_protected_past();
                 self.resume_lesson();
                 return self.timeline.input(Input::Act(action));
             }
@@ -122,7 +121,10 @@ impl Inner {
     }
 
     /// Seeks to another point in time, and pauses there.
-    fn seek(&mut self, move_timeline: impl FnOnce(&mut Timeline<PageWatcher>)) -> Result<Option<ActionId>, String> {
+    pub(super) fn seek(
+        &mut self,
+        move_timeline: impl FnOnce(&mut Timeline<PageWatcher>),
+    ) -> Result<Option<ActionId>, String> {
         self.resumes_at_end |= self.timeline.is_live() && !self.is_paused;
         move_timeline(&mut self.timeline);
         self.is_paused = true;

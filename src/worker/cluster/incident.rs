@@ -40,6 +40,14 @@ impl Inner {
         monitor.map_or(Ok(()), |monitor| monitor.permit_change_at(self.timeline.world().now()))
     }
 
+    /// The past of an incident cannot be changed, so a change that the learner makes there applies to the present.
+    pub(super) fn leave_protected_past(&mut self) {
+        if self.permit_fork().is_err() {
+            let _ = self.seek(|timeline| timeline.go_to(timeline.end().at));
+            self.is_paused = false;
+        }
+    }
+
     /// Sends the report and the run to the page, if they have changed.
     pub(super) fn send_incident_report(&mut self) {
         let Some(monitor) = self.timeline.watcher().monitor.as_ref().filter(|_| self.replay.is_none()) else { return };

@@ -107,6 +107,9 @@ impl Cluster {
 impl Inner {
     /// Applies the programs' responses to the world.
     pub(super) fn apply_program_responses(&mut self) {
+        if self.programs.has_new {
+            self.leave_protected_past();
+        }
         // Starting a program changes the world, so it forks a new branch if the history is shown.
         if std::mem::take(&mut self.programs.has_new) && self.timeline.fork() {
             self.handle_branch_change();

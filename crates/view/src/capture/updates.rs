@@ -116,6 +116,15 @@ impl ScreenUpdates {
     }
 }
 
+/// Keeps only what the logs of a real cluster would say.
+fn keep_logged_events(events: &mut Vec<EventEntry>) {
+    use EventType::{ClientCrashed, FaultCleared, FaultSet, Killed};
+    events.retain(|event| !matches!(event.kind, FaultSet { .. } | FaultCleared { .. } | ClientCrashed | Killed));
+    for event in events {
+        event.cause = None;
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -129,14 +138,5 @@ mod tests {
         assert_eq!(updates.next_update(1_000_000), Some(MIN_INTERVAL));
         updates.jump();
         assert_eq!(updates.next_update(1_000_000), Some(Duration::ZERO), "a jump is sent at once");
-    }
-}
-
-/// Keeps only what the logs of a real cluster would say.
-fn keep_logged_events(events: &mut Vec<EventEntry>) {
-    use EventType::{ClientCrashed, FaultCleared, FaultSet, Killed};
-    events.retain(|event| !matches!(event.kind, FaultSet { .. } | FaultCleared { .. } | ClientCrashed | Killed));
-    for event in events {
-        event.cause = None;
     }
 }

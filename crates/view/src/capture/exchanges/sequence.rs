@@ -116,7 +116,7 @@ fn response_arrow(request: &Arrow, recorded: &Recorded, exchange: &Exchange) -> 
     let error = response.error.as_deref().map(str::to_owned);
     Some(Arrow {
         at_micros: request.at_micros + response.micros,
-        title: format!("Response after {}", text::duration(response.micros)),
+        title: format!("{} response after {}", request.title, text::duration(response.micros)),
         is_error: error.is_some(),
         details: error.or_else(|| response_details(recorded, exchange)).unwrap_or_default(),
         ..arrow
