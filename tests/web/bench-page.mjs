@@ -106,8 +106,10 @@ async function reload(page) {
   await page.waitForTimeout(2000);
   const start = performance.now();
   await page.reload({ waitUntil: 'commit' });
-  await page.getByText('3 of 3 running').waitFor();
-  await page.getByText('3 of 3 up').waitFor();
+  // A locator would check only every 500 ms.
+  await page.waitForFunction(() =>
+    ['3 of 3 running', '3 of 3 up'].every((text) => document.body?.textContent.includes(text)),
+  );
   return performance.now() - start;
 }
 
