@@ -179,7 +179,7 @@ export const lessons = {
         localStorage.removeItem(key);
         localStorage.setItem(key.replace('records-and-offsets', 'first-record'), value);
       }
-      localStorage.setItem('kafka-shore lessons', 'bad-night');
+      localStorage.setItem('kafka-shore lessons', 'first-program');
       localStorage.setItem('kafka-shore programs first-program', '{"mine.ts":""}');
     });
     await page.reload();

@@ -12,6 +12,7 @@ use self::segments::Segments;
 pub use self::sequence::sequence_diagram;
 use super::context::Ui;
 use super::elements::hideable_button;
+use super::learn::ControlsSwitch;
 
 const REFRESH_MILLIS: u64 = 200;
 
@@ -31,6 +32,7 @@ pub fn figure_bar(ui: &Ui, app: &App) -> Html {
                 <>{ for item_buttons(ui, app) }</>
                 { hideable_button(ui, Control::AddConsumer, Dialog::NewConsumer, "Add consumer", None) }
                 { hideable_button(ui, Control::NewTopic, Dialog::NewTopic, "New topic", None) }
+                <ControlsSwitch />
             }
         </div>
     }
