@@ -118,12 +118,12 @@ export const FAULTS: Readonly<Record<string, FaultType>> = {
   'refuse-sends': {
     kind: 'sendErrors',
     triggers: REPEATABLE_SENDS,
-    begin: (injection) => injection.failSends('NOT_ENOUGH_REPLICAS', { isApplied: false }),
+    begin: (injection) => injection.failSends({ isApplied: false }),
   },
   'fail-stored-sends': {
     kind: 'sendErrors',
     triggers: REPEATABLE_SENDS,
-    begin: (injection) => injection.failSends('NOT_ENOUGH_REPLICAS_AFTER_APPEND', { isApplied: true }),
+    begin: (injection) => injection.failSends({ isApplied: true }),
   },
   rebalance: { kind: 'rebalances', triggers: ['handler'], begin: (injection) => injection.rebalance() },
   'move-partitions': {

@@ -32,6 +32,8 @@ const MOVE_MILLIS = 1_000;
 /** How long a service lives on with a send that does not reach the broker. */
 const STUCK_SEND_MILLIS = 50;
 const SLOW_MILLIS = 2_000;
+const REPLICATION_ERRORS = { refused: 'NOT_ENOUGH_REPLICAS', applied: 'NOT_ENOUGH_REPLICAS_AFTER_APPEND' };
+const SINGLE_BROKER_ERRORS = { refused: 'KAFKA_STORAGE_ERROR', applied: 'REQUEST_TIMED_OUT' };
 
 /** One fault in one run. It counts as fired, and appears in the log, only if it has had an effect. */
 export class Injection {
@@ -90,11 +92,13 @@ export class Injection {
   }
 
   /** Fails the target's sends to its topic until the target sees an error or crashes, or `MAX_ERROR_MILLIS` pass. */
-  failSends(error: string, { isApplied }: { isApplied: boolean }): void {
+  failSends({ isApplied }: { isApplied: boolean }): void {
     const { client, isShared, partition, process, consumer } = this.#target;
     const { topic } = partition!;
     // The rule could not tell the test's requests from those of the program.
     if (isShared) return;
+    const errors = this.#injector.isReplicated ? REPLICATION_ERRORS : SINGLE_BROKER_ERRORS;
+    const error = isApplied ? errors.applied : errors.refused;
     const rule = `fail-request api=Produce topic=${quote(topic)} error=${error} applied=${isApplied} times=forever`;
     const hits = [this.#addRule(rule)];
     const hasHit = (): boolean => hits.some((hasRuleHit) => hasRuleHit());

@@ -19,6 +19,7 @@ const MAX_OWN_CRASHES = 10;
 export class Injector implements Observer {
   readonly host: ClusterHost;
   readonly log: RunLog;
+  readonly isReplicated: boolean;
   readonly counts = new Map<Trigger, number>();
   /** The faults that have begun. */
   readonly #injections = new Map<PlannedFault, Injection>();
@@ -47,6 +48,7 @@ export class Injector implements Observer {
     this.host = host;
     this.#faults = faults;
     this.log = new RunLog(host);
+    this.isReplicated = host.readyBrokers().length > 1;
     host.activity!.progressAt = host.wall;
   }
 

@@ -62,6 +62,8 @@ fn MemberPanel(props: &MemberProps) -> Html {
 fn actions(ui: &Ui, actor: &Rc<str>, member: &Member) -> Html {
     // A consumer that a program has created is controlled only by that program.
     let has_controls = member.processing.is_none() && !member.belongs_to_program();
+    // This shortcut would do the work that lessons and challenges leave to the learner.
+    let can_seek = has_controls && !member.assignment.is_empty() && !ui.guide.is_limited;
     let act = |action| ui.on_command(Action::Client(actor.to_string(), action));
     let (pause_label, pause_action) = if member.running {
         ("Pause fetching", ClientAction::Pause)
@@ -85,7 +87,7 @@ fn actions(ui: &Ui, actor: &Rc<str>, member: &Member) -> Html {
                 title="The process dies. Its group notices when the session times out">
                 { "Crash" }
             </button>
-            if has_controls && !member.assignment.is_empty() {
+            if can_seek {
                 { anchored_button("control:seek", "Read from offset 0", seek_to_start(ui, actor, member)) }
             }
         </div>

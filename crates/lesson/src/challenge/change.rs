@@ -149,7 +149,29 @@ pub(crate) fn client_differences(from: &str, to: &str) -> Vec<Difference> {
     let to = fields(to);
     let names: BTreeSet<&String> = from.keys().chain(to.keys()).collect();
     let changed = names.into_iter().filter(|name| from.get(*name) != to.get(*name));
-    changed.map(|name| Difference::new(&format!("{name} "), from.get(name), to.get(name))).collect()
+    changed.map(|name| Difference::new(&format!("{} ", config_name(name)), from.get(name), to.get(name))).collect()
+}
+
+/// Kafka's name for a field of a client's action, where it has one.
+fn config_name(field: &str) -> &str {
+    match field {
+        "assignors" => "partition.assignment.strategy",
+        "batch" => "batch.size",
+        "compression" => "compression.type",
+        "delivery-timeout" => "delivery.timeout.ms",
+        "group" => "group.id",
+        "idempotence" => "enable.idempotence",
+        "in-flight" => "max.in.flight.requests.per.connection",
+        "instance" => "group.instance.id",
+        "isolation" => "isolation.level",
+        "linger" => "linger.ms",
+        "request-timeout" => "request.timeout.ms",
+        "reset" => "auto.offset.reset",
+        "session-timeout" => "session.timeout.ms",
+        "transaction-timeout" => "transaction.timeout.ms",
+        "transactional-id" => "transactional.id",
+        other => other,
+    }
 }
 
 impl Difference {

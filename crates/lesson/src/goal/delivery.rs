@@ -35,19 +35,29 @@ pub(super) fn count_unhandled(cluster: &ClusterState, query: &Query) -> Value {
     Value::count(unhandled(cluster, query).filter(is_old).count())
 }
 
-/// Counts the records that a group has handled after a newer one with the same key.
 pub(super) fn count_reordered(cluster: &ClusterState, query: &Query) -> Value {
+    Value::count(reordered_keys(cluster, query).len())
+}
+
+pub(super) fn first_reordered_key(cluster: &ClusterState, query: &Query) -> Value {
+    Value::parse(reordered_keys(cluster, query).last())
+}
+
+/// The key of each record that a group has handled after a newer one with the same key, newest first.
+fn reordered_keys(cluster: &ClusterState, query: &Query) -> Vec<String> {
     let mut earliest_of_newer = BTreeMap::new();
-    let mut count = 0;
+    let mut keys = Vec::new();
     for entry in sent_to_topic(cluster, query) {
         let (Some(key), Some(at)) = (key_of(entry), handled_at(entry, query)) else { continue };
         // The records of one poll have the same time, and are handled by offset.
         let position = (at, entry.appends().next());
         let earliest = earliest_of_newer.entry(key).or_insert(position);
-        count += u64::from(position > *earliest);
+        if position > *earliest {
+            keys.push(String::from_utf8_lossy(key).into_owned());
+        }
         *earliest = position.min(*earliest);
     }
-    Value::count(count)
+    keys
 }
 
 pub(super) fn count_skipped(cluster: &ClusterState, query: &Query) -> Value {

@@ -266,6 +266,13 @@ pub const FACTS: &[Fact] = &[
         evaluate: delivery::count_reordered,
     },
     Fact {
+        name: "overtaken",
+        argument: Argument::Topic,
+        options: &["group"],
+        doc: "`overtaken(t, group=g)`: the key of the oldest of those records, or `none`",
+        evaluate: delivery::first_reordered_key,
+    },
+    Fact {
         name: "latency",
         argument: Argument::Topic,
         options: &[],

@@ -56,6 +56,7 @@ pub fn ChallengeColumn(props: &Props) -> Html {
         let close_run = state.open_run.map(|_| runs::on_open(&ui, None)).unwrap_or_default();
         move |_| close_run.emit(())
     });
+    let was_solved = use_memo(props.name.clone(), |name| saved::finished().contains(&name.to_string()));
     let has_passed = state.test.as_ref().is_some_and(TestState::has_passed);
     use_effect_with((has_passed && !is_shared).then(|| props.name.clone()), |solved| {
         if let Some(name) = solved {
@@ -75,14 +76,17 @@ pub fn ChallengeColumn(props: &Props) -> Html {
     use_effect_with(hints.len(), |_| reveal_all(".challenge:focus-within .hint:last-child"));
     let chapter = if is_shared { "A shared challenge" } else { &header.chapter };
     let class = classes!("lesson", "challenge", props.is_pinned.then_some("pinned"), is_folded.then_some("folded"));
+    let status = match (state.is_solved(), *was_solved) {
+        (true, _) => "Challenge solved",
+        (false, true) => "Solved earlier",
+        (false, false) => "Challenge",
+    };
     let onkeydown = runs::close_on_escape(&ui, state);
     html! {
         <section {class} aria-label="Challenge" inert={props.is_restarting} {onkeydown}>
             <header>
                 <p class="chapter-name">{ chapter }</p>
-                <p class="small muted" role="status">
-                    { if state.is_solved() { "Challenge solved" } else { "Challenge" } }
-                </p>
+                <p class="small muted" role="status">{ status }</p>
                 { sheet_toggle(&is_folded) }
                 <h2>{ &header.title }</h2>
                 <p class="question muted">{ &header.question }</p>
