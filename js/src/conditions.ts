@@ -37,17 +37,17 @@ export function topicHasRecords(topic: string, options: WaitForRecordsOptions): 
 }
 
 export function groupHasConsumed(host: ClusterHost, group: string): Condition<void> {
+  // A handler may commit its offset before it has finished its work.
+  const isBusy = () => host.consumersOf(group).some((consumer) => consumer.phase() !== 'idle');
   return {
     goal: `the group '${group}' to consume everything`,
     async check(inspector) {
-      if (await mayHaveLag(host, inspector, group)) return undefined;
+      if (isBusy() || (await mayHaveLag(host, inspector, group))) return undefined;
       // A producer learns of its commit before the records become visible, so the lag must be read again after this.
       const transactions = await inspector.transactions();
       if (transactions.some(({ state }) => state === 'PrepareCommit')) return undefined;
       if (await mayHaveLag(host, inspector, group)) return undefined;
-      // A handler may commit its offset before it has finished its work.
-      const isBusy = host.consumersOf(group).some((consumer) => consumer.phase() !== 'idle');
-      return isBusy ? undefined : { result: undefined };
+      return isBusy() ? undefined : { result: undefined };
     },
     async describeState(inspector) {
       const progress = await inspector.groupProgress(group);
@@ -90,12 +90,16 @@ export async function readTotalLag(inspector: Inspector, group: string): Promise
 async function mayHaveLag(host: ClusterHost, inspector: Inspector, group: string): Promise<boolean> {
   const isServiceRestarting = [...host.services.values()].some((service) => service.willRejoin(group));
   if (isServiceRestarting) return true;
-  const progress = await inspector.groupProgress(group);
+  const description = await inspector.describeGroup(group);
   // During a rebalance, the members' subscriptions are unknown.
-  const isSettled = progress.state === 'Stable' || progress.state === 'Empty';
-  if (!isSettled || progress.partitions.length === 0) return true;
-  const lags = await readLags(inspector, progress, 1);
-  return lags.length > 0;
+  if (description.state !== 'Stable' && description.state !== 'Empty') return true;
+  const progress = await inspector.groupProgress(group, description);
+  if (progress.partitions.length === 0) return true;
+  for (const { topic, partition, offset } of progress.partitions) {
+    const { records } = await inspector.read(topic, partition, { from: offset, limit: 1 });
+    if (records.length > 0) return true;
+  }
+  return false;
 }
 
 function isUnknownGroup({ partitions, members }: GroupProgress): boolean {
@@ -108,10 +112,10 @@ interface PartitionLag {
   readonly lag: number;
 }
 
-/** The partitions with records that the group has not committed. Counting may stop at `limit` records. */
-async function readLags(inspector: Inspector, progress: GroupProgress, limit = Infinity): Promise<PartitionLag[]> {
+/** The partitions with records that the group has not committed. */
+async function readLags(inspector: Inspector, progress: GroupProgress): Promise<PartitionLag[]> {
   const reads = progress.partitions.map(async ({ topic, partition, offset }) => {
-    const { records } = await inspector.read(topic, partition, { from: offset, limit });
+    const { records } = await inspector.read(topic, partition, { from: offset });
     return { name: `${topic}-${partition}`, offset, lag: records.length };
   });
   const lags = await Promise.all(reads);

@@ -80,11 +80,14 @@ export class Inspector {
     return byBroker.flat();
   }
 
+  describeGroup(group: string): Promise<GroupDescription> {
+    return this.#call(`describe the group '${group}'`, { type: 'describeGroup', group });
+  }
+
   /** Includes the partitions that the members have subscribed to, but have not committed an offset for. */
-  async groupProgress(group: string): Promise<GroupProgress> {
-    const operation = `describe the group '${group}'`;
-    const { state, members } = await this.#call<GroupDescription>(operation, { type: 'describeGroup', group });
-    const committed = await this.#call<GroupOffset[]>(operation, {
+  async groupProgress(group: string, description?: GroupDescription): Promise<GroupProgress> {
+    const { state, members } = description ?? (await this.describeGroup(group));
+    const committed = await this.#call<GroupOffset[]>(`describe the group '${group}'`, {
       type: 'fetchGroupOffsets',
       group,
       partitions: null,

@@ -12,6 +12,6 @@ mod time;
 
 pub use id::{ConnId, NodeId, Uuid};
 pub use random::Random;
-pub use time::{Instant, WallTime};
+pub use time::{Instant, WallTime, earlier};
 
 pub use core::time::Duration;

@@ -44,22 +44,43 @@ impl Instant {
 impl Add<Duration> for Instant {
     type Output = Self;
 
+    #[inline]
     fn add(self, duration: Duration) -> Self {
-        Self(self.0.saturating_add(duration.as_micros().min(u64::MAX as u128) as u64))
+        Self(self.0.saturating_add(saturating_micros(duration)))
     }
 }
 
 impl Sub<Duration> for Instant {
     type Output = Self;
 
+    #[inline]
     fn sub(self, duration: Duration) -> Self {
-        Self(self.0.saturating_sub(duration.as_micros().min(u64::MAX as u128) as u64))
+        Self(self.0.saturating_sub(saturating_micros(duration)))
     }
+}
+
+/// Avoids the 128-bit multiplication of `Duration::as_micros`, which is slow in wasm.
+#[inline]
+fn saturating_micros(duration: Duration) -> u64 {
+    if duration.as_secs() >= u64::MAX / 1_000_000 {
+        return u64::MAX;
+    }
+    duration.as_secs() * 1_000_000 + u64::from(duration.subsec_micros())
 }
 
 impl fmt::Display for Instant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}.{:06}s", self.0 / 1_000_000, self.0 % 1_000_000)
+    }
+}
+
+/// The earlier of two wake-ups, each with its reason. On a tie, the first one.
+#[inline]
+pub fn earlier<T>(one: Option<(Instant, T)>, other: Option<(Instant, T)>) -> Option<(Instant, T)> {
+    match (&one, &other) {
+        (Some((at, _)), Some((other_at, _))) if other_at < at => other,
+        (Some(_), _) => one,
+        (None, _) => other,
     }
 }
 

@@ -471,6 +471,10 @@ impl<W: Watcher> State<W> {
         while self.world.poll().is_some() {}
         let mut new = self.world.events();
         self.watcher.observe(&self.world, &new);
-        events.append(&mut new);
+        if events.is_empty() {
+            *events = new;
+        } else {
+            events.append(&mut new);
+        }
     }
 }

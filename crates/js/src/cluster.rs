@@ -10,7 +10,6 @@ use shore_base::{ConnId, Duration, NodeId, Random, WallTime};
 use shore_broker::Role;
 use shore_history::recording::Setup;
 use shore_sim::rest::{HttpRequest, HttpResponse};
-use shore_sim::snapshot::NodeState;
 use shore_sim::{Action, LinkAction, ParseActionError, Ticket, World, WorldOutput};
 use shore_web::host::Host;
 use shore_wire::frame::Frame;
@@ -212,8 +211,7 @@ impl Cluster {
     /// The ids of the brokers that serve requests. Empty while the cluster is not running.
     #[wasm_bindgen(js_name = readyBrokers)]
     pub fn ready_brokers(&self) -> Vec<i32> {
-        let nodes = self.with_host(|host| host.cluster().snapshot().nodes).unwrap_or_default();
-        nodes.iter().filter(|node| node.is_broker && node.state == NodeState::Ready).map(|node| node.id.0).collect()
+        self.with_host(|host| host.cluster().ready_brokers().map(|id| id.0).collect()).unwrap_or_default()
     }
 
     /// Pauses or resumes the clock and the delivery of simulated messages.

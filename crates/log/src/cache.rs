@@ -206,6 +206,10 @@ impl Cache {
     }
 
     fn first_ending_after(&self, position: u64) -> usize {
+        // Most reads are at the end of the log.
+        if self.chunks.back().is_some_and(|last| (last.position..last.end()).contains(&position)) {
+            return self.chunks.len() - 1;
+        }
         self.chunks.partition_point(|chunk| chunk.end() <= position)
     }
 }

@@ -1,6 +1,7 @@
 //! A store that keeps its files in memory.
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
@@ -38,14 +39,18 @@ impl MemoryStore {
         let files = Arc::make_mut(&mut self.files);
         match op {
             StoreOp::Append { file, position, bytes } => {
-                check_name(&file)?;
-                let end = files.get(&file).map_or(0, |existing| existing.bytes());
+                let entry = files.entry(file);
+                let end = match &entry {
+                    Entry::Occupied(existing) => existing.get().bytes(),
+                    Entry::Vacant(new) => check_name(new.key()).map(|()| 0)?,
+                };
                 if position != end {
+                    let file = entry.key();
                     return Err(StoreError::Failed(format!(
                         "cannot append to {file} at {position}: the file ends at {end}"
                     )));
                 }
-                let existing = Arc::make_mut(files.entry(file).or_default());
+                let existing = Arc::make_mut(entry.or_default());
                 if !bytes.is_empty() {
                     existing.append(position, bytes);
                 }

@@ -1,6 +1,6 @@
 //! The clock of a node, which may run faster or slower than that of the world.
 
-use shore_base::{Duration, Instant};
+use shore_base::Instant;
 
 use crate::action::Speed;
 
@@ -31,12 +31,15 @@ impl NodeClock {
     /// The earliest world time at which this clock reads `reading` or more.
     pub(crate) fn to_world_time(self, reading: Instant) -> Instant {
         let ahead = reading.as_micros().saturating_sub(self.reading.as_micros());
-        self.since + Duration::from_micros(ahead.saturating_mul(100).div_ceil(self.speed.0.into()))
+        let elapsed = ahead.saturating_mul(100).div_ceil(self.speed.0.into());
+        Instant::from_micros(self.since.as_micros().saturating_add(elapsed))
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use shore_base::Duration;
+
     use super::*;
 
     #[test]

@@ -14,6 +14,7 @@ use crate::links::LocalId;
 #[derive(Clone)]
 pub(crate) struct NodeSlot {
     pub config: NodeConfig,
+    is_broker: bool,
     pub lifecycle: Lifecycle,
     /// The number of starts. Store calls of an earlier incarnation are ignored.
     pub incarnation: u32,
@@ -54,6 +55,7 @@ impl NodeSlot {
             Disk::External => NodeDisk::External(ExternalDisk::default()),
         };
         Self {
+            is_broker: config.has_role(Role::Broker),
             config,
             lifecycle: Lifecycle::Down,
             incarnation: 0,
@@ -75,7 +77,7 @@ impl NodeSlot {
     }
 
     pub fn is_broker(&self) -> bool {
-        self.config.has_role(Role::Broker)
+        self.is_broker
     }
 
     pub fn rack(&self) -> Option<String> {
@@ -185,6 +187,10 @@ impl NodeSlot {
         if let Some(node) = self.node_mut() {
             node.set_durability(durability);
         }
+    }
+
+    pub fn is_ready(&self) -> bool {
+        matches!(self.lifecycle, Lifecycle::Up { ready: true, .. })
     }
 
     pub fn is_down(&self) -> bool {

@@ -57,25 +57,31 @@ pub(crate) struct Queue {
     /// Most items are due after nearly all others, so an insertion moves few of them.
     pending: VecDeque<(Instant, Pending, Option<EventId>)>,
     wakes: BTreeMap<(Instant, WakeTarget), &'static str>,
-    /// An index into `wakes`: the wake-up time of each target.
-    wake_times: BTreeMap<WakeTarget, Instant>,
+    /// An index into `wakes`: the wake-up of each target.
+    wake_times: BTreeMap<WakeTarget, (Instant, &'static str)>,
     /// The last wake-up's target and time, and how often that wake-up has repeated.
     last_wake: (Option<WakeTarget>, Instant, u32),
 }
 
 impl Queue {
     pub fn push(&mut self, at: Instant, pending: Pending, cause: Option<EventId>) {
+        if self.pending.back().is_none_or(|(last, ..)| *last <= at) {
+            return self.pending.push_back((at, pending, cause));
+        }
         let index = self.pending.partition_point(|(other, ..)| *other <= at);
         self.pending.insert(index, (at, pending, cause));
     }
 
     /// Sets, moves or removes a wake-up.
     pub fn set_wake(&mut self, target: WakeTarget, wake: Option<(Instant, &'static str)>) {
+        if self.wake_times.get(&target) == wake.as_ref() {
+            return;
+        }
         let old = match wake {
-            Some((at, _)) => self.wake_times.insert(target, at),
+            Some(wake) => self.wake_times.insert(target, wake),
             None => self.wake_times.remove(&target),
         };
-        if let Some(old) = old.filter(|old| wake.is_none_or(|(at, _)| at != *old)) {
+        if let Some((old, _)) = old {
             self.wakes.remove(&(old, target));
         }
         if let Some((at, reason)) = wake {

@@ -19,7 +19,7 @@ use shore_sim::layout::{Layout, StoredNode, base_config, first_metadata_range, q
 use shore_sim::pace::Pace;
 use shore_sim::{Action, Disk, Ticket, World, WorldOutput};
 
-use crate::browser::{entropy, now_micros};
+use crate::browser::{entropy, now_micros, reserve_memory};
 use crate::store::Store;
 
 /// The virtual time per iteration of a deterministic cluster, so that time also advances if the program is never idle.
@@ -30,6 +30,8 @@ const MAX_SKIP: Duration = Duration::from_millis(100);
 const MAX_STORE_TIME: Duration = Duration::from_millis(500);
 /// How long one iteration of a fast-forward may block the thread, in microseconds.
 const MAX_ITERATION_MICROS: u64 = 10_000;
+/// Reading the real clock is a call into JavaScript.
+const STEPS_PER_CLOCK_READ: u64 = 16;
 
 /// The memory limits for logs: for an in-memory store, and for the cache of any other store.
 const MAX_MEMORY_BYTES: u64 = 1 << 30;
@@ -221,6 +223,7 @@ impl Host {
     /// Delivers the store's replies and advances time. `has_slept` is true if nothing has happened since
     /// [`Host::prepare_sleep`].
     pub fn pass_time(&mut self, has_slept: bool) {
+        reserve_memory();
         self.deliver_replies();
         self.catch_up();
         if let Some(end) = self.fast_forward_to {
@@ -269,7 +272,7 @@ impl Host {
     /// if JavaScript has to handle a client event or a timer.
     fn run_until(&mut self, until: Instant) {
         let start = now_micros();
-        loop {
+        for step in 1_u64.. {
             self.collect_outputs();
             if self.outputs.iter().any(|output| matches!(output, WorldOutput::Program { .. } | WorldOutput::Timer(_))) {
                 return;
@@ -277,7 +280,8 @@ impl Host {
             let until = self.busy_since.map_or(until, |since| until.min(since + MAX_STORE_TIME));
             match self.next_due() {
                 Some(due) if due <= until => {
-                    if self.is_fast_forwarding() && now_micros() - start > MAX_ITERATION_MICROS {
+                    let reads_clock = self.is_fast_forwarding() && step.is_multiple_of(STEPS_PER_CLOCK_READ);
+                    if reads_clock && now_micros() - start > MAX_ITERATION_MICROS {
                         return;
                     }
                     match &mut self.sealed {

@@ -1,6 +1,6 @@
-//! Encodes Fetch responses without copying the records. The generated code would copy them.
+//! Encodes Fetch responses without copying large batches. The generated code would copy them.
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 
 use crate::api::ApiKey;
 use crate::codec::{TaggedFields, Writer};
@@ -57,7 +57,7 @@ pub struct FetchedPartition {
     pub aborted_transactions: Option<Vec<AbortedTransaction>>,
     /// -1 if there is none. Since version 11.
     pub preferred_read_replica: i32,
-    /// The batches, as consecutive slices that are sent without being copied.
+    /// The batches, as consecutive slices. Unless they are small, they are sent without being copied.
     pub records: Vec<Bytes>,
 }
 
@@ -222,6 +222,9 @@ fn array_len(writer: &mut Writer, length: usize, flexible: bool) {
     if flexible { writer.compact_array_len(length) } else { writer.array_len(length) }
 }
 
+/// Copying the records of a partition up to this size costs less than two more parts of the frame.
+const MAX_COPIED_BYTES: usize = 512;
+
 /// Builds a frame out of written fields and the slices between them.
 struct FrameWriter {
     /// The fields written since the last slice.
@@ -231,7 +234,10 @@ struct FrameWriter {
 
 impl FrameWriter {
     fn append(&mut self, slices: Vec<Bytes>) {
-        if slices.iter().all(Bytes::is_empty) {
+        if slices.iter().map(Bytes::len).sum::<usize>() <= MAX_COPIED_BYTES {
+            for slice in slices {
+                self.head.raw(&slice);
+            }
             return;
         }
         self.parts.push(std::mem::take(&mut self.head).into_bytes());
@@ -239,14 +245,17 @@ impl FrameWriter {
     }
 
     fn finish(mut self) -> Frame {
+        let length = self.head.len() + self.parts.iter().map(Bytes::len).sum::<usize>() - LENGTH_PREFIX;
+        let prefix = i32::try_from(length).expect("a response is shorter than 2 GiB").to_be_bytes();
+        let with_prefix = |mut first: Vec<u8>| {
+            first[..LENGTH_PREFIX].copy_from_slice(&prefix);
+            Bytes::from(first)
+        };
+        let Some(first) = self.parts.first_mut() else { return Frame::whole(with_prefix(self.head.into_vec())) };
+        *first = with_prefix(std::mem::take(first).into());
         if !self.head.is_empty() {
             self.parts.push(self.head.into_bytes());
         }
-        let length = self.parts.iter().map(Bytes::len).sum::<usize>() - LENGTH_PREFIX;
-        let length = i32::try_from(length).expect("a response is shorter than 2 GiB");
-        let mut first = BytesMut::from(std::mem::take(&mut self.parts[0]));
-        first[..LENGTH_PREFIX].copy_from_slice(&length.to_be_bytes());
-        self.parts[0] = first.freeze();
         Frame::new(self.parts)
     }
 }

@@ -39,7 +39,7 @@ export interface ClusterSource {
 export type Listener = (event: InstrumentationEvent<any>) => unknown;
 
 /** These events need a report about each request, which the core makes only on demand. */
-const REQUEST_EVENTS = ['REQUEST', 'REQUEST_QUEUE_SIZE', 'HEARTBEAT', 'FETCH_START', 'FETCH'] as const;
+const REQUEST_EVENTS = ['REQUEST', 'REQUEST_QUEUE_SIZE', 'FETCH_START', 'FETCH'] as const;
 /** Even a client without retries waits this long for a new topic or coordinator, in milliseconds. */
 const MIN_RETRY_TIME = 1_000;
 
@@ -252,10 +252,7 @@ export class Session {
   }
 
   #updateReportLevel(): void {
-    // A consumer learns from these reports that its heartbeat has a response.
-    const isConsumer = 'HEARTBEAT' in this.#names;
-    const hasListener = REQUEST_EVENTS.some((key) => this.#listeners.get(this.#names[key])?.length);
-    const isEnabled = isConsumer || hasListener;
+    const isEnabled = REQUEST_EVENTS.some((key) => this.#listeners.get(this.#names[key])?.length);
     for (const client of this.#clients) client.useIfOpen((cluster, id) => cluster.reportRequests(id, isEnabled));
   }
 

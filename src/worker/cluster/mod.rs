@@ -33,7 +33,7 @@ use shore_view::capture::history::{EventMarks, throughput};
 use shore_view::capture::records::RecoveredLogs;
 use shore_view::capture::{ScreenUpdates, ledger, queries};
 use shore_view::message::{BackgroundTasks, Branch, Command, FromWorker, History, Query, Storage};
-use shore_web::browser::now_micros;
+use shore_web::browser::{now_micros, reserve_memory};
 use shore_web::store::Store;
 use wasm_bindgen_futures::spawn_local;
 
@@ -370,6 +370,7 @@ impl Cluster {
 impl Inner {
     /// Advances the world by the real time since the last iteration, scaled by the speed.
     fn advance_time(&mut self) {
+        reserve_memory();
         let begin = now_micros();
         let step = self.pace.step(begin);
         if self.is_paused || self.is_suspended {

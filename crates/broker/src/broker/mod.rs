@@ -20,7 +20,7 @@ mod tests;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::{ConnId, Instant, Random, Uuid, WallTime};
+use shore_base::{ConnId, Instant, Random, Uuid, WallTime, earlier};
 use shore_wire::error::ErrorCode;
 
 use crate::api::forwarding::Forwarder;
@@ -191,8 +191,7 @@ impl Broker {
 
     pub fn next_wake(&self) -> Option<(Instant, &'static str)> {
         let own = self.env.timers.first().map(|(due, timer)| (*due, timer.reason()));
-        let of_coordinators = self.coordinators.all().filter_map(AnyCoordinator::next_wake);
-        own.into_iter().chain(of_coordinators).min_by_key(|(due, _)| *due)
+        self.coordinators.all().map(AnyCoordinator::next_wake).fold(own, earlier)
     }
 
     pub fn wake(&mut self) {
@@ -242,6 +241,9 @@ impl Broker {
 
     /// Handles the queued notices depth first: the notices that a notice causes precede the next queued notice.
     fn handle_notices(&mut self) {
+        if !self.env.has_notices() {
+            return;
+        }
         for queued in self.env.take_notices() {
             self.handle_notice(queued.notice);
             self.handle_notices();

@@ -135,6 +135,10 @@ impl Env {
         self.notices.push(QueuedNotice { notice, later_outputs: Vec::new() });
     }
 
+    pub fn has_notices(&self) -> bool {
+        !self.notices.is_empty()
+    }
+
     pub fn take_notices(&mut self) -> Vec<QueuedNotice> {
         std::mem::take(&mut self.notices)
     }

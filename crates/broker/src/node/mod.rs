@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::{ConnId, Duration, Instant, Uuid, WallTime};
+use shore_base::{ConnId, Duration, Instant, Uuid, WallTime, earlier};
 use shore_log::storage::{StoreCall, StoreOp, StoreReply};
 use shore_log::{Log, Read};
 use shore_wire::frame::Frame;
@@ -106,6 +106,8 @@ pub struct Node {
     phase: Phase,
     /// Until the node is ready: when it next logs what it waits for.
     start_report_at: Option<Instant>,
+    /// Computed after each change.
+    next_wake: Option<(Instant, &'static str)>,
     connections: Connections,
     channels: Channels<Purpose>,
     store: Store,
@@ -182,12 +184,14 @@ impl Node {
             wall_offset,
             observed: false,
             start_report_at: Some(now + FIRST_START_REPORT),
+            next_wake: None,
             connections: Connections::default(),
             channels: Channels::default(),
             store: Store::default(),
             outputs: VecDeque::new(),
         };
         node.continue_boot();
+        node.next_wake = node.find_next_wake();
         Ok(node)
     }
 
@@ -202,6 +206,7 @@ impl Node {
             Arc::make_mut(&mut self.config).durability = durability;
             // Otherwise memory durability would acknowledge records throughout the backoff without storing them.
             self.store.retry_at = self.store.retry_at.map(|_| self.now);
+            self.next_wake = self.find_next_wake();
         }
     }
 
@@ -215,6 +220,9 @@ impl Node {
     pub fn handle(&mut self, now: Instant, input: Input) {
         self.now = self.now.max(now);
         self.update_clocks();
+        // These inputs are only queued here, so they set no timers.
+        let is_message = matches!(input, Input::Request { .. } | Input::Response { .. });
+        let may_have_due_timers = !is_message || self.next_wake.is_some_and(|(at, _)| at <= self.now);
         match input {
             Input::Connected { conn, role, client_host } => {
                 self.connections.open(conn, role, &client_host, role == Role::Broker)
@@ -240,8 +248,11 @@ impl Node {
             Input::Stop => self.stop(),
             Input::Wake => {}
         }
-        self.wake();
+        if may_have_due_timers {
+            self.wake();
+        }
         self.pump();
+        self.next_wake = self.find_next_wake();
     }
 
     /// The batch that contains this offset, if the node has a replica and the batch is in memory.
@@ -334,6 +345,10 @@ impl Node {
 
     /// The time of the next [`Input::Wake`], and its reason.
     pub fn next_wake(&self) -> Option<(Instant, &'static str)> {
+        self.next_wake
+    }
+
+    fn find_next_wake(&self) -> Option<(Instant, &'static str)> {
         let retry = self.store.retry_at.map(|at| (at, "retry of the store"));
         let machines = self.phase.machines();
         let quorum = machines.and_then(|machines| machines.quorum.next_wake());
@@ -341,7 +356,7 @@ impl Node {
         let broker = machines.and_then(|machines| machines.broker.as_ref()?.next_wake());
         let channels = self.channels.next_wake().map(|at| (at, "deadline of a request to another node"));
         let start = self.start_report_at.map(|at| (at, "report of a slow start"));
-        [retry, quorum, controller, broker, channels, start].into_iter().flatten().min_by_key(|(at, _)| *at)
+        [retry, quorum, controller, broker, channels, start].into_iter().fold(None, earlier)
     }
 
     fn wall(&self) -> WallTime {

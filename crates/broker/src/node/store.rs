@@ -86,6 +86,9 @@ impl Node {
     /// Lists the directories that no pending op of `other_ops` can change any more. A partition has at most one listing
     /// in flight: the broker changes the files after the first listing, so a second listing would be stale.
     pub(super) fn start_listings(&mut self) {
+        if self.store.listings.is_empty() {
+            return;
+        }
         let Store { listings, other_ops, in_flight, loads, .. } = &mut self.store;
         let pending_ops = other_ops.iter().chain(in_flight.iter().flat_map(|write| &write.other_ops));
         let can_start = |id: &PartitionId, directory: &mut FileName| {
@@ -295,10 +298,9 @@ impl Node {
 
 /// Marks the appended records of clients as durable, for [`Durability::Memory`]. Returns whether this changed anything.
 fn mark_all_durable(broker: &mut Broker) -> bool {
-    let extents = broker.manager.replicas.dirty_extents();
-    let has_advanced = extents.iter().any(|extent| broker.manager.replicas.is_behind(extent));
+    let has_advanced = broker.manager.replicas.has_unflushed_records();
     if has_advanced {
-        broker.mark_durable(&extents);
+        broker.mark_durable(&broker.manager.replicas.dirty_extents());
     }
     has_advanced
 }

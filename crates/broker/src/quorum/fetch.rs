@@ -67,22 +67,23 @@ impl Quorum {
     }
 
     pub(super) fn wake_fetches(&mut self) {
-        let parked = std::mem::take(&mut self.fetches);
-        let (due, waiting) = parked.into_iter().partition(|fetch| self.has_updates(fetch));
-        self.fetches = waiting;
-        self.complete_fetches(due);
+        self.complete_fetches(Self::has_updates);
     }
 
     pub(super) fn expire_fetches(&mut self) {
-        let now = self.now;
-        let due = self.fetches.extract_if(.., |fetch| fetch.deadline <= now).collect();
-        self.complete_fetches(due);
+        self.complete_fetches(|quorum, fetch| fetch.deadline <= quorum.now);
     }
 
-    fn complete_fetches(&mut self, due: Vec<ParkedFetch>) {
-        for fetch in due {
-            self.complete_fetch(&fetch);
-        }
+    fn complete_fetches(&mut self, is_due: impl Fn(&Self, &ParkedFetch) -> bool) {
+        let mut fetches = std::mem::take(&mut self.fetches);
+        fetches.retain(|fetch| {
+            let is_due = is_due(self, fetch);
+            if is_due {
+                self.complete_fetch(fetch);
+            }
+            !is_due
+        });
+        self.fetches = fetches;
     }
 
     /// Fails all waiting fetches, because this node no longer leads.

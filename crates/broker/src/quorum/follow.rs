@@ -88,7 +88,6 @@ impl Quorum {
     }
 
     fn fetch_request(&self) -> FetchRequest {
-        let max_bytes = self.settings.int("controller.quorum.fetch.max.bytes");
         let mut partition = FetchPartition::default();
         partition.current_leader_epoch = self.epoch();
         partition.fetch_offset = self.log.end_offset();
@@ -106,7 +105,7 @@ impl Quorum {
         request.replica_state = replica;
         request.topics = vec![topic];
         request.max_wait_ms = MAX_WAIT.as_millis() as i32;
-        request.max_bytes = max_bytes;
+        request.max_bytes = self.max_fetch_bytes;
         request
     }
 
@@ -119,7 +118,7 @@ impl Quorum {
         fn decode<M: KafkaResponse>(bytes: Option<Bytes>, version: i16) -> Option<M> {
             frame::decode_response(bytes?, version).ok().map(|(_, response)| response)
         }
-        self.fetcher.request_state = RequestState::Waiting { until: self.now + self.retry_backoff() };
+        self.fetcher.request_state = RequestState::Waiting { until: self.now + self.retry_backoff };
         match self.fetcher.download.take() {
             Some(download) => self.handle_fetch_snapshot_response(download, decode(bytes, version)),
             None => self.handle_fetch_response(voter, decode(bytes, version)),
@@ -185,7 +184,7 @@ impl Quorum {
 
     /// The time at which a voter starts an election unless its leader responds first.
     pub(super) fn fetch_deadline(&self) -> Instant {
-        if self.is_voter() { self.now + self.fetch_timeout() } else { Instant::MAX }
+        if self.is_voter() { self.now + self.fetch_timeout } else { Instant::MAX }
     }
 
     /// Schedules a truncation to the point where this log diverges from the leader's. In the leader's log, `epoch` ends

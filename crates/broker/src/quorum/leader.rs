@@ -51,7 +51,7 @@ impl Leader {
 impl Quorum {
     /// How long a leader keeps its leadership without fetches from a majority of the voters.
     pub(super) fn check_quorum_interval(&self) -> Duration {
-        self.fetch_timeout().saturating_mul(3) / 2
+        self.fetch_timeout.saturating_mul(3) / 2
     }
 
     /// Records that another node still follows this leader.
@@ -114,7 +114,7 @@ impl Quorum {
         if !matches!(&self.state, State::Leader(leader) if is_due(leader)) {
             return;
         }
-        let interval = self.fetch_timeout() / 2;
+        let interval = self.fetch_timeout / 2;
         if let State::Leader(leader) = &mut self.state {
             leader.begin_epoch_at = self.now + interval;
         }

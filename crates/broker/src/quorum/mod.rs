@@ -63,6 +63,12 @@ const READ_BYTES: usize = 1 << 20;
 pub(crate) struct Quorum {
     node: Arc<NodeConfig>,
     settings: Arc<Settings>,
+    fetch_timeout: Duration,
+    request_timeout: Duration,
+    retry_backoff: Duration,
+    max_fetch_bytes: i32,
+    /// The cluster id in the form that requests have.
+    cluster_id: StrBytes,
     directory_id: shore_wire::messages::Uuid,
     pub now: Instant,
     pub wall: WallTime,
@@ -136,6 +142,11 @@ impl Quorum {
         let mut quorum = Self {
             random: Random::stream(node.seed, &format!("elections after epoch {}", election.epoch)),
             snapshots: Snapshots::new(snapshots, ops, &settings, now),
+            fetch_timeout: settings.millis("controller.quorum.fetch.timeout.ms").max(Duration::from_millis(2)),
+            request_timeout: settings.interval("controller.quorum.request.timeout.ms"),
+            retry_backoff: settings.interval("controller.quorum.retry.backoff.ms"),
+            max_fetch_bytes: settings.int("controller.quorum.fetch.max.bytes"),
+            cluster_id: text(&node.cluster_id.to_string()),
             node,
             settings,
             directory_id: to_wire(directory_id),
@@ -213,10 +224,6 @@ impl Quorum {
 
     fn other_voters(&self) -> impl Iterator<Item = i32> + use<'_> {
         self.voters.iter().copied().filter(|&voter| voter != self.id())
-    }
-
-    fn fetch_timeout(&self) -> Duration {
-        self.settings.millis("controller.quorum.fetch.timeout.ms").max(Duration::from_millis(2))
     }
 
     /// Writes the first record of an epoch, which names the leader and its voters.
@@ -344,6 +351,9 @@ impl Quorum {
 
     /// Sends the Vote, BeginQuorumEpoch or EndQuorumEpoch requests that are due.
     fn send_voter_requests(&mut self) {
+        if self.voter_requests.is_empty() {
+            return;
+        }
         let now = self.now;
         let is_due =
             |request_state: &RequestState| matches!(request_state, RequestState::Waiting { until } if *until <= now);
@@ -370,7 +380,7 @@ impl Quorum {
             Some(ApiKey::FetchSnapshot) => (Lane::Metadata, Duration::ZERO),
             _ => (Lane::Elections, Duration::ZERO),
         };
-        let deadline = self.now + wait + self.settings.interval("controller.quorum.request.timeout.ms");
+        let deadline = self.now + wait + self.request_timeout;
         let to = (Destination::Voter(voter), lane);
         let purpose = Purpose::Quorum(tag);
         self.outputs.push_back(QuorumOutput::Send(Outgoing::new(self.id(), to, version, request, deadline, purpose)));
@@ -392,7 +402,7 @@ impl Quorum {
             return Ok(());
         }
         self.voter_requests.remove(&voter);
-        let until = self.now + self.retry_backoff();
+        let until = self.now + self.retry_backoff;
         match (&self.state, response) {
             // A voter that does not respond finds the next leader without this message.
             (State::Resigned { .. }, _) => {}
@@ -403,10 +413,6 @@ impl Quorum {
             (_, Some(response)) => self.handle_vote_response(voter, version, response),
         }
         Ok(())
-    }
-
-    fn retry_backoff(&self) -> Duration {
-        self.settings.interval("controller.quorum.retry.backoff.ms")
     }
 
     /// Returns the next output. A voter holds back its outputs until its vote and epoch are stored.
@@ -448,12 +454,12 @@ impl Quorum {
     }
 
     fn check_cluster(&self, cluster_id: Option<&StrBytes>) -> Result<(), ErrorCode> {
-        let is_own = cluster_id.is_none_or(|id| Uuid::parse(id.as_str()) == Some(self.node.cluster_id));
+        let is_own = cluster_id.is_none_or(|id| *id == self.cluster_id);
         if is_own { Ok(()) } else { Err(ErrorCode::InconsistentClusterId) }
     }
 
     fn cluster_id(&self) -> Option<StrBytes> {
-        Some(text(&self.node.cluster_id.to_string()))
+        Some(self.cluster_id.clone())
     }
 
     /// A voter's controller listener.

@@ -284,10 +284,6 @@ impl Partition {
         Extent { id: self.id, end: self.log.end_offset(), bytes: self.appended_bytes }
     }
 
-    pub fn is_behind(&self, extent: &Extent) -> bool {
-        self.log.durable_end() < extent.end
-    }
-
     /// Marks the log as durable up to `extent`. Returns the waiters that awaited the store for these records, and the
     /// number of bytes that became durable.
     pub fn mark_durable(&mut self, extent: Extent) -> (Vec<Waiter>, u64) {

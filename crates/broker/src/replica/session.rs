@@ -133,16 +133,11 @@ pub(crate) struct FetchSessions {
     slots: usize,
     random: Random,
     sessions: BTreeMap<i32, Session>,
-    /// Sessions by their last use. Invariant: one entry per session.
-    by_use: BTreeSet<(Instant, i32)>,
-    /// Sessions by priority, lowest first: consumers before followers, small before large. Invariant: one entry per
-    /// session.
-    by_priority: BTreeSet<Priority>,
     /// The sessions of followers.
     of_followers: BTreeSet<i32>,
 }
 
-/// Whether the session belongs to a follower, its number of partitions, and its id.
+/// Whether the session belongs to a follower, its number of partitions, and its id. The lowest is evicted first.
 type Priority = (bool, usize, i32);
 
 #[derive(Clone, Debug)]
@@ -152,8 +147,6 @@ struct Session {
     uses_topic_ids: bool,
     created: Instant,
     last_used: Instant,
-    /// The number of partitions in the session's key in `by_priority`.
-    ranked_size: usize,
     epoch: i32,
     /// In reading order. A partition that returned records moves to the end, so that no partition starves.
     partitions: BTreeMap<u64, Cached>,
@@ -174,14 +167,7 @@ struct Cached {
 
 impl FetchSessions {
     pub fn new(slots: usize, random: Random) -> Self {
-        Self {
-            slots,
-            random,
-            sessions: BTreeMap::new(),
-            by_use: BTreeSet::new(),
-            by_priority: BTreeSet::new(),
-            of_followers: BTreeSet::new(),
-        }
+        Self { slots, random, sessions: BTreeMap::new(), of_followers: BTreeSet::new() }
     }
 
     #[cfg(test)]
@@ -231,9 +217,8 @@ impl FetchSessions {
             return FetchContext::Sessionless { requested };
         }
         session.epoch = next_epoch(session.epoch);
-        let context = session.context(request.session_id, name_of);
-        self.touch(now, request.session_id);
-        context
+        session.last_used = now;
+        session.context(request.session_id, name_of)
     }
 
     /// Updates the partitions of a waiting fetch, because some may no longer be idle.
@@ -253,11 +238,12 @@ impl FetchSessions {
             let Some(follower) = session.follower else { continue };
             let Cached { requested, high_watermark, log_start_offset } = &session.partitions[&position];
             let idle_fetch = (!session.active.contains(&position)).then_some(session.last_used);
-            if is_idle(Followed { follower, requested, sent: (*high_watermark, *log_start_offset), idle_fetch }) {
-                session.active.remove(&position);
-            } else {
-                session.active.insert(position);
-            }
+            let followed = Followed { follower, requested, sent: (*high_watermark, *log_start_offset), idle_fetch };
+            match (is_idle(followed), idle_fetch) {
+                (true, None) => session.active.remove(&position),
+                (false, Some(_)) => session.active.insert(position),
+                _ => continue,
+            };
         }
     }
 
@@ -335,7 +321,6 @@ impl FetchSessions {
             uses_topic_ids,
             created: now,
             last_used: now,
-            ranked_size: 0,
             epoch: next_epoch(INITIAL_EPOCH),
             partitions: BTreeMap::new(),
             positions: BTreeMap::new(),
@@ -349,9 +334,6 @@ impl FetchSessions {
                 log_start_offset: state.log_start_offset,
             });
         }
-        session.ranked_size = session.partitions.len();
-        self.by_use.insert((now, id));
-        self.by_priority.insert((from_follower, session.ranked_size, id));
         self.of_followers.extend(follower.map(|_| id));
         self.sessions.insert(id, session);
         id
@@ -361,7 +343,8 @@ impl FetchSessions {
     /// [`STALE_AFTER`] is evicted only if it is a consumer's and the new one is a follower's. Returns whether there is
     /// room.
     fn evict(&mut self, now: Instant, new: Priority) -> bool {
-        let Some(&(last_used, oldest)) = self.by_use.first() else { return false };
+        let last_uses = self.sessions.iter().map(|(&id, session)| (session.last_used, id));
+        let Some((last_used, oldest)) = last_uses.min() else { return false };
         if now.since(last_used) > STALE_AFTER {
             self.remove(oldest);
             return true;
@@ -370,9 +353,9 @@ impl FetchSessions {
             let is_old = now.since(session.created) > STALE_AFTER;
             is_old || (new.0 && session.follower.is_none())
         };
-        let victim = self.by_priority.iter().find(|(_, _, id)| self.sessions.get(id).is_some_and(is_evictable));
-        match victim {
-            Some(&priority) if new >= priority => {
+        let evictable = self.sessions.iter().filter(|(_, session)| is_evictable(session));
+        match evictable.map(|(&id, session)| (session.follower.is_some(), session.partitions.len(), id)).min() {
+            Some(priority) if new >= priority => {
                 self.remove(priority.2);
                 true
             }
@@ -380,22 +363,9 @@ impl FetchSessions {
         }
     }
 
-    fn touch(&mut self, now: Instant, id: i32) {
-        let Some(session) = self.sessions.get_mut(&id) else { return };
-        self.by_use.remove(&(session.last_used, id));
-        self.by_priority.remove(&(session.follower.is_some(), session.ranked_size, id));
-        session.last_used = now;
-        session.ranked_size = session.partitions.len();
-        self.by_use.insert((now, id));
-        self.by_priority.insert((session.follower.is_some(), session.ranked_size, id));
-    }
-
     fn remove(&mut self, id: i32) {
-        if let Some(session) = self.sessions.remove(&id) {
-            self.of_followers.remove(&id);
-            self.by_use.remove(&(session.last_used, id));
-            self.by_priority.remove(&(session.follower.is_some(), session.ranked_size, id));
-        }
+        self.sessions.remove(&id);
+        self.of_followers.remove(&id);
     }
 }
 
@@ -456,7 +426,8 @@ impl Session {
             let position = positions.next().expect("each partition has one result");
             let cached = self.partitions.get_mut(position).expect("each position has a partition");
             let state = state_of(result);
-            if state.has_records {
+            let stays_last = with_records.is_empty() && position + 1 == self.next_position;
+            if state.has_records && !stays_last {
                 with_records.push(*position);
             }
             cached.update(state)

@@ -15,7 +15,6 @@ use shore_wire::messages::FetchRequest;
 
 use super::ReplicaManager;
 use super::repair::record_blocked_fetch;
-use super::retention::max_fetch_bytes;
 use crate::env::{Env, LoadFor, Timer};
 use crate::protocol::{text, to_wire};
 use crate::replica::damaged_read::{DamagedRead, epoch_to_compare};
@@ -87,7 +86,7 @@ enum ReadOutcome {
 impl ReplicaManager {
     /// Responds to a Fetch request, now or when it has enough records.
     pub fn fetch(&mut self, env: &mut Env, ctx: RequestContext, request: &FetchRequest) {
-        let max_bytes = max_fetch_bytes(env);
+        let max_bytes = self.max_fetch_bytes;
         let replica = match ctx.api_version {
             15.. => (request.replica_state.replica_id, request.replica_state.replica_epoch),
             _ => (request.replica_id, -1),
@@ -357,7 +356,9 @@ impl ReplicaManager {
                 convert_to_message_set(result, requested, parked.ctx.api_version);
             }
         }
-        if parked.ctx.api_version >= CURRENT_LEADER_VERSION {
+        let names_leaders = parked.ctx.api_version >= CURRENT_LEADER_VERSION
+            && results.iter().any(|result| result.error != ErrorCode::None);
+        if names_leaders {
             for (result, requested) in results.iter_mut().zip(requested) {
                 if result.error == ErrorCode::NotLeaderOrFollower {
                     let id = resolve_partition_id(env, requested).ok();
@@ -372,7 +373,7 @@ impl ReplicaManager {
         let head = self.sessions.finish(env.now, &parked.session, &mut included, |&index| state_of(&results[index]));
         let mut response =
             FetchResponseBuilder { error: head.error, session_id: head.session_id, ..FetchResponseBuilder::default() };
-        if parked.ctx.api_version >= CURRENT_LEADER_VERSION {
+        if names_leaders {
             let leaders = included.iter().filter_map(|&index| Some(results[index].current_leader.as_ref()?.leader_id));
             response.node_endpoints =
                 leaders.collect::<BTreeSet<i32>>().into_iter().filter_map(|id| node_endpoint(env, id)).collect();

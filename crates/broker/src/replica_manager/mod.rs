@@ -71,6 +71,8 @@ pub(crate) struct ReplicaManager {
     pub loads: Loads,
     pub sessions: FetchSessions,
     config: ReplicationConfig,
+    /// The size limit of a fetch response.
+    max_fetch_bytes: i32,
     /// Partitions whose logs are being recovered.
     opening: BTreeMap<PartitionId, Recovery>,
     /// Whether a load for `opening` is in flight.
@@ -106,6 +108,7 @@ impl ReplicaManager {
             loads: Loads::default(),
             sessions: FetchSessions::new(session_slots, random),
             config: ReplicationConfig::new(&env.settings),
+            max_fetch_bytes: retention::max_fetch_bytes(env),
             opening: BTreeMap::new(),
             is_recovering: false,
             reopening: BTreeMap::new(),

@@ -202,9 +202,10 @@ impl Replicas {
         }
     }
 
-    /// Returns whether the durable end of a log is behind `extent`.
-    pub fn is_behind(&self, extent: &Extent) -> bool {
-        self.get(extent.id).is_some_and(|partition| partition.is_behind(extent))
+    /// Whether a log has records that are neither durable nor part of a store call.
+    pub fn has_unflushed_records(&self) -> bool {
+        let mut logs = self.dirty.iter().filter_map(|&id| Some(&self.get(id)?.log));
+        logs.any(|log| log.durable_end() < log.end_offset())
     }
 
     /// Returns the extents of all partitions with changes that are not stored.

@@ -33,6 +33,9 @@ impl Consumer {
                 self.network.refresh_metadata();
                 continue;
             };
+            if self.sessions.by_node.get(&partition.leader).is_some_and(|session| session.in_flight) {
+                continue;
+            }
             if partition_state.has_records() {
                 // Like Java's consumer since 4.0: fetch from a broker only when all its records are used, so that its
                 // session stays stable.
@@ -51,7 +54,7 @@ impl Consumer {
 
     fn fetch_from(&mut self, node: i32, partitions: Vec<(TopicPartition, FetchPosition)>) {
         let session = self.sessions.by_node.entry(node).or_default();
-        if session.in_flight || session.not_before > self.now {
+        if session.not_before > self.now {
             return;
         }
         let target = Target::Broker(node);
@@ -237,6 +240,9 @@ impl Consumer {
 
     pub(super) fn take_records(&mut self, max: usize) -> Vec<Records> {
         let mut taken = Vec::new();
+        if !self.partitions.values().any(|state| state.has_records()) {
+            return taken;
+        }
         let mut remaining = max;
         // The partitions take turns. Otherwise the first ones would starve the others while the owner is slow.
         let rounds = match self.last_drained.clone() {

@@ -29,7 +29,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 use core::time::Duration;
-use shore_base::Instant;
+use shore_base::{Instant, earlier};
 use shore_wire::frame::MAX_STRING_BYTES;
 
 pub use assignor::Assignor;
@@ -459,8 +459,8 @@ impl Consumer {
         // Work that is due but not done waits for a response, not for time to pass.
         let closing = self.close_by.map(|due| (due, "close timeout"));
         let wakes = [self.group_wake(), self.commit_wake(), self.positions_wake(), self.fetch_wake(), closing];
-        let wakes = wakes.into_iter().flatten().filter(|(due, _)| *due > now);
-        wakes.chain(self.network.next_wake()).min_by_key(|(due, _)| *due)
+        let own = wakes.into_iter().map(|wake| wake.filter(|(due, _)| *due > now)).fold(None, earlier);
+        earlier(own, self.network.next_wake())
     }
 
     /// Does all work that is due.

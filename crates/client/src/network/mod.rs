@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
 use core::time::Duration;
-use shore_base::{ConnId, Instant, Random};
+use shore_base::{ConnId, Instant, Random, earlier};
 use shore_wire::frame::{
     Frame, MAX_STRING_BYTES, decode_request, decode_request_head, decode_response, encode_request,
     response_correlation_id,
@@ -257,15 +257,18 @@ impl<T> Network<T> {
     }
 
     pub fn next_wake(&self) -> Option<(Instant, &'static str)> {
-        let dials = self.conns.values().filter_map(|connection| match connection.state {
-            ConnState::Dialling { until } => Some((until, "connection timeout")),
-            _ => None,
-        });
-        let requests =
-            self.conns.values().filter_map(|connection| connection.in_flight.iter().map(|sent| sent.deadline).min());
-        let requests = requests.map(|deadline| (deadline, "request timeout"));
-        let backoffs = self.targets.values().filter(|target_state| target_state.needed && target_state.conn.is_none());
-        let backoffs = backoffs.map(|target_state| (target_state.not_before, "reconnect"));
+        let mut next = None;
+        for connection in self.conns.values() {
+            if let ConnState::Dialling { until } = connection.state {
+                next = earlier(next, Some((until, "connection timeout")));
+            }
+            for sent in &connection.in_flight {
+                next = earlier(next, Some((sent.deadline, "request timeout")));
+            }
+        }
+        for target in self.targets.values().filter(|target| target.needed && target.conn.is_none()) {
+            next = earlier(next, Some((target.not_before, "reconnect")));
+        }
         let metadata = match &self.metadata {
             metadata if metadata.in_flight || self.closed => None,
             metadata if metadata.stale => {
@@ -273,7 +276,7 @@ impl<T> Network<T> {
             }
             metadata => metadata.refresh_at.map(|due| (due, "metadata.max.age.ms")),
         };
-        dials.chain(requests).chain(backoffs).chain(metadata).min_by_key(|(due, _)| *due)
+        earlier(next, metadata)
     }
 
     /// Closes all connections. Nothing is sent after that.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use shore_base::Instant;
+use shore_wire::api::ApiKey;
 
 use super::{Network, Target};
 
@@ -23,6 +24,8 @@ pub enum ReportLevel {
     #[default]
     Nothing,
     Failures,
+    /// Also the responses to heartbeats.
+    Heartbeats,
     Everything,
 }
 
@@ -75,6 +78,9 @@ impl<T> Network<T> {
     pub(super) fn report(&mut self, target: Target, kind: ReportKind) {
         let level = match kind {
             ReportKind::TimedOut(_) | ReportKind::Unreachable => ReportLevel::Failures,
+            ReportKind::Completed { request, .. } if request.api_key == ApiKey::Heartbeat.key() => {
+                ReportLevel::Heartbeats
+            }
             _ => ReportLevel::Everything,
         };
         if self.reports.level < level {

@@ -21,7 +21,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
 use core::fmt;
-use shore_base::{Instant, Random};
+use shore_base::{Instant, Random, earlier};
 
 pub use config::{Acks, ProducerConfig, SendOptions};
 pub use partitioner::key_hash;
@@ -395,7 +395,7 @@ impl Producer {
 
     /// When the client needs [`Input::Wake`], and the name of that timer.
     pub fn next_wake(&self) -> Option<(Instant, &'static str)> {
-        self.wake.into_iter().chain(self.network.next_wake()).min_by_key(|(due, _)| *due)
+        earlier(self.wake, self.network.next_wake())
     }
 
     /// Does all work that is due.

@@ -40,11 +40,11 @@ impl Cluster {
         let _ = self.with_world(|world| world.abort_client(ActorId(client)));
     }
 
-    /// Enables or disables the per-request events. Failure events are always emitted.
+    /// Enables or disables the per-request events. Failures and the responses to heartbeats are always reported.
     #[wasm_bindgen(js_name = reportRequests)]
     pub fn report_requests(&self, client: u32, is_on: bool) {
         self.with_client(client, |client, _| {
-            client.reports().level = if is_on { ReportLevel::Everything } else { ReportLevel::Failures };
+            client.reports().level = if is_on { ReportLevel::Everything } else { ReportLevel::Heartbeats };
             Some(())
         });
     }

@@ -46,7 +46,7 @@ pub(crate) struct Proxy {
 impl World {
     /// Builds the next tick for a program.
     pub fn tick(&self, arrivals: Vec<(u32, Arrival)>) -> Tick {
-        let brokers = self.client_config("").bootstrap;
+        let brokers = self.app_host().bootstrap_servers();
         Tick { now_micros: self.now.as_micros(), wall_millis: self.wall().as_millis(), brokers, arrivals }
     }
 

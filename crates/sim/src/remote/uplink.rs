@@ -20,6 +20,8 @@ pub(crate) struct Uplink {
     reports: Reports,
     /// The last reported status of each open client.
     reported: BTreeMap<ActorId, Status>,
+    /// The clients whose status may differ from the reported one.
+    changed: BTreeSet<ActorId>,
     /// The open connections. The cluster learns of a close one tick later, so arrivals for closed ones are filtered
     /// out.
     connections: BTreeSet<(ActorId, ConnId)>,
@@ -104,8 +106,9 @@ impl World {
     /// Takes the reports to send in reply to a tick.
     pub fn take_reports(&mut self) -> Reports {
         let Some(uplink) = &mut self.uplink else { return Vec::new() };
-        for (id, reported) in &mut uplink.reported {
-            if let Some(status) = self.actors.get(*id).map(status).filter(|status| status != reported) {
+        while let Some(id) = uplink.changed.pop_first() {
+            let Some(reported) = uplink.reported.get_mut(&id) else { continue };
+            if let Some(status) = self.actors.get(id).map(status).filter(|status| status != reported) {
                 reported.clone_from(&status);
                 uplink.reports.push((id.0, Report::Changed { status }));
             }
@@ -121,6 +124,10 @@ impl World {
 }
 
 impl Uplink {
+    pub fn mark_changed(&mut self, id: ActorId) {
+        self.changed.insert(id);
+    }
+
     pub fn report_opened(&mut self, id: ActorId, actor: &Actor) {
         let status = status(actor);
         self.reported.insert(id, status.clone());

@@ -110,6 +110,9 @@ impl World {
 
     /// Runs the application of an actor, and carries out its outputs.
     pub(crate) fn drive_actor(&mut self, id: ActorId) {
+        if let Some(uplink) = &mut self.uplink {
+            uplink.mark_changed(id);
+        }
         self.with_context(id, |app, context| app.run(context));
         while let Some(output) = self.actors.running_mut(id).and_then(|running| running.app.poll()) {
             self.handle_app_output(id, output);
@@ -129,6 +132,9 @@ impl World {
         let wake = running.app.next_wake().map(|(at, reason)| (at.max(self.now), reason));
         self.queue.set_wake(WakeTarget::Actor(id), wake);
 
+        if running.client_actors.is_empty() {
+            return;
+        }
         for client_actor in running.client_actors.clone().into_values() {
             self.update_card(client_actor);
         }

@@ -59,17 +59,21 @@ pub(crate) struct AppHost<'a> {
 
 impl AppHost<'_> {
     pub fn client_config(&self, name: &str) -> ClientConfig {
-        let address = |slot: &NodeSlot| (slot.config.advertised_host.clone(), slot.config.advertised_port);
         ClientConfig {
-            bootstrap: match self.uplink {
-                Some(uplink) => uplink.brokers.clone(),
-                None => self.nodes.values().filter(|slot| slot.is_broker()).map(address).collect(),
-            },
+            bootstrap: self.bootstrap_servers(),
             client_id: name.to_owned(),
             seed: Random::stream(self.seed, &format!("client {name}")).next_u64(),
             newest_versions: self.version_limits.get(name).cloned().unwrap_or_default(),
             tracks_records: self.tracks_records,
             ..ClientConfig::default()
+        }
+    }
+
+    pub fn bootstrap_servers(&self) -> Vec<(String, u16)> {
+        let address = |slot: &NodeSlot| (slot.config.advertised_host.clone(), slot.config.advertised_port);
+        match self.uplink {
+            Some(uplink) => uplink.brokers.clone(),
+            None => self.nodes.values().filter(|slot| slot.is_broker()).map(address).collect(),
         }
     }
 }

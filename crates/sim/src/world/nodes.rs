@@ -69,7 +69,12 @@ impl World {
 
     /// Whether all nodes are ready.
     pub fn is_ready(&self) -> bool {
-        self.nodes.values().all(|slot| matches!(slot.lifecycle, Lifecycle::Up { ready: true, .. }))
+        self.nodes.values().all(NodeSlot::is_ready)
+    }
+
+    /// The brokers that serve clients.
+    pub fn ready_brokers(&self) -> impl Iterator<Item = NodeId> {
+        self.nodes.iter().filter(|(_, slot)| slot.is_broker() && slot.is_ready()).map(|(id, _)| *id)
     }
 
     /// Kills a node. Its connections break, and its disk keeps what a killed process or a power loss leaves.

@@ -29,30 +29,42 @@ const CORRELATION_ID_SIZE: usize = 4;
 /// An encoded request or response with its length prefix. It consists of several slices, so that records need not be
 /// copied into one buffer.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Frame {
-    parts: Vec<Bytes>,
+pub struct Frame(Parts);
+
+/// Most frames have one part, and need no list.
+#[derive(Clone, Debug, PartialEq)]
+enum Parts {
+    One(Bytes),
+    Several(Vec<Bytes>),
 }
 
 impl Frame {
     /// The first part begins with the length prefix.
     pub(crate) fn new(parts: Vec<Bytes>) -> Self {
         debug_assert!(parts[0].len() >= LENGTH_PREFIX);
-        Self { parts }
+        Self(Parts::Several(parts))
+    }
+
+    pub(crate) fn whole(bytes: Bytes) -> Self {
+        Self(Parts::One(bytes))
     }
 
     /// Adds the length prefix to an encoded message, which must include its header.
     pub fn from_body(body: Bytes) -> Self {
-        Self { parts: vec![Bytes::copy_from_slice(&(body.len() as i32).to_be_bytes()), body] }
+        Self::new(vec![Bytes::copy_from_slice(&(body.len() as i32).to_be_bytes()), body])
     }
 
     /// The consecutive slices of the frame. The first begins with the length prefix.
     pub fn parts(&self) -> &[Bytes] {
-        &self.parts
+        match &self.0 {
+            Parts::One(whole) => std::slice::from_ref(whole),
+            Parts::Several(parts) => parts,
+        }
     }
 
     /// The size in bytes, including the length prefix.
     pub fn len(&self) -> usize {
-        self.parts.iter().map(Bytes::len).sum()
+        self.parts().iter().map(Bytes::len).sum()
     }
 
     /// Always false, because every frame has a length prefix.
@@ -61,23 +73,19 @@ impl Frame {
     }
 
     /// The frame as one slice.
-    pub fn into_bytes(mut self) -> Bytes {
-        if self.parts.len() == 1 {
-            return self.parts.remove(0);
+    pub fn into_bytes(self) -> Bytes {
+        match self.0 {
+            Parts::One(whole) => whole,
+            Parts::Several(parts) => parts.concat().into(),
         }
-        let mut whole = BytesMut::with_capacity(self.len());
-        for part in &self.parts {
-            whole.extend_from_slice(part);
-        }
-        whole.freeze()
     }
 
     /// The header and the message body as one slice, without the length prefix. Copies a frame of several parts.
     pub fn body(&self) -> Bytes {
-        if let [whole] = &self.parts[..] {
-            return whole.slice(LENGTH_PREFIX..);
-        }
-        let mut body = Bytes::from(self.parts.concat());
+        let mut body = match &self.0 {
+            Parts::One(whole) => whole.clone(),
+            Parts::Several(parts) => parts.concat().into(),
+        };
         body.advance(LENGTH_PREFIX);
         body
     }
@@ -281,5 +289,5 @@ fn finish_frame(mut buffer: BytesMut) -> Result<Frame, EncodeError> {
     let length = buffer.len() - LENGTH_PREFIX;
     let prefix = i32::try_from(length).map_err(|_| EncodeError::FrameTooLarge { bytes: length })?;
     buffer[..LENGTH_PREFIX].copy_from_slice(&prefix.to_be_bytes());
-    Ok(Frame::new(vec![buffer.freeze()]))
+    Ok(Frame::whole(buffer.freeze()))
 }

@@ -20,8 +20,10 @@ fn the_encoding_matches_the_generated_encoder_in_every_version() {
             let expected = encode_response(77, version, &as_message(&builder)).expect("an encodable response");
             let frame = builder.clone().finish(77, version);
             assert_eq!(frame.clone().into_bytes(), expected.into_bytes(), "v{version} seed {seed}");
-            let slices = builder.topics.iter().flat_map(|topic| &topic.partitions).flat_map(|part| &part.records);
-            for slice in slices.filter(|slice| !slice.is_empty()) {
+            let records = builder.topics.iter().flat_map(|topic| &topic.partitions).map(|part| &part.records);
+            // Small records are copied on purpose.
+            let large = records.filter(|slices| slices.concat().len() > 512);
+            for slice in large.flatten().filter(|slice| !slice.is_empty()) {
                 let is_shared = frame.parts().iter().any(|part| part.as_ptr() == slice.as_ptr());
                 assert!(is_shared, "v{version} seed {seed}: records were copied");
             }

@@ -9,7 +9,7 @@ use shore_app::{
     ActorEvent, ActorState, Application, ClientId, Clock, Context, Output, assigned_partitions, consumer_event,
     producer_event,
 };
-use shore_base::{Duration, Instant};
+use shore_base::{Duration, Instant, earlier};
 use shore_client::{
     ClientConfig, ConsumedRecord, Consumer, ConsumerConfig, Input, Producer, ProducerConfig, Record, Records,
     TopicPartition,
@@ -203,7 +203,7 @@ impl Application for ConsumerApp {
         let must_poll = !self.consumer.is_closed() && (self.consumer.has_records() || has_unfinished_poll);
         let next_poll = must_poll.then_some((self.busy_until, "the application is done"));
         let dead_letters = self.dead_letters.as_ref().and_then(|producer| producer.next_wake());
-        next_poll.into_iter().chain(self.consumer.next_wake()).chain(dead_letters).min_by_key(|(at, _)| *at)
+        earlier(earlier(next_poll, self.consumer.next_wake()), dead_letters)
     }
 
     fn stop(&mut self, now: Instant) {

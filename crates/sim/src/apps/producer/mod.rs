@@ -8,7 +8,7 @@ use bytes::Bytes;
 use shore_app::{
     ActionId, ActorEvent, ActorState, Application, ClientId, Clock, Context, LocalFiles, Output, Rate, producer_event,
 };
-use shore_base::{Duration, Instant, Random};
+use shore_base::{Duration, Instant, Random, earlier};
 use shore_client::{ClientConfig, Input, Producer, ProducerConfig, ProducerEvent, Record, SendError};
 
 use super::transactions::{Readiness, TransactionDriver};
@@ -224,11 +224,11 @@ impl ProducerApp {
         match &event {
             ActorEvent::Acknowledged { topic, partition, numbers, .. } => {
                 self.acknowledged += numbers.len() as u64;
-                self.report_done(numbers, &Ok(format!("Sent to {topic}-{partition}")));
+                self.report_done(numbers, || Ok(format!("Sent to {topic}-{partition}")));
             }
             ActorEvent::Failed { error, numbers, .. } => {
                 self.failed += numbers.len() as u64;
-                self.report_done(numbers, &Err(error.to_string()));
+                self.report_done(numbers, || Err(error.to_string()));
             }
             _ => {}
         }
@@ -236,9 +236,9 @@ impl ProducerApp {
     }
 
     /// Reports the outcome of the actions that sent these records.
-    fn report_done(&mut self, numbers: &[u64], result: &Result<String, String>) {
+    fn report_done(&mut self, numbers: &[u64], result: impl Fn() -> Result<String, String>) {
         for action in numbers.iter().filter_map(|number| self.pending_actions.remove(number)) {
-            self.events.push_back(ActorEvent::Done { action, result: result.clone() });
+            self.events.push_back(ActorEvent::Done { action, result: result() });
         }
     }
 }
@@ -279,7 +279,7 @@ impl Application for ProducerApp {
             Some(transactions) => transactions.next_wake(&self.producer, self.stopping, next),
             None => next,
         };
-        next.into_iter().chain(self.producer.next_wake()).min_by_key(|(at, _)| *at)
+        earlier(next, self.producer.next_wake())
     }
 
     /// Stops generating records. An open transaction is completed first.
