@@ -19,9 +19,9 @@ import {
 } from './page.mjs';
 
 const DIRECTORY = new URL('../../lessons/', import.meta.url);
-const isChallenge = (path) => readFileSync(new URL(path, DIRECTORY), 'utf8').includes('## Guarantees');
+const hasSteps = (path) => readFileSync(new URL(path, DIRECTORY), 'utf8').includes('## Step');
 const FILES = readdirSync(DIRECTORY, { recursive: true }).filter(
-  (path) => path.endsWith('.md') && dirname(path) !== 'course' && !isChallenge(path),
+  (path) => path.endsWith('.md') && dirname(path) !== 'course' && hasSteps(path),
 );
 const PATHS_BY_NAME = new Map(FILES.map((path) => [basename(path, '.md'), path]));
 const NAMES = [...PATHS_BY_NAME.keys()];

@@ -100,16 +100,20 @@ impl Ledger {
             let key = |topic: &str, partition| ((*group.group).into(), topic.into(), partition);
             positions.extend(group.offsets.iter().map(|offset| (key(&offset.topic, offset.partition), offset.offset)));
         }
+        let mut of_consumers = Vec::new();
         for actor in world.actor_snapshots() {
             let (ActorState::Consumer { group, partitions, .. } | ActorState::Processor { group, partitions, .. }) =
                 actor.state
             else {
                 continue;
             };
-            positions.extend(partitions.into_iter().filter_map(|assigned| {
+            of_consumers.extend(partitions.into_iter().filter_map(|assigned| {
                 Some(((group.as_str().into(), assigned.topic.into(), assigned.partition), assigned.position?))
             }));
         }
+        // A removed member can still read the partition of another one. The later position counts.
+        of_consumers.sort_by_key(|(_, position)| *position);
+        positions.extend(of_consumers);
         let lag = |((group, topic, partition), position): ((Rc<str>, Rc<str>, i32), i64)| {
             let lag = self.partition(&topic, partition)?.lag(position);
             Some(Lag { group, topic, partition, position, lag })

@@ -517,3 +517,16 @@ impl Cluster {
         tape.cells.iter().map(describe).collect::<Vec<_>>().join(" ")
     }
 }
+
+#[test]
+fn a_consumer_whose_session_has_expired_is_shown_as_removed() {
+    let script = [
+        ("create-topic name=t partitions=2", 1),
+        ("add-consumer name=a group=billing topics=t session-timeout=6s", 0),
+        ("add-consumer name=b group=billing topics=t session-timeout=6s", 8),
+        ("delay-request delay=20s api=Heartbeat client=b times=forever", 0),
+        ("delay-request delay=20s api=OffsetCommit client=b times=forever", 12),
+    ];
+    let screen = Cluster::run(1, &script).screen();
+    assert_eq!(Vec::from_iter(screen.groups[0].members.iter().map(|member| member.is_removed)), [false, true]);
+}

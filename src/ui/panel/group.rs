@@ -128,7 +128,7 @@ fn offset_row(app: &App, group: &Group, committed: &CommittedOffset) -> Html {
     let end = partition.map(|partition| partition.high_watermark);
     let assigned = group.members.iter().flat_map(|member| &member.assignment);
     let assigned = assigned.filter(|it| it.topic == committed.topic && it.partition == committed.partition);
-    let position = assigned.filter_map(|assigned| assigned.position).next();
+    let position = assigned.filter_map(|assigned| assigned.position).max();
     let start = partition.map_or(0, |partition| partition.log_start);
     let lag = end.map(|end| (end - position.unwrap_or(committed.offset).max(start)).max(0));
     let partition_name = text::partition(&committed.topic, committed.partition);

@@ -146,7 +146,11 @@ fn settings(spec: &ConsumerSpec) -> Vec<(&'static str, String)> {
         (None, Some(interval)) => format!("every {} s", interval.as_secs_f64()),
         (None, None) => "never".to_owned(),
     };
-    let mut rows = vec![("Commits", commits), ("Isolation level", spec.isolation.to_string())];
+    let mut rows = vec![
+        ("Commits", commits),
+        ("Isolation level", spec.isolation.to_string()),
+        ("Session timeout", format!("{} s", spec.session_timeout.as_secs_f64())),
+    ];
     if let Some(text) = &spec.fails_on {
         let policy = match spec.on_error {
             OnError::Retry => "then tries again",

@@ -123,6 +123,9 @@ fn MemberCard(props: &MemberProps) -> Html {
             if let Some(silence) = member.silence {
                 <p class="small failing">{ silence.text() }</p>
             }
+            if member.is_removed {
+                <p class="small failing">{ "Removed from the group, and has not noticed yet" }</p>
+            }
             if let Some(processing) = &member.processing {
                 <p class="small muted">
                     <code>{ processing.from.clone() }</code>{ " \u{2192} " }<code>{ processing.to.clone() }</code>

@@ -109,7 +109,7 @@ pub fn TransactionCard(props: &TransactionProps) -> Html {
     let ui = use_ui();
     let transaction = &props.transaction;
     let (dot, state) = match &*transaction.state {
-        "Ongoing" => ("on", "ongoing"),
+        "Ongoing" => ("busy", "ongoing"),
         "PrepareCommit" => ("busy", "committing"),
         "PrepareAbort" => ("busy", "aborting"),
         "PrepareEpochFence" => ("busy", "fencing the producer"),

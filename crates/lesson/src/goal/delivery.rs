@@ -36,28 +36,33 @@ pub(super) fn count_unhandled(cluster: &ClusterState, query: &Query) -> Value {
 }
 
 pub(super) fn count_reordered(cluster: &ClusterState, query: &Query) -> Value {
-    Value::count(reordered_keys(cluster, query).len())
+    Value::count(reordered(cluster, query).len())
 }
 
-pub(super) fn first_reordered_key(cluster: &ClusterState, query: &Query) -> Value {
-    Value::parse(reordered_keys(cluster, query).last())
+pub(super) fn first_reordered(cluster: &ClusterState, query: &Query) -> Value {
+    let describe = |entry: &RecordEntry| {
+        let key = String::from_utf8_lossy(key_of(entry)?);
+        let (offset, _) = entry.appends().next()?;
+        Some(format!("{key} (partition {}, offset {offset})", entry.partition?))
+    };
+    Value::parse(reordered(cluster, query).pop().and_then(describe))
 }
 
-/// The key of each record that a group has handled after a newer one with the same key, newest first.
-fn reordered_keys(cluster: &ClusterState, query: &Query) -> Vec<String> {
+/// The records that a group has handled after a newer one with the same key, newest first.
+fn reordered<'a>(cluster: &'a ClusterState, query: &'a Query) -> Vec<&'a RecordEntry> {
     let mut earliest_of_newer = BTreeMap::new();
-    let mut keys = Vec::new();
+    let mut found = Vec::new();
     for entry in sent_to_topic(cluster, query) {
         let (Some(key), Some(at)) = (key_of(entry), handled_at(entry, query)) else { continue };
         // The records of one poll have the same time, and are handled by offset.
         let position = (at, entry.appends().next());
         let earliest = earliest_of_newer.entry(key).or_insert(position);
         if position > *earliest {
-            keys.push(String::from_utf8_lossy(key).into_owned());
+            found.push(entry);
         }
         *earliest = position.min(*earliest);
     }
-    keys
+    found
 }
 
 pub(super) fn count_skipped(cluster: &ClusterState, query: &Query) -> Value {

@@ -225,6 +225,24 @@ pub const FACTS: &[Fact] = &[
         evaluate: delivery::count_rehandled,
     },
     Fact {
+        name: "discarded",
+        argument: Argument::Topic,
+        options: &["by"],
+        doc: "`discarded(t, by=c)`: removed records, and all others if the topic's configs do not keep them for a week",
+        evaluate: |cluster, query| {
+            const WEEK_MILLIS: u64 = 7 * 24 * 3_600_000;
+            let mut configs = cluster.world.running_nodes().flat_map(|node| node.topic_configs(Some(&query.argument)));
+            let removes_early = configs.any(|config| match config.name {
+                "retention.ms" => config.value.parse().is_ok_and(|millis: u64| millis < WEEK_MILLIS),
+                "retention.bytes" => !config.value.starts_with('-'),
+                "cleanup.policy" => config.value.contains("compact"),
+                _ => false,
+            });
+            let counts = of_topic(cluster, query);
+            Value::count(counts.removed + if removes_early { counts.in_log } else { 0 })
+        },
+    },
+    Fact {
         name: "expires",
         argument: Argument::Topic,
         options: &[],
@@ -269,8 +287,8 @@ pub const FACTS: &[Fact] = &[
         name: "overtaken",
         argument: Argument::Topic,
         options: &["group"],
-        doc: "`overtaken(t, group=g)`: the key of the oldest of those records, or `none`",
-        evaluate: delivery::first_reordered_key,
+        doc: "`overtaken(t, group=g)`: the key, partition and offset of the oldest of those records, or `none`",
+        evaluate: delivery::first_reordered,
     },
     Fact {
         name: "latency",

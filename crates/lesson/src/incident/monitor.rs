@@ -287,7 +287,11 @@ fn describe_action(action: &Action, clients: &mut BTreeMap<String, String>) -> O
             let name = client.name();
             let new = Action::Add(client.clone()).to_string();
             let old = clients.insert(name.to_owned(), new.clone()).filter(|_| matches!(action, Action::Restart(_)));
-            let Some(old) = old else { return Some(format!("You start `{name}`.")) };
+            let Some(old) = old else {
+                let id =
+                    action.fields().remove("transactional-id").map(|id| format!(", with the transactional id `{id}`"));
+                return Some(format!("You start `{name}`{}.", id.unwrap_or_default()));
+            };
             let changes =
                 client_differences(&old, &new).into_iter().map(|it| format!(", with {}{}", it.lead, it.value));
             Some(format!("You restart `{name}`{}.", changes.collect::<String>()))

@@ -56,6 +56,8 @@ pub struct Member {
     pub last_handled: Vec<(i64, Option<RecordText>)>,
     /// Set if the member's process is gone, and the coordinator has not noticed yet.
     pub silence: Option<Silence>,
+    /// The coordinator has removed the member, and its client has not noticed yet.
+    pub is_removed: bool,
 }
 
 impl Member {

@@ -53,7 +53,8 @@ pub fn explanation(state: &ChallengeState) -> Html {
 
 fn cost_row(index: usize, cost: &MeasureText, own: &TestState, reference: &TestState) -> Html {
     let differs = reference.is_complete() && reference.cost(index) != own.cost(index);
-    let value = |test: &TestState| test.cost(index).map_or("\u{2026}".to_owned(), |value| with_unit(value, cost));
+    let value =
+        |test: &TestState| test.cost(index).map_or("testing\u{2026}".to_owned(), |value| with_unit(value, cost));
     html! {
         <tr class={classes!(differs.then_some("differs"))}>
             <td>{ inline(&cost.label) }</td><td>{ value(own) }</td><td>{ value(reference) }</td>

@@ -96,7 +96,12 @@ pub(super) fn groups(snapshot: &Snapshot, nodes: &Nodes, ledger: &Ledger, errors
         });
         let members = &mut groups[index].members;
         if !members.iter().any(|member| member.actor.as_deref() == Some(&actor.name)) {
-            members.push(Rc::new(simulated_member(actor)));
+            let mut member = simulated_member(actor);
+            member.is_removed = &*member.state == "stable" && coordinated.contains(id.as_str());
+            if member.is_removed {
+                member.state = "removed, not yet aware".into();
+            }
+            members.push(Rc::new(member));
         }
     }
     for group in &mut groups {
