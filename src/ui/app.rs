@@ -184,7 +184,8 @@ fn main_area(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
             }
             if !shows_topics {
                 { drawer(app, lesson.clone()) }
-                { replayed_output(app) }
+                // Yew matches children from the last one. If their number changed, the editor would lose the focus.
+                { replayed_output(app).unwrap_or_default() }
             }
             <div class="side">
                 if let Some(name) = lesson {

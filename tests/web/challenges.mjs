@@ -62,8 +62,11 @@ export const challenges = {
     await assertAccessible(page, 'the replay of a program');
     await page.screenshot({ path: join(shots, 'challenge-code.png') });
 
-    await replaceLine(page, 'requestId', 'requestId: ,');
+    await replaceLine(page, 'requestId', 'requestId:');
     await replay(page).waitFor({ state: 'detached' });
+    // The end of the replay must not take the focus from the editor.
+    await page.keyboard.type(' ,');
+    await editor(page).getByText('requestId: ,').waitFor();
     await button(page, 'Test my solution').click();
     await column(page)
       .getByText(/could not finish: in line 21, SyntaxError/)

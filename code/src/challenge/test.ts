@@ -105,7 +105,8 @@ class Run {
       values.push(violations.length);
       if (violations.length === 0) continue;
       const others = violations.length > 1 ? ` (and ${violations.length - 1} more like this)` : '';
-      steps.push({ atMicros: this.#endMicros, kind: 'BrokenGuarantee', text: `${violations[0]}${others}.` });
+      const text = `The check at the end of the run fails. ${violations[0]}${others}.`;
+      steps.push({ atMicros: this.#endMicros, kind: 'BrokenGuarantee', text });
     }
     return { number: seed, values, costs: [], steps, lines: this.#lines, recording: [...recording] };
   }

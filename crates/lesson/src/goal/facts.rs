@@ -246,13 +246,13 @@ pub const FACTS: &[Fact] = &[
         name: "expires",
         argument: Argument::Topic,
         options: &[],
-        doc: "`expires(t)`: 1 if the topic deletes records by their age, however late, else 0",
+        doc: "`expires(t)`: 1 if the topic deletes records by their age or its size, however late, else 0",
         evaluate: |cluster, query| {
             let configs: Vec<_> =
                 cluster.world.running_nodes().flat_map(|node| node.topic_configs(Some(&query.argument))).collect();
             let deletes = configs.iter().any(|it| it.name == "cleanup.policy" && it.value.contains("delete"));
-            let has_time_limit = configs.iter().any(|it| it.name == "retention.ms" && it.value != "-1");
-            Value::count(deletes && has_time_limit)
+            let mut limits = configs.iter().filter(|it| it.name == "retention.ms" || it.name == "retention.bytes");
+            Value::count(deletes && limits.any(|it| !it.value.starts_with('-')))
         },
     },
     Fact {

@@ -227,6 +227,10 @@ fn shown_hints(props: &Props) -> usize {
 }
 
 pub fn with_unit(value: i64, measure: &MeasureText) -> String {
+    // Times are rounded down.
+    if value == 0 && measure.unit == "s" {
+        return "under 1 s".to_owned();
+    }
     format!("{} {}", text::format_number(value), measure.unit)
 }
 
