@@ -144,7 +144,7 @@ export const challenges = {
       .click();
     await page.keyboard.press('Escape');
     await setSpeed(page, 10);
-    await incident.getByText('The last alert clears').waitFor(TEST_TIMEOUT);
+    await incident.getByText('The cluster is healthy again').waitFor(TEST_TIMEOUT);
     await assertAccessible(page, 'a post-mortem');
     await button(incident, 'Another incident').click();
     await page.waitForURL(/troubleshooting\.8$/);

@@ -178,5 +178,6 @@ function removeGlobalsExcept(kept: ReadonlySet<string | symbol>): void {
 
 /** A line that begins with the name of a client keeps its case. */
 function toSentence(text: string): string {
-  return `${text.replace(/^(the|a|broker|offset) /, (word) => word[0]!.toUpperCase() + word.slice(1))}.`;
+  const sentence = text.replace(/^(the|a|broker|offset) /, (word) => word[0]!.toUpperCase() + word.slice(1));
+  return sentence.endsWith('.') ? sentence : `${sentence}.`;
 }

@@ -155,7 +155,8 @@ fn repair(ui: &Ui, props: &Props, report: &IncidentReport) -> Html {
     let text = &props.state.text;
     let needed = QUIET_TIME.as_secs();
     let verdict = if report.quiet_seconds >= needed { Verdict::Passed } else { Verdict::Pending };
-    let quiet = verdict_row(verdict, &format!("No alert for {needed} s"), format!("{} s", report.quiet_seconds));
+    let label = format!("No alert for {needed} s, while the other goals hold");
+    let quiet = verdict_row(verdict, &label, format!("{} s", report.quiet_seconds));
     let requirements =
         report.requirements.iter().map(|it| verdict_row(Verdict::failed_if(!it.is_met), &it.label, it.status.clone()));
     let clock_note = match props.is_paused {

@@ -1,6 +1,7 @@
 //! Runs the cluster of an incident.
 
 use std::rc::Rc;
+use std::time::Duration;
 
 use shore_history::recording::{Recording, VERSION};
 use shore_lesson::incident::Incident;
@@ -8,6 +9,9 @@ use shore_view::message::FromWorker;
 
 use super::{Cluster, Inner};
 use crate::worker::start;
+
+/// A run is saved right after a change. Without this time to take effect, the change would look undone after a reload.
+const SETTLE_TIME: Duration = Duration::from_secs(2);
 
 impl Cluster {
     /// Replays the incident up to the learner's arrival, or else their saved run, which begins in the same way.
@@ -22,7 +26,7 @@ impl Cluster {
         inner.messages.push(FromWorker::Incident(Rc::new(incident.text.clone())));
         inner.screen.hides_faults = true;
         inner.lesson.is_pausing = true;
-        inner.replay = Some(saved.unwrap_or(arrival));
+        inner.replay = Some(saved.map_or(arrival, |saved| saved.extended_by(SETTLE_TIME)));
         drop(inner);
         Ok(cluster)
     }

@@ -77,6 +77,12 @@ impl Recording {
         self.end.at
     }
 
+    /// Lets the run continue without inputs, and shows its new end.
+    pub fn extended_by(self, time: Duration) -> Self {
+        let end = Position { steps: u64::MAX, at: self.end.at + time };
+        Self { end, shown: end, ..self }
+    }
+
     /// Replays up to `time` of the run, on a timeline that has begun with [`Self::setup`]. Returns false when the run
     /// is complete. The timeline is then at the point in time that was shown.
     pub fn replay<W: Watcher>(&mut self, timeline: &mut Timeline<W>, time: Duration) -> bool {

@@ -41,7 +41,7 @@ pub struct IncidentReport {
     pub alerts: Vec<Alert>,
     /// What a repair must not sacrifice.
     pub requirements: Vec<Requirement>,
-    /// For how long no alert has fired.
+    /// For how long no alert has fired, and all requirements have been met.
     pub quiet_seconds: u64,
     /// For each cause, the fact that rules it out, or `None` if its evidence holds. Empty until the learner arrives.
     pub refutations: Vec<Option<String>>,
@@ -212,12 +212,14 @@ impl Monitor {
         }
 
         let is_firing = self.report.alerts.iter().any(|alert| alert.firing_since_micros.is_some());
-        self.quiet_since = (now > self.arrival && !is_firing).then(|| self.quiet_since.unwrap_or(now));
+        // Otherwise a forbidden change could silence the alerts, and be undone at the last moment.
+        let is_healthy = !is_firing && self.report.requirements.iter().all(|it| it.is_met);
+        self.quiet_since = (now > self.arrival && is_healthy).then(|| self.quiet_since.unwrap_or(now));
         let quiet_time = self.quiet_since.map(|since| now.since(since)).unwrap_or_default().min(QUIET_TIME);
         self.report.quiet_seconds = quiet_time.as_secs();
-        self.report.is_resolved = quiet_time == QUIET_TIME && self.report.requirements.iter().all(|it| it.is_met);
+        self.report.is_resolved = quiet_time == QUIET_TIME;
         if let Some(since) = self.quiet_since.filter(|_| self.report.is_resolved) {
-            self.report.add_step(since, StepKind::Note, "The last alert clears.".to_owned());
+            self.report.add_step(since, StepKind::Note, "The cluster is healthy again.".to_owned());
         }
     }
 

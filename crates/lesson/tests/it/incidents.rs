@@ -55,6 +55,16 @@ fn check_incident(incident: &Rc<Incident>) -> Result<(), String> {
 }
 
 #[test]
+fn a_forbidden_change_cannot_be_undone_once_the_alerts_are_quiet() {
+    let incident = (0..).map(incident).find(|it| it.cause().name == "A broker has a slow network").unwrap();
+    let lower_acks = incident.cause().wrong_repair[0].clone();
+    let action = lower_acks.action.to_string().replace("acks=1", "acks=all").parse().unwrap();
+    let restore_acks = ScriptLine { at: Duration::from_secs(60), action };
+    let timeline = attempt(&arrive(&incident), &[lower_acks, restore_acks]).unwrap();
+    assert!(!timeline.watcher().report().is_resolved);
+}
+
+#[test]
 fn consecutive_seeds_draw_all_causes_and_each_names_a_lesson() {
     let course = course();
     let count = incident(0).text.causes.len();
