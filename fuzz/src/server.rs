@@ -41,8 +41,10 @@ impl Server {
             ("offsets.topic.num.partitions", "2"),
             ("offsets.topic.replication.factor", "1"),
             ("transaction.state.log.min.isr", "1"),
+            ("share.coordinator.state.topic.min.isr", "1"),
             ("transaction.state.log.num.partitions", "2"),
             ("transaction.state.log.replication.factor", "1"),
+            ("share.coordinator.state.topic.replication.factor", "1"),
         ];
         let config = NodeConfig {
             node_id: NodeId(1),

@@ -95,6 +95,7 @@ async function mayHaveLag(host: ClusterHost, inspector: Inspector, group: string
   if (description.state !== 'Stable' && description.state !== 'Empty') return true;
   const progress = await inspector.groupProgress(group, description);
   if (progress.partitions.length === 0) return true;
+  if (description.isShared) return progress.partitions.some(({ lag }) => lag !== 0);
   for (const { topic, partition, offset } of progress.partitions) {
     const { records } = await inspector.read(topic, partition, { from: offset, limit: 1 });
     if (records.length > 0) return true;
@@ -114,9 +115,11 @@ interface PartitionLag {
 
 /** The partitions with records that the group has not committed. */
 async function readLags(inspector: Inspector, progress: GroupProgress): Promise<PartitionLag[]> {
-  const reads = progress.partitions.map(async ({ topic, partition, offset }) => {
+  const reads = progress.partitions.map(async ({ topic, partition, offset, lag }) => {
+    const name = `${topic}-${partition}`;
+    if (lag !== undefined) return { name, offset, lag };
     const { records } = await inspector.read(topic, partition, { from: offset });
-    return { name: `${topic}-${partition}`, offset, lag: records.length };
+    return { name, offset, lag: records.length };
   });
   const lags = await Promise.all(reads);
   return lags.filter(({ lag }) => lag > 0);

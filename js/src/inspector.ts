@@ -9,7 +9,15 @@ import { decodeRecords } from './kafka/records.js';
 import { readRetry } from './kafka/retry.js';
 import type { GroupDescription, MemberDescription } from './kafka/types/common.js';
 import type { ProducerState, RecordsOptions, StoredRecord, TopicOptions, TransactionState } from './types.js';
-import type { AdminCall, CallOutcome, Failure, GroupOffset, ListedOffset } from './wasm/kafka_shore.js';
+import type {
+  AdminCall,
+  CallOutcome,
+  Failure,
+  GroupOffset,
+  ListedOffset,
+  Membership,
+  ShareOffset,
+} from './wasm/kafka_shore.js';
 
 const TIMEOUT_MILLIS = 30_000;
 
@@ -24,8 +32,18 @@ export interface ReadResult {
 export interface GroupProgress {
   readonly state: string;
   readonly members: number;
-  readonly partitions: readonly { readonly topic: string; readonly partition: number; readonly offset: number }[];
+  readonly partitions: readonly PartitionProgress[];
 }
+
+interface PartitionProgress {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+  /** Only in a share group: the records that it has not finished, or -1 before its first fetch. */
+  readonly lag?: number;
+}
+
+type GroupSummary = Membership & { readonly isShared?: boolean };
 
 /** The calls behind the methods of `KafkaShore`. They never wait for a retry, because the cluster may be paused. */
 export class Inspector {
@@ -80,13 +98,22 @@ export class Inspector {
     return byBroker.flat();
   }
 
-  describeGroup(group: string): Promise<GroupDescription> {
-    return this.#call(`describe the group '${group}'`, { type: 'describeGroup', group });
+  /** Each type of group has its own API, to which the other types are unknown. */
+  async describeGroup(group: string): Promise<GroupSummary> {
+    const operation = `describe the group '${group}'`;
+    const { state, members } = await this.#call<GroupDescription>(operation, { type: 'describeGroup', group });
+    const classic = { state, members: members.length, topics: members.flatMap(subscribedTopicsOf) };
+    if (state !== 'Dead') return classic;
+    const [consumerGroup] = await this.#call<Membership[]>(operation, { type: 'describeConsumerGroup', group });
+    if (consumerGroup) return consumerGroup;
+    const [shareGroup] = await this.#call<Membership[]>(operation, { type: 'describeShareGroup', group });
+    return shareGroup ? { ...shareGroup, isShared: true } : classic;
   }
 
   /** Includes the partitions that the members have subscribed to, but have not committed an offset for. */
-  async groupProgress(group: string, description?: GroupDescription): Promise<GroupProgress> {
-    const { state, members } = description ?? (await this.describeGroup(group));
+  async groupProgress(group: string, description?: GroupSummary): Promise<GroupProgress> {
+    const { state, members, topics: subscribed, isShared } = description ?? (await this.describeGroup(group));
+    if (isShared) return { state, members, partitions: await this.#shareProgress(group, subscribed) };
     const committed = await this.#call<GroupOffset[]>(`describe the group '${group}'`, {
       type: 'fetchGroupOffsets',
       group,
@@ -95,7 +122,7 @@ export class Inspector {
     // A consumer whose session has expired is no longer a member, but it will join again.
     const consumers = this.#client.host.consumersOf(group);
     const topics = new Set([
-      ...members.flatMap(subscribedTopicsOf),
+      ...subscribed,
       ...consumers.flatMap((consumer) => [...consumer.topics.keys()]),
       ...committed.map(({ topic }) => topic),
     ]);
@@ -111,7 +138,22 @@ export class Inspector {
         partitions.push({ topic, partition, offset: nextOffsetOf(topic, partition) });
       }
     }
-    return { state, members: members.length, partitions };
+    return { state, members, partitions };
+  }
+
+  async #shareProgress(group: string, subscribed: string[]): Promise<PartitionProgress[]> {
+    const stored = await this.#call<ShareOffset[]>(`describe the group '${group}'`, {
+      type: 'describeShareOffsets',
+      group,
+    });
+    const partitions = stored.filter(({ lag }) => lag >= 0);
+    for (const topic of new Set(subscribed)) {
+      for (const partition of this.#leaders(topic).keys()) {
+        const hasStarted = partitions.some((entry) => entry.topic === topic && entry.partition === partition);
+        if (!hasStarted) partitions.push({ topic, partition, offset: -1, lag: -1 });
+      }
+    }
+    return partitions;
   }
 
   /** All partitions of a topic, or only one. Fails if they do not exist. */

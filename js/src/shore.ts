@@ -392,7 +392,10 @@ export class KafkaShore implements AsyncDisposable {
     await this.#wait(groupHasConsumed(host, groupId), options);
   }
 
-  /** The number of records that a group has not committed. Only those count that `read_committed` can read. */
+  /**
+   * The number of records that a group has not committed. Only those count that `read_committed` can read. In a share
+   * group, it is the number of offsets that are neither acknowledged nor archived.
+   */
   async lag(groupId: string): Promise<number> {
     check('a group id', groupId, NAME);
     const goal = `the coordinator of '${groupId}'`;

@@ -122,7 +122,10 @@ export interface Fault {
 }
 
 export interface GroupControl {
-  /** Starts a rebalance, which the members notice with their next heartbeat. */
+  /**
+   * Starts a rebalance, which the members notice with their next heartbeat. With `group.protocol=consumer`, it starts a
+   * new epoch without moving a partition. Throws for a share group, which has no rebalances.
+   */
   rebalance(): void;
 }
 

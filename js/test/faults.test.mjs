@@ -368,3 +368,22 @@ test('waitUntilConsumed waits for a handler that has committed before its work',
   await shore.waitUntilConsumed('g', LONG_TIMEOUT);
   assert.equal(done.length, 1);
 });
+
+for (const protocol of ['consumer', 'share']) {
+  test(`lag and waitUntilConsumed follow a group with protocol=${protocol}`, async (context) => {
+    const { shore, send } = await start(context);
+    await shore.act('configure-group group=g config.share.auto.offset.reset=earliest');
+    await send();
+    await shore.act(`add-consumer name=a group=g topics=t protocol=${protocol}`);
+    await shore.waitUntilConsumed('g', LONG_TIMEOUT);
+    await shore.act('pause-consumer actor=a');
+    await shore.fastForward(1_000);
+    await Promise.all([send('b', 0), send('c', 1)]);
+    assert.equal(await shore.lag('g'), 2);
+    if (protocol === 'share') assert.throws(() => shore.group('g').rebalance(), /share group, which has no rebalances/);
+    else shore.group('g').rebalance();
+    await shore.act('resume-consumer actor=a');
+    await shore.waitUntilConsumed('g', LONG_TIMEOUT);
+    assert.equal(await shore.lag('g'), 0);
+  });
+}

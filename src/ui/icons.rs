@@ -17,12 +17,14 @@ pub fn logo() -> Html {
     }
 }
 
+pub const ARCHIVE: &str = "M4 5h16v4H4zM6 9v10h12V9M10 13h4";
 pub const BOOK: &str = "M12 6C9 4 6 4 3 5v14c3-1 6-1 9 1 3-2 6-2 9-1V5c-3-1-6-1-9 1v14";
 pub const CHECK: &str = "M5 12.5l4.5 4.5L19 7.5";
 pub const CHEVRON_DOWN: &str = "M6 9l6 6 6-6";
 pub const CHEVRON_LEFT: &str = "M15 6l-6 6 6 6";
 pub const CHEVRON_RIGHT: &str = "M9 6l6 6-6 6";
 pub const CHEVRON_UP: &str = "M6 15l6-6 6 6";
+pub const CIRCLE: &str = "M12 7a5 5 0 1 0 0 10 5 5 0 0 0 0-10z";
 pub const CLOSE: &str = "M6 6l12 12M18 6L6 18";
 pub const CODE: &str = "M9 7l-5 5 5 5M15 7l5 5-5 5";
 pub const DISK: &str = "M4 7c0-4 16-4 16 0v10c0 4-16 4-16 0zM4 7c0 4 16 4 16 0";
@@ -33,6 +35,7 @@ pub const IMPORT: &str = "M12 3v12M7.5 10.5L12 15l4.5-4.5M5 12v8h14v-8";
 pub const ISOLATE: &str = "M12 4a8 8 0 1 0 0 16 8 8 0 0 0 0-16zM6.500 6.500l11 11";
 pub const LIGHTNING: &str = "M13 3L5 14h6l-1 7 8-11h-6z";
 pub const LINKS: &str = "M9 15l6-6M10.5 6.5l2-2a4.2 4.2 0 0 1 6 6l-2 2M13.5 17.5l-2 2a4.2 4.2 0 0 1-6-6l2-2";
+pub const LOCK: &str = "M6 11h12v9H6zM8.500 11V8a3.500 3.500 0 0 1 7 0v3";
 pub const MOON: &str = "M20 14.5A8.5 8.5 0 0 1 9.5 4a8.5 8.5 0 1 0 10.5 10.5z";
 pub const PAUSE: &str = "M8 5v14M16 5v14";
 pub const PLAY: &str = "M7 5l11 7-11 7z";

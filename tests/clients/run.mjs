@@ -102,6 +102,7 @@ const CLIENTS = {
   'java-log': [JAVA, 'java/LogFiles.java', () => [join(TARGET, 'debug/examples/compaction')]],
   'java-directory': [JAVA, 'java/Directory.java', () => [SHORE]],
   'java-groups': [JAVA, 'java/Groups.java'],
+  'java-share-groups': [JAVA, 'java/ShareGroups.java'],
   'java-streams': [JAVA, 'java/Streams.java'],
   'java-connect': [JAVA, 'java/Connect.java'],
   'franz-go': [GO, 'franz-go/lifecycle/main.go'],

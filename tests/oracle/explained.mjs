@@ -128,4 +128,11 @@ export const EXPLAINED = [
     path: /^$/,
     when: (kafka) => kafka === 'nothing',
   },
+  {
+    name: 'the reason why a subscribed pattern is invalid',
+    fidelity: 'The error for an invalid pattern does not say what is wrong with it',
+    request: /^ConsumerGroupHeartbeat/,
+    path: /^errorMessage$/,
+    when: (kafka, ours) => ours === kafka?.replace(/(valid regular expression): .*/, '$1.'),
+  },
 ];

@@ -12,6 +12,7 @@ import { errorName } from './errors.mjs';
 import { defaultOf, ZERO_UUID } from './schema.mjs';
 
 const UUID_IN_TEXT = /[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}/g;
+const BASE64_UUID = /^[\w-]{22}$/;
 /** Timestamps in this range count as taken during the run. */
 const NOW_RANGE = [Date.now() - 3_600_000, Date.now() + 86_400_000];
 
@@ -48,6 +49,14 @@ const UNORDERED = {
   'Metadata.topics': 'name',
   'ListGroups.groups': 'groupId',
   'DeleteGroups.results': 'groupId',
+  'ConsumerGroupDescribe.groups': 'groupId',
+  'ConsumerGroupDescribe.groups.members': 'memberId',
+  'ShareGroupDescribe.groups': 'groupId',
+  'ShareGroupDescribe.groups.members': 'memberId',
+  'AlterShareGroupOffsets.responses': 'topicName',
+  'ConsumerGroupHeartbeat.assignment.topicPartitions.partitions': '',
+  'ConsumerGroupDescribe.groups.members.assignment.topicPartitions.partitions': '',
+  'ConsumerGroupDescribe.groups.members.targetAssignment.topicPartitions.partitions': '',
   'DescribeGroups.groups': 'groupId',
   'DescribeGroups.groups.members': ['memberId', 'memberMetadata'],
   'JoinGroup.members': ['memberId', 'metadata'],
@@ -191,7 +200,8 @@ export class Normalizer {
     if (field.name === 'port') return this.ports.get(value) ?? value;
     if (this.broker.nodes && ANY_NODE.includes(path) && value > 0) return 'any';
     if (PLACEHOLDERS[field.name]) return PLACEHOLDERS[field.name](value, this.broker);
-    if (field.name === 'errorCode' || field.name === 'partitionErrorCode') return errorName(value);
+    if (['errorCode', 'partitionErrorCode', 'acknowledgeErrorCode'].includes(field.name)) return errorName(value);
+    if (field.name === 'memberId' && BASE64_UUID.test(value)) return this.label('id', value);
     if (METADATA_LOG.test(path)) return 'offset';
     if (NUMBERED[field.name]) return this.numbered(field.name, value);
     switch (field.item) {

@@ -188,8 +188,8 @@ async function waitForDeletion(broker, apis, names) {
 /** JoinGroup returns a new member id before the group is stored and can be described. Waits for that. */
 async function waitForGroup(broker, apis, groupId) {
   await until(`${groupId} exists`, async () => {
-    const { groups } = await call(broker, apis, 'DescribeGroups', { groups: [groupId] });
-    return groups[0].groupState !== 'Dead';
+    const lists = await Promise.all(nodesOf(broker).map((node) => call(node, apis, 'ListGroups', {})));
+    return lists.some(({ groups }) => groups.some((group) => group.groupId === groupId));
   });
 }
 
@@ -218,6 +218,10 @@ async function placeCoordinators(broker, apis) {
     assignments,
     configs: [{ name: 'cleanup.policy', value: 'compact' }],
   }));
+  // The keys of share groups contain random topic ids, so one broker coordinates them all.
+  names.push('__share_group_state');
+  const onBroker2 = assignments.map(({ partitionIndex }) => ({ ...assignments[1], partitionIndex }));
+  topics.push({ ...topics[0], name: names.at(-1), assignments: onBroker2, configs: [] });
   const created = await call(broker, apis, 'CreateTopics', { topics, timeoutMs: 30_000 });
   if (errorCodes(created).some((code) => code !== 0)) {
     throw new Error(`${broker.name} does not create ${names}: ${line(created)}`);

@@ -20,6 +20,7 @@ import { browserFailures } from './failures.mjs';
 import { features } from './features.mjs';
 import { lessons } from './lessons.mjs';
 import { npmPackage } from './package.mjs';
+import { groups } from './groups.mjs';
 import { panels } from './panels.mjs';
 import { serve } from './server.mjs';
 import { share } from './share.mjs';
@@ -116,6 +117,7 @@ const all = Object.entries({
   ...evidence,
   ...features,
   ...panels,
+  ...groups,
   ...accessibility,
   ...lessons,
   ...challenges,

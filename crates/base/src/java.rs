@@ -13,6 +13,25 @@ pub fn hash_map_bucket(hash: i32, size: usize) -> u32 {
     (hash ^ (hash >> 16)) & (buckets - 1)
 }
 
+/// The milliseconds of an ISO 8601 duration that is not negative, such as `P1DT2H30M1.5S`.
+pub fn parse_duration(text: &str) -> Option<i64> {
+    let text = text.to_ascii_uppercase();
+    let parts = text.strip_prefix('P').filter(|parts| !parts.is_empty() && !parts.ends_with('T'))?;
+    let (mut date, mut time) = parts.split_once('T').unwrap_or((parts, ""));
+    let take = |rest: &mut &str, unit: char, unit_millis: i64| {
+        let Some((number, after)) = rest.split_once(unit) else { return Some(0) };
+        *rest = after;
+        let (whole, fraction) = number.split_once('.').filter(|_| unit == 'S').unwrap_or((number, ""));
+        let nanos: u32 = format!("{fraction:0<9}").parse().ok().filter(|_| fraction.len() <= 9)?;
+        Some(i64::from(whole.parse::<u32>().ok()?) * unit_millis + i64::from(nanos / 1_000_000))
+    };
+    let mut millis = take(&mut date, 'D', 86_400_000)?;
+    for (unit, unit_millis) in [('H', 3_600_000), ('M', 60_000), ('S', 1_000)] {
+        millis += take(&mut time, unit, unit_millis)?;
+    }
+    (date.is_empty() && time.is_empty()).then_some(millis)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -45,6 +45,8 @@ pub(crate) enum Lane {
     Verification,
     /// Transactions: markers.
     Markers,
+    /// Requests for share groups.
+    ShareState,
 }
 
 /// A request to send. `T` says what to do with the response.

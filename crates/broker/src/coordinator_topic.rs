@@ -5,7 +5,7 @@ use shore_base::java::string_hash;
 use crate::config::Settings;
 use crate::image::MetadataImage;
 use crate::replica::PartitionId;
-use crate::topic_name::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use crate::topic_name::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
 
 #[derive(Debug)]
 pub struct CoordinatorTopic {
@@ -28,7 +28,7 @@ pub enum InitialValue {
 }
 
 impl CoordinatorTopic {
-    pub const ALL: &[&Self] = &[Self::GROUPS, Self::TRANSACTIONS];
+    pub const ALL: &[&Self] = &[Self::GROUPS, Self::TRANSACTIONS, Self::SHARE_STATE];
 
     pub const GROUPS: &Self = &Self {
         name: OFFSETS_TOPIC,
@@ -53,6 +53,20 @@ impl CoordinatorTopic {
             ("min.insync.replicas", InitialValue::BrokerConfig("transaction.state.log.min.isr")),
             ("segment.bytes", InitialValue::BrokerConfig("transaction.state.log.segment.bytes")),
             ("unclean.leader.election.enable", InitialValue::Fixed("false")),
+        ],
+    };
+
+    pub const SHARE_STATE: &Self = &Self {
+        name: SHARE_STATE_TOPIC,
+        key_type: 2,
+        partitions_config: "share.coordinator.state.topic.num.partitions",
+        replication_factor_config: "share.coordinator.state.topic.replication.factor",
+        configs: &[
+            ("cleanup.policy", InitialValue::Fixed("delete")),
+            ("compression.type", InitialValue::Fixed("producer")),
+            ("min.insync.replicas", InitialValue::BrokerConfig("share.coordinator.state.topic.min.isr")),
+            ("retention.ms", InitialValue::Fixed("-1")),
+            ("segment.bytes", InitialValue::BrokerConfig("share.coordinator.state.topic.segment.bytes")),
         ],
     };
 

@@ -9,6 +9,7 @@ use shore_wire::error::ErrorCode;
 use shore_wire::records::metadata::MetadataRecord;
 
 use crate::group::event::GroupEvent;
+use crate::share::ShareEvent;
 use crate::txn::event::TxnEvent;
 
 /// Something that has happened in a node. Nodes build events only while they are observed.
@@ -58,6 +59,8 @@ pub enum Event {
     MetadataRecord { record: MetadataRecord },
     /// An event of the group coordinator.
     Group(GroupEvent),
+    /// Records of a share group changed their state.
+    Share(ShareEvent),
     /// An event of the transaction coordinator.
     Transaction(TxnEvent),
     /// A write to the store failed.

@@ -13,7 +13,7 @@ use shore_wire::records::metadata::{
     RegisterBrokerRecord, RegisterControllerRecord, SupportedFeature,
 };
 
-use crate::config::alter::{BROKER, TOPIC};
+use crate::config::alter::{BROKER, GROUP, TOPIC};
 use crate::config::{ConfigMap, Dynamic};
 use crate::features::{KRAFT_VERSION, METADATA_VERSION};
 
@@ -274,6 +274,11 @@ impl MetadataImage {
 
     pub fn topic_configs(&self, name: &str) -> Option<&ConfigMap> {
         self.configs(TOPIC, name)
+    }
+
+    pub fn group_configs(&self) -> BTreeMap<String, ConfigMap> {
+        let of_groups = self.configs.iter().filter(|((kind, _), _)| *kind == GROUP);
+        of_groups.map(|((_, group), configs)| (group.clone(), configs.clone())).collect()
     }
 
     pub fn dynamic_configs(&self, broker: i32) -> Dynamic<'_> {

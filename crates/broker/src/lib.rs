@@ -21,12 +21,15 @@ mod log_ends;
 pub mod node;
 mod node_config;
 mod outgoing;
+mod pattern;
 mod protocol;
 mod quorum;
 mod replica;
 mod replica_manager;
 mod reply;
 mod request;
+pub mod share;
+mod share_state;
 mod topic_name;
 #[cfg(test)]
 mod transcript;
@@ -34,7 +37,9 @@ pub mod txn;
 pub mod view;
 
 pub use broker::{apis_markdown, served_apis};
-pub use config::{broker_config_default, broker_config_names, configs_markdown, topic_config_default};
+pub use config::{
+    broker_config_default, broker_config_names, configs_markdown, group_config_default, topic_config_default,
+};
 pub use node::{Input, Node, Output};
 pub use node_config::{
     CONTROLLERS, Durability, NodeAddress, NodeConfig, Role, check_static_configs, default_configs, node_directory,

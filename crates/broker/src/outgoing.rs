@@ -49,6 +49,12 @@ pub(crate) enum Purpose {
     InSyncReplicas {
         changed: BTreeMap<PartitionId, (i32, i32)>,
     },
+    /// The state of share groups, for a share coordinator.
+    ShareState {
+        coordinator: i32,
+    },
+    /// A ListOffsets request on behalf of this DescribeShareGroupOffsets request.
+    ShareLag(RequestId),
     /// An AssignReplicasToDirs request.
     DirectoryAssignment,
     /// Partitions that the transaction coordinator verifies.

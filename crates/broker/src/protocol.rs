@@ -3,10 +3,40 @@
 use std::collections::BTreeMap;
 
 use shore_base::Uuid;
+use shore_wire::error::ErrorCode;
 use shore_wire::frame;
 use shore_wire::messages::{self, StrBytes};
 
 use crate::limits::truncate;
+
+/// An error code, and the message for responses that have one.
+#[derive(Clone, Debug)]
+pub struct ResponseError {
+    pub code: ErrorCode,
+    pub message: Option<StrBytes>,
+}
+
+impl ResponseError {
+    pub fn new(code: ErrorCode, message: impl AsRef<str>) -> Self {
+        Self { code, message: Some(text(message.as_ref())) }
+    }
+
+    /// An error with the standard message of its code.
+    pub fn described(code: ErrorCode) -> Self {
+        Self::new(code, code.message())
+    }
+
+    /// The message, or the standard one.
+    pub fn text(&self) -> StrBytes {
+        self.message.clone().unwrap_or_else(|| self.code.message().into())
+    }
+}
+
+impl From<ErrorCode> for ResponseError {
+    fn from(code: ErrorCode) -> Self {
+        Self { code, message: None }
+    }
+}
 
 pub(crate) fn to_wire(id: Uuid) -> messages::Uuid {
     messages::Uuid::from_bytes(id.0)

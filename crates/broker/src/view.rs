@@ -26,6 +26,8 @@ pub struct NodeView {
     pub brokers: Vec<BrokerView>,
     /// The finalized level of each feature.
     pub features: BTreeMap<String, i16>,
+    /// The configs that differ from the broker's, by group.
+    pub group_configs: BTreeMap<String, BTreeMap<String, String>>,
     /// Sorted by name.
     pub topics: Vec<TopicView>,
     /// The groups that this node coordinates.

@@ -32,6 +32,9 @@ counts! {
     consumed: "consumed",
     commits: "offset commits",
     rebalances: "assignments",
+    target_assignments: "target assignments",
+    share_deliveries: "deliveries in share groups",
+    expired_locks: "expired locks",
     /// Killed processes and power losses.
     crashes: "crashes",
     power_losses: "power losses",

@@ -1,11 +1,14 @@
 //! Tells whether a cluster is idle: all requests, records and transactions are finished, and consumers have no lag.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use shore_broker::NodeView;
 use shore_broker::view::{LogView, PartitionView, TopicView};
 use shore_client::TransactionState;
 use shore_sim::World;
 use shore_sim::snapshot::{ActorSnapshot, ActorState, NodeState, PartitionSnapshot};
-use std::collections::{BTreeMap, BTreeSet};
+
+use crate::checker::modern_groups::SHARE_GROUP;
 
 /// A group and the topics that it reads.
 pub type GroupTopics = (String, BTreeSet<String>);
@@ -107,9 +110,10 @@ fn logs(topic: &TopicView) -> impl Iterator<Item = &LogView> {
     topic.partitions.iter().filter_map(|partition| partition.log.as_ref())
 }
 
-/// The consumers and processors.
+/// The consumers and processors that have positions.
 fn members(actors: Vec<ActorSnapshot>) -> impl Iterator<Item = Member> {
     actors.into_iter().filter_map(|actor| match actor.state {
+        ActorState::Consumer { group, .. } if group == SHARE_GROUP => None,
         ActorState::Consumer { group, topics, state, partitions, .. } => {
             Some(Member { subscription: (group, topics.into_iter().collect()), state, partitions })
         }

@@ -22,8 +22,8 @@ pub use any::{AnyClient, AnyEvent};
 pub use cluster::{CONTROLLER_ENDPOINT, Cluster, Partition, Topic, TopicPartition};
 pub use config::{Backoff, ClientConfig};
 pub use consumer::{
-    Assignor, Commit, ConsumedRecord, Consumer, ConsumerConfig, ConsumerEvent, GroupMetadata, Isolation, OffsetReset,
-    Records,
+    Acknowledgement, Assignor, Commit, ConsumedRecord, Consumer, ConsumerConfig, ConsumerEvent, GroupMetadata,
+    GroupProtocol, Isolation, OffsetReset, Records,
 };
 pub use error::ClientError;
 pub use io::{Input, Output};

@@ -5,16 +5,16 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use shore_base::{Duration, Instant};
+use shore_client::GroupProtocol;
 use shore_sim::snapshot::ActorState;
+use shore_sim::{ActorId, ClientSpec, World};
 
+use crate::shares::share_partitions;
 use crate::{Ledger, OffsetSet, PartitionName, RateOwner, RecordEvent};
-use shore_sim::ActorId;
-use shore_sim::ClientSpec;
-use shore_sim::World;
 
 #[derive(Clone, Default)]
 pub(crate) struct GroupLedger {
-    counts: GroupCounts,
+    pub counts: GroupCounts,
     partitions: BTreeMap<(Rc<str>, i32), Progress>,
 }
 
@@ -27,6 +27,10 @@ pub struct GroupCounts {
     pub repeated: u64,
     /// The records that it has handled more than once, each counted once.
     pub handled_twice: u64,
+    /// How often the lock of a record has expired, in a share group.
+    pub expired: u64,
+    /// The records that a share group has given up on.
+    pub archived: u64,
 }
 
 #[derive(Clone, Default)]
@@ -65,9 +69,10 @@ pub struct Lag {
     pub topic: Rc<str>,
     pub partition: i32,
     /// The next offset that the group will read: the position of the partition's consumer, or else the committed
-    /// offset.
+    /// offset. In a share group, the start offset.
     pub position: i64,
-    /// The number of offsets from `position`, or from a later log start offset, to the high watermark.
+    /// The number of offsets from `position`, or from a later log start offset, to the high watermark. Records that a
+    /// share group has finished do not count.
     pub lag: i64,
 }
 
@@ -118,7 +123,16 @@ impl Ledger {
             let lag = self.partition(&topic, partition)?.lag(position);
             Some(Lag { group, topic, partition, position, lag })
         };
-        positions.into_iter().filter_map(lag).collect()
+        let mut lags: Vec<Lag> = positions.into_iter().filter_map(lag).collect();
+        lags.extend(share_partitions(world).iter().map(|view| Lag {
+            group: (*view.group).into(),
+            topic: (*view.topic).into(),
+            partition: view.partition,
+            position: view.start_offset,
+            lag: self.share_lag(view),
+        }));
+        lags.sort_by(|one, other| one.group.cmp(&other.group));
+        lags
     }
 
     pub(crate) fn record_consumed(
@@ -223,7 +237,8 @@ impl Consumption {
 
 fn time_per_record(world: &World, actor: ActorId) -> Duration {
     match world.actor_spec(actor) {
-        Some(ClientSpec::Consumer(spec)) => {
+        // A share consumer reports a record after its work.
+        Some(ClientSpec::Consumer(spec)) if spec.protocol != GroupProtocol::Share => {
             Duration::from_micros(1_000_000_u64.checked_div(spec.records_per_second).unwrap_or(0))
         }
         _ => Duration::ZERO,

@@ -8,6 +8,7 @@
 //! - `producing`: from a producer's `send` to the leader's log, and back
 //! - `partitions`: which records are in the leader's log, through elections, retention and compaction
 //! - `groups`: what consumers have handled, and their lag
+//! - `shares`: the deliveries in share groups
 //! - `metrics`: throughput, latency and lag over time
 //!
 //! A producer reports which records are in a request, and a broker reports which request it has appended. The
@@ -24,6 +25,7 @@ mod partitions;
 mod producing;
 mod records;
 mod shared_map;
+mod shares;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
@@ -48,6 +50,7 @@ pub use self::partitions::{Loss, PartitionLedger};
 pub use self::records::{
     Counts, Details, Handling, MAX_DETAILED, Outcome, Preview, RecordEntry, RecordEvent, RecordId, Records, Stream,
 };
+pub use self::shares::{ShareStep, share_partitions};
 
 /// Tracks the records of a world from their producers through the logs to their consumers.
 #[derive(Clone, Default)]
@@ -288,6 +291,7 @@ impl Ledger {
             NodeEvent::LogCleaned { topic, partition, .. } if self.is_leader(node, (topic, *partition)) => {
                 self.find_gaps(world, now, (topic, *partition));
             }
+            NodeEvent::Share(event) => self.record_share_event(now, event),
             NodeEvent::TopicDeleted { topic, id } => self.record_deleted_topic(now, topic, *id),
             _ => {}
         }

@@ -10,6 +10,7 @@ use shore_client::Acks;
 use shore_sim::SendFailure;
 
 use crate::shared_map::SharedMap;
+use crate::shares::ShareStep;
 
 /// Identifies a record within its world. Later sends have greater ids.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -181,6 +182,8 @@ pub enum RecordEvent {
     Interrupted {
         consumer: Rc<str>,
     },
+    /// Its state in a share group has changed.
+    Shared(Rc<ShareStep>),
 }
 
 /// The most important fact about a record.

@@ -289,7 +289,7 @@ impl ConfigNote {
     pub(crate) fn read(directive: &Directive) -> Result<Self, LessonError> {
         let parts = directive.value.split_once(' ').and_then(|(owner, config)| Some((owner, config.split_once('=')?)));
         match parts {
-            Some((owner @ ("producer" | "consumer" | "topic" | "broker"), (name, default))) => {
+            Some((owner @ ("producer" | "consumer" | "topic" | "group" | "broker"), (name, default))) => {
                 Ok(Self { owner: owner.to_owned(), name: name.to_owned(), default: default.to_owned() })
             }
             _ => Err(directive.error(

@@ -133,7 +133,7 @@ const BUTTONS: [&str; 22] = [
 type Exists = fn(&ClusterState, &str) -> bool;
 
 /// The kinds of targets. The page marks each element with `data-anchor="KIND:NAME"`.
-const KINDS: [(&str, Exists); 18] = [
+const KINDS: [(&str, Exists); 19] = [
     ("client", |cluster, name| cluster.has_client(name)),
     ("rate", |cluster, name| cluster.has_client(name)),
     ("group", |cluster, name| cluster.group(name).is_some()),
@@ -150,15 +150,18 @@ const KINDS: [(&str, Exists); 18] = [
         let Some((partition, broker)) = name.split_once('/') else { return false };
         cluster.named_partition(partition).is_some_and(|it| it.replicas.iter().any(|id| id.to_string() == broker))
     }),
-    ("record", |cluster, name| {
-        let Some((partition, offset)) = name.split_once('/') else { return false };
-        cluster.records(partition).iter().any(|record| record.offset.to_string() == offset)
-    }),
+    ("record", has_record),
+    ("state", has_record),
     ("figure", |_, name| crate::figure::is_part(name)),
     ("chart", |_, name| CHARTS.contains(&name)),
     ("tab", |_, name| ["records", "events", "metrics", "requests", "terminal", "code"].contains(&name)),
     ("control", |_, name| BUTTONS.contains(&name)),
 ];
+
+fn has_record(cluster: &ClusterState, name: &str) -> bool {
+    let Some((partition, offset)) = name.split_once('/') else { return false };
+    cluster.records(partition).iter().any(|record| record.offset.to_string() == offset)
+}
 
 fn has_node(cluster: &ClusterState, id: &str) -> bool {
     cluster.nodes.iter().any(|node| node.id.0.to_string() == id)

@@ -49,7 +49,7 @@ pub use observer::Observer;
 pub use rules::{HOST_CLIENT_ID, RuleState};
 pub use script::{ScriptError, ScriptLine, format_script, parse_script};
 pub use shore_app::{ActionId, ActorEvent, Clock, Rate, SendFailure, TransactionStep};
-pub use shore_client::{Acks, AnyClient, Assignor, Isolation, key_hash};
+pub use shore_client::{Acknowledgement, Acks, AnyClient, Assignor, GroupProtocol, Isolation, key_hash};
 pub use shore_tools::{rest, shell};
 pub use shore_wire::compress::Codec;
 pub use snapshot::Snapshot;

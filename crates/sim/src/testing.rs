@@ -12,7 +12,9 @@ pub fn node_config(seed: u64, durability: Durability) -> NodeConfig {
         ("offsets.topic.replication.factor", "1"),
         ("offsets.topic.num.partitions", "3"),
         ("transaction.state.log.replication.factor", "1"),
+        ("share.coordinator.state.topic.replication.factor", "1"),
         ("transaction.state.log.min.isr", "1"),
+        ("share.coordinator.state.topic.min.isr", "1"),
         ("group.initial.rebalance.delay.ms", "100"),
     ];
     NodeConfig {
@@ -38,7 +40,9 @@ pub fn cluster_config(seed: u64, durability: Durability, brokers: i32, controlle
         ("min.insync.replicas", "2"),
         ("offsets.topic.replication.factor", replicas),
         ("transaction.state.log.replication.factor", replicas),
+        ("share.coordinator.state.topic.replication.factor", replicas),
         ("transaction.state.log.min.isr", "2"),
+        ("share.coordinator.state.topic.min.isr", "2"),
     ] {
         base.static_configs.insert(name.to_owned(), value.to_owned());
     }

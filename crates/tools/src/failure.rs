@@ -46,8 +46,8 @@ pub(crate) enum ErrorStyle {
     Topics,
     Uncaught,
     Configs,
-    /// `kafka-consumer-groups` exits with 0 after most errors.
-    ConsumerGroups,
+    /// The tools for "consumer" and "share" groups exit with 0 after most errors.
+    Groups(&'static str),
 }
 
 impl Stop {
@@ -66,7 +66,7 @@ impl Stop {
                 (text, tool.hint_for(&name), 1)
             }
             Self::Failed(failure) => {
-                let is_success = tool.errors == ErrorStyle::ConsumerGroups && !failure.class.is_empty();
+                let is_success = matches!(tool.errors, ErrorStyle::Groups(_)) && !failure.class.is_empty();
                 let (stdout, stderr) = failure.format(tool.errors, words);
                 io.write(stdout);
                 (stderr, failure.hint, u8::from(!is_success))
@@ -157,8 +157,8 @@ impl Failure {
             ErrorStyle::Configs => {
                 on_stderr(format!("Error while executing config command with args '{}'\n{trace}", words.join(" ")))
             }
-            ErrorStyle::ConsumerGroups => {
-                (format!("\nError: Executing consumer group command failed due to {message}\n"), trace)
+            ErrorStyle::Groups(kind) => {
+                (format!("\nError: Executing {kind} group command failed due to {message}\n"), trace)
             }
         }
     }

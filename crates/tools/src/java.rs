@@ -1,6 +1,7 @@
 //! Behaviour of Java that shows in the output of Kafka's tools.
 
 use regex_lite::Regex;
+pub(crate) use shore_base::java::parse_duration;
 use shore_base::java::{hash_map_bucket, string_hash};
 use shore_client::TopicPartition;
 
@@ -63,16 +64,6 @@ pub(crate) fn parse_time(text: &str) -> Option<i64> {
             + number(6) * 1_000
             + number(7)
     })
-}
-
-/// Parses an ISO 8601 duration such as `P1DT2H30M`, into milliseconds.
-pub(crate) fn parse_duration(text: &str) -> Option<i64> {
-    let pattern = r"(?i)^P(?:(\d{1,9})D)?(?:T(?:(\d{1,9})H)?(?:(\d{1,9})M)?(?:(\d{1,9})S)?)?$";
-    let parts = Regex::new(pattern).expect("the pattern is valid").captures(text)?;
-    let units = (1..).zip([DAY_MILLIS, 3_600_000, 60_000, 1_000]);
-    units
-        .filter_map(|(index, unit)| Some(parts.get(index)?.as_str().parse::<i64>().ok()? * unit))
-        .reduce(|sum, part| sum + part)
 }
 
 fn days_since_epoch(year: i64, month: i64, day: i64) -> i64 {

@@ -30,11 +30,13 @@ pub use shore_app::{ClientId, ClientOutput, Environment};
 pub const KAFKA_VERSION: &str = "4.3.1";
 
 /// All command-line tools. [`find_tool`] finds one by its name.
-pub const TOOLS: [&Tool; 19] = [
+pub const TOOLS: [&Tool; 21] = [
     &admin::topics::TOOL,
     &streaming::console_producer::TOOL,
     &streaming::console_consumer::TOOL,
     &admin::consumer_groups::TOOL,
+    &streaming::console_consumer::SHARE_TOOL,
+    &admin::share_groups::TOOL,
     &admin::configs::TOOL,
     &admin::get_offsets::TOOL,
     &admin::groups::TOOL,

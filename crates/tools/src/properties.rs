@@ -1,13 +1,16 @@
 //! Java properties, and the client configs that they describe.
 
-use core::str::FromStr;
-use core::time::Duration;
 use std::collections::BTreeMap;
 
-use shore_client::{Acks, Assignor, ClientConfig, ConsumerConfig, Isolation, OffsetReset, ProducerConfig};
+use core::str::FromStr;
+use core::time::Duration;
+use shore_client::{
+    Acks, Assignor, ClientConfig, ConsumerConfig, GroupProtocol, Isolation, OffsetReset, ProducerConfig,
+};
 use shore_wire::compress::Codec;
 
 use crate::failure::{Failure, Stop};
+use crate::java::join;
 use crate::options::Args;
 use crate::process::Io;
 
@@ -164,9 +167,13 @@ impl Properties {
 
     pub fn consumer_config(&mut self, client_id: &str, io: &mut Io) -> Result<ConsumerConfig, Stop> {
         let mut config = ConsumerConfig { client: self.client_config(client_id, io)?, ..ConsumerConfig::default() };
-        if self.take("group.protocol").is_some_and(|protocol| !protocol.eq_ignore_ascii_case("classic")) {
-            return Err(Failure::terse("These tools support only group.protocol=classic.").into());
+        let protocols = [("classic", GroupProtocol::Classic), ("consumer", GroupProtocol::Consumer)];
+        set(&mut config.protocol, self.choice("group.protocol", &protocols)?);
+        match config.protocol {
+            GroupProtocol::Classic => self.forbid(&["group.remote.assignor"], "group.protocol=CLASSIC")?,
+            _ => self.forbid(&CLASSIC_CONFIGS, "group.protocol=CONSUMER")?,
         }
+        config.remote_assignor = self.name("group.remote.assignor")?;
         config.group_id = self.name("group.id")?;
         config.group_instance_id = self.name("group.instance.id")?;
         let resets =
@@ -202,7 +209,37 @@ impl Properties {
         }
         Ok(config)
     }
+
+    pub fn share_consumer_config(&mut self, client_id: &str, io: &mut Io) -> Result<ConsumerConfig, Stop> {
+        self.forbid(&[&CONSUMER_GROUP_CONFIGS[..], &CLASSIC_CONFIGS].concat(), "using a share group.")?;
+        let mode = self.choice("share.acquire.mode", &[("batch_optimized", false), ("record_limit", true)])?;
+        Ok(ConsumerConfig {
+            protocol: GroupProtocol::Share,
+            has_record_limit: mode.unwrap_or(false),
+            auto_commit: None,
+            ..self.consumer_config(client_id, io)?
+        })
+    }
+
+    fn forbid(&self, keys: &[&str], when: &str) -> Result<(), Failure> {
+        let given = join(keys.iter().filter(|key| self.0.contains_key(**key)), ", ");
+        if given.is_empty() {
+            return Ok(());
+        }
+        Err(Failure::new(CONFIG_EXCEPTION, format!("{given} cannot be set when {when}")))
+    }
 }
+
+/// In the other protocols, the broker decides these.
+const CLASSIC_CONFIGS: [&str; 3] = ["partition.assignment.strategy", "heartbeat.interval.ms", "session.timeout.ms"];
+const CONSUMER_GROUP_CONFIGS: [&str; 6] = [
+    "auto.offset.reset",
+    "enable.auto.commit",
+    "group.instance.id",
+    "isolation.level",
+    "group.protocol",
+    "group.remote.assignor",
+];
 
 const CONFIG_EXCEPTION: &str = "org.apache.kafka.common.config.ConfigException";
 

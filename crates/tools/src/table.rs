@@ -28,3 +28,16 @@ macro_rules! row {
     ($($cell:expr),* $(,)?) => { vec![$($cell.to_string()),*] };
 }
 pub(crate) use row;
+
+/// A table of those columns that are `shown`.
+pub(crate) fn filtered_table(columns: &[Column], shown: &[bool], rows: Vec<Vec<String>>) -> String {
+    fn filter<T>(cells: impl IntoIterator<Item = T>, shown: &[bool]) -> Vec<T> {
+        cells.into_iter().zip(shown).filter(|(_, is_shown)| **is_shown).map(|(cell, _)| cell).collect()
+    }
+    let rows: Vec<_> = rows.into_iter().map(|row| filter(row, shown)).collect();
+    table(&filter(columns.iter().copied(), shown), &rows, 0, " ")
+}
+
+pub(crate) fn or_dash(value: Option<impl ToString>) -> String {
+    value.map_or("-".to_owned(), |value| value.to_string())
+}

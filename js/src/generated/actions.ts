@@ -8,6 +8,8 @@ export interface Actions {
   deleteTopic(fields: { name: string }): Promise<void>;
   /** Sets the topic's configs in `config` and resets those in `reset` to their defaults. */
   alterConfigs(fields: { topic: string; config?: Readonly<Record<string, string | number | boolean>>; reset?: string[] }): Promise<void>;
+  /** Like `alter-configs`, for a share group or a group with the consumer protocol. It need not exist yet. */
+  configureGroup(fields: { group: string; config?: Readonly<Record<string, string | number | boolean>>; reset?: string[] }): Promise<void>;
   /** Adds partitions to a topic, so that it has `total` of them. */
   createPartitions(fields: { topic: string; total: number }): Promise<void>;
   /** Deletes all records before `offset`; -1 is the high watermark. */
@@ -78,18 +80,18 @@ export interface Actions {
   closeConnection(fields?: { applied?: boolean; api?: ApiName; topic?: string; partition?: number; group?: string; client?: string; node?: number; skip?: number; chance?: `${number}%`; times?: number; name?: string }): Promise<void>;
   /** Ends the rule with this name, or else all rules. */
   removeRule(fields?: { name?: string }): Promise<void>;
-  /** Makes the coordinator start a rebalance. The members notice it with their next heartbeat. */
+  /** Makes the coordinator start a rebalance. The members notice it with their next heartbeat. In the consumer protocol, the group gets a new epoch, and no partition moves. */
   rebalance(fields: { group: string }): Promise<void>;
   /** Adds a simulated producer that sends `rate` generated records per second. */
   addProducer(fields: { topic: string; name?: string; rate?: number; generator?: string; keys?: number; limit?: number; acks?: string; idempotence?: boolean; linger?: number; batch?: number; compression?: string; requestTimeout?: number; deliveryTimeout?: number; retries?: number; inFlight?: number; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number }): Promise<void>;
-  /** Adds a simulated consumer that processes `pace` records per second. */
-  addConsumer(fields: { group: string; topics: string[]; name?: string; pace?: number; assignors?: string[]; reset?: string; isolation?: string; autoCommit?: number | 'off'; commit?: string; sessionTimeout?: number; instance?: string; failsOn?: string; onError?: string }): Promise<void>;
+  /** Adds a simulated consumer that processes `pace` records per second. With `protocol=consumer` or `protocol=share`, the configs of its group replace some fields. */
+  addConsumer(fields: { group: string; topics: string[]; name?: string; pace?: number; protocol?: string; assignors?: string; sessionTimeout?: string; remoteAssignor?: string; reset?: string; isolation?: string; autoCommit?: string; commit?: string; instance?: string; remoteAssignor?: string; failPercent?: number; manual?: boolean; renew?: boolean; assignors?: string[]; reset?: string; isolation?: string; autoCommit?: number | 'off'; commit?: string; sessionTimeout?: number; instance?: string; failsOn?: string; onError?: string }): Promise<void>;
   /** Adds a simulated client that copies records to another topic, in transactions. */
   addProcessor(fields: { group: string; from: string; to: string; name?: string; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number; pace?: number; sessionTimeout?: number }): Promise<void>;
   /** Stops the client with this name, and adds it again with these settings. */
   restartProducer(fields: { topic: string; name?: string; rate?: number; generator?: string; keys?: number; limit?: number; acks?: string; idempotence?: boolean; linger?: number; batch?: number; compression?: string; requestTimeout?: number; deliveryTimeout?: number; retries?: number; inFlight?: number; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number }): Promise<void>;
   /** Stops the client with this name, and adds it again with these settings. */
-  restartConsumer(fields: { group: string; topics: string[]; name?: string; pace?: number; assignors?: string[]; reset?: string; isolation?: string; autoCommit?: number | 'off'; commit?: string; sessionTimeout?: number; instance?: string; failsOn?: string; onError?: string }): Promise<void>;
+  restartConsumer(fields: { group: string; topics: string[]; name?: string; pace?: number; protocol?: string; remoteAssignor?: string; failPercent?: string; manual?: string; renew?: string; remoteAssignor?: string; failPercent?: number; manual?: boolean; renew?: boolean; assignors?: string[]; reset?: string; isolation?: string; autoCommit?: number | 'off'; commit?: string; sessionTimeout?: number; instance?: string; failsOn?: string; onError?: string }): Promise<void>;
   /** Stops the client with this name, and adds it again with these settings. */
   restartProcessor(fields: { group: string; from: string; to: string; name?: string; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number; pace?: number; sessionTimeout?: number }): Promise<void>;
   /** Limits the versions of an API that clients of this name use, as in older clients. Applies only to clients that are added later. */
@@ -106,6 +108,8 @@ export interface Actions {
   seek(fields: { topic: string; partition: number; offset: number; actor: string }): Promise<void>;
   /** Commits a consumer's positions. */
   commit(fields: { actor: string }): Promise<void>;
+  /** Accepts, releases or rejects the record that a share consumer is working on, or renews its lock. */
+  acknowledge(fields: { with: string; actor: string }): Promise<void>;
   /** Closes the client cleanly: a producer sends its buffered records, a consumer leaves its group. */
   stop(fields: { actor: string }): Promise<void>;
   /** Kills the client's process. Its connections close, but a consumer does not leave its group. */
@@ -137,6 +141,7 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   createTopic: { name: 'text', partitions: 'number', replication: 'number', config: 'map' },
   deleteTopic: { name: 'text' },
   alterConfigs: { topic: 'text', config: 'map', reset: 'text list' },
+  configureGroup: { group: 'text', config: 'map', reset: 'text list' },
   createPartitions: { topic: 'text', total: 'number' },
   deleteRecords: { topic: 'text', partition: 'number', offset: 'number' },
   reassign: { topic: 'text', partition: 'number', replicas: 'number list' },
@@ -174,10 +179,10 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   removeRule: { name: 'text' },
   rebalance: { group: 'text' },
   addProducer: { topic: 'text', name: 'text', rate: 'number', generator: 'text', keys: 'number', limit: 'number', acks: 'text', idempotence: 'boolean', linger: 'duration', batch: 'number', compression: 'text', requestTimeout: 'duration', deliveryTimeout: 'duration', retries: 'number', inFlight: 'number', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration' },
-  addConsumer: { group: 'text', topics: 'text list', name: 'text', pace: 'number', assignors: 'text list', reset: 'text', isolation: 'text', autoCommit: 'interval', commit: 'text', sessionTimeout: 'duration', instance: 'text', failsOn: 'text', onError: 'text' },
+  addConsumer: { group: 'text', topics: 'text list', name: 'text', pace: 'number', protocol: 'text', assignors: 'text', sessionTimeout: 'text', remoteAssignor: 'text', reset: 'text', isolation: 'text', autoCommit: 'text', commit: 'text', instance: 'text', remoteAssignor: 'text', failPercent: 'number', manual: 'boolean', renew: 'boolean', assignors: 'text list', reset: 'text', isolation: 'text', autoCommit: 'interval', commit: 'text', sessionTimeout: 'duration', instance: 'text', failsOn: 'text', onError: 'text' },
   addProcessor: { group: 'text', from: 'text', to: 'text', name: 'text', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration', pace: 'number', sessionTimeout: 'duration' },
   restartProducer: { topic: 'text', name: 'text', rate: 'number', generator: 'text', keys: 'number', limit: 'number', acks: 'text', idempotence: 'boolean', linger: 'duration', batch: 'number', compression: 'text', requestTimeout: 'duration', deliveryTimeout: 'duration', retries: 'number', inFlight: 'number', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration' },
-  restartConsumer: { group: 'text', topics: 'text list', name: 'text', pace: 'number', assignors: 'text list', reset: 'text', isolation: 'text', autoCommit: 'interval', commit: 'text', sessionTimeout: 'duration', instance: 'text', failsOn: 'text', onError: 'text' },
+  restartConsumer: { group: 'text', topics: 'text list', name: 'text', pace: 'number', protocol: 'text', remoteAssignor: 'text', failPercent: 'text', manual: 'text', renew: 'text', remoteAssignor: 'text', failPercent: 'number', manual: 'boolean', renew: 'boolean', assignors: 'text list', reset: 'text', isolation: 'text', autoCommit: 'interval', commit: 'text', sessionTimeout: 'duration', instance: 'text', failsOn: 'text', onError: 'text' },
   restartProcessor: { group: 'text', from: 'text', to: 'text', name: 'text', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration', pace: 'number', sessionTimeout: 'duration' },
   limitVersion: { api: 'api', newest: 'number', actor: 'text' },
   setRate: { rate: 'number', actor: 'text' },
@@ -186,6 +191,7 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   resumeConsumer: { actor: 'text' },
   seek: { topic: 'text', partition: 'number', offset: 'number', actor: 'text' },
   commit: { actor: 'text' },
+  acknowledge: { with: 'text', actor: 'text' },
   stop: { actor: 'text' },
   vanish: { actor: 'text' },
   send: { topic: 'text', partition: 'number', key: 'text', value: 'text', header: 'map', by: 'text' },

@@ -3,9 +3,10 @@
 use std::rc::Rc;
 
 use shore_base::Duration;
+
 use shore_sim::{
-    Acks, Action, AdminAction, Assignor, ClientSpec, Codec, CommitTime, ConsumerSpec, Isolation, OnError,
-    ProcessorSpec, ProducerSpec, Rate, TransactionSpec,
+    Acks, Action, AdminAction, Assignor, ClientSpec, Codec, CommitTime, ConsumerSpec, GroupProtocol, Isolation,
+    OnError, ProcessorSpec, ProducerSpec, Rate, TransactionSpec,
 };
 use shore_view::demo;
 use yew::prelude::*;
@@ -297,6 +298,7 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
                 <small>{ "The members of a group share the partitions. Enter a new name for a new group." }</small>
             </label>
             <TopicField topics={props.topics.clone()} selected={topic} />
+            { protocol_field(&defaults) }
             // A lesson's setting must not be hidden.
             { folded_settings(defaults.isolation == Isolation::ReadCommitted, consumer_fields(&defaults)) }
         </Frame>
@@ -310,6 +312,35 @@ const NEVER: &str = "never";
 
 /// Kafka's default of `auto.commit.interval.ms`.
 const DEFAULT_COMMIT_SECONDS: u64 = 5;
+
+const PROTOCOLS: [(&str, GroupProtocol, &str); 3] = [
+    ("classic", GroupProtocol::Classic, "classic"),
+    ("consumer", GroupProtocol::Consumer, "consumer (KIP-848)"),
+    ("share", GroupProtocol::Share, "share (a queue)"),
+];
+
+/// The style sheet hides each element whose `data-protocols` lacks the chosen protocol.
+fn protocol_field(spec: &ConsumerSpec) -> Html {
+    select_field("protocol", "Protocol", &PROTOCOLS.map(|(name, _, text)| (name, text)), &spec.protocol.to_string())
+}
+
+fn share_fields(spec: &ConsumerSpec) -> Html {
+    let modes = [(OFF, "after the work"), (ON, "when you press a button")];
+    html! {
+        <div data-protocols="share">
+            <div class="pair">
+                { select_field("manual", "Acknowledges", &modes, if spec.is_manual { ON } else { OFF }) }
+                <label class="field"><span>{ "Failed attempts (%)" }</span>
+                    <Input kind="number" name="fail-percent" min="0" max="100" value={spec.fail_percent.to_string()} />
+                </label>
+            </div>
+            <p class="small muted">
+                { "To try again, a share consumer releases the record. Otherwise it rejects it. A new share group \
+                    starts with the next new record (share.auto.offset.reset=latest)." }
+            </p>
+        </div>
+    }
+}
 
 /// The settings of a consumer except for its name, its group and its topic.
 fn consumer_fields(spec: &ConsumerSpec) -> Html {
@@ -329,10 +360,12 @@ fn consumer_fields(spec: &ConsumerSpec) -> Html {
     html! {
         <>
             <div class="pair">
-                { select_field("isolation", "Isolation level", &isolation, &spec.isolation.to_string()) }
+                <div data-protocols="classic consumer">
+                    { select_field("isolation", "Isolation level", &isolation, &spec.isolation.to_string()) }
+                </div>
                 { pace_field(spec.records_per_second) }
             </div>
-            <div class="pair">
+            <div class="pair" data-protocols="classic consumer">
                 { select_field("commit", "Commits offsets", &commits, commit) }
                 <label class="field"><span>{ "Time between commits (s)" }</span>
                     <Input kind="number" name="every" min="1" max="3600" value={commit_seconds.to_string()} />
@@ -344,14 +377,17 @@ fn consumer_fields(spec: &ConsumerSpec) -> Html {
                 </label>
                 { select_field("on-error", "After an error", &error_policies, policy) }
             </div>
-            <p class="small muted">
+            { share_fields(spec) }
+            <p class="small muted" data-protocols="classic consumer">
                 { "The dead letter topic of a topic such as orders is orders-dead. A new group starts at the oldest \
                    record (auto.offset.reset=earliest)." }
             </p>
-            { select_field("assignors", "Assignors", &ASSIGNORS.map(|name| (name, name)), &assignors) }
-            <p class="small muted">{ "All members of a group need one assignor in common." }</p>
-            <div class="pair">
-                <label class="field"><span>{ "Session timeout (ms)" }</span>
+            <div data-protocols="classic">
+                { select_field("assignors", "Assignors", &ASSIGNORS.map(|name| (name, name)), &assignors) }
+                <p class="small muted">{ "All members of a group need one assignor in common." }</p>
+            </div>
+            <div class="pair" data-protocols="classic consumer">
+                <label class="field" data-protocols="classic"><span>{ "Session timeout (ms)" }</span>
                     <Input kind="number" name="session-timeout" min="6000" max="1800000"
                         value={spec.session_timeout.as_millis().to_string()} />
                 </label>
@@ -359,7 +395,7 @@ fn consumer_fields(spec: &ConsumerSpec) -> Html {
                     <Input name="instance" placeholder="none" value={spec.instance_id.clone().unwrap_or_default()} />
                 </label>
             </div>
-            <p class="small muted">
+            <p class="small muted" data-protocols="classic consumer">
                 { "With an instance id of its own, the consumer is a static member: it can restart without a \
                    rebalance." }
             </p>
@@ -389,7 +425,11 @@ fn read_consumer(form: &Form, old: &ConsumerSpec) -> ConsumerSpec {
     let commit = form.text("commit");
     let commit_interval = Duration::from_secs(form.text("every").parse().unwrap_or(DEFAULT_COMMIT_SECONDS));
     let on_error = form.text("on-error");
+    let protocol = PROTOCOLS.iter().find(|(name, ..)| *name == form.text("protocol"));
     ConsumerSpec {
+        protocol: protocol.map_or(old.protocol, |(_, protocol, _)| *protocol),
+        is_manual: form.text("manual") == ON,
+        fail_percent: form.text("fail-percent").parse().unwrap_or(0),
         assignors: form.text("assignors").split(',').filter_map(Assignor::from_name).collect(),
         isolation: if is_read_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted },
         records_per_second: form.text("pace").parse().unwrap_or(0),
@@ -431,7 +471,7 @@ pub fn ClientSettings(props: &SettingsProps) -> Html {
     };
     let fields = match &*props.client {
         ClientSpec::Producer(spec) => html! { <>{ common_producer_fields(spec) }{ other_producer_fields(spec) }</> },
-        ClientSpec::Consumer(spec) => consumer_fields(spec),
+        ClientSpec::Consumer(spec) => html! { <>{ protocol_field(spec) }{ consumer_fields(spec) }</> },
         _ => Html::default(),
     };
     html! {

@@ -7,6 +7,7 @@ mod frame;
 mod help;
 mod records;
 mod share;
+mod share_group;
 mod topics;
 mod until;
 
@@ -22,10 +23,12 @@ use self::clients::{AddConsumer, AddProcessor, AddProducer, ClientSettings, Rese
 use self::frame::{Confirm, Frame};
 use self::help::Help;
 use self::records::{DeleteRecords, SendRecord};
-pub use self::share::CopyField;
 use self::share::ShareDialog;
+use self::share_group::ShareGroupConfigs;
 use self::topics::{AddPartitions, EditConfigs, NewTopic, Reassign};
 use self::until::RunUntil;
+
+pub use self::share::CopyField;
 
 /// The command that the open dialog has sent, and whether the cluster is paused. A paused cluster does not respond.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -92,6 +95,11 @@ pub fn dialogs(app: &App) -> Html {
             let mut topics: Vec<Rc<str>> = committed.map(|committed| committed.topic.clone()).collect();
             topics.dedup();
             html! { <ResetOffsets group={group.clone()} {topics} /> }
+        }
+        Dialog::ShareGroupConfigs { group } => {
+            let found = app.screen.groups.iter().find(|candidate| candidate.id == *group);
+            let current = found.and_then(|group| group.share_partitions.first().cloned());
+            html! { if let Some(current) = current { <ShareGroupConfigs group={group.clone()} {current} /> } }
         }
         Dialog::Send { topic } => {
             html! { <SendRecord {topics} topic={topic.clone()} topic_details={app.screen.topics.clone()} /> }

@@ -38,6 +38,12 @@ pub fn chapter_icon(chapter: &str) -> Html {
                 { boxes(0..8, 26.0, 10.0, "") }{ mark(7, 37.0, "kind-produce") }
             </>
         },
+        "Queues" => html! {
+            <>
+                { boxes(0..2, 10.0, 14.0, "old") }{ boxes(2..8, 10.0, 14.0, "") }
+                { mark(2, 27.0, "kind-group") }{ mark(3, 27.0, "kind-produce") }{ mark(5, 27.0, "kind-good") }
+            </>
+        },
         "Delivery guarantees" => html! {
             <>
                 { boxes(0..4, 15.0, 14.0, "") }{ boxes(4..6, 15.0, 14.0, "open") }

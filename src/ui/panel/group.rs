@@ -2,8 +2,10 @@
 
 use std::rc::Rc;
 
-use shore_view::message::{AssignedPartition, CommittedOffset, Group, Member, NO_COORDINATOR, Ownership, Subject};
-use shore_view::state::layout::state_diagram::GROUP;
+use shore_view::message::{
+    AssignedPartition, CommittedOffset, Group, GroupType, Member, NO_COORDINATOR, Ownership, Subject,
+};
+use shore_view::state::layout::state_diagram::{CONSUMER_GROUP, GROUP};
 use shore_view::state::{App, Dialog};
 use shore_view::text;
 use yew::prelude::*;
@@ -17,7 +19,13 @@ pub fn group(app: &App, id: &Rc<str>) -> Html {
     let Some(group) = app.screen.groups.iter().find(|group| group.id == *id) else { return Html::default() };
     let events = events::latest(app, &Subject::Group(id.clone()));
     let mut rows = vec![("State", group.state.to_string())];
-    if has_coordinator(group) {
+    if group.kind != GroupType::Classic && has_coordinator(group) {
+        rows.extend([
+            ("Group epoch", group.generation.to_string()),
+            ("Assignment epoch", group.assignment_epoch.to_string()),
+            ("Assignor", group.protocol.to_string()),
+        ]);
+    } else if has_coordinator(group) {
         rows.extend([
             ("Generation", group.generation.to_string()),
             ("Assignor", if group.protocol.is_empty() { "none yet".into() } else { group.protocol.to_string() }),
@@ -28,11 +36,22 @@ pub fn group(app: &App, id: &Rc<str>) -> Html {
     if let Some(since) = group.since_millis {
         rows.push(("In this state since", text::timestamp(since)));
     }
+    if group.kind == GroupType::Share {
+        return html! {
+            <Sheet title={group.id.to_string()} subtitle="Share group">
+                <StartOffsets group={group.clone()} />
+                { members(group) }
+                { facts(&rows) }
+                { events::list(&events) }
+            </Sheet>
+        };
+    }
+    let diagram = if group.kind == GroupType::Classic { &GROUP } else { &CONSUMER_GROUP };
     html! {
         <Sheet title={group.id.to_string()} subtitle="Consumer group">
             { committed_offsets(app, group) }
             { members(group) }
-            { state_diagram::state_diagram(&GROUP, &group.state, &events) }
+            { state_diagram::state_diagram(diagram, &group.state, &events) }
             { facts(&rows) }
             { rebalance::comparison(&app.screen, group) }
             { events::list(&events) }
@@ -51,6 +70,11 @@ fn members(group: &Group) -> Html {
             <h3>{ "Members" }</h3>
             if group.members.is_empty() {
                 <p class="muted">{ "None" }</p>
+            } else if group.kind == GroupType::Consumer {
+                <table class="table members">
+                    { table_head(&["Member", "Epoch", "Current", "Target"]) }
+                    <tbody>{ for group.members.iter().map(|member| target_row(member)) }</tbody>
+                </table>
             } else {
                 <table class="table members">
                     { table_head(&["Member", "State", "Partitions"]) }
@@ -71,6 +95,21 @@ fn member_row(member: &Member) -> Html {
             </td>
             <td>{ member.state.clone() }</td>
             <td>{ partitions(member) }</td>
+        </tr>
+    }
+}
+
+fn target_row(member: &Member) -> Html {
+    let owned_or = |other: Ownership| {
+        let chosen = member.assignment.iter().filter(|it| it.ownership == Ownership::Owned || it.ownership == other);
+        chosen.map(|it| text::partition(&it.topic, it.partition)).collect::<Vec<_>>().join(", ")
+    };
+    html! {
+        <tr key={&**member.name()}>
+            <td>{ member.client_id.clone() }</td>
+            <td>{ member.epoch }</td>
+            <td>{ owned_or(Ownership::Revoking) }</td>
+            <td>{ owned_or(Ownership::Pending) }</td>
         </tr>
     }
 }
@@ -98,6 +137,42 @@ fn ResetButton(props: &ResetProps) -> Html {
     let ui = use_ui();
     let reset = ui.on_open(Dialog::ResetOffsets { group: props.group.clone() });
     html! { <div class="actions">{ anchored_button("control:reset-offsets", "Reset offsets", reset) }</div> }
+}
+
+#[derive(PartialEq, Properties)]
+struct StartOffsetsProps {
+    group: Rc<Group>,
+}
+
+#[component]
+fn StartOffsets(StartOffsetsProps { group }: &StartOffsetsProps) -> Html {
+    let ui = use_ui();
+    let Some(first) = group.share_partitions.first() else {
+        return html! { <p class="muted">{ "The group gets its start offsets with its first fetch." }</p> };
+    };
+    let configs = [
+        ("Lock duration", format!("{} s", first.lock_millis as f64 / 1_000.0)),
+        ("Delivery limit", first.delivery_limit.to_string()),
+    ];
+    let edit = ui.on_open(Dialog::ShareGroupConfigs { group: group.id.clone() });
+    html! {
+        <>
+            { facts(&configs) }
+            <div class="actions">{ anchored_button("control:edit-configs", "Edit configs", edit) }</div>
+            <table class="table">
+                { table_head(&["Partition", "Start offset", "Lag"]) }
+                <tbody>
+                    { for group.share_partitions.iter().map(|shared| html! {
+                        <tr>
+                            <td><code>{ text::partition(&shared.topic, shared.partition) }</code></td>
+                            <td>{ text::format_number(shared.start_offset) }</td>
+                            <td>{ text::format_number(shared.lag) }</td>
+                        </tr>
+                    }) }
+                </tbody>
+            </table>
+        </>
+    }
 }
 
 fn committed_offsets(app: &App, group: &Group) -> Html {

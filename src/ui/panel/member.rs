@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_sim::{Action, ClientAction, ClientSpec, CommitTime, ConsumerSpec, OnError};
+use shore_sim::{Acknowledgement, Action, ClientAction, ClientSpec, CommitTime, ConsumerSpec, GroupProtocol, OnError};
 use shore_view::message::Member;
 use shore_view::state::{App, Dialog};
 use shore_view::text;
@@ -11,6 +11,7 @@ use yew::prelude::*;
 use super::{Sheet, facts, partition_button};
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::elements::{anchored_button, table_head};
+use crate::ui::stage::share_group::acknowledge_button;
 
 pub fn member(app: &App, group: &str, name: &str) -> Html {
     let Some(member) = app.screen.member(group, name) else { return Html::default() };
@@ -63,7 +64,7 @@ fn actions(ui: &Ui, actor: &Rc<str>, member: &Member) -> Html {
     // A consumer that a program has created is controlled only by that program.
     let has_controls = member.processing.is_none() && !member.belongs_to_program();
     // This shortcut would do the work that lessons and challenges leave to the learner.
-    let can_seek = has_controls && !member.assignment.is_empty() && !ui.guide.is_limited;
+    let can_seek = has_controls && member.assignment.iter().any(|it| it.position.is_some()) && !ui.guide.is_limited;
     let act = |action| ui.on_command(Action::Client(actor.to_string(), action));
     let (pause_label, pause_action) = if member.running {
         ("Pause fetching", ClientAction::Pause)
@@ -87,6 +88,7 @@ fn actions(ui: &Ui, actor: &Rc<str>, member: &Member) -> Html {
                 title="The process dies. Its group notices when the session times out">
                 { "Crash" }
             </button>
+            if member.is_manual { { acknowledge_button(ui, member, "Renew the lock", Acknowledgement::Renew) } }
             if can_seek {
                 { anchored_button("control:seek", "Read from offset 0", seek_to_start(ui, actor, member)) }
             }
@@ -146,11 +148,17 @@ fn settings(spec: &ConsumerSpec) -> Vec<(&'static str, String)> {
         (None, Some(interval)) => format!("every {} s", interval.as_secs_f64()),
         (None, None) => "never".to_owned(),
     };
-    let mut rows = vec![
-        ("Commits", commits),
-        ("Isolation level", spec.isolation.to_string()),
-        ("Session timeout", format!("{} s", spec.session_timeout.as_secs_f64())),
-    ];
+    let mut rows = match spec.protocol {
+        GroupProtocol::Share => {
+            let reaction = if spec.on_error == OnError::Retry { "releases the record" } else { "rejects the record" };
+            vec![("Failed attempts", format!("{}%", spec.fail_percent)), ("After an error", reaction.to_owned())]
+        }
+        _ => vec![("Commits", commits), ("Isolation level", spec.isolation.to_string())],
+    };
+    rows.push(("Protocol", spec.protocol.to_string()));
+    if spec.has_field("session-timeout") {
+        rows.push(("Session timeout", format!("{} s", spec.session_timeout.as_secs_f64())));
+    }
     if let Some(text) = &spec.fails_on {
         let policy = match spec.on_error {
             OnError::Retry => "then tries again",

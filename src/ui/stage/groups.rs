@@ -2,12 +2,14 @@
 
 use std::rc::Rc;
 
-use shore_view::message::{AssignedPartition, Group, Member, OutcomeFilter, Ownership, ProcessorState, Rebalance};
+use shore_view::message::{
+    AssignedPartition, Group, GroupType, Member, OutcomeFilter, Ownership, ProcessorState, Rebalance,
+};
 use shore_view::state::{Msg, Selection};
 use shore_view::text;
 use yew::prelude::*;
 
-use super::{member_color, rebalance};
+use super::{member_color, rebalance, share_group};
 use crate::ui::context::use_ui;
 use crate::ui::elements::{counter, on_toggle};
 use crate::ui::icons::{self, icon};
@@ -32,6 +34,8 @@ pub fn GroupCard(props: &GroupProps) -> Html {
     let (dot, state) = match &*group.state {
         "Stable" => ("on", "stable"),
         "PreparingRebalance" | "CompletingRebalance" => ("busy", "rebalancing"),
+        "Assigning" => ("busy", "assigning"),
+        "Reconciling" => ("busy", "reconciling"),
         "Empty" => ("off", "empty"),
         _ => ("busy", "no coordinator"),
     };
@@ -51,6 +55,7 @@ pub fn GroupCard(props: &GroupProps) -> Html {
                 </button>
                 <span class="group small muted"><i class={classes!("dot", dot)}></i>{ state }</span>
             </header>
+            if let Some(summary) = summary(group) { <p class="small muted">{ summary }</p> }
             if group.handled_twice > 0 && !ui.guide.is_limited {
                 <button class="outcome small tone-warning" title="Show these records" onclick={show_repeated}>
                     { format!("{} handled twice", text::format_number(group.handled_twice as i64)) }
@@ -65,9 +70,11 @@ pub fn GroupCard(props: &GroupProps) -> Html {
             }
             <>{ for members.iter().enumerate().map(|(index, member)| html! {
                 <MemberCard key={&**member.name()} member={member.clone()} group={group.id.clone()} {index}
-                    selected={is_selected(member)} />
+                    kind={group.kind} assignment_epoch={group.assignment_epoch} selected={is_selected(member)} />
             }) }</>
-            if group.members.is_empty() {
+            if group.members.is_empty() && group.kind == GroupType::Share {
+                <p class="small muted">{ "No consumers. The states of the records are kept." }</p>
+            } else if group.members.is_empty() {
                 <p class="small muted">{ "No consumers. The committed offsets are kept." }</p>
                 <p class={classes!("small", (props.lag > 0).then_some("failing"))}>{ lag_text(props.lag) }</p>
             }
@@ -75,6 +82,16 @@ pub fn GroupCard(props: &GroupProps) -> Html {
                 { rebalance::strip(rebalance, group, *now, &ui.guide) }
             }
         </section>
+    }
+}
+
+fn summary(group: &Group) -> Option<String> {
+    match group.kind {
+        GroupType::Classic => None,
+        GroupType::Consumer => {
+            Some(format!("Group epoch {}, assignment epoch {}", group.generation, group.assignment_epoch))
+        }
+        GroupType::Share => Some(share_group::summary(group)),
     }
 }
 
@@ -93,6 +110,8 @@ fn total_lag(members: &[Rc<Member>]) -> Html {
 struct MemberProps {
     member: Rc<Member>,
     group: Rc<str>,
+    kind: GroupType,
+    assignment_epoch: i32,
     /// The member's position in its group, which decides its colour.
     index: usize,
     selected: bool,
@@ -123,6 +142,7 @@ fn MemberCard(props: &MemberProps) -> Html {
             if let Some(silence) = member.silence {
                 <p class="small failing">{ silence.text() }</p>
             }
+            { member.epoch.map(|epoch| member_epoch(epoch, props.assignment_epoch)) }
             if member.is_removed {
                 <p class="small failing">{ "Removed from the group, and has not noticed yet" }</p>
             }
@@ -146,6 +166,8 @@ fn MemberCard(props: &MemberProps) -> Html {
                         { member.state.to_lowercase() }
                     }
                 </p>
+            } else if props.kind == GroupType::Share {
+                { share_group::held_records(&ui, member) }
             } else {
                 <ul class="assigned">{ for member.assignment.iter().map(assigned) }</ul>
                 { total_lag(std::slice::from_ref(member)) }
@@ -157,6 +179,16 @@ fn MemberCard(props: &MemberProps) -> Html {
                 }
             }
         </article>
+    }
+}
+
+/// A member reaches the assignment epoch when it has given up all partitions outside its target.
+fn member_epoch(epoch: i32, assignment_epoch: i32) -> Html {
+    html! {
+        <p class="small muted">
+            { format!("Member epoch {epoch}") }
+            if epoch < assignment_epoch { <b class="behind-target">{ " behind" }</b> }
+        </p>
     }
 }
 

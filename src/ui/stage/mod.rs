@@ -9,6 +9,7 @@ pub mod rack;
 pub mod rebalance;
 mod replica;
 mod send_form;
+pub mod share_group;
 
 use std::rc::Rc;
 

@@ -4,16 +4,16 @@ use std::rc::Rc;
 
 use shore_lesson::Control;
 use shore_view::message::{
-    BatchState, Handling, Partition, Query, RecordTape, RecordText, TapeCell, TapeQuery, TapeRecord,
+    BatchState, Group, Handling, Partition, Query, RecordTape, RecordText, TapeCell, TapeQuery, TapeRecord,
 };
 use shore_view::state::Selection;
 use shore_view::state::summary::outcomes::describe_outcome;
 use shore_view::text;
 use yew::prelude::*;
 
-use super::member_color;
 use super::overview::LogOverview;
 use super::replica::{ConsumerPosition, move_focus};
+use super::{member_color, share_group};
 use crate::ui::context::{Ui, use_query, use_ui};
 use crate::ui::elements::tabindex;
 use crate::ui::learn::TermButton;
@@ -34,6 +34,8 @@ pub struct PartitionRowProps {
     pub consumers: Vec<ConsumerPosition>,
     /// The committed offset of each group.
     pub commits: Vec<(String, i64)>,
+    /// The share groups that read the partition.
+    pub share_groups: Vec<Rc<Group>>,
     /// Empty for a healthy partition.
     pub status: String,
     pub width: f64,
@@ -60,9 +62,13 @@ pub fn PartitionRow(props: &PartitionRowProps) -> Html {
     // Centres the records that a lesson points at.
     let pinned = ui.guide.pinned_offsets(&name).or(committed.map(|offset| (offset, offset)));
     let pinned = pinned.map(|(first, last)| (first - (cells as i64 - 1 - (last - first)).max(0) / 2).max(0));
+    // The states of records change near the start offset of a share group.
+    let active_groups = props.share_groups.iter().filter(|group| !group.members.is_empty());
+    let shared = active_groups.filter_map(|group| group.share_partition(&props.topic, partition.index));
+    let pinned = pinned.or(shared.map(|shared| (shared.start_offset - (cells as i64 - 1) / 3).max(0)).min());
     let query =
         TapeQuery { topic: props.topic.clone(), partition: partition.index, from: from.or(pinned), cells, lookup };
-    use_query(Query::Tape(query), (partition.clone(), props.jumps));
+    use_query(Query::Tape(query), (partition.clone(), props.jumps, props.share_groups.clone()));
     let tape = props.tape.clone().unwrap_or_default();
     let title = if props.with_topic { format!("Records of {name}") } else { format!("Partition {}", partition.index) };
     let is_whole_log = tape.offsets().is_none_or(|(first, _)| first == 0) && from.is_none();
@@ -97,6 +103,7 @@ pub fn PartitionRow(props: &PartitionRowProps) -> Html {
                 }
             </div>
             <div class="positions">{ positions(&props.consumers, &tape) }</div>
+            <>{ for tape.share_rows.iter().map(|row| share_group::state_row(&ui, &tape, row)) }</>
             if !tape.lookup.is_empty() {
                 <ol class="lookup" data-anchor={format!("lookup:{name}")}>
                     { for tape.lookup.iter().map(|(title, detail)| html! {

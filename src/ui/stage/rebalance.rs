@@ -92,7 +92,8 @@ pub fn comparison(screen: &Screen, group: &Group) -> Html {
 fn figure(rebalance: &Rebalance, group: &Group, now: u64) -> Html {
     let now = rebalance.end(now);
     let duration = text::duration(now - rebalance.start_micros);
-    let generations = text::count(rebalance.generations.len(), "generation");
+    let generations =
+        text::count(rebalance.generations.len(), if rebalance.is_incremental() { "epoch" } else { "generation" });
     html! {
         <figure class="rebalance" aria-label={label(rebalance, now)}>
             { lanes(rebalance, group, now) }
@@ -139,6 +140,7 @@ impl Window {
 
 fn lanes(rebalance: &Rebalance, group: &Group, now: u64) -> Html {
     let window = Window::new(rebalance, now);
+    let counter = if rebalance.is_incremental() { "epoch" } else { "gen" };
     let hidden = rebalance.lanes.len().saturating_sub(MAX_LANES);
     html! {
         <ul class="lanes" aria-hidden="true">
@@ -147,7 +149,7 @@ fn lanes(rebalance: &Rebalance, group: &Group, now: u64) -> Html {
                 <span>{ if hidden > 0 { format!("and {hidden} more") } else { String::new() } }</span>
                 <span class="generations">
                     { for rebalance.generations.iter().map(|(at, number)| html! {
-                        <span key={*number} style={window.point_style(*at)}>{ format!("gen {number}") }</span>
+                        <span key={*number} style={window.point_style(*at)}>{ format!("{counter} {number}") }</span>
                     }) }
                 </span>
             </li>
@@ -192,11 +194,19 @@ pub fn consumer_color(group: &Group, consumer: &str) -> String {
 }
 
 pub fn kind(rebalance: &Rebalance) -> &'static str {
-    if rebalance.is_cooperative() { "Cooperative" } else { "Eager" }
+    if rebalance.is_incremental() {
+        "Incremental"
+    } else if rebalance.is_cooperative() {
+        "Cooperative"
+    } else {
+        "Eager"
+    }
 }
 
 fn explanation(rebalance: &Rebalance) -> &'static str {
-    if rebalance.is_cooperative() {
+    if rebalance.is_incremental() {
+        "Consumer protocol: the coordinator moves each partition by itself"
+    } else if rebalance.is_cooperative() {
         "Cooperative rebalance: members give up only the partitions that move"
     } else {
         "Eager rebalance: all members stop and give up their partitions"

@@ -69,6 +69,8 @@ public class Directory {
         write("theirs");
         find("theirs");
         commit(1);
+        ShareGroups.create(address, "jobs", 10);
+        continueGroups(0);
     }
 
     /** Checks the data of all earlier phases, adds more, and checks again. */
@@ -85,10 +87,30 @@ public class Directory {
         write(name);
         find("after " + name);
         commit(number + 1);
+        continueGroups(number);
+    }
+
+    /** A share group and a group of the consumer protocol each finish one more record. */
+    static void continueGroups(int offset) {
+        try (var worker = new ShareGroups.Worker(address, "jobs")) {
+            worker.expect(offset, offset == 0 ? 1 : 2, AcknowledgeType.ACCEPT);
+            worker.expect(offset + 1, 1, AcknowledgeType.RELEASE);
+        }
+        Map<String, Object> settings = Map.of("bootstrap.servers", address, "group.id", "modern",
+            "group.protocol", "consumer", "auto.offset.reset", "earliest", "max.poll.records", 1);
+        try (var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
+            consumer.subscribe(List.of("jobs"));
+            var record = consumer.poll(Duration.ofSeconds(60)).iterator().next();
+            check(record.offset() == offset, "the consumer group continues at " + record.offset());
+            consumer.commitSync();
+            // Each earlier phase has added an epoch for the join, and one for the leave.
+            int epoch = consumer.groupMetadata().generationId();
+            check(epoch >= 2 + 2 * offset, "the member epoch is " + epoch);
+        }
     }
 
     static Set<String> topicsBy(int number) {
-        var topics = new TreeSet<>(Set.of("plain", "atomic"));
+        var topics = new TreeSet<>(Set.of("plain", "atomic", "jobs"));
         for (int before = 1; before < number; before++) topics.add("of-phase-" + before);
         return topics;
     }
@@ -152,6 +174,7 @@ public class Directory {
             var name = log.getFileName().toString();
             var decoder = name.startsWith("__cluster_metadata-") ? "--cluster-metadata-decoder"
                 : name.startsWith("__consumer_offsets-") ? "--offsets-decoder"
+                : name.startsWith("__share_group_state-") ? "--share-group-state-decoder"
                 : name.startsWith("__transaction_state-") ? "--transaction-log-decoder" : "--print-data-log";
             var files = list(log).stream().map(Path::toString).filter(file -> file.matches(".*\\.(log|index|timeindex|txnindex|snapshot)")).toList();
             var output = dump(decoder, "--deep-iteration", "--files", String.join(",", files));
@@ -193,6 +216,8 @@ public class Directory {
             settings.putAll(Map.of("transaction.state.log.replication.factor", 1, "transaction.state.log.min.isr", 1,
                 "transaction.state.log.num.partitions", 4, "group.initial.rebalance.delay.ms", 0,
                 "listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT"));
+            settings.putAll(Map.of("share.coordinator.state.topic.replication.factor", 1,
+                "share.coordinator.state.topic.min.isr", 1, "share.coordinator.state.topic.num.partitions", 4));
             return settings;
         }
     }

@@ -42,6 +42,8 @@ public class Shell {
         tool("kafka-configs", "kafka.admin.ConfigCommand", Position.AFTER, server);
         tool("kafka-console-consumer", tools + "consumer.ConsoleConsumer", Position.AFTER, server);
         tool("kafka-console-producer", tools + "ConsoleProducer", Position.AFTER, server);
+        tool("kafka-console-share-consumer", tools + "consumer.ConsoleShareConsumer", Position.AFTER, server);
+        tool("kafka-share-groups", tools + "consumer.group.ShareGroupCommand", Position.AFTER, server);
         tool("kafka-consumer-groups", tools + "consumer.group.ConsumerGroupCommand", Position.AFTER, server);
         tool("kafka-consumer-perf-test", tools + "ConsumerPerformance", Position.AFTER, server);
         tool("kafka-delegation-tokens", tools + "DelegationTokenCommand", Position.AFTER, server);

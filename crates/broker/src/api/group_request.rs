@@ -6,7 +6,7 @@ use shore_wire::messages::KafkaRequest;
 
 use crate::coordinator::Coordinator;
 use crate::env::Env;
-use crate::group::{Caller, GroupCoordinator, Groups, Topics};
+use crate::group::{Caller, ClusterMetadata, GroupCoordinator, Groups};
 use crate::replica_manager::Replicas;
 use crate::request::{RequestContext, Served};
 
@@ -17,7 +17,7 @@ pub(crate) trait GroupRequest: KafkaRequest {
         Ok(())
     }
 
-    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, topics: &dyn Topics);
+    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, topics: &dyn ClusterMetadata);
 }
 
 /// Passes a request to the group coordinator, which responds later.
@@ -30,5 +30,5 @@ pub(crate) fn call_group_coordinator<M: GroupRequest>(
 ) -> Result<Served, DecodeError> {
     let request: M = ctx.decode_detached(&body)?;
     request.check_limits()?;
-    Ok(groups.serve(env, replicas, &ctx, |groups, env| request.handle(groups, &Caller::of(&ctx), &*env.metadata)))
+    Ok(groups.serve(env, replicas, &ctx, |groups, env| request.handle(groups, &Caller::of(&ctx), env)))
 }

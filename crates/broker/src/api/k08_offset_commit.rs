@@ -15,7 +15,7 @@ use super::group_request::{GroupRequest, call_group_coordinator};
 use crate::coordinator::Coordinator;
 use crate::env::Env;
 use crate::group::commit::{TOPIC_ID_VERSION, adapt_commit_response};
-use crate::group::{Caller, GroupCoordinator, Groups, Topics, add_commit_result};
+use crate::group::{Caller, ClusterMetadata, GroupCoordinator, Groups, add_commit_result};
 use crate::replica_manager::Replicas;
 use crate::request::{RequestContext, Served};
 
@@ -27,7 +27,7 @@ pub(crate) fn handle(
     body: Bytes,
 ) -> Result<Served, DecodeError> {
     if ctx.api_version == 0 {
-        let response = without_zookeeper(&ctx.decode(body)?, &*env.metadata);
+        let response = without_zookeeper(&ctx.decode(body)?, env);
         return Ok(Served::Response(ctx.encode_response(&response)));
     }
     call_group_coordinator::<OffsetCommitRequest>(env, replicas, groups, ctx, body)
@@ -35,7 +35,7 @@ pub(crate) fn handle(
 
 /// Rejects unknown topics and partitions, and passes the others to the coordinator.
 impl GroupRequest for OffsetCommitRequest {
-    fn handle(mut self, groups: &mut GroupCoordinator, caller: &Caller<'_>, topics: &dyn Topics) {
+    fn handle(mut self, groups: &mut GroupCoordinator, caller: &Caller<'_>, topics: &dyn ClusterMetadata) {
         let mut response = OffsetCommitResponse::default();
         for topic in &mut self.topics {
             let topic_error = if caller.version >= TOPIC_ID_VERSION {
@@ -79,7 +79,7 @@ impl GroupRequest for OffsetCommitRequest {
 }
 
 /// Handles version 0, which cannot commit anything without ZooKeeper.
-fn without_zookeeper(request: &OffsetCommitRequest, topics: &dyn Topics) -> OffsetCommitResponse {
+fn without_zookeeper(request: &OffsetCommitRequest, topics: &dyn ClusterMetadata) -> OffsetCommitResponse {
     let has_partition = |topic: &OffsetCommitRequestTopic| {
         topic.partitions.iter().any(|partition| topics.has_partition(&topic.name, partition.partition_index))
     };

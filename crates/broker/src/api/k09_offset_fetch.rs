@@ -16,7 +16,7 @@ use super::group_request::{GroupRequest, call_group_coordinator};
 use crate::coordinator::Coordinator;
 use crate::env::Env;
 use crate::group::fetch::{BATCH_VERSION, TOPIC_ID_VERSION, adapt_fetch_response, group_error};
-use crate::group::{Caller, GroupCoordinator, Groups, Topics};
+use crate::group::{Caller, ClusterMetadata, GroupCoordinator, Groups};
 use crate::limits::check_repeats;
 use crate::replica_manager::Replicas;
 use crate::request::{RequestContext, Served};
@@ -47,7 +47,7 @@ impl GroupRequest for OffsetFetchRequest {
         check_repeats(topics.flat_map(|topic| topic.partition_indexes.iter().map(|index| (index, topic.name.as_str()))))
     }
 
-    fn handle(mut self, groups: &mut GroupCoordinator, caller: &Caller<'_>, topics: &dyn Topics) {
+    fn handle(mut self, groups: &mut GroupCoordinator, caller: &Caller<'_>, topics: &dyn ClusterMetadata) {
         if caller.version < BATCH_VERSION {
             self.groups = vec![as_group(&mut self)];
         }

@@ -30,7 +30,10 @@ pub(crate) fn handle(
     body: Bytes,
 ) -> Result<Served, DecodeError> {
     let request: FindCoordinatorRequest = ctx.decode(body.clone())?;
-    let has_keys = ctx.api_version < BATCH_VERSION || !request.coordinator_keys.is_empty();
+    let has_keys = match request.key_type {
+        SHARE => ctx.api_version >= SHARE_VERSION && request.coordinator_keys.iter().any(|key| is_share_key(key)),
+        _ => ctx.api_version < BATCH_VERSION || !request.coordinator_keys.is_empty(),
+    };
     let missing = topic_of(request.key_type).filter(|topic| env.metadata.topic_id(topic.name).is_none());
     if let Some(missing) = missing
         && has_keys
@@ -67,10 +70,8 @@ fn find(version: i16, key_type: i8, key: &StrBytes, image: &MetadataImage) -> Co
     found.node_id = -1;
     found.port = -1;
     let leader = match (topic_of(key_type), key_type) {
+        (_, SHARE) if version < SHARE_VERSION || !is_share_key(key) => Err(ErrorCode::InvalidRequest),
         (Some(topic), _) => leader_for(topic, key, image).ok_or(ErrorCode::CoordinatorNotAvailable),
-        // Share groups are not supported yet: docs/FIDELITY.md.
-        (None, SHARE) if version >= SHARE_VERSION && is_share_key(key) => Err(ErrorCode::CoordinatorNotAvailable),
-        (None, SHARE) => Err(ErrorCode::InvalidRequest),
         _ => {
             found.error_message = Some(ErrorCode::InvalidRequest.message().into());
             Err(ErrorCode::InvalidRequest)

@@ -7,13 +7,13 @@
 use shore_wire::messages::JoinGroupRequest;
 
 use super::group_request::GroupRequest;
-use crate::group::{Caller, GroupCoordinator, Topics};
+use crate::group::{Caller, ClusterMetadata, GroupCoordinator};
 
 impl GroupRequest for JoinGroupRequest {
-    fn handle(mut self, groups: &mut GroupCoordinator, caller: &Caller<'_>, _: &dyn Topics) {
+    fn handle(mut self, groups: &mut GroupCoordinator, caller: &Caller<'_>, metadata: &dyn ClusterMetadata) {
         if caller.version == 0 {
             self.rebalance_timeout_ms = self.session_timeout_ms;
         }
-        groups.join_group(caller, &self);
+        groups.join_group(caller, &self, metadata);
     }
 }

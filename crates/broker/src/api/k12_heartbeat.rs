@@ -5,10 +5,10 @@
 use shore_wire::messages::HeartbeatRequest;
 
 use super::group_request::GroupRequest;
-use crate::group::{Caller, GroupCoordinator, Topics};
+use crate::group::{Caller, ClusterMetadata, GroupCoordinator};
 
 impl GroupRequest for HeartbeatRequest {
-    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, _: &dyn Topics) {
-        groups.heartbeat(caller, &self);
+    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, metadata: &dyn ClusterMetadata) {
+        groups.heartbeat(caller, &self, metadata);
     }
 }

@@ -7,15 +7,15 @@ use shore_wire::messages::leave_group_request::MemberIdentity;
 
 use super::group_request::GroupRequest;
 use crate::group::classic::leave::BATCH_VERSION;
-use crate::group::{Caller, GroupCoordinator, Topics};
+use crate::group::{Caller, ClusterMetadata, GroupCoordinator};
 
 impl GroupRequest for LeaveGroupRequest {
-    fn handle(mut self, groups: &mut GroupCoordinator, caller: &Caller<'_>, _: &dyn Topics) {
+    fn handle(mut self, groups: &mut GroupCoordinator, caller: &Caller<'_>, metadata: &dyn ClusterMetadata) {
         if caller.version < BATCH_VERSION {
             let mut member = MemberIdentity::default();
             member.member_id = std::mem::take(&mut self.member_id);
             self.members = vec![member];
         }
-        groups.leave_group(caller, &self);
+        groups.leave_group(caller, &self, metadata);
     }
 }

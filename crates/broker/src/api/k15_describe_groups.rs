@@ -7,7 +7,7 @@ use shore_wire::codec::DecodeError;
 use shore_wire::messages::DescribeGroupsRequest;
 
 use super::group_request::GroupRequest;
-use crate::group::{Caller, GroupCoordinator, Topics};
+use crate::group::{Caller, ClusterMetadata, GroupCoordinator};
 use crate::limits::check_repeats;
 
 impl GroupRequest for DescribeGroupsRequest {
@@ -15,7 +15,7 @@ impl GroupRequest for DescribeGroupsRequest {
         check_repeats(self.groups.iter())
     }
 
-    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, _: &dyn Topics) {
+    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, _: &dyn ClusterMetadata) {
         groups.describe_groups(caller, &self);
     }
 }

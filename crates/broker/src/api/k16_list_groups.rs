@@ -5,10 +5,10 @@
 use shore_wire::messages::ListGroupsRequest;
 
 use super::group_request::GroupRequest;
-use crate::group::{Caller, GroupCoordinator, Topics};
+use crate::group::{Caller, ClusterMetadata, GroupCoordinator};
 
 impl GroupRequest for ListGroupsRequest {
-    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, _: &dyn Topics) {
+    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, _: &dyn ClusterMetadata) {
         groups.list_groups(caller, &self);
     }
 }

@@ -153,7 +153,7 @@ fn commit_offsets_in_transaction(
     let UnverifiedCommit { ctx, request, response, guard } = parked;
     let producer = Producer { id: request.producer_id, epoch: request.producer_epoch, guard };
     groups.serve(env, replicas, &ctx, |groups, env| {
-        groups.commit_offsets_in_transaction(&Caller::of(&ctx), &request, producer, &*env.metadata, response);
+        groups.commit_offsets_in_transaction(&Caller::of(&ctx), &request, producer, env, response);
     })
 }
 

@@ -3,10 +3,10 @@
 use shore_wire::messages::DeleteGroupsRequest;
 
 use super::group_request::GroupRequest;
-use crate::group::{Caller, GroupCoordinator, Topics};
+use crate::group::{Caller, ClusterMetadata, GroupCoordinator};
 
 impl GroupRequest for DeleteGroupsRequest {
-    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, _: &dyn Topics) {
-        groups.delete_groups(caller, &self);
+    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, metadata: &dyn ClusterMetadata) {
+        groups.delete_groups(caller, &self, metadata);
     }
 }

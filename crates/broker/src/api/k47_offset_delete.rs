@@ -4,10 +4,10 @@
 use shore_wire::messages::OffsetDeleteRequest;
 
 use super::group_request::GroupRequest;
-use crate::group::{Caller, GroupCoordinator, Topics};
+use crate::group::{Caller, ClusterMetadata, GroupCoordinator};
 
 impl GroupRequest for OffsetDeleteRequest {
-    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, topics: &dyn Topics) {
+    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, topics: &dyn ClusterMetadata) {
         groups.delete_offsets(caller, &self, topics);
     }
 }

@@ -117,7 +117,7 @@ impl TopicCreator {
     }
 
     /// Asks the controller to create topics with the broker's defaults.
-    fn create_topics(&mut self, env: &mut Env, mut names: Vec<String>) {
+    pub fn create_topics(&mut self, env: &mut Env, mut names: Vec<String>) {
         names.retain(|name| self.creating.insert(name.clone()));
         if names.is_empty() {
             return;

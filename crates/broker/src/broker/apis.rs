@@ -9,10 +9,12 @@ use shore_wire::api::{ApiKey, Versions};
 use shore_wire::codec::DecodeError;
 use shore_wire::frame;
 use shore_wire::messages::{
-    AlterClientQuotasRequest, AlterPartitionReassignmentsRequest, CreatePartitionsRequest, CreateTopicsRequest,
-    DeleteGroupsRequest, DescribeGroupsRequest, DescribeQuorumRequest, ElectLeadersRequest, HeartbeatRequest,
-    JoinGroupRequest, KafkaRequest, LeaveGroupRequest, ListGroupsRequest, ListPartitionReassignmentsRequest,
-    OffsetDeleteRequest, SyncGroupRequest, UnregisterBrokerRequest, UpdateFeaturesRequest,
+    AlterClientQuotasRequest, AlterPartitionReassignmentsRequest, AlterShareGroupOffsetsRequest,
+    ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest, CreatePartitionsRequest, CreateTopicsRequest,
+    DeleteGroupsRequest, DeleteShareGroupOffsetsRequest, DescribeGroupsRequest, DescribeQuorumRequest,
+    ElectLeadersRequest, HeartbeatRequest, JoinGroupRequest, KafkaRequest, LeaveGroupRequest, ListGroupsRequest,
+    ListPartitionReassignmentsRequest, OffsetDeleteRequest, ShareGroupDescribeRequest, ShareGroupHeartbeatRequest,
+    SyncGroupRequest, UnregisterBrokerRequest, UpdateFeaturesRequest,
 };
 
 use super::Broker;
@@ -24,7 +26,8 @@ use crate::api::{
     k24_add_partitions_to_txn, k25_add_offsets_to_txn, k26_end_txn, k27_write_txn_markers, k28_txn_offset_commit,
     k32_describe_configs, k34_alter_replica_log_dirs, k35_describe_log_dirs, k44_incremental_alter_configs,
     k48_describe_client_quotas, k60_describe_cluster, k61_describe_producers, k65_describe_transactions,
-    k66_list_transactions, k74_list_config_resources, k75_describe_topic_partitions, security,
+    k66_list_transactions, k74_list_config_resources, k75_describe_topic_partitions, k78_share_fetch,
+    k79_share_acknowledge, k83_share_group_state, k90_describe_share_group_offsets, security,
 };
 use crate::request::{RequestContext, RequestId, Served};
 
@@ -137,8 +140,27 @@ const APIS: &[Api] = &[
     controller_api::<UnregisterBrokerRequest>(ApiKey::UnregisterBroker, 0..=0),
     api!(DescribeTransactions, 0..=0, k65_describe_transactions::handle, [coordinators.transactions]),
     api!(ListTransactions, 0..=2, k66_list_transactions::handle, [env, coordinators.transactions]),
+    group_api::<ConsumerGroupHeartbeatRequest>(ApiKey::ConsumerGroupHeartbeat, 0..=1),
+    group_api::<ConsumerGroupDescribeRequest>(ApiKey::ConsumerGroupDescribe, 0..=1),
     api!(ListConfigResources, 0..=1, k74_list_config_resources::handle, [env]),
     api!(DescribeTopicPartitions, 0..=0, k75_describe_topic_partitions::handle, [env]),
+    group_api::<ShareGroupHeartbeatRequest>(ApiKey::ShareGroupHeartbeat, 1..=1),
+    group_api::<ShareGroupDescribeRequest>(ApiKey::ShareGroupDescribe, 1..=1),
+    api!(ShareFetch, 1..=2, k78_share_fetch::handle, [env, manager, shares]),
+    api!(ShareAcknowledge, 1..=2, k79_share_acknowledge::handle, [env, manager, shares]),
+    api!(InitializeShareGroupState, 0..=0, k83_share_group_state::handle, [env, manager.replicas, coordinators.share]),
+    api!(ReadShareGroupState, 0..=0, k83_share_group_state::handle, [env, manager.replicas, coordinators.share]),
+    api!(WriteShareGroupState, 0..=1, k83_share_group_state::handle, [env, manager.replicas, coordinators.share]),
+    api!(DeleteShareGroupState, 0..=0, k83_share_group_state::handle, [env, manager.replicas, coordinators.share]),
+    api!(ReadShareGroupStateSummary, 0..=1, k83_share_group_state::handle, [env, manager.replicas, coordinators.share]),
+    api!(
+        DescribeShareGroupOffsets,
+        0..=1,
+        k90_describe_share_group_offsets::handle,
+        [env, coordinators.groups, parked.share_descriptions]
+    ),
+    group_api::<AlterShareGroupOffsetsRequest>(ApiKey::AlterShareGroupOffsets, 0..=0),
+    group_api::<DeleteShareGroupOffsetsRequest>(ApiKey::DeleteShareGroupOffsets, 0..=0),
 ];
 
 /// Serves one request. As in Kafka, an unreadable request or an unknown API closes the connection. So does an unknown

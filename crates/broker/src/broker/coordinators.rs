@@ -1,16 +1,20 @@
 //! The list of coordinators. The rest of the broker treats them alike.
 
+use std::collections::BTreeMap;
+
 use shore_base::Random;
 
 use crate::config::Settings;
 use crate::coordinator::{AnyCoordinator, Coordinator, Runtime};
 use crate::group::{self, GroupConfig, Groups};
+use crate::share::coordinator::{ShareStates, StateConfig};
 use crate::txn::{self, Transactions, TxnConfig};
 
 #[derive(Clone)]
 pub(crate) struct Coordinators {
     pub groups: Coordinator<Groups>,
     pub transactions: Coordinator<Transactions>,
+    pub share: Coordinator<ShareStates>,
 }
 
 impl Coordinators {
@@ -19,16 +23,17 @@ impl Coordinators {
         Self {
             groups: Coordinator::new(Runtime::new(GroupConfig::new(settings), group::Shared::new(random))),
             transactions: Coordinator::new(Runtime::new(TxnConfig::new(settings), txn::Shared::default())),
+            share: Coordinator::new(Runtime::new(StateConfig::new(settings), BTreeMap::new())),
         }
     }
 
     pub fn all(&self) -> impl Iterator<Item = &dyn AnyCoordinator> {
-        let Self { groups, transactions } = self;
-        [groups as &dyn AnyCoordinator, transactions].into_iter()
+        let Self { groups, transactions, share } = self;
+        [groups as &dyn AnyCoordinator, transactions, share].into_iter()
     }
 
     pub fn all_mut(&mut self) -> impl Iterator<Item = &mut dyn AnyCoordinator> {
-        let Self { groups, transactions } = self;
-        [groups as &mut dyn AnyCoordinator, transactions].into_iter()
+        let Self { groups, transactions, share } = self;
+        [groups as &mut dyn AnyCoordinator, transactions, share].into_iter()
     }
 }

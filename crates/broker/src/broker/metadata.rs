@@ -41,6 +41,7 @@ impl Broker {
             self.topic_creator.handle_new_topics(&mut self.env, &changes.created);
         }
         self.parked.deletions.finish_completed(&mut self.env, &self.manager.replicas);
+        self.shares.handle_metadata(&mut self.env, &mut self.manager);
         self.continue_catching_up();
         self.handle_notices();
     }

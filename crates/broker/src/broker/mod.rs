@@ -3,7 +3,7 @@
 //! A part calls only the parts below it, and informs those above it with a [`Notice`]:
 //!
 //! 1. `api`: the handlers, and the requests that wait
-//! 2. `group` and `txn`, on the runtime in `coordinator`
+//! 2. `group`, `txn` and `share`, on the runtime in `coordinator`
 //! 3. `replica_manager`
 //! 4. `env`: the configs, the time, the metadata cache and the outputs
 //! 5. `replica`: the data of one partition
@@ -30,6 +30,7 @@ use crate::api::k21_delete_records::Deletions;
 use crate::api::k22_init_producer_id::ProducerIdRequests;
 use crate::api::k27_write_txn_markers::MarkerWrites;
 use crate::api::k28_txn_offset_commit::UnverifiedCommits;
+use crate::api::k90_describe_share_group_offsets::ShareDescriptions;
 use crate::api::produce_verification::UnverifiedProduces;
 use crate::api::topic_creation::TopicCreator;
 use crate::api::verification::Verifier;
@@ -44,6 +45,9 @@ use crate::quorum::MetadataReplay;
 use crate::replica::Waiter;
 use crate::replica_manager::ReplicaManager;
 use crate::request::{RequestContext, RequestId};
+use crate::share::manager::ShareManager;
+use crate::share::persister::Persister;
+use crate::share_state::{Requester, StateResults};
 use coordinators::Coordinators;
 
 pub use apis::{apis_markdown, served_apis};
@@ -53,6 +57,8 @@ pub(crate) struct Broker {
     pub env: Env,
     pub manager: ReplicaManager,
     pub coordinators: Coordinators,
+    pub shares: ShareManager,
+    persister: Persister,
     forwarder: Forwarder,
     topic_creator: TopicCreator,
     verifier: Verifier,
@@ -71,6 +77,7 @@ struct ParkedRequests {
     deletions: Deletions,
     marker_writes: MarkerWrites,
     id_requests: ProducerIdRequests,
+    share_descriptions: ShareDescriptions,
 }
 
 impl Broker {
@@ -92,6 +99,8 @@ impl Broker {
         let mut broker = Self {
             manager: ReplicaManager::new(&env, disk, random("fetch sessions of epoch")),
             coordinators: Coordinators::new(&env.settings, random("members of epoch")),
+            shares: ShareManager::default(),
+            persister: Persister::default(),
             forwarder: Forwarder::default(),
             topic_creator: TopicCreator::default(),
             verifier: Verifier::default(),
@@ -131,9 +140,17 @@ impl Broker {
         parked.deletions.drop_request(env, request);
         parked.marker_writes.drop_request(&mut manager.replicas, request);
         parked.id_requests.drop_request(request);
+        parked.share_descriptions.drop_request(request);
+        self.shares.drop_request(env, request);
         for coordinator in self.coordinators.all_mut() {
             coordinator.drop_request(request);
         }
+    }
+
+    /// Ends the share sessions of a closed connection, after its requests were dropped.
+    pub fn drop_connection(&mut self, conn: ConnId) {
+        self.shares.drop_connection(&mut self.env, conn);
+        self.handle_notices();
     }
 
     pub fn rebalance_group(&mut self, group: &str) {
@@ -180,6 +197,8 @@ impl Broker {
             Purpose::Verification { coordinator } => {
                 self.verifier.handle_response(env, coordinator, decode(version, response))
             }
+            Purpose::ShareState { coordinator } => self.persister.handle_response(env, coordinator, response),
+            Purpose::ShareLag(id) => parked.share_descriptions.handle_log_ends(env, id, decode(version, response)),
             Purpose::Forwarded(id) => self.forwarder.handle_envelope(env, id, request, decode(version, response)),
         }
         self.handle_notices();
@@ -224,6 +243,8 @@ impl Broker {
             Timer::InSyncReplicas => manager.shrink_isrs(env),
             Timer::AlterPartition => manager.send_alter_partition(env),
             Timer::HighWatermarks => manager.save_high_watermarks(env),
+            Timer::ShareLocks { id, ticket } => self.shares.expire_locks(env, id, ticket),
+            Timer::ShareJobs => self.persister.retry(env),
             Timer::Request(id) => self.handle_deadline(id),
         }
     }
@@ -232,6 +253,7 @@ impl Broker {
     fn handle_deadline(&mut self, request: RequestId) {
         let Self { env, manager, parked, .. } = self;
         manager.finish_fetch(env, request);
+        self.shares.retry(env, manager, request);
         self.topic_creator.retry_parked(env, request);
         parked.deletions.respond(env, request);
         parked.produces.time_out(env, &mut manager.replicas, request);
@@ -267,7 +289,25 @@ impl Broker {
                 let served = apis::retry_parked(self, RequestContext { has_waited: true, ..ctx }, body);
                 self.env.finish_request(id, served);
             }
+            Notice::RecordsCommitted(id) => self.shares.handle_new_records(&mut self.env, &mut self.manager, id),
+            Notice::TopicNeeded(name) => self.topic_creator.create_topics(&mut self.env, vec![name.to_owned()]),
+            Notice::ShareJob(job) => self.persister.submit(&mut self.env, job),
+            Notice::ShareJobDone { requester, group, results } => self.finish_share_job(requester, &group, results),
             Notice::Coordinators(notice) => self.notify_coordinators(&notice),
+        }
+    }
+
+    fn finish_share_job(&mut self, requester: Requester, group: &str, results: StateResults) {
+        let Self { env, manager, coordinators, parked, .. } = self;
+        match requester {
+            Requester::Partition { ticket } => self.shares.finish_job(env, manager, ticket, results),
+            Requester::Group { ticket } => {
+                let replicas = &mut manager.replicas;
+                coordinators.groups.run(env, replicas, |groups, _| groups.finish_share_job(group, ticket, &results));
+            }
+            Requester::Description { request, index } => {
+                parked.share_descriptions.handle_states(env, request, index, results)
+            }
         }
     }
 

@@ -42,7 +42,8 @@ impl Broker {
     }
 
     pub fn limit_memory(&mut self) {
-        self.manager.limit_memory(&mut self.env, |request| self.parked.offset_lookups.is_loading(request));
+        let is_loading = |request| self.parked.offset_lookups.is_loading(request) || self.shares.is_loading(request);
+        self.manager.limit_memory(&mut self.env, is_loading);
     }
 
     pub fn handle_load(&mut self, mut purpose: LoadFor, result: Result<Vec<Bytes>, StoreError>) {
@@ -68,15 +69,17 @@ impl Broker {
             (LoadFor::Coordinator { load, .. }, Err(error)) => {
                 self.notify_coordinators(&CoordinatorNotice::LoadFailed { load, error })
             }
-            // The request is either a Fetch or a ListOffsets request.
+            // The request is a Fetch, a ShareFetch or a ListOffsets request.
             (LoadFor::Request { request, ranges }, Ok(bytes)) => {
                 manager.loads.add(&mut manager.replicas, Some(request), ranges, bytes);
                 manager.resume_fetch(env, request);
+                self.shares.handle_load(env, manager, request, None);
                 self.parked.offset_lookups.resume(env, manager, request);
             }
-            (LoadFor::Request { request, .. }, Err(error)) => {
+            (LoadFor::Request { request, ranges }, Err(error)) => {
                 env.log_line(format!("cannot load records: {error}"));
                 manager.fail_fetch(env, request, ErrorCode::KafkaStorageError);
+                self.shares.handle_load(env, manager, request, ranges.first().map(|(id, _)| *id));
                 self.parked.offset_lookups.fail(env, request, ErrorCode::KafkaStorageError);
             }
         }

@@ -1,11 +1,12 @@
 //! Checks of single config values, and of the configs of topics, groups and client metrics subscriptions. Error
 //! messages are those of Apache Kafka.
 
+use shore_base::java::parse_duration;
 use shore_wire::error::ErrorCode;
 
 use super::{
     CLIENT_METRICS_CONFIGS, CLIENT_METRICS_MATCHES, ConfigMap, GROUP_CONFIGS, Kind, Settings, broker_config, double,
-    topic_config,
+    group_value, topic_config,
 };
 
 /// The constraint on a config's value, in addition to its type.
@@ -65,6 +66,7 @@ pub(crate) fn check_group_configs(configs: &ConfigMap, settings: &Settings) -> R
     for (name, value) in configs {
         let config = find(name).expect("it was found");
         check_kind(config.kind, name, value)?;
+        check_share_choice(name, value.trim())?;
         // `group.consumer.min.session.timeout.ms` is the smallest `consumer.session.timeout.ms`.
         let Some((family, rest)) = name.split_once('.') else { continue };
         let bound = |bound: &str| {
@@ -80,7 +82,31 @@ pub(crate) fn check_group_configs(configs: &ConfigMap, settings: &Settings) -> R
             return Err(format!("{name} must be less than or equal to {max}"));
         }
     }
+    for family in ["consumer", "share", "streams"] {
+        let [timeout, interval] =
+            ["session.timeout.ms", "heartbeat.interval.ms"].map(|name| format!("{family}.{name}"));
+        let number = |name: &str| group_value(name, Some(configs), settings).parse::<i64>().ok();
+        if number(&timeout) <= number(&interval) {
+            return Err(format!("{timeout} must be greater than {interval}"));
+        }
+    }
     Ok(())
+}
+
+fn check_share_choice(name: &str, value: &str) -> Result<(), String> {
+    let problem = match (name, value) {
+        ("share.auto.offset.reset", "earliest" | "latest")
+        | ("share.isolation.level", "read_committed" | "read_uncommitted") => return Ok(()),
+        ("share.auto.offset.reset", _) if value.strip_prefix("by_duration:").and_then(parse_duration).is_none() => {
+            format!(
+                "Invalid value `{value}` for configuration {name}. The value must be either 'earliest', 'latest' or \
+                 of the format 'by_duration:<PnDTnHnMn.nS>'."
+            )
+        }
+        ("share.isolation.level", _) => "String must be one of: read_committed, read_uncommitted".to_owned(),
+        _ => return Ok(()),
+    };
+    Err(format!("Invalid value {value} for configuration {name}: {problem}"))
 }
 
 /// Checks the configs that are set on a client metrics subscription.

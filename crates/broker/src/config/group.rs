@@ -1,9 +1,19 @@
 //! Every config of groups and of client metrics subscriptions, as Apache Kafka 4.3.1 has it.
 
-use super::Effect::Ignored;
+use super::Effect::{Ignored, Used};
 use super::{GroupConfig, Kind, Kind::*};
 
 const fn group(
+    name: &'static str,
+    kind: Kind,
+    default: &'static str,
+    synonym: Option<&'static str>,
+    documentation: &'static str,
+) -> GroupConfig {
+    GroupConfig { name, kind, default, synonym, effect: Used, documentation }
+}
+
+const fn ignored(
     name: &'static str,
     kind: Kind,
     default: &'static str,
@@ -40,24 +50,24 @@ pub(crate) const GROUP_CONFIGS: &[GroupConfig] = &[
         "Whether the members of the share group can renew the lock of a record."),
     group("share.session.timeout.ms", Int, "45000", Some("group.share.session.timeout.ms"),
         "How long the coordinator waits for a heartbeat before it removes a member of the share group."),
-    group("streams.assignment.interval.ms", Int, "1000", Some("group.streams.assignment.interval.ms"),
+    ignored("streams.assignment.interval.ms", Int, "1000", Some("group.streams.assignment.interval.ms"),
         "The minimum interval between assignments of the streams group."),
-    group("streams.heartbeat.interval.ms", Int, "5000", Some("group.streams.heartbeat.interval.ms"),
+    ignored("streams.heartbeat.interval.ms", Int, "5000", Some("group.streams.heartbeat.interval.ms"),
         "How often the members of the streams group send heartbeats."),
-    group("streams.initial.rebalance.delay.ms", Int, "3000", Some("group.streams.initial.rebalance.delay.ms"),
+    ignored("streams.initial.rebalance.delay.ms", Int, "3000", Some("group.streams.initial.rebalance.delay.ms"),
         "How long the coordinator waits for more members before the first rebalance of the streams group."),
-    group("streams.num.standby.replicas", Int, "0", Some("group.streams.num.standby.replicas"),
+    ignored("streams.num.standby.replicas", Int, "0", Some("group.streams.num.standby.replicas"),
         "The number of standby replicas of each task in the streams group."),
-    group("streams.session.timeout.ms", Int, "45000", Some("group.streams.session.timeout.ms"),
+    ignored("streams.session.timeout.ms", Int, "45000", Some("group.streams.session.timeout.ms"),
         "How long the coordinator waits for a heartbeat before it removes a member of the streams group."),
 ];
 
 /// Sorted by name.
 #[rustfmt::skip]
 pub(crate) const CLIENT_METRICS_CONFIGS: &[GroupConfig] = &[
-    group("interval.ms", Int, "300000", None, "How often clients send the metrics of the subscription."),
-    group("match", List, "", None, "The clients that the subscription applies to, as a list of name=pattern; empty means all."),
-    group("metrics", List, "", None, "The prefixes of the metrics that clients send; * means all metrics."),
+    ignored("interval.ms", Int, "300000", None, "How often clients send the metrics of the subscription."),
+    ignored("match", List, "", None, "The clients that the subscription applies to, as a list of name=pattern; empty means all."),
+    ignored("metrics", List, "", None, "The prefixes of the metrics that clients send; * means all metrics."),
 ];
 
 /// The properties of a client that the config `match` of a client metrics subscription can select by.

@@ -144,6 +144,11 @@ pub fn topic_config_default(name: &str) -> Option<&'static str> {
     topic_config(name).map(|config| config.default)
 }
 
+/// Like [`broker_config_default`].
+pub fn group_config_default(name: &str) -> Option<&'static str> {
+    GROUP_CONFIGS.iter().find(|config| config.name == name).map(|config| config.default)
+}
+
 /// Checks the value of a broker config. Unknown configs can have any value.
 pub(crate) fn check_broker_config(name: &str, value: &str) -> Result<(), String> {
     broker_config(name).map_or(Ok(()), |config| check_broker::check_config(config, value))
@@ -291,6 +296,13 @@ pub(crate) fn topic_value(
     }
 }
 
+/// Returns the value of a group config: the group's own, the broker's or Kafka's default.
+pub(crate) fn group_value<'a>(name: &str, group: Option<&'a ConfigMap>, settings: &'a Settings) -> &'a str {
+    let config = GROUP_CONFIGS.iter().find(|config| config.name == name).expect("a group config");
+    let own = group.and_then(|configs| configs.get(name)).map(String::as_str);
+    own.or_else(|| settings.string(config.synonym?)).unwrap_or(config.default).trim()
+}
+
 /// Returns the configs for the logs of a topic.
 pub(crate) fn log_config(topic: Option<&ConfigMap>, dynamic: Dynamic, settings: &Settings) -> LogConfig {
     let text = |name: &str| {
@@ -421,7 +433,15 @@ mod tests {
         }
         for config in BROKER_CONFIGS.iter().filter(|config| config.effect == Effect::Used) {
             let topic_config = TOPIC_CONFIGS.iter().find(|topic| topic.synonym == Some(config.name));
-            assert!(is_read(Some(config.name)) || is_read(topic_config.map(|topic| topic.name)), "{}", config.name);
+            // The limits of a group config are read by a name that is derived from it.
+            let limited = [".min.", ".max."].map(|bound| config.name.replacen(bound, ".", 1));
+            let limits_group_config =
+                GROUP_CONFIGS.iter().any(|group| limited.iter().any(|name| group.synonym == Some(name)));
+            assert!(
+                is_read(Some(config.name)) || is_read(topic_config.map(|topic| topic.name)) || limits_group_config,
+                "{}",
+                config.name
+            );
         }
     }
 

@@ -100,7 +100,7 @@ impl<M: StateMachine> Coordinator<M> {
                 env.respond(request, frame);
             }
             Output::Event(event) => env.emit(|| event.into()),
-            Output::Command(command) => M::execute(&mut self.runtime, env, command),
+            Output::Command(command) => M::execute(&mut self.runtime, env, replicas, command),
         }
     }
 

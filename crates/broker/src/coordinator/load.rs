@@ -96,7 +96,7 @@ impl<M: StateMachine> Coordinator<M> {
         }
         self.run(env, &mut manager.replicas, |runtime, env| {
             runtime.finish_load(partition);
-            M::forget_missing_topics(runtime, partition, &env.metadata);
+            M::forget_missing_topics(runtime, partition, env);
         });
     }
 

@@ -89,6 +89,13 @@ impl<M: StateMachine> Shard<M> {
             self.state.prepare_rollback(fx, write.id, error);
             self.state.roll_back(write.id);
         }
+        // Records that are rolled back must not reach the log afterwards.
+        fx.outputs.retain(|output| match output {
+            Output::Append { write, .. } | Output::AppendMarker { write, .. } => {
+                write.partition != self.partition || *write < first
+            }
+            _ => true,
+        });
         self.fail_writes(fx, failed, error);
     }
 
@@ -118,10 +125,10 @@ fn encode<M: StateMachine>(records: &[M::Record]) -> Option<Records> {
     records.iter().map(encode).collect()
 }
 
-/// Splits tombstones into batches that stay well below `max.message.bytes`, even if their keys are long.
-pub fn tombstone_batches<T>(tombstones: &[T], key_bytes: impl Fn(&T) -> usize) -> std::slice::Chunks<'_, T> {
-    const MAX_TOMBSTONES: usize = 1_000;
-    const MAX_KEY_BYTES: usize = 512 << 10;
-    let longest = tombstones.iter().map(key_bytes).fold(1, usize::max);
-    tombstones.chunks((MAX_KEY_BYTES / longest).clamp(1, MAX_TOMBSTONES))
+/// Splits records into batches that stay well below `max.message.bytes`, even if the records are large.
+pub fn record_batches<T>(records: &[T], bytes: impl Fn(&T) -> usize) -> std::slice::Chunks<'_, T> {
+    const MAX_RECORDS: usize = 1_000;
+    const MAX_BYTES: usize = 512 << 10;
+    let largest = records.iter().map(bytes).fold(1, usize::max);
+    records.chunks((MAX_BYTES / largest).clamp(1, MAX_RECORDS))
 }

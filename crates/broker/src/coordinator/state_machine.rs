@@ -14,8 +14,8 @@ use super::timeline::Timeline;
 use crate::coordinator_topic::CoordinatorTopic;
 use crate::env::Env;
 use crate::event::Event;
-use crate::image::MetadataImage;
 use crate::replica::WriteId;
+use crate::replica_manager::Replicas;
 
 /// The state of one partition of a coordinator's topic. The default value is that of an empty partition.
 pub trait StateMachine: Timeline + Clone + 'static {
@@ -79,7 +79,7 @@ pub trait StateMachine: Timeline + Clone + 'static {
     fn forget_topic(_runtime: &mut Runtime<Self>, _name: &str, _id: Uuid) {}
 
     /// Deletes the state of topics that were deleted before a partition was loaded.
-    fn forget_missing_topics(_runtime: &mut Runtime<Self>, _partition: i32, _image: &MetadataImage) {}
+    fn forget_missing_topics(_runtime: &mut Runtime<Self>, _partition: i32, _env: &Env) {}
 
     /// Runs the timers that are due.
     fn wake(runtime: &mut Runtime<Self>);
@@ -87,7 +87,7 @@ pub trait StateMachine: Timeline + Clone + 'static {
     /// Why the node wakes up for this timer.
     fn describe_timer(timer: &Self::Timer) -> &'static str;
 
-    fn execute(runtime: &mut Runtime<Self>, env: &mut Env, command: Self::Command);
+    fn execute(runtime: &mut Runtime<Self>, env: &mut Env, replicas: &mut Replicas, command: Self::Command);
 }
 
 /// Where a record comes from.

@@ -45,11 +45,6 @@ impl<V> Versioned<V> {
         self.committed.as_ref()
     }
 
-    /// The committed value, unless a write in flight replaces it.
-    pub fn stable(&self) -> Option<&V> {
-        self.committed().filter(|_| self.in_flight.is_empty())
-    }
-
     fn latest_mut(&mut self) -> Option<&mut V> {
         match self.in_flight.last_mut() {
             Some((_, value)) => value.as_mut(),
@@ -132,6 +127,22 @@ impl<K: Ord + Clone, V> TimelineMap<K, Versioned<V>> {
         self.update(key, write, |versions| match write {
             Some(write) => versions.in_flight.push((write, value)),
             None => versions.committed = value,
+        });
+    }
+
+    /// Changes a value in place. Only the first change of each write copies it.
+    pub fn edit(&mut self, key: &K, write: Option<WriteId>, change: impl FnOnce(&mut Option<V>))
+    where
+        V: Clone,
+    {
+        self.update(key, write, |versions| match (write, versions.in_flight.last_mut()) {
+            (None, _) => change(&mut versions.committed),
+            (Some(write), Some((last, value))) if *last == write => change(value),
+            (Some(write), _) => {
+                let mut value = versions.latest().cloned();
+                change(&mut value);
+                versions.in_flight.push((write, value));
+            }
         });
     }
 

@@ -16,7 +16,8 @@ use shore_wire::frame::Frame;
 use shore_wire::messages::KafkaRequest;
 
 use crate::channels::{Destination, Lane, Outgoing};
-use crate::config::{Settings, log_config, topic_config, topic_value};
+use crate::config::alter::GROUP;
+use crate::config::{Settings, group_value, log_config, topic_config, topic_value};
 use crate::event::Event;
 use crate::node_config::NodeConfig;
 use crate::outgoing::Purpose;
@@ -110,6 +111,15 @@ impl Env {
         let dynamic = self.metadata.dynamic_configs(self.id());
         let (value, _) = topic_value(config, self.metadata.topic_configs(topic), dynamic, &self.settings);
         value.trim().parse().unwrap_or(1)
+    }
+
+    /// A config of a group: its override, or else the value of the broker.
+    pub fn group_config(&self, group: &str, name: &str) -> &str {
+        group_value(name, self.metadata.configs(GROUP, group), &self.settings)
+    }
+
+    pub fn group_number(&self, group: &str, name: &str) -> i32 {
+        self.group_config(group, name).parse().unwrap_or(0).max(0)
     }
 
     pub fn output(&mut self, output: BrokerOutput) {

@@ -10,6 +10,7 @@ use shore_wire::error::ErrorCode;
 use super::output::{CoordinatorLoad, LoadFor};
 use crate::replica::{PartitionId, Waiter, WriteId};
 use crate::request::{RequestContext, RequestId};
+use crate::share_state::{Job, Requester, StateResults};
 
 /// The broker passes each notice on as soon as the part that has raised it returns.
 #[derive(Clone, Debug)]
@@ -34,6 +35,17 @@ pub(crate) enum Notice {
     RetryRequest {
         ctx: RequestContext,
         body: Bytes,
+    },
+    /// The high watermark of a partition that share groups read has moved.
+    RecordsCommitted(PartitionId),
+    /// An internal topic must be created.
+    TopicNeeded(&'static str),
+    /// A part has work for the share coordinators.
+    ShareJob(Job),
+    ShareJobDone {
+        requester: Requester,
+        group: Arc<str>,
+        results: StateResults,
     },
     Coordinators(CoordinatorNotice),
 }

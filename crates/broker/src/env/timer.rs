@@ -29,6 +29,13 @@ pub(crate) enum Timer {
     AlterPartition,
     /// Write the high watermarks of partitions with several replicas.
     HighWatermarks,
+    /// Release the records of a share partition whose locks have expired.
+    ShareLocks {
+        id: PartitionId,
+        ticket: u64,
+    },
+    /// Retry requests to share coordinators.
+    ShareJobs,
     /// A parked request has reached its deadline.
     Request(RequestId),
 }
@@ -49,6 +56,8 @@ impl Timer {
             Self::InSyncReplicas => "check of followers",
             Self::AlterPartition => "retry of a change of in-sync replicas",
             Self::HighWatermarks => "checkpoint of high watermarks",
+            Self::ShareLocks { .. } => "expiry of acquisition locks",
+            Self::ShareJobs => "retry of requests to share coordinators",
             Self::Request(_) => "deadline of a request",
         }
     }

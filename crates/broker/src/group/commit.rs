@@ -54,7 +54,7 @@ impl Shard {
         mut response: OffsetCommitResponse,
     ) {
         let allowed = match self.state.groups.latest_mut(request.group_id.as_str()) {
-            Some(group) => group.check_commit(fx, request),
+            Some(group) => group.check_commit(fx, request, caller.version),
             // The client does not use group membership. The commit creates the group.
             None if request.generation_id_or_member_epoch < 0 => Ok(()),
             None if caller.version >= GROUP_ID_NOT_FOUND_VERSION => Err(ErrorCode::GroupIdNotFound),

@@ -16,7 +16,8 @@ use super::effects::Effects;
 use super::event::GroupEvent;
 use super::expire::propose_tombstones;
 use super::gather::GroupResults;
-use super::input::{Caller, Topics};
+use super::input::{Caller, ClusterMetadata};
+use super::modern::share_state::StateChange;
 use super::response::GroupResponse;
 use super::shard::{FollowUp, Proposal, Shard};
 use super::state_machine::GroupCoordinator;
@@ -24,13 +25,24 @@ use super::types::Group;
 
 impl GroupCoordinator {
     /// Handles DeleteGroups. A group that is named twice gets one result.
-    pub fn delete_groups(&mut self, caller: &Caller<'_>, request: &DeleteGroupsRequest) {
+    pub fn delete_groups(
+        &mut self,
+        caller: &Caller<'_>,
+        request: &DeleteGroupsRequest,
+        metadata: &dyn ClusterMetadata,
+    ) {
         let mut seen = BTreeSet::new();
         let mut results: Vec<DeletableGroupResult> = Vec::new();
         let mut shards: BTreeMap<i32, Vec<usize>> = BTreeMap::new();
         let mut tombstones: BTreeMap<i32, Vec<GroupRecord>> = BTreeMap::new();
+        let mut share_groups = Vec::new();
         for id in request.groups_names.iter().filter(|id| seen.insert(id.as_str())) {
             let deleted = self.shard(id).and_then(|shard| {
+                if shard.state.groups.latest(id.as_str()).is_some_and(Group::is_share_group) {
+                    shard.state.idle_share_group(id).map_err(|error| error.code)?;
+                    share_groups.push((id, results.len()));
+                    return Ok(());
+                }
                 shards.entry(shard.partition).or_default().push(results.len());
                 shard.add_group_tombstones(id, tombstones.entry(shard.partition).or_default())
             });
@@ -45,10 +57,14 @@ impl GroupCoordinator {
                 propose_tombstones(shard, &mut self.fx, &tombstones);
             }
         }
-        self.gather(caller, GroupResults::Deletions(results), shards);
+        self.gather(caller, GroupResults::Deletions(results), shards, share_groups.len());
+        for (id, index) in share_groups {
+            let then = FollowUp::Gather { request: caller.request, groups: vec![index] };
+            self.delete_share_state(id, StateChange::DeleteGroup, then, metadata);
+        }
     }
 
-    pub fn delete_offsets(&mut self, caller: &Caller<'_>, request: &OffsetDeleteRequest, topics: &dyn Topics) {
+    pub fn delete_offsets(&mut self, caller: &Caller<'_>, request: &OffsetDeleteRequest, topics: &dyn ClusterMetadata) {
         let error = if request.group_id.is_empty() {
             ErrorCode::InvalidGroupId
         } else {
@@ -77,7 +93,7 @@ impl Shard {
                 tombstones.push(offset_tombstone(group.id(), topic, partition));
             }
         }
-        tombstones.push(group_tombstone(group));
+        tombstones.extend(group.tombstones());
         Ok(())
     }
 
@@ -86,7 +102,7 @@ impl Shard {
         fx: &mut Effects,
         caller: &Caller<'_>,
         request: &OffsetDeleteRequest,
-        metadata: &dyn Topics,
+        metadata: &dyn ClusterMetadata,
     ) {
         let group = self.state.groups.latest(request.group_id.as_str()).ok_or(ErrorCode::GroupIdNotFound);
         let group = match group.and_then(|group| group.check_offset_delete().map(|()| group)) {
@@ -126,7 +142,7 @@ impl Shard {
         &self,
         group: &Group,
         requested: &OffsetDeleteRequestTopic,
-        metadata: &dyn Topics,
+        metadata: &dyn ClusterMetadata,
         records: &mut Vec<GroupRecord>,
     ) -> (OffsetDeleteResponseTopic, bool) {
         let name = requested.name.as_str();
@@ -167,10 +183,6 @@ impl ClassicGroup {
 
 pub(super) fn offset_tombstone(group: &str, topic: &str, partition: i32) -> GroupRecord {
     GroupRecord::OffsetCommit { group: group.into(), topic: topic.into(), partition, value: None }
-}
-
-pub(super) fn group_tombstone(group: &Group) -> GroupRecord {
-    GroupRecord::GroupMetadata { group: (&**group.id()).into(), value: None }
 }
 
 fn result(index: i32, error: ErrorCode) -> OffsetDeleteResponsePartition {

@@ -15,6 +15,7 @@ use super::response::GroupResponse;
 use super::state_machine::GroupCoordinator;
 use super::types::Group;
 use crate::coordinator::timeline::Versioned;
+use crate::protocol::text;
 
 /// The group type in ListGroups.
 const CLASSIC: &str = "classic";
@@ -23,7 +24,7 @@ const NOT_FOUND_VERSION: i16 = 6;
 const OPERATIONS_VERSION: i16 = 3;
 /// All operations on groups, as a bit set: read, delete, describe, describe configs and alter configs. Without an
 /// authorizer, all of them are allowed.
-const ALL_GROUP_OPERATIONS: i32 = 1 << 3 | 1 << 6 | 1 << 8 | 1 << 10 | 1 << 11;
+pub const ALL_GROUP_OPERATIONS: i32 = 1 << 3 | 1 << 6 | 1 << 8 | 1 << 10 | 1 << 11;
 
 impl GroupCoordinator {
     pub fn describe_groups(&mut self, caller: &Caller<'_>, request: &DescribeGroupsRequest) {
@@ -36,13 +37,14 @@ impl GroupCoordinator {
         let mut described = DescribedGroup::default();
         described.group_id = id.clone();
         // A group is visible to clients once it is in the log.
-        match self.shard(id).map(|shard| shard.state.groups.get(id.as_str())?.stable()) {
+        match self.shard(id).map(|shard| visible(shard.state.groups.get(id.as_str())?)) {
             Err(error) => described.error_code = error.code(),
-            Ok(None) => {
+            Ok(group @ (None | Some(Group::Modern(_)))) => {
                 described.group_state = StateName::Dead.as_str().into();
                 if version >= NOT_FOUND_VERSION {
                     described.error_code = ErrorCode::GroupIdNotFound.code();
-                    described.error_message = Some(format!("Group {} not found.", id.as_str()).into());
+                    let problem = if group.is_some() { "is not a classic group" } else { "not found" };
+                    described.error_message = Some(text(&format!("Group {} {problem}.", id.as_str())));
                 }
             }
             Ok(Some(Group::Classic(group))) => group.describe(&mut described),
@@ -64,7 +66,7 @@ impl GroupCoordinator {
             response.error_code = ErrorCode::CoordinatorLoadInProgress.code();
         } else {
             let groups = self.shards.values().flat_map(|shard| shard.state.groups.entries().values());
-            response.groups = groups.filter_map(Versioned::stable).map(Group::list).filter(is_listed).collect();
+            response.groups = groups.filter_map(visible).map(Group::list).filter(is_listed).collect();
         }
         let response = adapt_list_response(response, caller.version);
         self.fx.respond(caller.request, GroupResponse::ListGroups(response));
@@ -102,6 +104,11 @@ impl ClassicGroup {
         listed.group_type = CLASSIC.into();
         listed
     }
+}
+
+/// The committed version of a group, unless the group is being deleted.
+fn visible(versions: &Versioned<Group>) -> Option<&Group> {
+    versions.latest().and(versions.committed())
 }
 
 /// Adds the requested operations, and removes fields that the version does not have.

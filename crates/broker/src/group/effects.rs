@@ -3,16 +3,18 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use shore_base::Random;
+use shore_base::{Random, Uuid};
+use shore_wire::error::ErrorCode;
 use shore_wire::frame::MAX_STRING_BYTES;
 use shore_wire::messages::{JoinGroupResponse, SyncGroupResponse};
 
-use super::classic::join::adapt_join_response;
+use super::classic::join::{adapt_join_response, join_error};
 use super::classic::member::Waiting;
 use super::classic::sync::adapt_sync_response;
 use super::gather::GatheredResponse;
 use super::response::GroupResponse;
-use super::shard::Groups;
+use super::shard::{FollowUp, Groups, response_error};
+use super::state_machine::Command;
 use super::timer::Timer;
 use crate::coordinator;
 use crate::limits::truncate;
@@ -26,13 +28,15 @@ pub struct Shared {
     pub gathered: BTreeMap<RequestId, GatheredResponse>,
     /// The checks of the offset retention begin when the first partition is loaded.
     pub is_retention_scheduled: bool,
+    /// The number of the last state change of a share group.
+    pub last_ticket: u64,
     random: Random,
 }
 
 impl Shared {
     /// `random` generates the ids of new members.
     pub fn new(random: Random) -> Self {
-        Self { gathered: BTreeMap::new(), is_retention_scheduled: false, random }
+        Self { gathered: BTreeMap::new(), is_retention_scheduled: false, last_ticket: 0, random }
     }
 }
 
@@ -50,6 +54,28 @@ impl Effects {
     pub fn respond_sync(&mut self, waiting: Waiting, response: SyncGroupResponse) {
         let response = adapt_sync_response(response, waiting.version);
         self.respond(waiting.request, GroupResponse::SyncGroup(response));
+    }
+
+    /// Runs a follow-up that needs no shard.
+    pub fn finish(&mut self, follow_up: FollowUp, result: Result<(), ErrorCode>) {
+        match (follow_up, result.map_err(response_error)) {
+            (FollowUp::Respond { request, response, .. }, Ok(())) => self.respond(request, response),
+            (FollowUp::Respond { request, response, on_failure }, Err(error)) => {
+                self.respond(request, on_failure(response, error))
+            }
+            (FollowUp::Join(waiting, response), Ok(())) => self.respond_join(waiting, response),
+            (FollowUp::Join(waiting, _), Err(error)) => self.respond_join(waiting, join_error("", error)),
+            (FollowUp::Gather { request, groups }, _) => self.finish_gathered_shard(request, &groups, result),
+            (FollowUp::MarkerWritten { request, slot }, _) => {
+                self.submit(Command::MarkerWritten { request, slot, result })
+            }
+            (follow_up, _) => debug_assert!(matches!(follow_up, FollowUp::Nothing), "{follow_up:?} needs its shard"),
+        }
+    }
+
+    /// Creates the id of a member of a consumer group.
+    pub fn new_uuid(&mut self) -> Arc<str> {
+        Uuid::random(&mut self.shared.random).to_string().into()
     }
 
     /// Creates a member id like Kafka's: the client id or instance id, a dash, and a random UUID.

@@ -26,6 +26,8 @@ pub enum GroupEvent {
     },
     /// The leader's assignment is stored.
     Assigned { group: Arc<str>, generation: i32 },
+    /// The coordinator computed the target assignment of a consumer group or share group.
+    TargetAssigned { group: Arc<str>, epoch: i32, members: u32 },
     /// The coordinator accepted a commit. Its write can still fail.
     OffsetsCommitted { group: Arc<str>, member: Arc<str>, partitions: u32 },
     /// Offsets were committed in a transaction. They take effect when the transaction is committed.
@@ -34,8 +36,28 @@ pub enum GroupEvent {
     OffsetsDeleted { group: Arc<str>, partitions: u32 },
     /// Offsets reached the end of their retention.
     OffsetsExpired { group: Arc<str>, partitions: u32 },
-    /// The group's tombstone was applied.
+    /// The coordinator deletes the group.
     GroupDeleted { group: Arc<str> },
+}
+
+impl GroupEvent {
+    /// The id of the group.
+    pub fn group(&self) -> &str {
+        match self {
+            Self::StateChanged { group, .. }
+            | Self::MemberJoined { group, .. }
+            | Self::MemberReplaced { group, .. }
+            | Self::MemberRemoved { group, .. }
+            | Self::GenerationStarted { group, .. }
+            | Self::Assigned { group, .. }
+            | Self::TargetAssigned { group, .. }
+            | Self::OffsetsCommitted { group, .. }
+            | Self::OffsetsPending { group, .. }
+            | Self::OffsetsDeleted { group, .. }
+            | Self::OffsetsExpired { group, .. }
+            | Self::GroupDeleted { group } => group,
+        }
+    }
 }
 
 /// Why a member left the group.

@@ -5,18 +5,20 @@ use std::sync::Arc;
 
 use shore_base::{Duration, Uuid, WallTime};
 use shore_wire::records::group::GroupRecord;
+use shore_wire::records::modern_group::ModernRecord;
 
 use super::classic::ClassicGroup;
 use super::classic::state::StateName;
-use super::delete::{group_tombstone, offset_tombstone};
+use super::copy_string;
+use super::delete::offset_tombstone;
 use super::effects::Effects;
 use super::event::GroupEvent;
-use super::input::Topics;
+use super::input::ClusterMetadata;
 use super::offset_store::{OffsetKey, StoredOffset};
 use super::shard::{FollowUp, Proposal, Shard};
 use super::state_machine::GroupCoordinator;
 use super::types::Group;
-use crate::coordinator::tombstone_batches;
+use crate::coordinator::record_batches;
 
 impl GroupCoordinator {
     pub(super) fn expire(&mut self) {
@@ -37,7 +39,7 @@ impl GroupCoordinator {
     }
 
     /// Deletes the offsets for topics that were deleted while this `__consumer_offsets` partition had no coordinator.
-    pub fn delete_orphaned_offsets(&mut self, partition: i32, topics: &dyn Topics) {
+    pub fn delete_orphaned_offsets(&mut self, partition: i32, topics: &dyn ClusterMetadata) {
         let Some(shard) = self.shards.get_mut(&partition) else { return };
         let is_orphaned = |key: &OffsetKey, stored: &StoredOffset| !stored.belongs_to(topics.topic_id(&key.topic));
         let orphaned = shard.state.offsets.iter().filter(|(key, stored)| is_orphaned(key, stored)).map(|(key, _)| key);
@@ -51,7 +53,7 @@ impl GroupCoordinator {
 impl Shard {
     fn collect_expired_tombstones(&self, fx: &mut Effects) -> Vec<GroupRecord> {
         let mut records = Vec::new();
-        for group in self.state.groups.latest_values() {
+        for group in self.state.groups.latest_values().filter(|group| !group.is_share_group()) {
             let before = records.len();
             let is_fully_expired = self.add_expired_tombstones(fx, group, &mut records);
             let partitions = (records.len() - before) as u32;
@@ -59,7 +61,7 @@ impl Shard {
                 fx.emit(|| GroupEvent::OffsetsExpired { group: group.id().clone(), partitions });
             }
             if is_fully_expired && group.is_empty() {
-                records.push(group_tombstone(group));
+                records.extend(group.tombstones());
             }
         }
         records
@@ -95,8 +97,19 @@ fn delete_offsets(shard: &mut Arc<Shard>, fx: &mut Effects, keys: &BTreeSet<Offs
 
 /// Writes tombstones, in several batches if there are many.
 pub(super) fn propose_tombstones(shard: &mut Arc<Shard>, fx: &mut Effects, tombstones: &[GroupRecord]) {
+    for record in tombstones {
+        match record {
+            GroupRecord::GroupMetadata { group, .. } => {
+                fx.emit(|| GroupEvent::GroupDeleted { group: copy_string(group) })
+            }
+            GroupRecord::Modern { group, record: ModernRecord::GroupEpoch(_), .. } => {
+                fx.emit(|| GroupEvent::GroupDeleted { group: group.clone() })
+            }
+            _ => {}
+        }
+    }
     let key_bytes = |record: &GroupRecord| record.encode().map_or(0, |(key, _)| key.len());
-    for records in tombstone_batches(tombstones, key_bytes) {
+    for records in record_batches(tombstones, key_bytes) {
         Arc::make_mut(shard).propose(fx, Proposal { records: records.to_vec(), follow_up: FollowUp::Nothing });
     }
 }

@@ -12,10 +12,11 @@ use shore_wire::messages::offset_fetch_response::{
 use shore_wire::messages::{self, OffsetFetchRequest, OffsetFetchResponse, StrBytes};
 
 use super::gather::GroupResults;
-use super::input::{Caller, Topics};
+use super::input::{Caller, ClusterMetadata};
 use super::offset_store::StoredOffset;
 use super::shard::Shard;
 use super::state_machine::GroupCoordinator;
+use super::types::Group;
 use crate::coordinator::timeline::Versioned;
 
 const GROUP_ERROR_VERSION: i16 = 2;
@@ -29,7 +30,7 @@ impl GroupCoordinator {
     ///
     /// A normal fetch returns offsets whose writes have succeeded. A fetch with `require_stable` returns the newest
     /// offsets and waits for writes in flight.
-    pub fn fetch_offsets(&mut self, caller: &Caller<'_>, request: &OffsetFetchRequest, topics: &dyn Topics) {
+    pub fn fetch_offsets(&mut self, caller: &Caller<'_>, request: &OffsetFetchRequest, topics: &dyn ClusterMetadata) {
         let stable = request.require_stable;
         let mut groups = Vec::with_capacity(request.groups.len());
         let mut shards: BTreeMap<i32, Vec<usize>> = BTreeMap::new();
@@ -45,7 +46,7 @@ impl GroupCoordinator {
         if !stable {
             shards.clear();
         }
-        self.gather(caller, GroupResults::Offsets(groups), shards);
+        self.gather(caller, GroupResults::Offsets(groups), shards, 0);
     }
 }
 
@@ -55,8 +56,15 @@ impl Shard {
         request: &OffsetFetchRequestGroup,
         version: i16,
         stable: bool,
-        metadata: &dyn Topics,
+        metadata: &dyn ClusterMetadata,
     ) -> OffsetFetchResponseGroup {
+        let id = request.group_id.as_str();
+        let group = if stable { self.state.groups.latest(id) } else { self.state.groups.committed(id) };
+        if let Some(Group::Modern(group)) = group
+            && let Err(error) = group.check_offset_fetch(request.member_id.as_deref(), request.member_epoch)
+        {
+            return group_error(request, error);
+        }
         let offsets = VisibleOffsets { shard: self, group: &request.group_id, stable, metadata };
         let uses_ids = version >= TOPIC_ID_VERSION;
         let mut response = OffsetFetchResponseGroup::default();
@@ -75,7 +83,7 @@ struct VisibleOffsets<'a> {
     group: &'a str,
     /// The value of `require_stable`.
     stable: bool,
-    metadata: &'a dyn Topics,
+    metadata: &'a dyn ClusterMetadata,
 }
 
 impl VisibleOffsets<'_> {

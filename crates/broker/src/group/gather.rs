@@ -35,16 +35,20 @@ pub enum GroupResults {
 
 impl GroupCoordinator {
     /// Responds when the writes in flight of all these shards are finished. `shards` maps each partition to the
-    /// positions of its groups in `results`.
-    pub(super) fn gather(&mut self, caller: &Caller<'_>, results: GroupResults, shards: BTreeMap<i32, Vec<usize>>) {
+    /// positions of its groups in `results`. The caller finishes `other_parts` itself.
+    pub(super) fn gather(
+        &mut self,
+        caller: &Caller<'_>,
+        results: GroupResults,
+        shards: BTreeMap<i32, Vec<usize>>,
+        other_parts: usize,
+    ) {
         let waiting = Waiting::of(caller);
-        if shards.is_empty() {
+        let shards_left = shards.len() + other_parts;
+        if shards_left == 0 {
             return self.fx.respond_gathered(waiting, results);
         }
-        self.fx
-            .shared
-            .gathered
-            .insert(caller.request, GatheredResponse { waiting, results, shards_left: shards.len() });
+        self.fx.shared.gathered.insert(caller.request, GatheredResponse { waiting, results, shards_left });
         for (partition, groups) in shards {
             let Some(shard) = self.shards.get_mut(&partition) else { continue };
             let follow_up = FollowUp::Gather { request: caller.request, groups };

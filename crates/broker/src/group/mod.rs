@@ -2,6 +2,7 @@
 //!
 //! - `state_machine`, `shard`, `effects`, `timer`: the state of a partition, and how the runtime drives it
 //! - `types`: what all types of groups support; `classic`: the groups of the classic protocol
+//! - `modern`: consumer groups with the protocol of KIP-848, and share groups
 //! - `offset_store`, `commit`, `fetch`, `expire`: committed offsets; `delete`: deleting groups and offsets on request
 //! - `pending_offsets`, `txn_commit`: offsets that are part of an open transaction
 //! - `input`, `response`: what the API handlers pass and get; `gather`: responses that cover several partitions
@@ -19,6 +20,7 @@ mod expire;
 pub(crate) mod fetch;
 mod gather;
 mod input;
+pub(crate) mod modern;
 mod offset_store;
 mod pending_offsets;
 mod response;
@@ -39,8 +41,9 @@ use shore_wire::messages::StrBytes;
 pub(crate) use commit::add_commit_result;
 pub(crate) use config::GroupConfig;
 pub(crate) use effects::Shared;
-pub(crate) use input::{Caller, Topics};
-pub(crate) use shard::{Groups, response_error};
+pub(crate) use input::{Caller, ClusterMetadata};
+pub(crate) use response::GroupResponse;
+pub(crate) use shard::{FollowUp, Groups, response_error};
 pub(crate) use state_machine::GroupCoordinator;
 
 pub use crate::coordinator_topic::partition_for;

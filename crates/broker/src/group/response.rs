@@ -2,8 +2,10 @@
 
 use shore_wire::frame::{self, EncodeError, Frame};
 use shore_wire::messages::{
-    DeleteGroupsResponse, DescribeGroupsResponse, HeartbeatResponse, JoinGroupResponse, LeaveGroupResponse,
-    ListGroupsResponse, OffsetCommitResponse, OffsetDeleteResponse, OffsetFetchResponse, SyncGroupResponse,
+    AlterShareGroupOffsetsResponse, ConsumerGroupDescribeResponse, ConsumerGroupHeartbeatResponse,
+    DeleteGroupsResponse, DeleteShareGroupOffsetsResponse, DescribeGroupsResponse, HeartbeatResponse,
+    JoinGroupResponse, LeaveGroupResponse, ListGroupsResponse, OffsetCommitResponse, OffsetDeleteResponse,
+    OffsetFetchResponse, ShareGroupDescribeResponse, ShareGroupHeartbeatResponse, SyncGroupResponse,
     TxnOffsetCommitResponse,
 };
 
@@ -21,6 +23,12 @@ pub enum GroupResponse {
     TxnOffsetCommit(TxnOffsetCommitResponse),
     DeleteGroups(DeleteGroupsResponse),
     OffsetDelete(OffsetDeleteResponse),
+    ConsumerHeartbeat(ConsumerGroupHeartbeatResponse),
+    ConsumerDescribe(ConsumerGroupDescribeResponse),
+    ShareHeartbeat(ShareGroupHeartbeatResponse),
+    ShareDescribe(ShareGroupDescribeResponse),
+    AlterShareOffsets(AlterShareGroupOffsetsResponse),
+    DeleteShareOffsets(DeleteShareGroupOffsetsResponse),
 }
 
 impl GroupResponse {
@@ -37,6 +45,12 @@ impl GroupResponse {
             Self::TxnOffsetCommit(body) => frame::encode_response(correlation_id, version, body),
             Self::DeleteGroups(body) => frame::encode_response(correlation_id, version, body),
             Self::OffsetDelete(body) => frame::encode_response(correlation_id, version, body),
+            Self::ConsumerHeartbeat(body) => frame::encode_response(correlation_id, version, body),
+            Self::ConsumerDescribe(body) => frame::encode_response(correlation_id, version, body),
+            Self::ShareHeartbeat(body) => frame::encode_response(correlation_id, version, body),
+            Self::ShareDescribe(body) => frame::encode_response(correlation_id, version, body),
+            Self::AlterShareOffsets(body) => frame::encode_response(correlation_id, version, body),
+            Self::DeleteShareOffsets(body) => frame::encode_response(correlation_id, version, body),
         }
     }
 }

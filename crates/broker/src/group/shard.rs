@@ -5,17 +5,21 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use shore_wire::error::ErrorCode;
+use shore_wire::messages::JoinGroupResponse;
 use shore_wire::records::group::{GroupRecord, OffsetCommitValue};
 
 use super::classic::ClassicGroup;
+use super::classic::member::Waiting;
 use super::classic::static_member::Replacement;
-use super::copy_string;
 use super::effects::Effects;
-use super::event::GroupEvent;
+use super::modern::share_state::PendingChange;
+use super::modern::timeouts::MemberTimerKey;
 use super::offset_store::{OffsetKey, OffsetStore, StoredOffset};
 use super::pending_offsets::PendingOffsets;
 use super::response::GroupResponse;
+use super::timer::TimerId;
 use super::types::Group;
+use super::{copy_string, modern};
 use crate::coordinator::timeline::{Timeline, TimelineMap, Versioned};
 use crate::coordinator::{self, Origin};
 use crate::replica::WriteId;
@@ -30,6 +34,10 @@ pub struct Groups {
     pub offsets: OffsetStore,
     /// Offsets of open transactions.
     pub pending: PendingOffsets,
+    /// The timers of modern groups. They are not rolled back, so a timer can outlive its member.
+    pub member_timers: BTreeMap<MemberTimerKey, TimerId>,
+    /// By share group. Only in memory.
+    pub state_changes: BTreeMap<Arc<str>, PendingChange>,
     /// How many offset records were applied. Gives each stored offset its order.
     applied: u64,
 }
@@ -51,6 +59,15 @@ pub enum FollowUp {
         response: GroupResponse,
         on_failure: fn(GroupResponse, ErrorCode) -> GroupResponse,
     },
+    /// Respond to a classic member of a consumer group.
+    Join(Waiting, JoinGroupResponse),
+    /// If the write fails, start the timers of the members that the rollback has restored.
+    ResumeOnFailure {
+        group: Arc<str>,
+        then: Box<FollowUp>,
+    },
+    /// Pass the state change of this share group to the share coordinators.
+    ChangeShareState(Arc<str>),
     /// Respond to a restarted static member.
     StaticMemberReplaced(Replacement),
     /// Send the leader's assignment to the members.
@@ -89,11 +106,11 @@ impl Shard {
                 self.state.apply_offset(&key, value, origin);
             }
             GroupRecord::GroupMetadata { group, value: None } => {
-                let Some(deleted) = self.state.groups.latest_mut(group.as_str()) else { return };
-                deleted.prepare_deletion(fx);
-                let id = deleted.id().clone();
+                let Some(deleted) = self.state.classic_group_mut(&group) else { return };
+                // The group is restored if its tombstone is rolled back.
+                deleted.cancel_pending_joins(fx);
+                let id = deleted.id.clone();
                 self.state.groups.set(&id, None, origin.write);
-                fx.emit(|| GroupEvent::GroupDeleted { group: id });
             }
             // The record is a snapshot of a running classic group, which is already in that state.
             GroupRecord::GroupMetadata { group, .. } if origin.write.is_some() => {
@@ -103,6 +120,9 @@ impl Shard {
                 let id = copy_string(&group);
                 let group = ClassicGroup::load(id.clone(), self.partition, &value);
                 self.state.groups.set(&id, Some(Group::Classic(group)), origin.write);
+            }
+            GroupRecord::Modern { kind, group, record } => {
+                self.state.groups.edit(&group, origin.write, |slot| modern::records::apply(slot, &group, kind, record));
             }
             GroupRecord::Other { .. } => {}
         }
@@ -120,6 +140,7 @@ impl Groups {
     pub fn classic_group_mut(&mut self, id: &str) -> Option<&mut ClassicGroup> {
         match self.groups.latest_mut(id)? {
             Group::Classic(group) => Some(group),
+            Group::Modern(_) => None,
         }
     }
 

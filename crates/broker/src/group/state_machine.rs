@@ -1,5 +1,7 @@
 //! The group coordinator's implementation of `StateMachine`.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use shore_base::Uuid;
 use shore_wire::codec::DecodeError;
@@ -10,26 +12,36 @@ use shore_wire::records::group::{GroupRecord, TooLong};
 use super::config::GroupConfig;
 use super::effects::{Effects, Shared};
 use super::event::GroupEvent;
+use super::modern::timeouts::MemberTimerKey;
 use super::pending_offsets::PendingOffsets;
 use super::response::GroupResponse;
 use super::shard::{FollowUp, Groups, Shard, response_error};
 use super::timer::{GroupTimer, Timer, TimerId};
+use super::types::Group;
 use crate::coordinator::{Origin, Runtime, StateMachine};
 use crate::coordinator_topic::CoordinatorTopic;
 use crate::env::{Env, Notice};
-use crate::image::MetadataImage;
 use crate::replica::{Waiter, WriteId};
+use crate::replica_manager::Replicas;
 use crate::request::RequestId;
 
 /// Holds the groups of all `__consumer_offsets` partitions that this broker leads.
 pub type GroupCoordinator = Runtime<Groups>;
 
-/// The result for the marker at position `slot` of a WriteTxnMarkers request.
+/// Work that needs the broker or its metadata.
 #[derive(Clone, Debug)]
-pub struct MarkerWritten {
-    pub request: RequestId,
-    pub slot: usize,
-    pub result: Result<(), ErrorCode>,
+pub enum Command {
+    /// Report the result for the marker at position `slot` of a WriteTxnMarkers request.
+    MarkerWritten {
+        request: RequestId,
+        slot: usize,
+        result: Result<(), ErrorCode>,
+    },
+    /// Start the missing timers of a modern group.
+    StartTimers(Arc<str>),
+    HandleTimeout(MemberTimerKey),
+    /// See [`FollowUp::ChangeShareState`].
+    ChangeShareState(Arc<str>),
 }
 
 impl StateMachine for Groups {
@@ -45,7 +57,7 @@ impl StateMachine for Groups {
     type Timer = Timer;
     type Response = GroupResponse;
     type Event = GroupEvent;
-    type Command = MarkerWritten;
+    type Command = Command;
 
     fn decode_record(key: &[u8], value: Option<&[u8]>) -> Result<Option<GroupRecord>, DecodeError> {
         GroupRecord::decode(key, value).map(Some)
@@ -75,22 +87,23 @@ impl StateMachine for Groups {
 
     fn follow_up(shard: &mut Shard, fx: &mut Effects, follow_up: FollowUp, result: Result<(), ErrorCode>) {
         match follow_up {
-            FollowUp::Nothing => {}
-            FollowUp::Respond { request, response, on_failure } => {
-                let response = match result {
-                    Ok(()) => response,
-                    Err(error) => on_failure(response, response_error(error)),
-                };
-                fx.respond(request, response);
-            }
             FollowUp::StaticMemberReplaced(replacement) => shard.finish_replacement(fx, replacement, result),
             FollowUp::Assign { group, generation, leader, assignment } => {
                 shard.finish_assignment(fx, &group, generation, &leader, assignment, result);
             }
-            FollowUp::Gather { request, groups } => fx.finish_gathered_shard(request, &groups, result),
-            FollowUp::MarkerWritten { request, slot } => {
-                fx.submit(MarkerWritten { request, slot, result });
+            FollowUp::ResumeOnFailure { group, then } => {
+                match shard.state.groups.latest_mut(&group).filter(|_| result.is_err()) {
+                    Some(Group::Classic(classic)) => classic.resume_after_upgrade(fx),
+                    Some(Group::Modern(_)) => fx.submit(Command::StartTimers(group)),
+                    None => {}
+                }
+                fx.finish(*then, result);
             }
+            FollowUp::ChangeShareState(group) => match result {
+                Ok(()) => fx.submit(Command::ChangeShareState(group)),
+                Err(error) => shard.fail_state_change(fx, &group, error),
+            },
+            other => fx.finish(other, result),
         }
     }
 
@@ -119,14 +132,21 @@ impl StateMachine for Groups {
         for group in self.groups.latest_values_mut() {
             group.close(fx, ErrorCode::NotCoordinator, "another broker is now the coordinator");
         }
+        for timer in self.member_timers.into_values() {
+            fx.timers.cancel(&mut Some(timer));
+        }
+        for pending in self.state_changes.into_values() {
+            fx.finish(pending.then, Err(ErrorCode::NotCoordinator));
+        }
     }
 
     fn forget_topic(groups: &mut GroupCoordinator, name: &str, id: Uuid) {
         groups.delete_topic_offsets(name, id);
+        groups.forget_share_topic(id);
     }
 
-    fn forget_missing_topics(groups: &mut GroupCoordinator, partition: i32, image: &MetadataImage) {
-        groups.delete_orphaned_offsets(partition, image);
+    fn forget_missing_topics(groups: &mut GroupCoordinator, partition: i32, env: &Env) {
+        groups.delete_orphaned_offsets(partition, env);
     }
 
     fn wake(groups: &mut GroupCoordinator) {
@@ -137,6 +157,7 @@ impl StateMachine for Groups {
                         handle_timeout(shard, fx, &due, group, kind);
                     }
                 }
+                Timer::Member(key) => groups.fx.submit(Command::HandleTimeout(key.clone())),
                 Timer::Retention => groups.expire(),
             }
         }
@@ -146,8 +167,29 @@ impl StateMachine for Groups {
         timer.reason()
     }
 
-    fn execute(_: &mut GroupCoordinator, env: &mut Env, MarkerWritten { request, slot, result }: MarkerWritten) {
-        env.notify(Notice::AppendFinished { waiter: Waiter::Marker { request, slot }, result });
+    fn execute(groups: &mut GroupCoordinator, env: &mut Env, _: &mut Replicas, command: Command) {
+        match command {
+            Command::MarkerWritten { request, slot, result } => {
+                env.notify(Notice::AppendFinished { waiter: Waiter::Marker { request, slot }, result });
+            }
+            Command::StartTimers(id) => {
+                if let Ok((shard, fx)) = groups.shard_mut(&id)
+                    && let Some(group) = shard.state.any_draft(&id)
+                {
+                    shard.start_missing_timers(fx, &group, env);
+                }
+            }
+            Command::HandleTimeout(key) => {
+                if let Ok((shard, fx)) = groups.shard_mut(&key.0) {
+                    shard.handle_member_timeout(fx, key, env);
+                }
+            }
+            Command::ChangeShareState(id) => {
+                if let Some(job) = groups.share_job(&id, env) {
+                    env.notify(Notice::ShareJob(job));
+                }
+            }
+        }
     }
 }
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use shore_base::Duration;
 
+use super::modern::timeouts::{MemberTimer, MemberTimerKey};
 use crate::coordinator::timers::Scheduled;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -14,6 +15,8 @@ pub enum Timer {
         group: Arc<str>,
         kind: GroupTimer,
     },
+    /// A timeout of a member of a modern group.
+    Member(MemberTimerKey),
     /// Delete offsets that have expired.
     Retention,
 }
@@ -35,6 +38,8 @@ impl Timer {
             Self::Group { kind: GroupTimer::Session { .. }, .. } => "session timeout",
             Self::Group { kind: GroupTimer::Join, .. } => "rebalance delay or timeout",
             Self::Group { kind: GroupTimer::Sync, .. } => "sync timeout",
+            Self::Member((.., MemberTimer::Session)) => "session timeout",
+            Self::Member(_) => "rebalance timeout",
             Self::Retention => "offset retention check",
         }
     }

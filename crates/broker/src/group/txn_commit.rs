@@ -16,10 +16,10 @@ use super::commit::add_record;
 use super::copy_string;
 use super::effects::Effects;
 use super::event::GroupEvent;
-use super::input::{Caller, Topics};
+use super::input::{Caller, ClusterMetadata};
 use super::response::GroupResponse;
 use super::shard::{FollowUp, Shard};
-use super::state_machine::{GroupCoordinator, MarkerWritten};
+use super::state_machine::{Command, GroupCoordinator};
 use crate::coordinator::{Marker, Producer};
 use crate::protocol::merge_by_key;
 use crate::request::RequestId;
@@ -32,7 +32,7 @@ impl GroupCoordinator {
         caller: &Caller<'_>,
         request: &TxnOffsetCommitRequest,
         producer: Producer,
-        topics: &dyn Topics,
+        topics: &dyn ClusterMetadata,
         mut response: TxnOffsetCommitResponse,
     ) {
         match self.shard_mut(&request.group_id) {
@@ -44,7 +44,7 @@ impl GroupCoordinator {
         }
     }
 
-    /// Writes the marker that ends a transaction in a partition of `__consumer_offsets`. [`MarkerWritten`] reports the
+    /// Writes the marker that ends a transaction in a partition of `__consumer_offsets`. [`Command::MarkerWritten`] reports the
     /// result.
     pub fn complete_transaction(&mut self, partition: i32, marker: Marker, request: RequestId, slot: usize) {
         let follow_up = FollowUp::MarkerWritten { request, slot };
@@ -53,7 +53,7 @@ impl GroupCoordinator {
             None => {
                 // The transaction coordinator retries this error.
                 let result = Err(ErrorCode::NotLeaderOrFollower);
-                self.fx.submit(MarkerWritten { request, slot, result });
+                self.fx.submit(Command::MarkerWritten { request, slot, result });
             }
         }
     }
@@ -66,11 +66,11 @@ impl Shard {
         caller: &Caller<'_>,
         request: &TxnOffsetCommitRequest,
         producer: Producer,
-        topics: &dyn Topics,
+        topics: &dyn ClusterMetadata,
         mut response: TxnOffsetCommitResponse,
     ) {
         let allowed = match self.state.groups.latest(request.group_id.as_str()) {
-            Some(group) => group.check_txn_commit(request),
+            Some(group) => group.check_txn_commit(request, topics),
             // The client does not use group membership. The commit creates the group.
             None if request.generation_id_or_member_epoch < 0 => Ok(()),
             None => Err(ErrorCode::IllegalGeneration),
@@ -114,7 +114,7 @@ impl ClassicGroup {
 fn commit_records(
     fx: &Effects,
     request: &TxnOffsetCommitRequest,
-    topics: &dyn Topics,
+    topics: &dyn ClusterMetadata,
     response: &mut TxnOffsetCommitResponse,
 ) -> Vec<GroupRecord> {
     let mut records = Vec::new();

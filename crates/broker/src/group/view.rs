@@ -1,13 +1,18 @@
 //! Snapshots of groups for the UI and tests.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use shore_base::WallTime;
+use shore_base::{Uuid, WallTime};
+use shore_wire::records::modern_group::GroupKind;
 
 use super::classic::ClassicGroup;
 use super::classic::member::Member;
 use super::classic::state::StateName;
+use super::config::GroupConfig;
 use super::consumer_protocol;
+use super::input::ClusterMetadata;
+use super::modern::ModernGroup;
 use super::shard::Shard;
 use super::state_machine::GroupCoordinator;
 use super::types::Group;
@@ -19,10 +24,15 @@ pub struct GroupView {
     pub group: Arc<str>,
     /// The partition of `__consumer_offsets` that holds the group.
     pub partition: i32,
+    /// `None` for a classic group.
+    pub kind: Option<GroupKind>,
     pub state: StateName,
     /// When the group entered its state.
     pub since: Option<WallTime>,
+    /// The generation of a classic group, or the group epoch.
     pub generation: i32,
+    /// The group epoch of the target assignment. In a classic group, the generation.
+    pub assignment_epoch: i32,
     /// `consumer` for consumers. `None` if the group only commits offsets.
     pub protocol_type: Option<Arc<str>>,
     /// The assignor of this generation.
@@ -54,6 +64,12 @@ pub struct MemberView {
     pub subscribed: Vec<Arc<str>>,
     /// Topic and partition. Empty unless the group uses the consumer protocol.
     pub assignment: Vec<(Arc<str>, i32)>,
+    /// The part of `assignment` that the member must give up.
+    pub revoking: Vec<(Arc<str>, i32)>,
+    /// What the member should have. In a classic group, the same as `assignment`.
+    pub target: Vec<(Arc<str>, i32)>,
+    /// The member epoch. In a classic group, the generation.
+    pub epoch: i32,
     /// Whether the member's JoinGroup request waits for its response.
     pub awaits_join: bool,
     /// Whether the member's SyncGroup request waits for its response.
@@ -75,19 +91,21 @@ pub struct OffsetView {
 
 impl GroupCoordinator {
     /// All groups, by partition and id.
-    pub fn view(&self) -> Vec<GroupView> {
-        self.shards
-            .values()
-            .flat_map(|shard| shard.state.groups.latest_values().map(|group| shard.view(group)))
-            .collect()
+    pub fn view(&self, metadata: &dyn ClusterMetadata) -> Vec<GroupView> {
+        let groups =
+            self.shards.values().flat_map(|shard| shard.state.groups.latest_values().map(move |it| (shard, it)));
+        let views = groups.map(|(shard, group)| match group {
+            Group::Classic(group) => shard.view_classic(group),
+            Group::Modern(group) => shard.view_modern(group, &self.fx.config, metadata),
+        });
+        views.collect()
     }
 }
 
 impl Shard {
-    fn view(&self, group: &Group) -> GroupView {
-        let Group::Classic(group) = group;
+    fn view_offsets(&self, group: &str) -> Vec<OffsetView> {
         let mut offsets = Vec::new();
-        for (topic, partition, stored) in self.state.offsets.iter_group(&group.id) {
+        for (topic, partition, stored) in self.state.offsets.iter_group(group) {
             offsets.push(OffsetView {
                 topic: topic.clone(),
                 partition,
@@ -97,18 +115,66 @@ impl Shard {
                 committed_at: stored.committed_at,
             });
         }
+        offsets
+    }
+
+    fn view_modern(&self, group: &ModernGroup, config: &GroupConfig, metadata: &dyn ClusterMetadata) -> GroupView {
+        let named = |partitions: &mut dyn Iterator<Item = &(Uuid, i32)>| {
+            let named = partitions.filter_map(|(topic, number)| Some((metadata.topic_name(*topic)?.into(), *number)));
+            named.collect::<BTreeSet<_>>().into_iter().collect()
+        };
+        let members = group.members.iter().map(|(id, member)| {
+            let subscription = &member.subscription;
+            let protocols = subscription.classic.iter().flat_map(|classic| &classic.protocols);
+            MemberView {
+                member: id.clone(),
+                client_id: subscription.client_id.clone(),
+                client_host: subscription.client_host.clone(),
+                instance: subscription.instance_id.clone(),
+                session_timeout_ms: group.session_timeout_ms(member, metadata),
+                rebalance_timeout_ms: subscription.rebalance_timeout_ms,
+                protocols: protocols.map(|(name, _)| name.clone()).collect(),
+                subscribed: group.topics_of(member).cloned().collect::<BTreeSet<_>>().into_iter().collect(),
+                assignment: named(&mut member.current.owned()),
+                revoking: named(&mut member.current.revoking.keys()),
+                target: named(&mut member.target.iter().flatten()),
+                epoch: member.current.member_epoch,
+                awaits_join: false,
+                awaits_sync: false,
+            }
+        });
         GroupView {
             group: group.id.clone(),
+            partition: self.partition,
+            kind: Some(group.kind),
+            state: group.state(),
+            since: None,
+            generation: group.epoch.epoch,
+            assignment_epoch: group.target_epoch.assignment_epoch,
+            protocol_type: Some(group.kind.name().into()),
+            protocol: Some(group.assignor(config).into()),
+            leader: None,
+            members: members.collect(),
+            pending: 0,
+            offsets: self.view_offsets(&group.id),
+        }
+    }
+
+    fn view_classic(&self, group: &ClassicGroup) -> GroupView {
+        GroupView {
+            group: group.id.clone(),
+            kind: None,
             partition: self.partition,
             state: group.state.name(),
             since: group.since,
             generation: group.generation,
+            assignment_epoch: group.generation,
             protocol_type: group.protocol_type.clone(),
             protocol: group.protocol.clone(),
             leader: group.leader.clone(),
             members: group.members.values().map(|member| member.view(group)).collect(),
             pending: group.pending_joins.len() as u32,
-            offsets,
+            offsets: self.view_offsets(&group.id),
         }
     }
 }
@@ -134,7 +200,10 @@ impl Member {
             rebalance_timeout_ms: self.rebalance_timeout_ms,
             protocols: self.protocols.iter().map(|protocol| protocol.name.clone()).collect(),
             subscribed,
+            target: assignment.clone(),
             assignment,
+            revoking: Vec::new(),
+            epoch: group.generation,
             awaits_join: self.join.is_some(),
             awaits_sync: self.sync.is_some(),
         }

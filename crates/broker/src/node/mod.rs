@@ -32,6 +32,7 @@ use crate::node_config::{Durability, NodeConfig, Role, refuse_host_configs};
 use crate::outgoing::Purpose;
 use crate::quorum::{Quorum, QuorumOutput};
 use crate::replica::PartitionId;
+use crate::share::SharePartitionView;
 use crate::view::{ControllerView, NodeView, StoreView, TopicConfigView};
 use store::Store;
 
@@ -309,6 +310,7 @@ impl Node {
             metadata_end: 0,
             brokers: Vec::new(),
             features: BTreeMap::new(),
+            group_configs: BTreeMap::new(),
             topics: Vec::new(),
             groups: Vec::new(),
             transactions: Vec::new(),
@@ -322,20 +324,27 @@ impl Node {
         {
             view.brokers = view::brokers(image);
             view.features = image.features.clone();
+            view.group_configs = image.group_configs();
         }
         if let Some(broker) = broker {
             view.metadata_end = broker.env.metadata.end_offset();
             view.topics = view::topics(broker, internal_partitions);
-            view.groups = broker.coordinators.groups.runtime().view();
+            view.groups = broker.coordinators.groups.runtime().view(&broker.env);
             view.transactions = broker.coordinators.transactions.runtime().view();
         }
         view
     }
 
+    /// The partitions of share groups that this node leads, and those whose state it stores.
+    pub fn share_partitions(&self) -> Vec<SharePartitionView> {
+        let Some(Machines { broker: Some(broker), .. }) = self.phase.machines() else { return Vec::new() };
+        broker.shares.view(&broker.env).chain(broker.coordinators.share.runtime().view_states(&broker.env)).collect()
+    }
+
     /// The groups that this node coordinates. Cheaper than a whole view.
     pub fn groups(&self) -> Vec<crate::group::GroupView> {
         let broker = self.phase.machines().and_then(|machines| machines.broker.as_ref());
-        broker.map(|broker| broker.coordinators.groups.runtime().view()).unwrap_or_default()
+        broker.map(|broker| broker.coordinators.groups.runtime().view(&broker.env)).unwrap_or_default()
     }
 
     /// Takes the oldest output.

@@ -143,6 +143,9 @@ impl Node {
                 quorum.drop_request(request);
             }
         }
+        if let Some(Machines { broker: Some(broker), .. }) = self.phase.machines_mut() {
+            broker.drop_connection(conn);
+        }
     }
 }
 

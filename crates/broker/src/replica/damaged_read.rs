@@ -1,4 +1,4 @@
-//! Serves fetches from a log that is known to be damaged.
+//! Serves fetches from a log that may be damaged.
 //!
 //! A fetch must not skip offsets while another replica may have their records. Once no follower has them, the followers
 //! get an empty batch in their place.
@@ -12,9 +12,10 @@ use shore_wire::error::ErrorCode;
 use super::Partition;
 use super::session::RequestedPartition;
 
-pub(crate) struct DamagedRead<'a> {
+pub(crate) struct LogRead<'a> {
     pub partition: &'a Partition,
-    pub requested: &'a RequestedPartition,
+    pub offset: i64,
+    pub last_fetched_epoch: i32,
     /// The reader gets only the records before this offset.
     pub end: i64,
     /// The maximum number of bytes.
@@ -24,10 +25,13 @@ pub(crate) struct DamagedRead<'a> {
     pub is_follower: bool,
 }
 
-impl DamagedRead<'_> {
+impl LogRead<'_> {
     pub fn read(&self) -> Result<Read, ErrorCode> {
         let log = &self.partition.log;
-        let offset = self.requested.fetch_offset;
+        let offset = self.offset;
+        if log.damaged_from().is_none() {
+            return self.read_from(offset).map_err(|error| error.code());
+        }
         let gap = log.gap_at(offset);
         let damaged_from = gap.map_or(offset, |gap| gap.start);
         let leadership = self.partition.leadership().filter(|_| self.is_follower);
@@ -48,12 +52,12 @@ impl DamagedRead<'_> {
             return Ok(read);
         }
         let next_offset = skipped.end.min(skip_limit.unwrap_or(i64::MAX));
-        let batch = log.empty_batch(offset..next_offset, self.requested.last_fetched_epoch);
+        let batch = log.empty_batch(offset..next_offset, self.last_fetched_epoch);
         Ok(Read::Ready { bytes: batch.len(), slices: vec![batch], next_offset })
     }
 
     fn read_after_damage(&self) -> Result<Read, ReadError> {
-        let mut offset = self.requested.fetch_offset;
+        let mut offset = self.offset;
         loop {
             let read = self.read_from(offset);
             if !matches!(read, Err(ReadError::Corrupt { .. })) {
@@ -73,7 +77,7 @@ impl DamagedRead<'_> {
     /// The offsets from the fetch offset on that a read has passed over.
     fn skipped_offsets(&self, read: &Read) -> Option<Range<i64>> {
         let Read::Ready { slices, .. } = read else { return None };
-        let from = self.requested.fetch_offset;
+        let from = self.offset;
         let to = match slices.first() {
             Some(slice) => BatchView::parse(slice).ok()?.base_offset(),
             // The limits never keep the first batch out of a response.

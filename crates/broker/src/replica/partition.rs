@@ -14,9 +14,15 @@ use crate::request::RequestId;
 
 /// A partition, identified by the id of its topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) struct PartitionId {
+pub struct PartitionId {
     pub topic: Uuid,
     pub partition: i32,
+}
+
+impl From<(Uuid, i32)> for PartitionId {
+    fn from((topic, partition): (Uuid, i32)) -> Self {
+        Self { topic, partition }
+    }
 }
 
 /// A request or a coordinator's write that waits until the records before an offset are stored or committed.
@@ -68,6 +74,8 @@ pub(crate) struct Partition {
     awaiting_commit: Waiters,
     /// Fetches of consumers that wait for the high watermark to advance.
     pub fetches: BTreeSet<RequestId>,
+    /// Whether a share group has read the partition, so that its fetches may be waiting too.
+    pub has_share_groups: bool,
     /// The number of bytes appended since the start.
     appended_bytes: u64,
     /// How many of `appended_bytes` are durable. Each increase counts towards `min_bytes` of the waiting fetches.
@@ -144,6 +152,7 @@ impl Partition {
             awaiting_store: Waiters::default(),
             awaiting_commit: Waiters::default(),
             fetches: BTreeSet::new(),
+            has_share_groups: false,
             appended_bytes: 0,
             durable_bytes: 0,
         }

@@ -17,7 +17,7 @@ use super::ReplicaManager;
 use super::repair::record_blocked_fetch;
 use crate::env::{Env, LoadFor, Timer};
 use crate::protocol::{text, to_wire};
-use crate::replica::damaged_read::{DamagedRead, epoch_to_compare};
+use crate::replica::damaged_read::{LogRead, epoch_to_compare};
 use crate::replica::session::{FetchContext, PartitionState, RequestedPartition};
 use crate::replica::{Partition, PartitionId};
 use crate::request::{RequestContext, RequestId};
@@ -172,13 +172,17 @@ impl ReplicaManager {
     ) {
         for ((requested, id), result) in parked.session.requested().iter().zip(ids).zip(results) {
             let Some(id) = id.filter(|_| result.error == ErrorCode::CorruptMessage) else { continue };
-            self.repairs.handle_unreadable_batch(env, &mut self.replicas, id, requested.fetch_offset);
+            result.error = self.handle_corrupt_read(env, id, requested.fetch_offset);
             record_blocked_fetch(env, &mut self.replicas, id, parked.replica.0, requested);
-            // Consumers retry after this error, and another replica may lead by then.
-            if self.replicas.get(id).is_some_and(|partition| partition.is_replicated) {
-                result.error = ErrorCode::KafkaStorageError;
-            }
         }
+    }
+
+    /// Starts the repair of a log, and returns the error for its reader.
+    pub fn handle_corrupt_read(&mut self, env: &mut Env, id: PartitionId, offset: i64) -> ErrorCode {
+        self.repairs.handle_unreadable_batch(env, &mut self.replicas, id, offset);
+        // Consumers retry after a storage error, and another replica may lead by then.
+        let is_replicated = self.replicas.get(id).is_some_and(|partition| partition.is_replicated);
+        if is_replicated { ErrorCode::KafkaStorageError } else { ErrorCode::CorruptMessage }
     }
 
     /// Records a follower's progress in the partitions that it could read.
@@ -404,7 +408,7 @@ fn resolve_partition_id(env: &Env, requested: &RequestedPartition) -> Result<Par
     Ok(PartitionId { topic, partition: requested.partition })
 }
 
-fn node_endpoint(env: &Env, node_id: i32) -> Option<NodeEndpoint> {
+pub(crate) fn node_endpoint(env: &Env, node_id: i32) -> Option<NodeEndpoint> {
     let end_point = env.metadata.end_point(node_id)?;
     let host = end_point.host.clone();
     let port = end_point.port.into();
@@ -517,12 +521,9 @@ fn read_partition(
         return refuse(ErrorCode::UnknownServerError);
     }
     let limit = limit.max(0) as u32;
-    let read = if log.damaged_from().is_some() {
-        DamagedRead { partition, requested, end, limit: limit as usize, is_first, is_follower }.read()
-    } else {
-        log.read(requested.fetch_offset, end, limit as usize, is_first).map_err(|error| error.code())
-    };
-    match read {
+    let &RequestedPartition { fetch_offset: offset, last_fetched_epoch, .. } = requested;
+    let read = LogRead { partition, offset, last_fetched_epoch, end, limit: limit as usize, is_first, is_follower };
+    match read.read() {
         Ok(Read::Ready { slices, bytes, next_offset }) => {
             if parked.read_committed && !slices.is_empty() {
                 let aborted = log.aborted_transactions(requested.fetch_offset, next_offset);

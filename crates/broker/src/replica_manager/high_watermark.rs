@@ -66,6 +66,7 @@ impl ReplicaManager {
         let readable_bytes = if is_rolled { u64::MAX } else { new_bytes };
         let has_min_isr = partition.has_min_isr();
         let is_replicated = partition.is_replicated;
+        let has_share_groups = partition.has_share_groups;
         let fetches: Vec<RequestId> = if to > from { partition.fetches.iter().copied().collect() } else { Vec::new() };
         if to > from {
             env.emit(|| Event::HighWatermarkMoved { topic, partition: id.partition, from, to });
@@ -84,6 +85,9 @@ impl ReplicaManager {
             } else {
                 self.advance_fetch(env, request, readable_bytes, has_lso_advanced);
             }
+        }
+        if has_share_groups && to > from {
+            env.notify(Notice::RecordsCommitted(id));
         }
         if is_internal {
             env.notify(Notice::Coordinators(CoordinatorNotice::ResumeLoad(id)));

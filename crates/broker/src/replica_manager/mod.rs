@@ -58,7 +58,7 @@ use salvage::Salvage;
 use strays::StartupDirectories;
 
 pub use cleaner::CleaningView;
-pub(crate) use fetch::error_result;
+pub(crate) use fetch::{error_result, node_endpoint};
 pub(crate) use replicas::Replicas;
 
 #[derive(Clone)]
@@ -72,7 +72,7 @@ pub(crate) struct ReplicaManager {
     pub sessions: FetchSessions,
     config: ReplicationConfig,
     /// The size limit of a fetch response.
-    max_fetch_bytes: i32,
+    pub max_fetch_bytes: i32,
     /// Partitions whose logs are being recovered.
     opening: BTreeMap<PartitionId, Recovery>,
     /// Whether a load for `opening` is in flight.

@@ -8,9 +8,9 @@ use shore_wire::messages::describe_transactions_response::{TopicData, Transactio
 use shore_wire::messages::list_transactions_response::TransactionState as Listed;
 use shore_wire::messages::{ListTransactionsRequest, ListTransactionsResponse, StrBytes};
 
-use super::pattern::{Invalid, Pattern};
 use super::state::TransactionState;
 use super::state_machine::TxnCoordinator;
+use crate::pattern::{Invalid, Pattern};
 
 impl TxnCoordinator {
     pub fn describe(&self, id: &StrBytes) -> Described {

@@ -8,7 +8,7 @@ use super::event::TxnEvent;
 use super::shard::{Shard, Transaction};
 use super::state::TransactionState;
 use super::state_machine::TxnCoordinator;
-use crate::coordinator::tombstone_batches;
+use crate::coordinator::record_batches;
 
 impl TxnCoordinator {
     pub(super) fn abort_timed_out(&mut self) {
@@ -34,7 +34,7 @@ impl TxnCoordinator {
         let mut is_any_left = false;
         for shard in self.shards.values_mut().filter(|shard| !shard.is_loading) {
             is_any_left |= !shard.state.entries().is_empty();
-            for ids in tombstone_batches(&shard.expired(&self.fx), |id| id.len()) {
+            for ids in record_batches(&shard.expired(&self.fx), |id| id.len()) {
                 Arc::make_mut(shard).propose_tombstones(&mut self.fx, ids);
             }
         }

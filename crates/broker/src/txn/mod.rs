@@ -20,8 +20,7 @@
 //! - `state_machine`, `shard`, `effects`: the state of a partition, and how the runtime drives it
 //! - `init`, `add`, `end`, `markers`, `expire`: the steps above, and timeouts
 //! - `marker_requests`, `producer_ids`: requests to other nodes
-//! - `describe`, `view`, `event`: reports for admin clients, the UI and observers; `pattern`: the regular expressions
-//!   of ListTransactions
+//! - `describe`, `view`, `event`: reports for admin clients, the UI and observers
 
 mod add;
 mod config;
@@ -35,7 +34,6 @@ mod marker_requests;
 mod markers;
 mod metadata;
 mod output;
-mod pattern;
 mod producer_ids;
 mod shard;
 mod state;

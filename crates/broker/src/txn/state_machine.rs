@@ -18,6 +18,7 @@ use super::shard::{Change, Shard, Transaction, Transactions};
 use crate::coordinator::{Origin, Runtime, StateMachine};
 use crate::coordinator_topic::CoordinatorTopic;
 use crate::env::Env;
+use crate::replica_manager::Replicas;
 
 /// Holds the transactional ids of all `__transaction_state` partitions that this broker leads.
 pub type TxnCoordinator = Runtime<Transactions>;
@@ -105,7 +106,7 @@ impl StateMachine for Transactions {
         }
     }
 
-    fn execute(transactions: &mut TxnCoordinator, env: &mut Env, command: Command) {
+    fn execute(transactions: &mut TxnCoordinator, env: &mut Env, _: &mut Replicas, command: Command) {
         match command {
             Command::SendMarkers(markers) => transactions.send_markers(env, markers),
             Command::RefillProducerIds => transactions.fx.shared.producer_ids.refill(env),

@@ -95,6 +95,20 @@ fn call_minimal(server: &mut Server, api: ApiKey, version: i16) {
         ApiKey::AlterClientQuotas => minimal!(AlterClientQuotasRequest),
         ApiKey::UpdateFeatures => minimal!(UpdateFeaturesRequest),
         ApiKey::UnregisterBroker => minimal!(UnregisterBrokerRequest),
+        ApiKey::ConsumerGroupHeartbeat => minimal!(ConsumerGroupHeartbeatRequest),
+        ApiKey::ConsumerGroupDescribe => minimal!(ConsumerGroupDescribeRequest),
+        ApiKey::ShareGroupHeartbeat => minimal!(ShareGroupHeartbeatRequest),
+        ApiKey::ShareGroupDescribe => minimal!(ShareGroupDescribeRequest),
+        ApiKey::ShareFetch => minimal!(ShareFetchRequest),
+        ApiKey::ShareAcknowledge => minimal!(ShareAcknowledgeRequest),
+        ApiKey::InitializeShareGroupState => minimal!(InitializeShareGroupStateRequest),
+        ApiKey::ReadShareGroupState => minimal!(ReadShareGroupStateRequest),
+        ApiKey::WriteShareGroupState => minimal!(WriteShareGroupStateRequest),
+        ApiKey::DeleteShareGroupState => minimal!(DeleteShareGroupStateRequest),
+        ApiKey::ReadShareGroupStateSummary => minimal!(ReadShareGroupStateSummaryRequest),
+        ApiKey::DescribeShareGroupOffsets => minimal!(DescribeShareGroupOffsetsRequest),
+        ApiKey::AlterShareGroupOffsets => minimal!(AlterShareGroupOffsetsRequest),
+        ApiKey::DeleteShareGroupOffsets => minimal!(DeleteShareGroupOffsetsRequest),
         api => panic!("{api} is advertised and not tested"),
     }
 }
@@ -162,7 +176,7 @@ fn unsupported_requests_close_the_connection_with_a_reason() {
     let mut server = Server::start();
     for (bytes, reason) in [
         (&[0, 3, 0, 99, 0, 0, 0, 1, 0xff, 0xff, 0][..], "Metadata version 99 is not served"),
-        (&[0, 76, 0, 1, 0, 0, 0, 1, 0xff, 0xff, 0][..], "ShareGroupHeartbeat (API key 76) is not served"),
+        (&[0, 88, 0, 0, 0, 0, 0, 1, 0xff, 0xff, 0][..], "StreamsGroupHeartbeat (API key 88) is not served"),
         (&[1, 0, 0, 0, 0, 0, 0, 1, 0xff, 0xff][..], "unreadable request: unknown API key 256"),
         (&[0, 3][..], "unreadable request"),
         (&[0, 3, 0, 1, 0, 0, 0, 1, 0xff, 0xff, 0x7f, 0xff, 0xff, 0xff][..], "Metadata version 1 cannot be read"),

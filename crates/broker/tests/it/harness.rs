@@ -50,7 +50,9 @@ pub fn config() -> NodeConfig {
         ("offsets.topic.replication.factor", "1"),
         ("transaction.state.log.num.partitions", "3"),
         ("transaction.state.log.replication.factor", "1"),
+        ("share.coordinator.state.topic.replication.factor", "1"),
         ("transaction.state.log.min.isr", "1"),
+        ("share.coordinator.state.topic.min.isr", "1"),
         ("group.initial.rebalance.delay.ms", "0"),
     ];
     NodeConfig {

@@ -22,6 +22,7 @@ mod quotas;
 mod recording;
 mod removed_api_versions;
 mod restart;
+mod share_groups;
 mod snapshots;
 mod topic_creation;
 mod topics;

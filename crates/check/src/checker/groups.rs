@@ -1,13 +1,15 @@
 //! Invariants about consumer groups: when members are removed, who owns which partition, and how long offsets are kept.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use core::time::Duration;
 use shore_base::{Instant, WallTime};
 use shore_broker::NodeView;
 use shore_broker::group::{GroupEvent, GroupView, MemberView, RemovalReason, StateName};
 use shore_client::TopicPartition;
-use std::collections::{BTreeMap, BTreeSet};
 
 use super::BrokenInvariant;
+use super::modern_groups::is_modern;
 use super::topics::{OffsetKey, Topics};
 
 /// A group and a member id.
@@ -244,7 +246,7 @@ impl GroupChecker {
             self.offsets.clear();
             return broken;
         }
-        for group in &node.groups {
+        for group in node.groups.iter().filter(|group| !is_modern(&group.group)) {
             for member in &group.members {
                 broken.extend(self.check_session(now, &group.group, member));
             }

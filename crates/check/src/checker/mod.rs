@@ -1,6 +1,7 @@
 //! Watches all events of a world, and the state of its nodes, and reports every broken invariant.
 
 mod groups;
+pub(crate) mod modern_groups;
 mod node;
 mod records;
 mod topics;
@@ -8,6 +9,7 @@ mod transaction_logs;
 mod transactions;
 mod wire;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use core::time::Duration;
@@ -15,12 +17,15 @@ use shore_base::{ConnId, Instant, NodeId, Uuid, WallTime};
 use shore_broker::NodeView;
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::group::{GroupEvent, StateName};
-use shore_sim::{Action, ActorEvent, ActorId, Event, EventId, EventKind};
-use shore_sim::{ClientAction, LinkAction, NodeAction, NodeClock};
+use shore_broker::share::Change;
+use shore_sim::{
+    Action, ActorEvent, ActorId, ClientAction, Event, EventId, EventKind, LinkAction, NodeAction, NodeClock,
+};
 use shore_wire::error::ErrorCode;
+use shore_wire::frame::decode_request_head;
 use shore_wire::records::metadata::MetadataRecord;
-use std::collections::{BTreeMap, BTreeSet};
 
+use self::modern_groups::{ModernGroupChecker, is_modern};
 use crate::counts::Counts;
 use crate::idle::GroupTopics;
 use groups::OffsetsRetention;
@@ -52,6 +57,7 @@ pub struct Checker {
     has_reopened_log: bool,
     has_memory_ceiling: bool,
     records: RecordChecker,
+    modern: ModernGroupChecker,
     transactions: TransactionChecker,
     /// What the checker has seen so far.
     pub counts: Counts,
@@ -97,6 +103,9 @@ impl Checker {
     /// The checker must see all events of the world, in their order.
     pub fn observe(&mut self, event: &Event) {
         let at = event.at;
+        if self.observe_modern_group(event) {
+            return;
+        }
         let broken = self.transactions.observe(event, &mut self.counts);
         self.report(at, broken);
         match &event.kind {
@@ -141,6 +150,31 @@ impl Checker {
         }
     }
 
+    /// Returns whether the event belongs to the groups of `modern_groups`.
+    fn observe_modern_group(&mut self, event: &Event) -> bool {
+        match &event.kind {
+            EventKind::ActorAdded { actor, name } if is_modern(name) => self.modern.add_member(*actor, name),
+            EventKind::Actor { actor, event } if self.modern.has_member(*actor) => {
+                self.modern.observe_member(*actor, event)
+            }
+            EventKind::Node { node, event: NodeEvent::Share(share) } => {
+                self.counts.share_deliveries += u64::from(share.change == Change::Acquired);
+                self.counts.expired_locks += u64::from(share.change == Change::Expired);
+                let broken = self.modern.observe_leader(*node, self.node_time(*node, event.at), share);
+                self.report(event.at, broken);
+            }
+            EventKind::Node { event: NodeEvent::Group(event), .. } if is_modern(event.group()) => {
+                self.counts.target_assignments += u64::from(matches!(event, GroupEvent::TargetAssigned { .. }));
+            }
+            EventKind::Request { frame, .. } if self.modern.has_members() => {
+                return decode_request_head(frame)
+                    .is_ok_and(|(head, _)| head.client_id.is_some_and(|id| is_modern(&id)));
+            }
+            _ => return false,
+        }
+        true
+    }
+
     fn node(&mut self, node: NodeId) -> &mut NodeChecker {
         self.nodes.entry(node).or_default()
     }
@@ -153,6 +187,7 @@ impl Checker {
     fn clear_node_state(&mut self, node: NodeId) {
         self.has_reopened_log = true;
         self.wire.clear_node_state(node);
+        self.modern.clear_node_state(node);
         self.node(node).clear_node_state();
     }
 
@@ -306,6 +341,7 @@ impl Checker {
         let now = self.node_time(view.node_id, at);
         let mut broken = if view.is_ready { self.wire.check_topics(view.node_id, &view.topics) } else { Vec::new() };
         broken.extend(self.wire.check_groups(now, wall.offset_from(at).at(now), view));
+        broken.extend(view.groups.iter().filter_map(modern_groups::check_owners));
         broken.extend(self.node(view.node_id).check_view(view));
         self.report(at, broken);
     }
@@ -314,9 +350,13 @@ impl Checker {
     /// `read_uncommitted` and `read_committed` read from the start of every partition. The groups in `finished` have no
     /// lag.
     pub fn finish(&mut self, at: Instant, all: &ReadRecords, committed: &ReadRecords, finished: &[GroupTopics]) {
-        let mut broken = self.records.finish(&self.wire, all, committed, finished, &self.transactions);
+        let classic: Vec<_> = finished.iter().filter(|(group, _)| !is_modern(group)).cloned().collect();
+        let mut broken = self.records.finish(&self.wire, all, committed, &classic, &self.transactions);
         broken.extend(self.transactions.finish(committed, &self.wire.topics));
         broken.extend(self.wire.transaction_logs.finish());
+        for topic in finished.iter().filter(|(group, _)| is_modern(group)).flat_map(|(_, topics)| topics) {
+            broken.extend(self.modern.finish(topic, all, committed));
+        }
         self.report(at, broken);
     }
 }

@@ -48,6 +48,7 @@ impl Topics {
             AdminAction::Reassign { .. }
             | AdminAction::ElectLeader { .. }
             | AdminAction::SpreadPartitions
+            | AdminAction::ConfigureGroup { .. }
             | AdminAction::ResetOffsets { .. } => {}
         }
     }

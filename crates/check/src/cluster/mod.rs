@@ -8,6 +8,7 @@ mod agreement;
 mod bit_flips;
 mod in_sync;
 mod ledger;
+mod modern_groups;
 mod requests;
 mod setup;
 mod swarm;
@@ -81,6 +82,9 @@ impl Scenario for Cluster {
         run.repair(faults)?;
         run.wait_until(|_, views| find_unequal_replicas(views))?;
         run.wait_for_clients(Run::is_idle)?;
+        if run.scenario.setup.has_modern_groups {
+            run.wait_for_clients(|run, view| modern_groups::is_share_group_done(&run.world, view))?;
+        }
         run.audit()?;
         run.check_ledger()
     }
@@ -130,6 +134,12 @@ impl Run<Cluster> {
         self.advance_to(Instant::ZERO + START - Duration::from_millis(500))?;
         for topic in self.scenario.setup.topics() {
             self.act(format!("create-topic name={topic} partitions={PARTITIONS}").parse().expect("an action"))?;
+        }
+        if self.scenario.setup.has_modern_groups {
+            self.act(modern_groups::configure_share_group())?;
+            for (delay, action) in modern_groups::plan_members(self.scenario.seed) {
+                self.world.act_at(Instant::ZERO + START + delay, action);
+            }
         }
         self.advance_to(Instant::ZERO + START)?;
         for client in self.scenario.setup.clients() {

@@ -7,6 +7,8 @@ use shore_client::Isolation;
 use shore_sim::testing::cluster_config;
 use shore_sim::{Action, ConsumerSpec, Generator, ProcessorSpec, ProducerSpec, Rate, TransactionSpec};
 
+use super::modern_groups;
+
 /// The topic that producers write, and the one to which the processor copies it.
 pub(super) const SOURCE: &str = "source";
 pub(super) const COPY: &str = "copy";
@@ -27,6 +29,7 @@ pub(super) struct Setup {
     pub durability: Durability,
     pub session_timeout: Duration,
     pub has_changing_topic: bool,
+    pub has_modern_groups: bool,
     /// The limit applies to each broker separately.
     pub memory_ceiling_bytes: Option<u64>,
     /// The cache size of each broker. With a small cache, fetches and coordinators load their records from the disk.
@@ -74,9 +77,15 @@ impl Setup {
                 ("controller.quorum.fetch.snapshot.max.bytes", one_of(snapshots, &["500", "1048576"])),
             ]);
         }
+        let has_modern_groups = Random::stream(seed, "has modern groups").percent(50);
+        if has_modern_groups {
+            configs.extend(modern_groups::CONFIGS);
+            configs.push(("share.coordinator.state.topic.min.isr", min_isr));
+        }
         Self {
             seed,
             has_changing_topic,
+            has_modern_groups,
             brokers: (1..=brokers).map(NodeId).collect(),
             controllers: controllers.to_vec(),
             durability: one_of(random, &[Durability::Written, Durability::Synced]),

@@ -541,6 +541,9 @@ fn invariant_49_no_fetch_returns_records_from_before_the_logs_start() {
 /// A node with the topic `t` and the group `g`, whose members have these partitions.
 fn group(state: StateName, protocol: &str, members: &[(&str, &[i32])]) -> NodeView {
     let member = |(id, partitions): &(&str, &[i32])| MemberView {
+        epoch: 1,
+        revoking: Vec::new(),
+        target: Vec::new(),
         member: Arc::from(*id),
         client_id: "c".into(),
         client_host: "/h".into(),
@@ -554,6 +557,8 @@ fn group(state: StateName, protocol: &str, members: &[(&str, &[i32])]) -> NodeVi
         awaits_sync: false,
     };
     let group = GroupView {
+        kind: None,
+        assignment_epoch: 1,
         group: "g".into(),
         partition: 0,
         state,

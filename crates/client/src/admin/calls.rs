@@ -7,6 +7,7 @@ use shore_wire::messages::create_topics_request::{CreatableReplicaAssignment, Cr
 use shore_wire::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use shore_wire::messages::describe_configs_request::DescribeConfigsResource;
 use shore_wire::messages::describe_producers_request::TopicRequest;
+use shore_wire::messages::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
 use shore_wire::messages::elect_leaders_request::TopicPartitions;
 use shore_wire::messages::fetch_request::{FetchPartition, FetchTopic};
 use shore_wire::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
@@ -261,6 +262,22 @@ pub fn describe_transaction(id: &str) -> Call<DescribeTransactionsRequest> {
 /// Routes any request to the coordinator of a group.
 pub fn to_coordinator<R>(group: &str, request: R) -> Call<R> {
     Call::new(Route::GroupCoordinator(group.to_owned()), request)
+}
+
+/// For a group of the consumer protocol, which DescribeGroups does not know.
+pub fn describe_consumer_group(group: &str) -> Call<ConsumerGroupDescribeRequest> {
+    to_coordinator(group, message!(ConsumerGroupDescribeRequest { group_ids: vec![group.into()] }))
+}
+
+/// The state and the members of a share group.
+pub fn describe_share_group(group: &str) -> Call<ShareGroupDescribeRequest> {
+    to_coordinator(group, message!(ShareGroupDescribeRequest { group_ids: vec![group.into()] }))
+}
+
+/// The start offsets and the lag of a share group, for all its partitions.
+pub fn describe_share_offsets(group: &str) -> Call<DescribeShareGroupOffsetsRequest> {
+    let groups = vec![message!(DescribeShareGroupOffsetsRequestGroup { group_id: group.into(), topics: None })];
+    to_coordinator(group, message!(DescribeShareGroupOffsetsRequest { groups }))
 }
 
 /// Groups the entries of a request by topic, as the protocol requires.

@@ -121,6 +121,8 @@ requests! {
     AlterClientQuotasRequest: [entries] + error_message;
     AlterConfigsRequest: [responses: resource_name] + error_message;
     AlterPartitionReassignmentsRequest: [] + error_message, [responses: name, partitions: partition_index] + error_message;
+    AlterShareGroupOffsetsRequest:
+        [] + error_message, [responses: topic_name, partitions: partition_index] + error_message;
     AlterUserScramCredentialsRequest: [results: user] + error_message;
     ApiVersionsRequest: [] { const MAX_VERSION: i16 = 4; };
     ConsumerGroupDescribeRequest: [groups: group_id] + error_message;
@@ -134,6 +136,7 @@ requests! {
     DeleteAclsRequest: [filter_results] + error_message;
     DeleteGroupsRequest: [results: group_id];
     DeleteRecordsRequest: [topics: name, partitions: partition_index];
+    DeleteShareGroupOffsetsRequest: [] + error_message, [responses: topic_name] + error_message;
     DeleteTopicsRequest: [responses: name] + error_message { const MAX_VERSION: i16 = 5; };
     DescribeAclsRequest: [] + error_message;
     DescribeClientQuotasRequest: [] + error_message;
@@ -143,6 +146,7 @@ requests! {
     DescribeLogDirsRequest: [];
     DescribeProducersRequest: [topics: name, partitions: partition_index] + error_message;
     DescribeQuorumRequest: [] + error_message, [topics: topic_name, partitions: partition_index] + error_message;
+    DescribeShareGroupOffsetsRequest: [groups: group_id] + error_message;
     DescribeTopicPartitionsRequest: [topics: name];
     DescribeTransactionsRequest: [transaction_states: transactional_id];
     DescribeUserScramCredentialsRequest: [] + error_message, [results: user] + error_message;
@@ -166,6 +170,7 @@ requests! {
     OffsetDeleteRequest: [], [topics: name, partitions: partition_index];
     OffsetFetchRequest: [], [topics: name, partitions: partition_index] { const MAX_VERSION: i16 = 7; };
     RemoveRaftVoterRequest: [] + error_message;
+    ShareGroupDescribeRequest: [groups: group_id] + error_message;
     UnregisterBrokerRequest: [] + error_message;
     UpdateFeaturesRequest: [] + error_message, [results: feature] + error_message;
 }

@@ -177,6 +177,11 @@ impl Consumer {
             self.mark_coordinator_unknown();
             return self.retry_commit();
         }
+        // The next heartbeat brings the current epoch.
+        if code == ErrorCode::StaleMemberEpoch.code() {
+            self.next_heartbeat = self.now;
+            return self.retry_commit();
+        }
         if code == ErrorCode::UnknownTopicId.code() {
             self.network.refresh_metadata();
         }

@@ -15,6 +15,11 @@ pub struct ConsumerConfig {
     pub client: ClientConfig,
     pub group_id: Option<String>,
     pub group_instance_id: Option<String>,
+    pub protocol: GroupProtocol,
+    /// `group.remote.assignor`, with the consumer protocol.
+    pub remote_assignor: Option<String>,
+    /// `share.acquire.mode=record_limit`: a fetch acquires at most `max_poll_records`, even within a batch.
+    pub has_record_limit: bool,
     pub auto_offset_reset: OffsetReset,
     /// Per-topic overrides of `auto_offset_reset`.
     pub topic_offset_resets: BTreeMap<String, OffsetReset>,
@@ -55,6 +60,9 @@ impl Default for ConsumerConfig {
             client: ClientConfig::default(),
             group_id: None,
             group_instance_id: None,
+            protocol: GroupProtocol::Classic,
+            remote_assignor: None,
+            has_record_limit: false,
             auto_offset_reset: OffsetReset::Latest,
             topic_offset_resets: BTreeMap::new(),
             isolation: Isolation::ReadUncommitted,
@@ -86,6 +94,28 @@ impl ConsumerConfig {
     /// `auto.offset.reset` for a topic.
     pub(super) fn offset_reset_for(&self, topic: &str) -> OffsetReset {
         self.topic_offset_resets.get(topic).copied().unwrap_or(self.auto_offset_reset)
+    }
+}
+
+/// How a consumer works with its group. Except in the classic protocol, the group's configs set the timing.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum GroupProtocol {
+    /// One of the members assigns the partitions, in a rebalance of all members.
+    #[default]
+    Classic,
+    /// The coordinator assigns the partitions (KIP-848).
+    Consumer,
+    /// The members share partitions, and acknowledge single records instead of committing offsets (KIP-932).
+    Share,
+}
+
+impl fmt::Display for GroupProtocol {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Classic => "classic",
+            Self::Consumer => "consumer",
+            Self::Share => "share",
+        })
     }
 }
 

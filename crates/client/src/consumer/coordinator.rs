@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use shore_base::Instant;
+use shore_wire::error::ErrorCode;
 use shore_wire::messages::FindCoordinatorRequest;
 
 use super::{Consumer, Purpose};
@@ -64,8 +65,11 @@ impl Consumer {
         }
     }
 
-    /// After a disconnect, the coordinator may have moved to another broker.
+    /// After a disconnect, a share session has ended, and the coordinator may have moved to another broker.
     pub(super) fn handle_disconnect(&mut self, target: Target) {
+        if let Target::Broker(node) = target {
+            self.end_share_session(node, ErrorCode::NetworkException.code());
+        }
         if matches!(self.coordinator, Coordinator::Known(id) if target == Target::Coordinator(id)) {
             self.mark_coordinator_unknown();
         }

@@ -66,6 +66,9 @@ impl Consumer {
             return;
         }
         self.find_coordinator();
+        if !self.is_classic() {
+            return self.pump_modern_group();
+        }
         match &self.membership {
             Membership::Unjoined { not_before, .. } if *not_before <= self.now && self.close_by.is_none() => {
                 self.prepare_to_join()
@@ -142,6 +145,9 @@ impl Consumer {
 
     /// Handles errors that JoinGroup, SyncGroup, Heartbeat and OffsetCommit have in common.
     pub(super) fn handle_group_error(&mut self, what: &'static str, code: i16) {
+        if !self.is_classic() {
+            return self.handle_modern_error(what, code);
+        }
         match ErrorCode::from_code(code) {
             Some(ErrorCode::UnknownMemberId) => {
                 self.member_id.clear();
@@ -188,7 +194,7 @@ impl Consumer {
     fn send_heartbeat(&mut self) {
         let sends_heartbeats =
             self.is_member() || (matches!(self.membership, Membership::Unjoined { .. }) && self.generation >= 0);
-        if !sends_heartbeats || self.heartbeat_in_flight || self.next_heartbeat > self.now {
+        if !sends_heartbeats || !self.is_classic() || self.heartbeat_in_flight || self.next_heartbeat > self.now {
             return;
         }
         let Some(target) = self.coordinator_ready() else { return };

@@ -12,7 +12,7 @@ impl Consumer {
         if self.close_by.is_some_and(|due| due <= self.now) {
             return self.finish_close();
         }
-        if matches!(self.membership, Membership::Leaving) || !self.finish_commits() {
+        if matches!(self.membership, Membership::Leaving) || !self.finish_commits() || !self.close_share_sessions() {
             return;
         }
         if !self.partitions.is_empty() {
@@ -35,7 +35,9 @@ impl Consumer {
     pub(super) fn leave_after_max_poll_interval(&mut self) {
         self.send_leave();
         self.membership = Membership::Dormant;
-        self.member_id.clear();
+        if self.is_classic() {
+            self.member_id.clear();
+        }
         self.generation = -1;
         let partitions: Vec<_> = core::mem::take(&mut self.partitions).into_keys().collect();
         self.events.push_back(ConsumerEvent::Lost { partitions });
@@ -43,6 +45,9 @@ impl Consumer {
 
     /// Sends LeaveGroup. Returns true if a response will come.
     fn send_leave(&mut self) -> bool {
+        if !self.is_classic() {
+            return self.send_modern_leave();
+        }
         if self.config.group_instance_id.is_some() || self.member_id.is_empty() {
             return false;
         }

@@ -9,6 +9,7 @@
 //!   its leader assigns partitions
 //! - `start_offsets`, `position`, `commits`: where the consumer reads, and the offsets that it commits
 //! - `fetcher`, `fetch_session`, `records`: fetching records
+//! - `modern`: membership with the consumer protocol, and in share groups; `share`: the records of a share group
 
 mod assignor;
 mod commits;
@@ -19,10 +20,12 @@ mod fetcher;
 mod group;
 mod join;
 mod leave;
+mod modern;
 mod owner_assignor;
 mod position;
 pub mod protocol;
 mod records;
+mod share;
 mod start_offsets;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -30,13 +33,11 @@ use std::collections::{BTreeMap, VecDeque};
 use bytes::Bytes;
 use core::time::Duration;
 use shore_base::{Instant, earlier};
+use shore_wire::error::ErrorCode;
 use shore_wire::frame::MAX_STRING_BYTES;
 
-pub use assignor::Assignor;
-pub use commits::Commit;
-pub use config::{ConsumerConfig, Isolation, OffsetReset};
-pub use records::read_partition;
-
+use self::modern::ModernAssignment;
+use self::share::Share;
 use crate::cluster::{Cluster, TopicPartition};
 use crate::error::ClientError;
 use crate::io::{Input, Output};
@@ -47,6 +48,12 @@ use fetch_session::Sessions;
 use group::Membership;
 use owner_assignor::OwnerProtocols;
 use position::{PartitionState, Position};
+
+pub use assignor::Assignor;
+pub use commits::Commit;
+pub use config::{ConsumerConfig, GroupProtocol, Isolation, OffsetReset};
+pub use records::read_partition;
+pub use share::Acknowledgement;
 
 /// A record that the consumer read.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -151,6 +158,8 @@ pub struct Consumer {
     leader_id: String,
     protocol: String,
     owner_protocols: OwnerProtocols,
+    modern: ModernAssignment,
+    share: Share,
     /// The last assignment, for the sticky assignor.
     last_assignment: Vec<TopicPartition>,
     /// If this member leads the group: the partition counts for which it made the assignment.
@@ -189,6 +198,8 @@ enum Purpose {
     FetchOffsets,
     ListOffsets { partitions: Vec<TopicPartition> },
     Fetch { node: i32, requested: BTreeMap<TopicPartition, i64> },
+    ShareFetch { node: i32 },
+    ShareAcknowledge { node: i32 },
 }
 
 impl Consumer {
@@ -206,6 +217,8 @@ impl Consumer {
             leader_id: String::new(),
             protocol: String::new(),
             owner_protocols: OwnerProtocols::Unknown,
+            modern: ModernAssignment::default(),
+            share: Share::default(),
             last_assignment: Vec::new(),
             assigned_counts: None,
             next_heartbeat: Instant::ZERO,
@@ -269,7 +282,10 @@ impl Consumer {
         if self.is_committing_to_join() {
             return None;
         }
-        let taken = self.take_records(self.config.max_poll_records as usize);
+        let taken = match self.share.buffered.pop_front() {
+            Some((_, records)) => vec![records],
+            None => self.take_records(self.config.max_poll_records as usize),
+        };
         if taken.is_empty() {
             return None;
         }
@@ -279,13 +295,22 @@ impl Consumer {
 
     /// Whether fetched records are ready for the owner.
     pub fn has_records(&self) -> bool {
-        !self.is_committing_to_join() && self.partitions.values().any(PartitionState::has_records)
+        let has_fetched = !self.share.buffered.is_empty() || self.partitions.values().any(PartitionState::has_records);
+        has_fetched && !self.is_committing_to_join()
     }
 
     /// Whether a join waits for a commit. Records that are handed out now would need another commit, so on a slow
     /// network the member would never join.
     fn is_committing_to_join(&self) -> bool {
-        self.commits.in_flight && matches!(self.membership, Membership::Unjoined { .. })
+        self.commits.in_flight && (matches!(self.membership, Membership::Unjoined { .. }) || self.modern.is_revoking())
+    }
+
+    fn is_classic(&self) -> bool {
+        self.config.protocol == GroupProtocol::Classic
+    }
+
+    fn is_sharing(&self) -> bool {
+        self.config.protocol == GroupProtocol::Share
     }
 
     /// Whether the owner is processing records.
@@ -458,7 +483,14 @@ impl Consumer {
         let now = self.now;
         // Work that is due but not done waits for a response, not for time to pass.
         let closing = self.close_by.map(|due| (due, "close timeout"));
-        let wakes = [self.group_wake(), self.commit_wake(), self.positions_wake(), self.fetch_wake(), closing];
+        let wakes = [
+            self.group_wake(),
+            self.commit_wake(),
+            self.positions_wake(),
+            self.fetch_wake(),
+            self.share_wake(),
+            closing,
+        ];
         let own = wakes.into_iter().map(|wake| wake.filter(|(due, _)| *due > now)).fold(None, earlier);
         earlier(own, self.network.next_wake())
     }
@@ -476,6 +508,9 @@ impl Consumer {
             self.pump_close();
             return;
         }
+        if self.is_sharing() {
+            return self.pump_share();
+        }
         self.pump_positions();
         if self.in_poll || self.config.fetches_ahead {
             self.pump_fetches();
@@ -487,12 +522,15 @@ impl Consumer {
             Purpose::FindCoordinator => self.handle_coordinator(version, frame),
             Purpose::Join => self.handle_join(version, frame),
             Purpose::Sync { generation } => self.handle_sync(generation, version, frame),
-            Purpose::Heartbeat { generation } => self.handle_heartbeat(generation, version, frame),
+            Purpose::Heartbeat { generation } if self.is_classic() => self.handle_heartbeat(generation, version, frame),
+            Purpose::Heartbeat { generation } => self.handle_modern_heartbeat(generation, version, frame),
             Purpose::Leave => self.handle_leave(),
             Purpose::Commit { generation, offsets } => self.handle_commit(generation, offsets, version, frame),
             Purpose::FetchOffsets => self.handle_committed_offsets(version, frame),
             Purpose::ListOffsets { partitions } => self.handle_list_offsets(partitions, version, frame),
             Purpose::Fetch { node, requested } => self.handle_fetch(node, requested, version, frame),
+            Purpose::ShareFetch { node } => self.handle_share_fetch(node, version, frame),
+            Purpose::ShareAcknowledge { node } => self.handle_share_acknowledge(node, version, frame),
         }
     }
 
@@ -519,6 +557,9 @@ impl Consumer {
             }
             Purpose::ListOffsets { partitions } => self.reset_later(&partitions),
             Purpose::Fetch { node, .. } => self.sessions.restart(node),
+            Purpose::ShareFetch { node } | Purpose::ShareAcknowledge { node } => {
+                self.end_share_session(node, ErrorCode::NetworkException.code())
+            }
         }
     }
 

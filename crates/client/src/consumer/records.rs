@@ -27,6 +27,11 @@ pub fn read_partition(
     read_records(&data.records.unwrap_or_default(), from, aborted, max_bytes)
 }
 
+/// Returns all records of these batches, except for markers.
+pub(super) fn read_all_records(bytes: &[u8]) -> Result<Vec<ConsumedRecord>, ClientError> {
+    read_records(bytes, 0, AbortedTracker::default(), usize::MAX).map(|(records, _)| records)
+}
+
 impl ConsumedRecord {
     pub(super) fn memory_bytes(&self) -> usize {
         // Constants, because `size_of` differs between targets.

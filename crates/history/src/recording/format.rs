@@ -8,14 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use shore_base::{Instant, NodeId, Uuid, WallTime};
 use shore_broker::{Durability, NodeConfig};
+use shore_sim::remote::{Message, ProgramId, Reports};
+use shore_sim::{Disk, ParseActionError, format_script, parse_script};
 use shore_wire::compress::{Codec, MAX_DECOMPRESSED};
 
 use super::{Recording, Setup, VERSION, empty_disk};
 use crate::timeline::{Input, Position};
-use shore_sim::Disk;
-use shore_sim::ParseActionError;
-use shore_sim::remote::{Message, ProgramId, Report, Reports};
-use shore_sim::{format_script, parse_script};
 
 /// Limits the nodes of a recording, so that a shared link cannot exhaust the memory of a tab.
 const MAX_NODES: usize = 32;
@@ -92,14 +90,11 @@ impl Recording {
     /// fit the original run.
     pub fn decode(bytes: &[u8]) -> Result<Self, String> {
         let bytes = Codec::Gzip.decompress(bytes, MAX_DECOMPRESSED).map_err(|_| DAMAGED)?;
-        let mut stored: Stored = postcard::from_bytes(&bytes).map_err(|_| DAMAGED)?;
+        let stored: Stored = postcard::from_bytes(&bytes).map_err(|_| DAMAGED)?;
         if !stored.is_valid() {
             return Err(DAMAGED.to_owned());
         }
-        // Version 5 has changed only the timing of HTTP requests.
-        if stored.version == 4 && !stored.may_use_http() {
-            stored.version = 5;
-        }
+
         let is_exact = stored.version == VERSION;
         let position = |(steps, micros)| Position {
             steps: if is_exact { steps } else { u64::MAX },
@@ -123,16 +118,6 @@ impl Recording {
 }
 
 impl Stored {
-    fn may_use_http(&self) -> bool {
-        let has_request = |reports: Reports| reports.iter().any(|(_, report)| matches!(report, Report::Http { .. }));
-        let may_send = |(_, input): &(_, StoredInput)| match input {
-            StoredInput::Act(action) => action.contains("curl"),
-            StoredInput::Reports(_, bytes) => Reports::decode(bytes).into_iter().any(has_request),
-            _ => false,
-        };
-        self.script.contains("curl") || self.inputs.iter().any(may_send)
-    }
-
     fn is_valid(&self) -> bool {
         let added = self.inputs.iter().filter_map(|(_, input)| match input {
             StoredInput::Boot(node, _) => Some(node),

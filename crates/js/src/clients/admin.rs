@@ -109,6 +109,15 @@ pub enum AdminCall {
     DescribeGroup {
         group: String,
     },
+    DescribeConsumerGroup {
+        group: String,
+    },
+    DescribeShareGroup {
+        group: String,
+    },
+    DescribeShareOffsets {
+        group: String,
+    },
     DeleteGroup {
         group: String,
     },
@@ -233,6 +242,9 @@ impl AdminCall {
             }
             Self::ListGroups { broker } => Call::new(Route::Broker(broker), ListGroupsRequest::default()).into(),
             Self::DescribeGroup { group } => calls::describe_group(&group).into(),
+            Self::DescribeConsumerGroup { group } => calls::describe_consumer_group(&group).into(),
+            Self::DescribeShareGroup { group } => calls::describe_share_group(&group).into(),
+            Self::DescribeShareOffsets { group } => calls::describe_share_offsets(&group).into(),
             Self::DeleteGroup { group } => calls::delete_group(&group).into(),
             Self::FetchGroupOffsets { group, partitions } => {
                 let partitions: Option<Vec<_>> = partitions.map(|all| all.into_iter().map(Into::into).collect());

@@ -19,8 +19,14 @@ use super::events::Failure;
 use super::records;
 
 pub fn convert_response(response: Response) -> Result<AdminCallResult, ClientError> {
-    let fails_as_a_whole = matches!(response.api, ApiKey::Fetch | ApiKey::DescribeProducers | ApiKey::ListTransactions);
-    if let Some(error) = response.first_error().filter(|_| fails_as_a_whole) {
+    let fails_as_a_whole = |code: i16| match response.api {
+        ApiKey::Fetch | ApiKey::DescribeProducers | ApiKey::ListTransactions | ApiKey::DescribeShareGroupOffsets => {
+            true
+        }
+        ApiKey::ConsumerGroupDescribe | ApiKey::ShareGroupDescribe => code != ErrorCode::GroupIdNotFound.code(),
+        _ => false,
+    };
+    if let Some(error) = response.first_error().filter(|error| fails_as_a_whole(error.code)) {
         return Err(ClientError::from_code(error.code));
     }
     Ok(match response.api {
@@ -32,6 +38,11 @@ pub fn convert_response(response: Response) -> Result<AdminCallResult, ClientErr
         }
         ApiKey::ListGroups => AdminCallResult::Groups(convert_groups(response.into_message())),
         ApiKey::DescribeGroups => AdminCallResult::Group(convert_group(response.into_message())),
+        ApiKey::ConsumerGroupDescribe => AdminCallResult::Memberships(convert_consumer_groups(response.into_message())),
+        ApiKey::ShareGroupDescribe => AdminCallResult::Memberships(convert_share_groups(response.into_message())),
+        ApiKey::DescribeShareGroupOffsets => {
+            AdminCallResult::ShareOffsets(convert_share_offsets(response.into_message())?)
+        }
         ApiKey::OffsetFetch => AdminCallResult::GroupOffsets(convert_group_offsets(response.into_message())),
         ApiKey::ListOffsets => AdminCallResult::Offsets(convert_offsets(response.into_message())),
         ApiKey::Fetch => AdminCallResult::Records(convert_records(response.into_message())?),
@@ -54,6 +65,9 @@ pub enum AdminCallResult {
     Reassignments(Vec<Reassignment>),
     Groups(Vec<ListedGroup>),
     Group(GroupDescription),
+    /// Empty if there is no group of the requested type.
+    Memberships(Vec<Membership>),
+    ShareOffsets(Vec<ShareOffset>),
     GroupOffsets(Vec<GroupOffset>),
     Offsets(Vec<ListedOffset>),
     /// In the format that `js/src/kafka/records.ts` decodes.
@@ -195,6 +209,23 @@ pub struct ListedGroup {
 }
 
 #[derive(Serialize, Tsify)]
+pub struct Membership {
+    state: String,
+    members: usize,
+    /// The topics that the members read, with duplicates.
+    topics: Vec<String>,
+}
+
+/// `offset` and `lag` are -1 until the group has fetched from the partition.
+#[derive(Serialize, Tsify)]
+pub struct ShareOffset {
+    topic: String,
+    partition: i32,
+    offset: f64,
+    lag: f64,
+}
+
+#[derive(Serialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct GroupDescription {
     error_code: i16,
@@ -325,6 +356,44 @@ fn convert_group(mut response: DescribeGroupsResponse) -> GroupDescription {
         protocol: group.protocol_data.into_string(),
         members: group.members.into_iter().map(member).collect(),
     }
+}
+
+fn convert_consumer_groups(response: ConsumerGroupDescribeResponse) -> Vec<Membership> {
+    let groups = response.groups.iter().filter(|group| group.error_code == 0).map(|group| {
+        let subscribed = group.members.iter().flat_map(|member| &member.subscribed_topic_names);
+        // Only the assignment shows which topics a pattern has matched.
+        let assigned = group.members.iter().flat_map(|member| &member.target_assignment.topic_partitions);
+        let topics = subscribed.chain(assigned.map(|topic| &topic.topic_name)).map(ToString::to_string).collect();
+        Membership { state: group.group_state.to_string(), members: group.members.len(), topics }
+    });
+    groups.collect()
+}
+
+fn convert_share_groups(response: ShareGroupDescribeResponse) -> Vec<Membership> {
+    let groups = response.groups.iter().filter(|group| group.error_code == 0).map(|group| {
+        let subscribed = group.members.iter().flat_map(|member| &member.subscribed_topic_names);
+        let topics = subscribed.map(ToString::to_string).collect();
+        Membership { state: group.group_state.to_string(), members: group.members.len(), topics }
+    });
+    groups.collect()
+}
+
+fn convert_share_offsets(response: DescribeShareGroupOffsetsResponse) -> Result<Vec<ShareOffset>, ClientError> {
+    let mut offsets = Vec::new();
+    for topic in response.groups.iter().flat_map(|group| &group.topics) {
+        for state in &topic.partitions {
+            if state.error_code != 0 {
+                return Err(ClientError::from_code(state.error_code));
+            }
+            offsets.push(ShareOffset {
+                topic: topic.topic_name.to_string(),
+                partition: state.partition_index,
+                offset: state.start_offset as f64,
+                lag: state.lag as f64,
+            });
+        }
+    }
+    Ok(offsets)
 }
 
 fn convert_group_offsets(response: OffsetFetchResponse) -> Vec<GroupOffset> {

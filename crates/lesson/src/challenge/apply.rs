@@ -103,6 +103,10 @@ fn action_for(Change { setting, from, to }: Change) -> Option<Action> {
             Some(value) => AdminAction::AlterConfigs { topic, config: [(name, value)].into(), reset: Vec::new() },
             None => AdminAction::AlterConfigs { topic, config: BTreeMap::new(), reset: vec![name] },
         }),
+        Setting::GroupConfig { group, name } => Action::Admin(match to {
+            Some(value) => AdminAction::ConfigureGroup { group, config: [(name, value)].into(), reset: Vec::new() },
+            None => AdminAction::ConfigureGroup { group, config: BTreeMap::new(), reset: vec![name] },
+        }),
         Setting::BrokerConfig { broker, name } => {
             let entity =
                 if broker.is_empty() { "--entity-default".to_owned() } else { format!("--entity-name {broker}") };

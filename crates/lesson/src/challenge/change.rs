@@ -52,6 +52,10 @@ pub enum Setting {
     Client {
         name: String,
     },
+    GroupConfig {
+        group: String,
+        name: String,
+    },
 }
 
 pub(super) type Settings = BTreeMap<Setting, String>;
@@ -122,6 +126,7 @@ impl Change {
             Setting::Topic { topic } => format!("Partitions of `{topic}`"),
             Setting::Replicas { topic, partition } => format!("Brokers of `{topic}-{partition}`"),
             Setting::TopicConfig { topic, name } => format!("`{name}` of `{topic}`"),
+            Setting::GroupConfig { group, name } => format!("`{name}` of `{group}`"),
             Setting::DeletedOffsets { group } => format!("Offsets of `{group}`"),
             Setting::Offset { group, topic, partition } => format!("Offset of `{group}` in `{topic}-{partition}`"),
             Setting::Client { name } => format!("Client `{name}`"),
@@ -165,6 +170,7 @@ fn config_name(field: &str) -> &str {
         "instance" => "group.instance.id",
         "isolation" => "isolation.level",
         "linger" => "linger.ms",
+        "protocol" => "group.protocol",
         "request-timeout" => "request.timeout.ms",
         "reset" => "auto.offset.reset",
         "session-timeout" => "session.timeout.ms",

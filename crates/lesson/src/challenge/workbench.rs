@@ -25,7 +25,8 @@ use crate::lesson::FIXED_WALL_TIME;
 #[derive(Clone, Default)]
 pub struct Workbench {
     start: Rc<Settings>,
-    /// The topics in the newest metadata so far, and the end offset of that metadata. They outlast a kill of all brokers.
+    /// The topics and group configs in the newest metadata so far, and the end offset of that metadata. They outlast a
+    /// kill of all brokers.
     topics: Rc<Settings>,
     metadata_end: i64,
     /// The settings that only events reveal: broker configs, resets of offsets, and clients that have crashed.
@@ -307,6 +308,11 @@ impl Watcher for Workbench {
                 settings.insert(Setting::Replicas { topic: name(), partition }, brokers.join(","));
             }
         }
+        for (group, configs) in view.group_configs {
+            for (name, value) in configs {
+                settings.insert(Setting::GroupConfig { group: group.clone(), name }, value);
+            }
+        }
         self.topics = Rc::new(settings);
         self.metadata_end = view.metadata_end;
     }
@@ -336,6 +342,9 @@ pub(crate) fn permit_consumer(
         },
         Some(old) if old.fails_on != new.fails_on => {
             old.fails_on.map_or("fails on no records".to_owned(), |text| format!("fails on records with {text}"))
+        }
+        Some(old) if old.fail_percent != new.fail_percent => {
+            format!("is a share consumer that fails in {}% of its attempts", old.fail_percent)
         }
         _ => return Ok(()),
     };

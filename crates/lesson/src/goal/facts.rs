@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use shore_broker::group::StateName;
+use shore_broker::share::{RecordState, SharePartitionView, Span};
 use shore_broker::view::LogView;
 use shore_ledger::{Counts, Handling, Lag, Outcome};
 use shore_log::BatchHeader;
@@ -494,6 +495,53 @@ pub const FACTS: &[Fact] = &[
         evaluate: |cluster, query| Value::count(cluster.ledger.group_counts(&query.argument).repeated),
     },
     Fact {
+        name: "holder",
+        argument: Argument::Group,
+        options: &["offset"],
+        doc: "`holder(g, offset=3)`: the member of a share group that has acquired this record, or `none`",
+        evaluate: |cluster, query| {
+            let span = share_span(cluster, query).filter(|span| span.lock_end().is_some());
+            Value::parse(span.and_then(|span| span.holder).map(|holder| holder.client_id.clone()))
+        },
+    },
+    Fact {
+        name: "state",
+        argument: Argument::Group,
+        options: &["offset"],
+        doc: "`state(g, offset=3)`: its state, such as `acknowledged`; `none` before the start offset or its first fetch",
+        evaluate: |cluster, query| {
+            Value::parse(share_span(cluster, query).map(|span| match span.state {
+                RecordState::Available => "available",
+                RecordState::Acquired(_) => "acquired",
+                RecordState::Acknowledged => "acknowledged",
+                RecordState::Archived => "archived",
+            }))
+        },
+    },
+    Fact {
+        name: "passed",
+        argument: Argument::Group,
+        options: &[],
+        doc: "`passed(g)`: the start offset of a share group, or the sum of all",
+        evaluate: |cluster, query| {
+            Value::count(of_share_group(cluster, query).map(|view| view.start_offset).sum::<i64>())
+        },
+    },
+    Fact {
+        name: "expired",
+        argument: Argument::Group,
+        options: &[],
+        doc: "`expired(g)`: how often an acquisition lock has expired",
+        evaluate: |cluster, query| Value::count(cluster.ledger.group_counts(&query.argument).expired),
+    },
+    Fact {
+        name: "archived",
+        argument: Argument::Group,
+        options: &[],
+        doc: "`archived(g)`: records that were rejected, or have reached the delivery limit",
+        evaluate: |cluster, query| Value::count(cluster.ledger.group_counts(&query.argument).archived),
+    },
+    Fact {
         name: "crashes",
         argument: Argument::Client,
         options: &[],
@@ -742,6 +790,15 @@ fn of_logs(cluster: &ClusterState, query: &Query, number: impl Fn(&LogView) -> i
 fn of_topic(cluster: &ClusterState, query: &Query) -> Counts {
     let is_selected = |producer: &str| query.option("by").is_none_or(|by| by == producer);
     cluster.ledger.records().counts(|stream| *stream.topic == *query.argument && is_selected(&stream.producer))
+}
+
+fn of_share_group(cluster: &ClusterState, query: &Query) -> impl Iterator<Item = SharePartitionView> {
+    shore_ledger::share_partitions(cluster.world).into_iter().filter(|view| *view.group == *query.argument)
+}
+
+fn share_span(cluster: &ClusterState, query: &Query) -> Option<Span> {
+    let offset = query.option("offset")?.parse().ok()?;
+    of_share_group(cluster, query).flat_map(|view| view.spans).find(|span| span.offsets.contains(&offset))
 }
 
 fn of_producer(cluster: &ClusterState, query: &Query) -> Counts {

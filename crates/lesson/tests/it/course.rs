@@ -213,8 +213,9 @@ fn check_config_names(text: &str) -> Result<(), String> {
             && !name.ends_with(".ts")
             && !name.starts_with('.')
     };
-    let is_known =
-        |name: &str| ["producer", "consumer", "topic", "broker"].iter().any(|owner| default_of(owner, name).is_some());
+    let is_known = |name: &str| {
+        ["producer", "consumer", "topic", "group", "broker"].iter().any(|owner| default_of(owner, name).is_some())
+    };
     names
         .filter(is_config)
         .find(|name| !is_known(name))
@@ -224,6 +225,7 @@ fn check_config_names(text: &str) -> Result<(), String> {
 fn default_of(owner: &str, name: &str) -> Option<&'static str> {
     match owner {
         "topic" => shore_broker::topic_config_default(name),
+        "group" => shore_broker::group_config_default(name),
         "broker" => shore_broker::broker_config_default(name),
         _ => include_str!("java-configs.txt").lines().find_map(|line| line.strip_prefix(&format!("{owner} {name}="))),
     }

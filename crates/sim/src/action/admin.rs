@@ -32,6 +32,12 @@ actions! {
             config: BTreeMap<String, String>,
             reset: Vec<String> = Vec::new(),
         },
+        /// Like `alter-configs`, for a share group or a group with the consumer protocol. It need not exist yet.
+        "configure-group" => ConfigureGroup {
+            group: String,
+            config: BTreeMap<String, String>,
+            reset: Vec<String> = Vec::new(),
+        },
         /// Adds partitions to a topic, so that it has `total` of them.
         "create-partitions" => CreatePartitions { topic: String, total: i32 },
         /// Deletes all records before `offset`; -1 is the high watermark.
@@ -56,6 +62,7 @@ impl AdminAction {
             Self::CreateTopic { name, .. } => format!("Created topic {name}"),
             Self::DeleteTopic { name } => format!("Deleted topic {name}"),
             Self::AlterConfigs { topic, .. } => format!("Changed the configs of {topic}"),
+            Self::ConfigureGroup { group, .. } => format!("Changed the configs of the group {group}"),
             Self::CreatePartitions { topic, total } => format!("Topic {topic} now has {total} partitions"),
             Self::DeleteRecords { topic, partition, offset: -1 } => {
                 format!("Deleted all records of {topic}-{partition}")
@@ -77,11 +84,8 @@ impl AdminAction {
                 calls::create_topics(vec![NewTopic { replication, configs, ..NewTopic::new(name, partitions) }]).into()
             }
             Self::DeleteTopic { name } => calls::delete_topics(&[name]).into(),
-            Self::AlterConfigs { topic, config, reset } => {
-                let set = config.into_iter().map(|(name, value)| (name, Some(value)));
-                let changes: BTreeMap<_, _> = reset.into_iter().map(|name| (name, None)).chain(set).collect();
-                calls::alter_configs(&ConfigResource::new(ConfigResource::TOPIC, topic), changes).into()
-            }
+            Self::AlterConfigs { topic, config, reset } => alter_configs(ConfigResource::TOPIC, topic, config, reset),
+            Self::ConfigureGroup { group, config, reset } => alter_configs(ConfigResource::GROUP, group, config, reset),
             Self::CreatePartitions { topic, total } => calls::create_partitions(&topic, total, Vec::new()).into(),
             Self::DeleteRecords { topic, partition, offset } => {
                 calls::delete_records(TopicPartition::new(topic, partition), offset).into()
@@ -164,4 +168,10 @@ impl World {
         });
         spread(&partitions.collect(), &racks)
     }
+}
+
+fn alter_configs(kind: i8, name: String, config: BTreeMap<String, String>, reset: Vec<String>) -> AnyCall {
+    let set = config.into_iter().map(|(name, value)| (name, Some(value)));
+    let changes: BTreeMap<_, _> = reset.into_iter().map(|name| (name, None)).chain(set).collect();
+    calls::alter_configs(&ConfigResource::new(kind, name), changes).into()
 }

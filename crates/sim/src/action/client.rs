@@ -1,7 +1,7 @@
 //! Actions that add, control and stop simulated clients.
 
 use shore_app::{ClientId, Rate, Signal};
-use shore_client::TopicPartition;
+use shore_client::{Acknowledgement, GroupProtocol, TopicPartition};
 use shore_wire::api::ApiKey;
 
 use super::Action;
@@ -30,6 +30,8 @@ actions! {
         "seek" => Seek { topic: String, partition: i32, offset: i64 },
         /// Commits a consumer's positions.
         "commit" => Commit,
+        /// Accepts, releases or rejects the record that a share consumer is working on, or renews its lock.
+        "acknowledge" => Acknowledge { with: Acknowledgement },
         /// Closes the client cleanly: a producer sends its buffered records, a consumer leaves its group.
         "stop" => Stop,
         /// Kills the client's process. Its connections close, but a consumer does not leave its group.
@@ -127,6 +129,14 @@ impl World {
             }
             ClientAction::Pause => self.with_consumer(&name, |consumer| consumer.set_paused(now, true))?,
             ClientAction::Resume => self.with_consumer(&name, |consumer| consumer.set_paused(now, false))?,
+            ClientAction::Acknowledge { with } => {
+                self.with_consumer(&name, |consumer| consumer.acknowledge(now, with))??
+            }
+            ClientAction::Seek { .. } | ClientAction::Commit
+                if self.with_consumer(&name, |consumer| consumer.spec.protocol == GroupProtocol::Share)? =>
+            {
+                return Err(format!("{name} is in a share group, whose members have no offsets of their own"));
+            }
             ClientAction::Seek { topic, partition, offset } => {
                 let at = TopicPartition::new(topic, partition);
                 if !self.with_consumer(&name, |consumer| consumer.consumer.seek(now, &at, offset))? {

@@ -100,6 +100,8 @@ const EXAMPLES: &[&str] = &[
     "resume-consumer actor=a",
     "seek actor=a topic=x partition=0 offset=12",
     "commit actor=a",
+    "acknowledge actor=a with=release",
+    "configure-group group=g config.share.auto.offset.reset=earliest",
     "stop actor=a",
     "vanish actor=a",
     r#"send topic=x partition=1 key="a b" value="say \"hi\"\n" header.trace=7"#,

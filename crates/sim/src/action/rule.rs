@@ -2,8 +2,10 @@
 
 use core::time::Duration;
 use shore_base::NodeId;
+use shore_broker::group::GroupView;
 use shore_wire::api::ApiKey;
 use shore_wire::error::ErrorCode;
+use shore_wire::records::modern_group::GroupKind;
 
 use super::syntax::{Fields, Line, ParseActionError};
 use super::values::{Percent, Value};
@@ -52,7 +54,8 @@ actions! {
     pub enum FaultAction {
         /// Ends the rule with this name, or else all rules.
         "remove-rule" => RemoveRule { name: Option<String> = None },
-        /// Makes the coordinator start a rebalance. The members notice it with their next heartbeat.
+        /// Makes the coordinator start a rebalance. The members notice it with their next heartbeat. In the consumer
+        /// protocol, the group gets a new epoch, and no partition moves.
         "rebalance" => Rebalance { group: String },
     }
 }
@@ -177,6 +180,13 @@ impl World {
         match action {
             FaultAction::RemoveRule { name } => self.rules.remove(name.as_deref()),
             FaultAction::Rebalance { group } => {
+                let is_shared = |view: GroupView| *view.group == group && view.kind == Some(GroupKind::Share);
+                if self.running_nodes().flat_map(|node| node.groups()).any(is_shared) {
+                    return Err(format!(
+                        "{group} is a share group, which has no rebalances; crash or stop a member instead"
+                    ));
+                }
+
                 let has_members = |node: &NodeId| {
                     let groups = self.node(*node).map(|node| node.groups()).unwrap_or_default();
                     groups.iter().any(|view| *view.group == group && !view.members.is_empty())

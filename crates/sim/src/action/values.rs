@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use core::time::Duration;
 use shore_app::Rate;
 use shore_base::NodeId;
-use shore_client::{Acks, Assignor, Isolation, OffsetReset};
+use shore_client::{Acknowledgement, Acks, Assignor, GroupProtocol, Isolation, OffsetReset};
 use shore_wire::api::ApiKey;
 use shore_wire::compress::Codec;
 
@@ -229,6 +229,8 @@ names! {
         OnError::DeadLetter => "dead-letter",
     };
     Codec: [Codec::None, Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd], |codec| codec.name();
+    GroupProtocol: [GroupProtocol::Classic, GroupProtocol::Consumer, GroupProtocol::Share], Self::clone;
+    Acknowledgement: Acknowledgement::ALL, |acknowledgement| format!("{acknowledgement:?}").to_lowercase();
     Isolation: [Isolation::ReadUncommitted, Isolation::ReadCommitted], Self::clone;
     OffsetReset: [OffsetReset::Earliest, OffsetReset::Latest, OffsetReset::None], Self::clone;
 }

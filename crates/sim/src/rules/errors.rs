@@ -405,6 +405,39 @@ apis! { |request, response, it|
             fail!(it, response);
         }
     }
+    ConsumerGroupHeartbeat ConsumerGroupHeartbeatRequest [Group] {
+        it.fails_group(&request.group_id).then(|| fail!(it, response));
+    }
+    ConsumerGroupDescribe ConsumerGroupDescribeRequest [Group] {
+        items(&mut request.group_ids, |id| {
+            it.fails_group(id).then(|| fail!(it, response.groups, by group_id = id.clone()))
+        });
+    }
+    ShareGroupHeartbeat ShareGroupHeartbeatRequest [Group] {
+        it.fails_group(&request.group_id).then(|| fail!(it, response));
+    }
+    ShareGroupDescribe ShareGroupDescribeRequest [Group] {
+        items(&mut request.group_ids, |id| {
+            it.fails_group(id).then(|| fail!(it, response.groups, by group_id = id.clone()))
+        });
+    }
+    ShareFetch ShareFetchRequest [Group] {
+        it.fails_group(request.group_id.as_deref().unwrap_or_default()).then(|| fail!(it, response));
+    }
+    ShareAcknowledge ShareAcknowledgeRequest [Group] {
+        it.fails_group(request.group_id.as_deref().unwrap_or_default()).then(|| fail!(it, response));
+    }
+    DescribeShareGroupOffsets DescribeShareGroupOffsetsRequest [Group] {
+        items(&mut request.groups, |group| {
+            it.fails_group(&group.group_id).then(|| fail!(it, response.groups, by group_id = group.group_id.clone()))
+        });
+    }
+    AlterShareGroupOffsets AlterShareGroupOffsetsRequest [Group] {
+        it.fails_group(&request.group_id).then(|| fail!(it, response));
+    }
+    DeleteShareGroupOffsets DeleteShareGroupOffsetsRequest [Group] {
+        it.fails_group(&request.group_id).then(|| fail!(it, response));
+    }
 }
 
 #[cfg(test)]
@@ -525,6 +558,15 @@ mod tests {
             check_admin(message!(CreatePartitionsRequest { topics: one(|_| ()) })),
             check_admin(message!(DeleteGroupsRequest { groups_names: group() })),
             check_admin(OffsetDeleteRequest::default()),
+            check(|_| ConsumerGroupHeartbeatRequest::default(), |it| it.error_code == code),
+            check(|_| ShareGroupHeartbeatRequest::default(), |it| it.error_code == code),
+            check(|_| ShareFetchRequest::default(), |it| it.error_code == code),
+            check(|_| ShareAcknowledgeRequest::default(), |it| it.error_code == code),
+            check_admin(message!(ConsumerGroupDescribeRequest { group_ids: group() })),
+            check_admin(message!(ShareGroupDescribeRequest { group_ids: group() })),
+            check_admin(message!(DescribeShareGroupOffsetsRequest { groups: one(|_| ()) })),
+            check_admin(AlterShareGroupOffsetsRequest::default()),
+            check_admin(DeleteShareGroupOffsetsRequest::default()),
         ];
         checked.retain(|key| find(*key).is_some());
         assert_eq!(checked.len(), APIS.len());

@@ -39,7 +39,7 @@ fn a_recording_replays_the_same_run_and_opens_at_the_same_time() {
 fn the_version_changes_with_the_behaviour() {
     let hash = format!("{:016x}", run().world().trace_hash());
     let advice = "old links no longer replay exactly: increase recording::VERSION, and update both values here";
-    assert_eq!((VERSION, hash.as_str()), (5, "c377b91396867fe4"), "{advice}");
+    assert_eq!((VERSION, hash.as_str()), (6, "8a939a828cb04f7e"), "{advice}");
 }
 
 #[test]
@@ -51,17 +51,6 @@ fn a_recording_of_another_version_plays_its_actions() {
     let states =
         |timeline: &Timeline<()>| timeline.world().snapshot().nodes.iter().map(|node| node.state).collect::<Vec<_>>();
     assert_eq!((replayed.world().now(), states(&replayed)), (original.world().now(), states(&original)));
-}
-
-#[test]
-fn a_recording_of_version_4_is_exact_unless_it_uses_http() {
-    for (line, version) in [("ls", 5), ("curl rest/topics", 4)] {
-        let mut timeline = start(&setup());
-        timeline.input(Input::Act(format!("type line=\"{line}\"").parse().unwrap())).unwrap();
-        let mut recording = Recording::new(setup(), &timeline);
-        recording.version = 4;
-        assert_eq!(Recording::decode(&recording.encode().unwrap()).unwrap().version, version, "{line}");
-    }
 }
 
 #[test]

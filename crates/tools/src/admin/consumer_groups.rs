@@ -6,8 +6,9 @@ use shore_client::consumer::protocol::decode_assignment;
 use shore_client::{Call, Route, TopicPartition, calls};
 use shore_wire::error::ErrorCode;
 use shore_wire::message;
+use shore_wire::messages::FindCoordinatorRequest;
 use shore_wire::messages::consumer_group_describe_response::Assignment;
-use shore_wire::messages::{ConsumerGroupDescribeRequest, FindCoordinatorRequest};
+use shore_wire::messages::list_groups_response::ListedGroup;
 
 use super::reset_offsets::{SCENARIOS, delete_offsets, reset_offsets};
 use super::{is_consumer_group, list_groups, list_offsets, partitions};
@@ -15,7 +16,7 @@ use crate::failure::{ErrorStyle, Failure, Stop};
 use crate::java::join;
 use crate::options::{Args, Run, Tool};
 use crate::script::Script;
-use crate::table::{Column, row, table};
+use crate::table::{filtered_table, or_dash, row};
 
 pub const TOOL: Tool = Tool {
     name: "consumer-groups",
@@ -48,7 +49,7 @@ pub const TOOL: Tool = Tool {
 --execute  Commit the new offsets.
 --export  Print the new offsets as CSV.
 --timeout MILLIS  How long to wait for a response.",
-    errors: ErrorStyle::ConsumerGroups,
+    errors: ErrorStyle::Groups("consumer"),
     run: Run::Script(run),
     ..Tool::DEFAULT
 };
@@ -69,6 +70,8 @@ struct Member {
     instance_id: Option<String>,
     host: String,
     client_id: String,
+    /// Whether a member of a group of the consumer protocol uses that protocol itself.
+    is_upgraded: Option<bool>,
     epoch: Option<i32>,
     assigned: Vec<TopicPartition>,
     target: Vec<TopicPartition>,
@@ -126,41 +129,47 @@ fn list(args: &Args, script: &mut Script) -> Result<(), Stop> {
 }
 
 /// The groups that the command line names.
-pub(super) fn chosen_groups(args: &Args, script: &mut Script, action: &str) -> Result<Vec<String>, Stop> {
+pub(super) fn chosen_groups(
+    args: &Args,
+    script: &mut Script,
+    action: &str,
+    has_type: fn(&ListedGroup) -> bool,
+) -> Result<Vec<String>, Stop> {
     let error = format!("Option [{action}] takes one of these options: [all-groups], [group]");
     if args.one_of(&["all-groups", "group"], &error)? == "group" {
         let unique: std::collections::BTreeSet<&str> = args.values("group").collect();
         return Ok(unique.into_iter().map(str::to_owned).collect());
     }
-    Ok(list_groups(script)?.into_iter().filter(is_consumer_group).map(|group| group.group_id.into_string()).collect())
+    Ok(list_groups(script)?.into_iter().filter(has_type).map(|group| group.group_id.into_string()).collect())
 }
 
 fn delete(args: &Args, script: &mut Script) -> Result<(), Stop> {
-    let groups = chosen_groups(args, script, "delete")?;
+    let groups = chosen_groups(args, script, "delete", is_consumer_group)?;
     let replies = script.try_call_all(groups.iter().map(|group| calls::delete_group(group)))?;
-    let (deleted, failed): (Vec<_>, Vec<_>) =
-        groups.iter().zip(replies).partition(|(_, reply)| reply.failure().is_none());
+    report_deletion(script, "consumer", groups.into_iter().zip(replies.iter().map(|reply| reply.failure())).collect());
+    Ok(())
+}
+
+pub(super) fn report_deletion(script: &mut Script, kind: &str, results: Vec<(String, Option<Failure>)>) {
+    let (deleted, failed): (Vec<_>, Vec<_>) = results.into_iter().partition(|(_, failure)| failure.is_none());
     let deleted = join(deleted.iter().map(|(group, _)| format!("'{group}'")), ", ");
     if failed.is_empty() {
-        script.print(format!("Deletion of requested consumer groups ({deleted}) was successful."));
-        return Ok(());
+        script.print(format!("Deletion of requested {kind} groups ({deleted}) was successful."));
+        return;
     }
-    script.print("\nError: Deletion of some consumer groups failed:");
-    for (group, reply) in failed {
-        script.print(format!(
-            "* Group '{group}' could not be deleted due to: {}",
-            reply.failure().unwrap_or_default().exception()
-        ));
+    script.print(format!("\nError: Deletion of some {kind} groups failed:"));
+    for (group, failure) in failed {
+        let exception = failure.unwrap_or_default().exception();
+        script.print(format!("* Group '{group}' could not be deleted due to: {exception}"));
     }
     if !deleted.is_empty() {
-        script.print(format!("\nThese consumer groups were deleted successfully: {deleted}"));
+        script.print(format!("\nThese {kind} groups were deleted successfully: {deleted}"));
     }
-    Ok(())
 }
 
 fn describe(args: &Args, script: &mut Script) -> Result<(), Stop> {
     args.forbid(&["offsets", "members"], &["members", "state"])?;
-    let ids = chosen_groups(args, script, "describe")?;
+    let ids = chosen_groups(args, script, "describe", is_consumer_group)?;
     let groups = describe_groups(script, &ids)?;
     if let Some(missing) = groups.iter().find(|group| group.state == DEAD) {
         return Err(Failure::of_code(ErrorCode::GroupIdNotFound, format!("Group {} not found.", missing.id))
@@ -218,8 +227,7 @@ pub(super) fn describe_groups(script: &mut Script, ids: &[String]) -> Result<Vec
     }
     // DescribeGroups does not know the groups of the consumer protocol.
     for group in groups.iter_mut().filter(|group| group.state == DEAD) {
-        let request = message!(ConsumerGroupDescribeRequest { group_ids: vec![group.id.as_str().into()] });
-        let described = match script.call(calls::to_coordinator(&group.id, request)) {
+        let described = match script.call(calls::describe_consumer_group(&group.id)) {
             Err(Stop::Failed(_)) => continue,
             response => response?.groups.pop().unwrap_or_default(),
         };
@@ -237,6 +245,7 @@ pub(super) fn describe_groups(script: &mut Script, ids: &[String]) -> Result<Vec
             host: member.client_host.into_string(),
             client_id: member.client_id.into_string(),
             epoch: Some(member.member_epoch),
+            is_upgraded: (member.member_type >= 0).then_some(member.member_type == 1),
             assigned: partitions(member.assignment),
             target: partitions(member.target_assignment),
         });
@@ -328,6 +337,7 @@ fn member_table(group: &Group, is_verbose: bool) -> String {
             assignment(&member.assigned),
             or_dash(group.epochs.unzip().1),
             assignment(&member.target),
+            or_dash(member.is_upgraded),
         ]);
         row
     });
@@ -342,11 +352,13 @@ fn member_table(group: &Group, is_verbose: bool) -> String {
         ("CURRENT-ASSIGNMENT", 20),
         ("TARGET-EPOCH", 15),
         ("TARGET-ASSIGNMENT", 20),
+        ("UPGRADED", 0),
     ];
+    let is_migrating = group.members.windows(2).any(|pair| pair[0].is_upgraded != pair[1].is_upgraded);
     let has_instances = group.members.iter().any(|member| member.instance_id.is_some());
     filtered_table(
         &columns,
-        &[&[true, true, has_instances, true, true, true][..], &[is_verbose; 4]].concat(),
+        &[&[true, true, has_instances, true, true, true][..], &[is_verbose; 4], &[is_verbose && is_migrating]].concat(),
         rows.collect(),
     )
 }
@@ -379,16 +391,4 @@ fn state_tables(script: &mut Script, groups: &[Group], is_verbose: bool) -> Resu
         filtered_table(&columns, &[true, true, true, true, is_verbose, is_verbose, true], vec![row])
     });
     Ok(tables.collect())
-}
-
-fn filtered_table(columns: &[Column], shown: &[bool], rows: Vec<Vec<String>>) -> String {
-    fn filter<T>(cells: impl IntoIterator<Item = T>, shown: &[bool]) -> Vec<T> {
-        cells.into_iter().zip(shown).filter(|(_, is_shown)| **is_shown).map(|(cell, _)| cell).collect()
-    }
-    let rows: Vec<_> = rows.into_iter().map(|row| filter(row, shown)).collect();
-    table(&filter(columns.iter().copied(), shown), &rows, 0, " ")
-}
-
-fn or_dash(value: Option<impl ToString>) -> String {
-    value.map_or("-".to_owned(), |value| value.to_string())
 }

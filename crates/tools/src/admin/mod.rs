@@ -16,6 +16,7 @@ mod quotas;
 pub mod reassign_partitions;
 mod reset_offsets;
 mod scram;
+pub mod share_groups;
 pub mod topics;
 pub mod transactions;
 

@@ -10,7 +10,7 @@ use shore_wire::messages::OffsetDeleteRequest;
 use shore_wire::messages::offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
 
 use super::consumer_groups::{Committed, DEAD, chosen_groups, committed_offsets, describe_groups};
-use super::{Partitions, list_offsets, partitions, unknown_topic};
+use super::{Partitions, is_consumer_group, list_offsets, partitions, unknown_topic};
 use crate::failure::{Failure, Stop};
 use crate::java::{join, parse_duration, parse_time, sort_like_hash_map};
 use crate::options::{Args, parse_number};
@@ -36,7 +36,7 @@ pub(super) fn reset_offsets(args: &Args, script: &mut Script) -> Result<(), Stop
              you are scripting this command and want to keep the current default behavior without prompting.",
         );
     }
-    let mut ids = chosen_groups(args, script, "reset-offsets")?;
+    let mut ids = chosen_groups(args, script, "reset-offsets", is_consumer_group)?;
     sort_like_hash_map(&mut ids, |id| string_hash(id));
     let groups = describe_groups(script, &ids)?;
     let mut rows = Vec::new();
@@ -57,16 +57,18 @@ pub(super) fn reset_offsets(args: &Args, script: &mut Script) -> Result<(), Stop
         let first_column = usize::from(args.values("group").count() == 1);
         script.print(rows.iter().map(|row| row[first_column..].join(",") + "\n").collect::<String>());
     } else {
-        script.write(&format!(
-            "\n{}",
-            table(&[("GROUP", 15), ("TOPIC", 15), ("PARTITION", 10), ("NEW-OFFSET", 0)], &rows, 0, " ")
-        ));
+        print_new_offsets(script, &rows);
     }
     Ok(())
 }
 
+pub(super) fn print_new_offsets(script: &mut Script, rows: &[Vec<String>]) {
+    let columns = [("GROUP", 15), ("TOPIC", 15), ("PARTITION", 10), ("NEW-OFFSET", 0)];
+    script.write(&format!("\n{}", table(&columns, rows, 0, " ")));
+}
+
 /// The new offsets of a group, within the range of each log.
-fn plan(
+pub(super) fn plan(
     args: &Args,
     script: &mut Script,
     scenario: &str,

@@ -216,7 +216,7 @@ fn seq(arguments: &[&str]) -> Result<String, String> {
 }
 
 fn help() -> String {
-    let tools = join(TOOLS.iter().map(|tool| format!("  kafka-{:21}{}", tool.name, tool.about)), "\n");
+    let tools = join(TOOLS.iter().map(|tool| format!("  kafka-{:24}{}", tool.name, tool.about)), "\n");
     let commands = join(COMMANDS.iter().map(|(name, about)| format!("  {name:7}{about}")), "\n");
     format!(
         "Kafka's tools, each with --help. Broker 1 is at localhost:9092, broker 2 at 9093, and so on.\n{tools}\n\nOther commands:\n{commands}\n\n\

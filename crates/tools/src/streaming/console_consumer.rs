@@ -1,7 +1,7 @@
-//! `kafka-console-consumer`
+//! `kafka-console-consumer` and `kafka-console-share-consumer`
 
 use shore_base::{Duration, Instant, Random};
-use shore_client::{AnyEvent, OffsetReset, TopicPartition};
+use shore_client::{Acknowledgement, AnyEvent, ConsumedRecord, ConsumerConfig, OffsetReset, TopicPartition};
 
 use super::formatter::Formatter;
 use super::subscription::Subscription;
@@ -40,6 +40,35 @@ pub const TOOL: Tool = Tool {
     ..Tool::DEFAULT
 };
 
+pub const SHARE_TOOL: Tool = Tool {
+    name: "console-share-consumer",
+    about: "Prints the records of a topic as a member of a share group.",
+    options: "
+--topic TOPIC  Required: the topic.
+--group GROUP  The share group. The default is console-share-consumer.
+--release  Release each record instead of accepting it, so that it is delivered again.
+--reject  Reject each record instead of accepting it.
+--max-messages COUNT  Exit after this many records.
+--timeout-ms MILLIS  Exit if no record arrives for this long.
+--formatter-property KEY=VALUE  What to print, such as print.delivery=true or print.offset=true. Can be repeated.
+--formatter-config FILE  Read these properties from a file.
+--formatter CLASS  One of Kafka's formatters.
+--key-deserializer CLASS  One of Kafka's deserializers, such as org.apache.kafka.common.serialization.LongDeserializer.
+--value-deserializer CLASS  The same for values.
+--reject-message-on-error  Reject a record that cannot be formatted, and continue.
+--command-property KEY=VALUE  Set a consumer config. Can be repeated.",
+    renamed: (
+        &[
+            ("consumer-config", "command-config"),
+            ("consumer-property", "command-property"),
+            ("property", "formatter-property"),
+        ],
+        TOOL.renamed.1,
+    ),
+    run: Run::Job(start_share_consumer),
+    ..TOOL
+};
+
 const PROTOCOL_NOTICE: &str = "The consumer rebalance protocol (KIP-848) is production-ready! Set group.protocol=consumer to try \
                                it out. See https://kafka.apache.org/documentation/#consumer_rebalance_protocol";
 
@@ -48,6 +77,8 @@ struct ConsoleConsumer {
     subscription: Subscription,
     formatter: Formatter,
     skips_errors: bool,
+    /// What a member of a share group says about each printed record.
+    acknowledgement: Option<Acknowledgement>,
     count: u64,
     limit: u64,
     timeout: Option<Duration>,
@@ -105,31 +136,77 @@ fn start(args: &Args, io: &mut Io) -> Started {
         config.group_id = None;
         config.auto_commit = None;
     }
-    let formatter = Formatter::new(args, io)?;
-    let limit = args.number::<i64>("max-messages")?.and_then(|count| count.try_into().ok()).unwrap_or(u64::MAX);
-    let timeout = args.number::<u32>("timeout-ms")?.map(|millis| Duration::from_millis(millis.into()));
-    let subscription = Subscription::open(args, config, partition.as_ref(), io)?;
+    let job = ConsoleConsumer::open(args, config, partition.clone(), io)?;
     let now = io.now;
     if let Some((partition, position)) = partition.as_ref().zip(position) {
-        io.clients.consumer(subscription.consumer).seek(now, partition, position);
+        io.clients.consumer(job.subscription.consumer).seek(now, partition, position);
     }
     if mentions_protocol {
         io.print_error(PROTOCOL_NOTICE);
     }
-    let skips_errors = args.has("skip-message-on-error");
-    Ok(Box::new(ConsoleConsumer {
-        subscription,
-        formatter,
-        skips_errors,
-        count: 0,
-        limit,
-        timeout,
-        last_record_at: now,
-        unchecked_partition: partition,
-    }))
+    Ok(Box::new(job))
+}
+
+fn start_share_consumer(args: &Args, io: &mut Io) -> Started {
+    if !args.has("topic") {
+        return Err(Stop::Usage("--topic is a required argument".to_owned()));
+    }
+    let acknowledgement = match (args.has("reject"), args.has("release")) {
+        (true, true) => return Err(Stop::Usage("At most one of --reject and --release may be specified.".to_owned())),
+        (true, false) => Acknowledgement::Reject,
+        (false, true) => Acknowledgement::Release,
+        (false, false) => Acknowledgement::Accept,
+    };
+    let mut properties = Properties::of_command(args)?;
+    if let Some(group) = args.value("group")? {
+        properties.set("group.id", group);
+    }
+    properties.set_default("group.id", SHARE_TOOL.name);
+    let config = properties.share_consumer_config(SHARE_TOOL.name, io)?;
+    properties.warn_about_unused(io);
+    let mut job = ConsoleConsumer::open(args, config, None, io)?;
+    job.acknowledgement = Some(acknowledgement);
+    Ok(Box::new(job))
 }
 
 impl ConsoleConsumer {
+    fn open(args: &Args, config: ConsumerConfig, partition: Option<TopicPartition>, io: &mut Io) -> Result<Self, Stop> {
+        Ok(Self {
+            formatter: Formatter::new(args, io)?,
+            limit: args.number::<i64>("max-messages")?.and_then(|count| count.try_into().ok()).unwrap_or(u64::MAX),
+            timeout: args.number::<u32>("timeout-ms")?.map(|millis| Duration::from_millis(millis.into())),
+            subscription: Subscription::open(args, config, partition.as_ref(), io)?,
+            skips_errors: args.has("skip-message-on-error") || args.has("reject-message-on-error"),
+            acknowledgement: None,
+            count: 0,
+            last_record_at: io.now,
+            unchecked_partition: partition,
+        })
+    }
+
+    /// Formats a record, and acknowledges it in a share group.
+    fn process(
+        &mut self,
+        io: &mut Io,
+        text: &mut Vec<u8>,
+        tp: &TopicPartition,
+        record: &ConsumedRecord,
+    ) -> Result<(), Failure> {
+        self.count += 1;
+        let Some(acknowledgement) = self.acknowledgement else {
+            return self.formatter.format(text, tp.partition, record, None);
+        };
+        let now = io.now;
+        let consumer = io.clients.consumer(self.subscription.consumer);
+        let result = self.formatter.format(text, tp.partition, record, consumer.delivery_count(tp, record.offset));
+        if result.is_ok() {
+            consumer.acknowledge(now, tp, record.offset, acknowledgement);
+        } else if self.skips_errors {
+            consumer.acknowledge(now, tp, record.offset, Acknowledgement::Reject);
+        }
+        result
+    }
+
     /// Prints a hint if the partition of `--partition` does not exist. Kafka's tool waits for it silently.
     fn hint_at_missing_partition(&mut self, io: &mut Io) {
         let Some(TopicPartition { topic, partition }) = &self.unchecked_partition else { return };
@@ -176,8 +253,7 @@ impl Job for ConsoleConsumer {
             let mut text = Vec::new();
             for records in polled {
                 for record in &records.records {
-                    self.count += 1;
-                    let Err(failure) = self.formatter.format(&mut text, records.tp.partition, record) else { continue };
+                    let Err(failure) = self.process(io, &mut text, &records.tp, record) else { continue };
                     io.write(core::mem::take(&mut text));
                     io.log(
                         "ERROR",

@@ -1,5 +1,8 @@
 //! Decodes keys and values: Java's numbers, and the records of Kafka's internal topics as JSON.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
 use base64::prelude::{BASE64_STANDARD, Engine};
 use shore_wire::codec::DecodeError;
 use shore_wire::records::group::{GroupMetadataValue, GroupRecord, MemberMetadata, OffsetCommitValue};
@@ -7,6 +10,10 @@ use shore_wire::records::metadata::{
     ClientQuotaRecord, EndPoint, MetadataRecord, PartitionChangeRecord, PartitionRecord, RegisterBrokerRecord,
     RegisterControllerRecord, SupportedFeature,
 };
+use shore_wire::records::modern_group::{
+    GroupKind, ModernRecord, PartitionEpochs, Partitions, ShareTopics, Subscription, by_topic,
+};
+use shore_wire::records::share::{ShareRecord, ShareState, StateBatch};
 use shore_wire::records::transaction::{TransactionRecord, TransactionValue};
 
 use crate::failure::Failure;
@@ -107,7 +114,7 @@ fn version_of(value: Option<&[u8]>) -> i16 {
     value.and_then(<[u8]>::first_chunk).map_or(0, |bytes| i16::from_be_bytes(*bytes))
 }
 
-/// Decodes a record of `__consumer_offsets`. Returns `None` for the records of newer group protocols.
+/// Decodes a record of `__consumer_offsets`. Returns `None` for the records of streams groups.
 pub(super) fn group_record(key: &[u8], value: Option<&[u8]>) -> Result<Option<Decoded>, Failure> {
     let offset = |value: OffsetCommitValue| {
         object! {
@@ -150,9 +157,125 @@ pub(super) fn group_record(key: &[u8], value: Option<&[u8]>) -> Result<Option<De
         GroupRecord::GroupMetadata { group, value } => {
             (GROUP_METADATA, object! { group: quote(&group) }, value.map(metadata))
         }
+        GroupRecord::Modern { kind, group, record } => {
+            let (key, data) = modern_record(kind, &group, &record);
+            (record.record_type(kind), key, data)
+        }
         GroupRecord::Other { .. } => return Ok(None),
     };
     Ok(Some(Decoded { kind, key, value: data.map(|data| (version_of(value), data)) }))
+}
+
+/// The key and the value of a record of a consumer group or share group.
+fn modern_record(kind: GroupKind, group: &str, record: &ModernRecord) -> (String, Option<String>) {
+    let is_consumer = kind == GroupKind::Consumer;
+    let key = match record {
+        ModernRecord::Member(member, _) | ModernRecord::Target(member, _) | ModernRecord::Current(member, _) => {
+            object! { groupId: quote(group), memberId: quote(member) }
+        }
+        ModernRecord::Regex(regex, _) => object! { groupId: quote(group), regularExpression: quote(regex) },
+        _ => object! { groupId: quote(group) },
+    };
+    let data = match record {
+        ModernRecord::GroupEpoch(Some(it)) => {
+            object! { epoch: it.epoch, metadataHash: it.metadata_hash => if it.metadata_hash != 0 || !is_consumer }
+        }
+        ModernRecord::Member(_, Some(it)) => subscription_json(it, is_consumer),
+        ModernRecord::TargetEpoch(Some(it)) => object! {
+            assignmentEpoch: it.assignment_epoch,
+            assignmentTimestamp: it.assignment_timestamp => if it.assignment_timestamp != 0,
+        },
+        ModernRecord::Target(_, Some(it)) => {
+            object! { topicPartitions: assignment_json(&it.iter().map(|partition| (*partition, 0)).collect(), false) }
+        }
+        ModernRecord::Current(_, Some(it)) => object! {
+            memberEpoch: it.member_epoch,
+            previousMemberEpoch: it.previous_member_epoch,
+            state: it.state,
+            assignedPartitions: assignment_json(&it.assigned, is_consumer),
+            partitionsPendingRevocation: assignment_json(&it.revoking, true) => if is_consumer,
+        },
+        ModernRecord::Regex(_, Some(it)) => {
+            object! { topics: names_json(&it.topics), version: it.version, timestamp: it.timestamp }
+        }
+        ModernRecord::ShareTopics(Some(it)) => share_topics_json(it),
+        _ => return (key, None),
+    };
+    (key, Some(data))
+}
+
+fn subscription_json(member: &Subscription, is_consumer: bool) -> String {
+    let classic = member.classic.as_ref().map(|classic| {
+        let protocols = array(&classic.protocols, |(name, metadata)| {
+            object! { name: quote(name), metadata: quote(&BASE64_STANDARD.encode(metadata)) }
+        });
+        object! { sessionTimeoutMs: classic.session_timeout_ms, supportedProtocols: protocols }
+    });
+    object! {
+        instanceId: nullable(member.instance_id.as_deref()) => if is_consumer,
+        rackId: nullable(member.rack_id.as_deref()),
+        clientId: quote(&member.client_id),
+        clientHost: quote(&member.client_host),
+        subscribedTopicNames: names_json(&member.topics),
+        subscribedTopicRegex: nullable(member.regex.as_deref()) => if is_consumer,
+        rebalanceTimeoutMs: member.rebalance_timeout_ms => if is_consumer,
+        serverAssignor: nullable(member.server_assignor.as_deref()) => if is_consumer,
+        classicMemberMetadata: classic.as_deref().unwrap_or("null") => if is_consumer,
+    }
+}
+
+fn assignment_json(partitions: &PartitionEpochs, has_epochs: bool) -> String {
+    array(&by_topic(partitions.keys().copied()), |(topic, indexes)| {
+        let epochs = array(indexes, |index| partitions[&(*topic, *index)].to_string());
+        object! { topicId: id(topic), partitions: numbers(indexes), assignmentEpochs: epochs => if has_epochs }
+    })
+}
+
+fn share_topics_json(topics: &ShareTopics) -> String {
+    let name = |topic: &shore_base::Uuid| quote(&topics.names[topic]);
+    let partitions = |partitions: &Partitions| {
+        array(&by_topic(partitions.iter().copied()), |(topic, indexes)| {
+            object! { topicId: id(topic), topicName: name(topic), partitions: numbers(indexes) }
+        })
+    };
+    let deleting: Vec<_> = topics.deleting.iter().collect();
+    object! {
+        initializingTopics: partitions(&topics.initializing),
+        initializedTopics: partitions(&topics.initialized),
+        deletingTopics: array(&deleting, |topic| object! { topicId: id(topic), topicName: name(topic) }),
+    }
+}
+
+fn names_json(names: &BTreeSet<Arc<str>>) -> String {
+    format!("[{}]", join(names.iter().map(|name| quote(name)), ","))
+}
+
+pub(super) fn share_record(key: &[u8], value: Option<&[u8]>) -> Result<Option<Decoded>, Failure> {
+    let Some(ShareRecord { key, is_snapshot, value }) = ShareRecord::decode(key, value).map_err(malformed)? else {
+        return Ok(None);
+    };
+    let batch = |batch: &StateBatch| {
+        object! {
+            firstOffset: batch.first_offset,
+            lastOffset: batch.last_offset,
+            deliveryState: batch.delivery_state,
+            deliveryCount: batch.delivery_count,
+        }
+    };
+    let data = |state: ShareState| {
+        object! {
+            snapshotEpoch: state.snapshot_epoch,
+            stateEpoch: state.state_epoch => if is_snapshot,
+            leaderEpoch: state.leader_epoch,
+            startOffset: state.start_offset,
+            deliveryCompleteCount: state.delivery_complete_count => if state.delivery_complete_count != -1,
+            createTimestamp: state.create_timestamp => if is_snapshot,
+            writeTimestamp: state.write_timestamp => if is_snapshot,
+            stateBatches: array(&state.state_batches, batch),
+        }
+    };
+    let key = object! { groupId: quote(&key.group_id), topicId: id(&key.topic_id), partition: key.partition };
+    Ok(Some(Decoded { kind: (!is_snapshot).into(), key, value: value.map(|state| (0, data(state))) }))
 }
 
 pub(super) fn transaction_record(key: &[u8], value: Option<&[u8]>) -> Result<Option<Decoded>, Failure> {

@@ -24,22 +24,24 @@ pub const TOOL: Tool = Tool {
 --skip-record-metadata  Print only the keys and values of the records.
 --offsets-decoder  Decode the records of __consumer_offsets.
 --transaction-log-decoder  Decode the records of __transaction_state.
+--share-group-state-decoder  Decode the records of __share_group_state.
 --cluster-metadata-decoder  Decode the records of __cluster_metadata.
 --key-decoder-class [CLASS]  Decode keys as numbers, such as with org.apache.kafka.tools.api.LongDecoder.
 --value-decoder-class [CLASS]  The same for values.
 --max-bytes BYTES  Read only this much of each segment.
 --max-message-size BYTES  Accepted for old scripts. It limits no output of Kafka's tool either.
 --index-sanity-check  Only check that an index consists of whole entries in ascending order.",
-    unsupported: &["verify-index-only", "remote-log-metadata-decoder", "share-group-state-decoder"],
+    unsupported: &["verify-index-only", "remote-log-metadata-decoder"],
     errors: ErrorStyle::Uncaught,
     run: Run::Job(start),
     ..Tool::DEFAULT
 };
 
-const DATA_OPTIONS: [&str; 6] = [
+const DATA_OPTIONS: [&str; 7] = [
     "print-data-log",
     "offsets-decoder",
     "transaction-log-decoder",
+    "share-group-state-decoder",
     "cluster-metadata-decoder",
     "key-decoder-class",
     "value-decoder-class",
@@ -241,6 +243,8 @@ impl DumpLog {
             decoders::group_record(key, record.value)?
         } else if self.args.has("transaction-log-decoder") {
             decoders::transaction_record(key, record.value)?
+        } else if self.args.has("share-group-state-decoder") {
+            decoders::share_record(key, record.value)?
         } else if self.args.has("cluster-metadata-decoder") {
             let json = decoders::metadata_record(record.value.unwrap_or_default());
             put!(out, " payload: {}", json.unwrap_or_else(|failure| failure.message));

@@ -15,8 +15,9 @@ use crate::properties::Properties;
 pub(super) enum Formatter {
     Default(Box<DefaultFormatter>),
     Nothing,
-    /// The records of `__consumer_offsets` that have this type.
-    Group(i16),
+    /// The records of `__consumer_offsets` that have these types.
+    Group(&'static [i16]),
+    ShareState,
     Transaction,
 }
 
@@ -44,6 +45,8 @@ enum Field {
     Value,
 }
 
+const SHARE_GROUP_RECORDS: [i16; 6] = [10, 11, 12, 13, 14, 15];
+
 impl Formatter {
     pub fn new(args: &Args, io: &mut Io) -> Result<Self, Stop> {
         let mut properties = Properties::of_options(args, "formatter-config", "formatter-property")?;
@@ -53,12 +56,15 @@ impl Formatter {
                 Self::Default(Box::new(DefaultFormatter::new(args, &mut properties)?))
             }
             Some("NoOpMessageFormatter") => Self::Nothing,
-            Some("OffsetsMessageFormatter") => Self::Group(decoders::OFFSET_COMMIT),
-            Some("GroupMetadataMessageFormatter") => Self::Group(decoders::GROUP_METADATA),
+            Some("OffsetsMessageFormatter") => Self::Group(&[decoders::OFFSET_COMMIT]),
+            Some("GroupMetadataMessageFormatter") => Self::Group(&[decoders::GROUP_METADATA]),
+            Some("ShareGroupMessageFormatter") => Self::Group(&SHARE_GROUP_RECORDS),
+            Some("group.share.ShareGroupStateMessageFormatter") => Self::ShareState,
             Some("TransactionLogMessageFormatter") => Self::Transaction,
             _ => {
                 let hint = "The formatters are now in org.apache.kafka.tools.consumer: DefaultMessageFormatter, \
-                            OffsetsMessageFormatter, GroupMetadataMessageFormatter and TransactionLogMessageFormatter.";
+                            OffsetsMessageFormatter, GroupMetadataMessageFormatter, ShareGroupMessageFormatter, \
+                    group.share.ShareGroupStateMessageFormatter and TransactionLogMessageFormatter.";
                 return Err(Failure::terse(class).with_hint(hint).into());
             }
         };
@@ -66,13 +72,20 @@ impl Formatter {
         Ok(formatter)
     }
 
-    pub fn format(&self, out: &mut Vec<u8>, partition: i32, record: &ConsumedRecord) -> Result<(), Failure> {
+    pub fn format(
+        &self,
+        out: &mut Vec<u8>,
+        partition: i32,
+        record: &ConsumedRecord,
+        delivery_count: Option<i16>,
+    ) -> Result<(), Failure> {
         let key = record.key.as_deref().unwrap_or_default();
         let value = record.value.as_deref();
         let decoded = match self {
-            Self::Default(formatter) => return formatter.format(out, partition, record),
+            Self::Default(formatter) => return formatter.format(out, partition, record, delivery_count),
             Self::Nothing => return Ok(()),
-            Self::Group(kind) => decoders::group_record(key, value)?.filter(|decoded| decoded.kind == *kind),
+            Self::Group(kinds) => decoders::group_record(key, value)?.filter(|decoded| kinds.contains(&decoded.kind)),
+            Self::ShareState => decoders::share_record(key, value)?,
             Self::Transaction => decoders::transaction_record(key, value)?,
         };
         if let Some(decoders::Decoded { kind, key, value }) = decoded {
@@ -123,7 +136,13 @@ impl DefaultFormatter {
         })
     }
 
-    fn format(&self, out: &mut Vec<u8>, partition: i32, record: &ConsumedRecord) -> Result<(), Failure> {
+    fn format(
+        &self,
+        out: &mut Vec<u8>,
+        partition: i32,
+        record: &ConsumedRecord,
+        delivery_count: Option<i16>,
+    ) -> Result<(), Failure> {
         let nullable = |out: &mut Vec<u8>, deserializer: Deserializer, bytes: &Option<Bytes>| match bytes {
             Some(bytes) => deserializer.write(out, bytes),
             None => Deserializer::Bytes.write(out, self.null_literal.as_bytes()),
@@ -141,8 +160,11 @@ impl DefaultFormatter {
                 }
                 Field::Partition => out.extend(format!("Partition:{partition}").bytes()),
                 Field::Offset => out.extend(format!("Offset:{}", record.offset).bytes()),
-                // Kafka 4.3.1 prints the same for every record of a consumer group.
-                Field::Delivery => out.extend(b"Delivery:NOT_PRESENT"),
+                Field::Delivery => match delivery_count {
+                    Some(count) => out.extend(format!("Delivery:{count}").bytes()),
+                    None => out.extend(b"Delivery:NOT_PRESENT"),
+                },
+                // Kafka 4.3.1 prints the same for every record.
                 Field::Epoch => out.extend(b"Epoch:NOT_PRESENT"),
                 Field::Headers if record.headers.is_empty() => out.extend(b"NO_HEADERS"),
                 Field::Headers => {

@@ -88,6 +88,10 @@ impl Subscription {
 
     pub fn handle_event(&mut self, io: &mut Io, event: AnyEvent) {
         match (event, &mut self.search) {
+            // The broker delivers such a record again.
+            (AnyEvent::Consumer(ConsumerEvent::Failed { what: "acknowledging", error }), _) => {
+                io.log("WARN", &format!("An acknowledgement failed: {error}"))
+            }
             (AnyEvent::Consumer(ConsumerEvent::Failed { error, .. }), _) => self.failure = Some(error.into()),
             (AnyEvent::Consumer(ConsumerEvent::NoOffset { tp }), _) => {
                 let class = "org.apache.kafka.clients.consumer.NoOffsetForPartitionException";

@@ -68,6 +68,8 @@ fn request_text(api_key: i16, version: i16, body: Bytes) -> Option<String> {
         45 => AlterPartitionReassignmentsRequest,
         47 => OffsetDeleteRequest,
         60 => DescribeClusterRequest,
+        68 => ConsumerGroupHeartbeatRequest, 69 => ConsumerGroupDescribeRequest, 76 => ShareGroupHeartbeatRequest,
+        77 => ShareGroupDescribeRequest, 78 => ShareFetchRequest, 79 => ShareAcknowledgeRequest,
     )
 }
 
@@ -103,6 +105,8 @@ fn response_text(api_key: i16, version: i16, frame: Bytes) -> Option<String> {
         45 => AlterPartitionReassignmentsResponse,
         47 => OffsetDeleteResponse,
         60 => DescribeClusterResponse,
+        68 => ConsumerGroupHeartbeatResponse, 69 => ConsumerGroupDescribeResponse, 76 => ShareGroupHeartbeatResponse,
+        77 => ShareGroupDescribeResponse, 78 => ShareFetchResponse, 79 => ShareAcknowledgeResponse,
     )
     // The text is a tuple of the correlation id and the message. Keep only the message.
     .map(|pair| pair.split_once(", ").map_or(String::new(), |(_, message)| message.trim_end_matches(')').to_owned()))
@@ -201,6 +205,20 @@ pub fn summarize_response(api_key: i16, version: i16, frame: &Bytes) -> Summary 
                     ));
                 }
             }
+        }
+        78 => {
+            let Ok((_, response)) = decode_response::<ShareFetchResponse>(frame.clone(), version) else {
+                return summary;
+            };
+            let mut codes = vec![response.error_code];
+            for topic in &response.responses {
+                for partition in &topic.partitions {
+                    codes.extend([partition.error_code, partition.acknowledge_error_code]);
+                    let id = TopicRef::Id(*topic.topic_id.as_bytes());
+                    summary.record_sets.extend(record_set(&id, partition.partition_index, Some(&partition.records)));
+                }
+            }
+            summary.error = first_error(codes.into_iter());
         }
         _ => {
             let lines = response_text(api_key, version, frame.clone()).map(|text| fields::message(&text));

@@ -28,6 +28,7 @@ mod screen;
 mod segments;
 pub mod sent;
 pub mod share;
+mod share_groups;
 mod stored_batches;
 mod updates;
 

@@ -6,17 +6,15 @@ use std::rc::Rc;
 use shore_base::{Instant, NodeId};
 use shore_broker::event::Event as NodeEvent;
 use shore_history::timeline::{Input, Watcher};
-use shore_ledger::Ledger;
-use shore_ledger::WithLedger;
-use shore_sim::TransactionStep;
-use shore_sim::{Action, ActorEvent, ActorId, Event, EventKind, World};
+use shore_ledger::{Ledger, WithLedger};
+use shore_sim::{Action, ActorEvent, ActorId, Event, EventKind, TransactionStep, World};
 
-use super::Nodes;
 use super::event::{EventLog, Repeats, changes, describe, describe_action, describe_loss, describe_rule_hit};
 use super::exchanges::Exchanges;
 use super::rebalance::Rebalances;
 use super::screen::{self, Errors};
 use super::stored_batches::StoredBatches;
+use super::{Nodes, share_groups};
 use crate::message::{EventEntry, EventType, Screen, Subject};
 
 /// Records recent requests and events, because a world only holds its current state. The observer is cloned with the
@@ -95,6 +93,7 @@ impl Observer {
         let mut screen = screen::screen(&snapshot, &nodes, ledger(world), &self.errors);
         self.stored_batches.add_to_screen(&mut screen);
         self.rebalances.add_to_screen(&mut screen);
+        share_groups::add_to_screen(&mut screen, world);
         for node in &mut screen.nodes {
             let id = NodeId(node.id);
             let node = Rc::make_mut(node);

@@ -6,9 +6,10 @@ use std::rc::Rc;
 
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::group::{GroupEvent, StateName};
+use shore_client::GroupProtocol;
 use shore_sim::{Action, ActorEvent, ActorId, ClientSpec, Event, EventKind};
 
-use crate::message::{AssignedPartition, Lane, Ownership, Rebalance, Screen, Span};
+use crate::message::{AssignedPartition, CONSUMER_PROTOCOL, Lane, Ownership, Rebalance, Screen, Span};
 
 /// The number of rebalances kept for each group.
 const MAX_REBALANCES: usize = 3;
@@ -44,7 +45,12 @@ impl Rebalances {
         let now = event.at.as_micros();
         match &event.kind {
             EventKind::Acted(Action::Add(ClientSpec::Consumer(spec)) | Action::Restart(ClientSpec::Consumer(spec))) => {
-                self.add_to_group(&spec.name, &spec.group)
+                // The partitions of a share group have no single owner.
+                if spec.protocol == GroupProtocol::Share {
+                    self.group_by_client.remove(spec.name.as_str());
+                } else {
+                    self.add_to_group(&spec.name, &spec.group);
+                }
             }
             EventKind::Acted(
                 Action::Add(ClientSpec::Processor(spec)) | Action::Restart(ClientSpec::Processor(spec)),
@@ -111,7 +117,9 @@ impl Rebalances {
                 }
                 tracker.stable_since = (*to == StateName::Stable).then_some(now);
                 match to {
-                    StateName::PreparingRebalance => tracker.begin(now, group, &mut self.next_id),
+                    StateName::PreparingRebalance | StateName::Assigning | StateName::Reconciling => {
+                        tracker.begin(now, group, &mut self.next_id)
+                    }
                     StateName::Empty | StateName::Dead => tracker.end(now),
                     StateName::CompletingRebalance | StateName::Stable => tracker.end_if_complete(now),
                 }
@@ -126,6 +134,17 @@ impl Rebalances {
                 tracker.update_current(|rebalance| {
                     rebalance.assignor = assignor;
                     rebalance.generations.push((now, *generation));
+                });
+            }
+            GroupEvent::TargetAssigned { group, epoch, .. } => {
+                let tracker = self.groups.entry(group.as_ref().into()).or_default();
+                tracker.assignor = CONSUMER_PROTOCOL.into();
+                // Members whose partitions stay the same report no assignment.
+                tracker.members = 0;
+                tracker.begin(now, group.as_ref().into(), &mut self.next_id);
+                tracker.update_current(|rebalance| {
+                    rebalance.assignor = CONSUMER_PROTOCOL.into();
+                    rebalance.generations.push((now, *epoch));
                 });
             }
             GroupEvent::GroupDeleted { group } => {

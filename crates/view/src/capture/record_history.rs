@@ -2,8 +2,8 @@
 
 use shore_ledger::{Ledger, RecordEvent, RecordId};
 
-use super::Nodes;
 use super::sent::sent_record;
+use super::{Nodes, share_groups};
 use crate::message::RecordHistory;
 use crate::text::format_number;
 
@@ -15,6 +15,10 @@ pub fn history(id: RecordId, ledger: &Ledger, nodes: &Nodes) -> Option<RecordHis
     let mut events = vec![(record.sent_micros, format!("{producer} sent the record.").into())];
     let mut attempts = 0;
     for (at, event) in &entry.details.as_ref()?.events {
+        // The deliveries of a share group already say who has received the record.
+        if matches!(event, RecordEvent::Handled { group, .. } if entry.last_share_step(group).is_some()) {
+            continue;
+        }
         attempts += usize::from(matches!(event, RecordEvent::Transmitted { .. }));
         events.push((at.as_micros(), sentence(event, producer, attempts > 1).into()));
     }
@@ -58,6 +62,7 @@ fn sentence(event: &RecordEvent, producer: &str, is_retry: bool) -> String {
         RecordEvent::Handled { group, consumer, is_repeated } => {
             format!("{consumer} of the group {group} received it{}.", if *is_repeated { " again" } else { "" })
         }
+        RecordEvent::Shared(step) => share_groups::describe_step(step),
         RecordEvent::Interrupted { consumer } => format!("{consumer} crashed before it had handled the record."),
     }
 }

@@ -1,13 +1,12 @@
 //! Reads a tape from a partition's log, and adds what the ledger knows about its lost and duplicated records.
 
-use shore_ledger::WithLedger;
-use shore_ledger::{Ledger, PartitionLedger, RecordEvent, RecordId};
+use shore_ledger::{Ledger, PartitionLedger, RecordEvent, RecordId, WithLedger};
 use shore_log::SeekPath;
 use shore_sim::World;
 
-use super::Nodes;
 use super::records::{self, RecoveredLogs};
 use super::sent::{entry_text, record_text};
+use super::{Nodes, share_groups};
 use crate::message::{
     Direction, Record, RecordFilter, RecordQuery, RecordTape, SeekTarget, TapeCell, TapeQuery, TapeRecord,
 };
@@ -59,6 +58,7 @@ pub fn read(query: &TapeQuery, world: &World, nodes: &Nodes, recovered: &mut Rec
     }
     let excess = tape.cells.len().saturating_sub(query.cells);
     tape.cells.drain(if is_at_end { 0..excess } else { tape.cells.len() - excess..tape.cells.len() });
+    tape.share_rows = share_groups::rows(&tape, world);
     tape.segments = log.segments.iter().map(|segment| segment.base_offset).collect();
     let path = |offset| Some((offset, world.node(broker)?.log(topic_id, query.partition)?.seek_path(offset)?));
     if let Some((offset, path)) = query.lookup.and_then(path) {

@@ -3,12 +3,15 @@
 use std::collections::BTreeSet;
 
 use shore_base::{Duration, Instant, NodeId};
+use shore_broker::group::GroupView;
 use shore_history::timeline::Watcher;
 use shore_sim::snapshot::NodeState;
 use shore_sim::{Action, Event, HOST_CLIENT_ID, LinkAction, LinkEnd, NodeAction, World, WorldOutput};
 use shore_wire::frame::encode_request;
+use shore_wire::message;
 use shore_wire::messages::leave_group_request::MemberIdentity;
-use shore_wire::messages::{LeaveGroupRequest, StrBytes};
+use shore_wire::messages::{LeaveGroupRequest, ShareGroupHeartbeatRequest, StrBytes};
+use shore_wire::records::modern_group::GroupKind;
 
 use super::{Observer, share};
 
@@ -175,7 +178,7 @@ fn remove_old_members(world: &mut World) {
         for &node in &nodes {
             for group in world.node(node).map(|node| node.groups()).unwrap_or_default() {
                 if !group.members.is_empty() && removed.insert((node, group.group.clone())) {
-                    leave(world, node, &group.group, group.members.iter().map(|member| &*member.member));
+                    leave(world, node, &group);
                     is_busy = true;
                 }
             }
@@ -187,19 +190,23 @@ fn remove_old_members(world: &mut World) {
     }
 }
 
-fn leave<'a>(world: &mut World, coordinator: NodeId, group: &str, members: impl Iterator<Item = &'a str>) {
-    let identity = |id: &str| {
-        let mut member = MemberIdentity::default();
-        member.member_id = StrBytes::from(id);
-        member
+fn leave(world: &mut World, coordinator: NodeId, group: &GroupView) {
+    let group_id = StrBytes::from(&*group.group);
+    let ids = group.members.iter().map(|member| StrBytes::from(&*member.member));
+    let frames = if group.kind == Some(GroupKind::Share) {
+        let heartbeat = |member_id| {
+            message!(ShareGroupHeartbeatRequest { group_id: group_id.clone(), member_id, member_epoch: -1 })
+        };
+        ids.map(|id| encode_request(0, Some(HOST_CLIENT_ID), 1, &heartbeat(id))).collect()
+    } else {
+        let members = ids.map(|member_id| message!(MemberIdentity { member_id })).collect();
+        vec![encode_request(0, Some(HOST_CLIENT_ID), 5, &message!(LeaveGroupRequest { group_id, members }))]
     };
-    let mut request = LeaveGroupRequest::default();
-    request.group_id = StrBytes::from(group);
-    request.members = members.map(identity).collect();
-    let Ok(frame) = encode_request(0, Some(HOST_CLIENT_ID), 5, &request) else { return };
     let conn = world.connect(coordinator);
-    world.receive(conn, frame.body());
-    step(world);
+    for frame in frames.into_iter().flatten() {
+        world.receive(conn, frame.body());
+        step(world);
+    }
     world.disconnect(conn);
 }
 

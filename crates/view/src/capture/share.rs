@@ -18,7 +18,8 @@ pub fn script(world: &World, screen: &Screen) -> String {
     let topics = screen.topics.iter().filter(|topic| !topic.internal).flat_map(|topic| topic_actions(topic));
     let racks = world.broker_config_actions().into_iter().map(|action| ScriptLine { at: Duration::ZERO, action });
     let start = if racks.len() == 0 { Duration::ZERO } else { RESTART_TIME };
-    let setup = racks.chain(topics.chain(world.client_actions()).map(|action| ScriptLine { at: start, action }));
+    let actions = topics.chain(group_config_actions(world)).chain(world.client_actions());
+    let setup = racks.chain(actions.map(|action| ScriptLine { at: start, action }));
     let faults = fault_actions(world).into_iter().map(|action| ScriptLine { at: start + FAULT_DELAY, action });
     let script = format_script(&setup.chain(faults).collect::<Vec<_>>());
     format!("# {} bytes\n{script}", script.len())
@@ -28,6 +29,12 @@ pub fn script(world: &World, screen: &Screen) -> String {
 pub fn is_truncated(script: &str) -> bool {
     let declared = script.strip_prefix("# ").and_then(|rest| rest.split_once(" bytes\n"));
     declared.is_some_and(|(len, rest)| len.parse().is_ok_and(|len: usize| rest.len() < len))
+}
+
+fn group_config_actions(world: &World) -> impl Iterator<Item = Action> {
+    let newest = world.running_nodes().map(|node| node.view_with(false)).max_by_key(|view| view.metadata_end);
+    let configs = newest.into_iter().flat_map(|view| view.group_configs);
+    configs.map(|(group, config)| Action::Admin(AdminAction::ConfigureGroup { group, config, reset: Vec::new() }))
 }
 
 /// Creates a topic, and reassigns the partitions that have fewer replicas than the others.

@@ -4,6 +4,7 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 
+use super::share_group::{HeldRecord, SharePartition};
 use super::{RecordText, TransactionStats};
 
 /// A consumer group as its coordinator knows it, plus the clients that have not joined yet.
@@ -11,13 +12,17 @@ use super::{RecordText, TransactionStats};
 #[expect(missing_docs, reason = "the names say it all")]
 pub struct Group {
     pub id: Rc<str>,
+    pub kind: GroupType,
     /// Kafka's name of the state, such as `Stable`, or [`NO_COORDINATOR`].
     pub state: Rc<str>,
     /// The name of the assignor. Empty until the group has chosen one.
     pub protocol: Rc<str>,
     /// All members keep their partitions during a rebalance.
     pub cooperative: bool,
+    /// The generation of a classic group, or the group epoch.
     pub generation: i32,
+    /// The group epoch for which the target assignment was computed.
+    pub assignment_epoch: i32,
     /// The time of the last change of state, in milliseconds since 1970.
     pub since_millis: Option<i64>,
     /// Sorted by client id.
@@ -25,6 +30,25 @@ pub struct Group {
     pub committed: Vec<CommittedOffset>,
     /// The number of records that the group has handled more than once.
     pub handled_twice: u64,
+    /// A share group has these instead of committed offsets.
+    pub share_partitions: Vec<SharePartition>,
+}
+
+impl Group {
+    /// `None` unless this is a share group that has fetched from the partition.
+    pub fn share_partition(&self, topic: &str, partition: i32) -> Option<&SharePartition> {
+        self.share_partitions.iter().find(|it| *it.topic == *topic && it.partition == partition)
+    }
+}
+
+/// The protocol of a group.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
+pub enum GroupType {
+    #[default]
+    Classic,
+    Consumer,
+    Share,
 }
 
 /// A consumer or a processor in a group.
@@ -58,6 +82,14 @@ pub struct Member {
     pub silence: Option<Silence>,
     /// The coordinator has removed the member, and its client has not noticed yet.
     pub is_removed: bool,
+    /// The member epoch, in a group of the consumer protocol.
+    pub epoch: Option<i32>,
+    /// How many records a member of a share group has acquired.
+    pub held_count: i64,
+    /// The first of those records.
+    pub held: Vec<HeldRecord>,
+    /// The member waits for the user to acknowledge each record.
+    pub is_manual: bool,
 }
 
 impl Member {

@@ -27,6 +27,7 @@ mod record_tape;
 mod records;
 mod screen;
 mod sent;
+mod share_group;
 mod topic;
 
 use std::rc::Rc;
@@ -43,7 +44,7 @@ pub use self::event::{Cause, EventEntry, EventType, Subject};
 pub use self::exchange::{Exchange, NoResponse, Response};
 pub use self::figure::{Append, AppendedBatch, Arrow, SegmentFile, SegmentFiles, Sequence};
 pub use self::group::{
-    AssignedPartition, CommittedOffset, Group, Member, NO_COORDINATOR, Ownership, ProcessorState, Silence,
+    AssignedPartition, CommittedOffset, Group, GroupType, Member, NO_COORDINATOR, Ownership, ProcessorState, Silence,
 };
 pub use self::history::{Branch, EventMark, History};
 pub use self::key_hues::{KeyHues, MAX_HUES};
@@ -54,13 +55,14 @@ pub use self::query::{
     BatchDetails, Config, Details, ExchangeDetails, Field, FrameDetails, PartitionDetails, ProducerState, Query,
     RecordDetails, RecordRef, SegmentDetails, Share,
 };
-pub use self::rebalance::{Lane, Rebalance, Span};
+pub use self::rebalance::{CONSUMER_PROTOCOL, Lane, Rebalance, Span};
 pub use self::record_tape::{RecordTape, TapeCell, TapeQuery, TapeRecord};
 pub use self::records::{
     Content, Direction, Offsets, Record, RecordFilter, RecordPage, RecordPart, RecordQuery, SeekTarget,
 };
 pub use self::screen::{BackgroundTasks, Clock, Outage, Screen, Storage};
 pub use self::sent::{OutcomeFilter, RecordHistory, RecordText, SentPage, SentQuery, SentRecord};
+pub use self::share_group::{HeldRecord, Lock, ShareCell, SharePartition, ShareRow, ShareState};
 pub use self::topic::{Batch, BatchState, Cleaning, Partition, Replica, Topic};
 
 /// What the page sends. The page chooses the `id` of a command or a query, and the response repeats it.

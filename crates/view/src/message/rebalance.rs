@@ -21,10 +21,18 @@ pub struct Rebalance {
     pub lanes: Vec<Lane>,
 }
 
+/// The [`Rebalance::assignor`] of a group with `group.protocol=consumer`.
+pub const CONSUMER_PROTOCOL: &str = "consumer protocol";
+
 impl Rebalance {
     /// Whether the members keep the partitions that do not move.
     pub fn is_cooperative(&self) -> bool {
-        &*self.assignor == "cooperative-sticky"
+        &*self.assignor == "cooperative-sticky" || self.is_incremental()
+    }
+
+    /// Whether the coordinator moves the partitions, as in the consumer protocol.
+    pub fn is_incremental(&self) -> bool {
+        &*self.assignor == CONSUMER_PROTOCOL
     }
 
     /// The end time, which is `now_micros` while the rebalance is in progress.

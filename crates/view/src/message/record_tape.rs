@@ -5,6 +5,7 @@ use std::rc::Rc;
 use serde::{Deserialize, Serialize};
 use shore_ledger::{Handling, Outcome, RecordId};
 
+use super::share_group::ShareRow;
 use super::{BatchState, RecordText};
 
 /// Which part of a partition's log a tape shows.
@@ -37,6 +38,7 @@ pub struct RecordTape {
     pub kept_records: i64,
     /// The steps by which a fetch finds the offset of [`TapeQuery::lookup`], each with its title.
     pub lookup: Vec<(String, String)>,
+    pub share_rows: Vec<ShareRow>,
 }
 
 impl RecordTape {

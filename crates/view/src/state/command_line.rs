@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use shore_client::GroupProtocol;
 use shore_sim::{Action, AdminAction, ClientSpec, ConsumerSpec, ProducerSpec, RecordSpec};
 
 /// The command line that does the same as the action. `None` if no tool does.
@@ -32,7 +33,8 @@ fn admin(action: &AdminAction) -> Option<String> {
         AdminAction::CreatePartitions { topic, total } => {
             Tool::new("topics").flag("alter").option("topic", topic).option("partitions", total).0
         }
-        AdminAction::AlterConfigs { topic, config, reset } => alter_configs(topic, config, reset)?,
+        AdminAction::AlterConfigs { topic, config, reset } => alter_configs("topic", topic, config, reset)?,
+        AdminAction::ConfigureGroup { group, config, reset } => alter_configs("group", group, config, reset)?,
         AdminAction::DeleteRecords { topic, partition, offset } => {
             let json = format!(
                 r#"{{"version":1,"partitions":[{{"topic":"{topic}","partition":{partition},"offset":{offset}}}]}}"#
@@ -62,11 +64,11 @@ fn admin(action: &AdminAction) -> Option<String> {
     })
 }
 
-fn alter_configs(topic: &str, config: &BTreeMap<String, String>, reset: &[String]) -> Option<String> {
+fn alter_configs(entity: &str, name: &str, config: &BTreeMap<String, String>, reset: &[String]) -> Option<String> {
     let entry = |(key, value): (&String, &String)| {
         if value.contains(',') { format!("{key}=[{value}]") } else { format!("{key}={value}") }
     };
-    let mut command = Tool::new("configs").flag("alter").option("topic", topic);
+    let mut command = Tool::new("configs").flag("alter").option(entity, name);
     for (option, entries) in [("add-config", config.iter().map(entry).collect()), ("delete-config", reset.to_vec())] {
         command = if entries.is_empty() { command } else { command.option(option, entries.join(",")) };
     }
@@ -123,6 +125,10 @@ fn delivery_settings(producer: &ProducerSpec) -> [(&'static str, u128); 4] {
 }
 
 fn consume(consumer: &ConsumerSpec) -> String {
+    if consumer.protocol == GroupProtocol::Share {
+        let command = Tool::new("console-share-consumer").option("topic", consumer.topics.join(","));
+        return command.option("group", &consumer.group).0;
+    }
     let mut command = Tool::new("console-consumer");
     let defaults = ConsumerSpec::new("", "", "");
     command = match &consumer.topics[..] {
@@ -130,6 +136,9 @@ fn consume(consumer: &ConsumerSpec) -> String {
         topics => command.option("include", topics.join("|")),
     };
     command = command.option("group", &consumer.group).property("auto.offset.reset", consumer.reset);
+    if consumer.protocol != defaults.protocol {
+        command = command.property("group.protocol", consumer.protocol);
+    }
     if consumer.isolation != defaults.isolation {
         command = command.option("isolation-level", consumer.isolation);
     }

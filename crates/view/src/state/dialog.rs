@@ -36,6 +36,9 @@ pub enum Dialog {
     ResetOffsets {
         group: Rc<str>,
     },
+    ShareGroupConfigs {
+        group: Rc<str>,
+    },
     Send {
         topic: Option<Rc<str>>,
     },

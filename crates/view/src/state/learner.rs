@@ -137,7 +137,8 @@ impl App {
     pub fn guide(&self, is_lesson: bool) -> Guide {
         let drawer = self.lesson.as_ref().zip(self.page_index()).and_then(|(lesson, index)| lesson.drawers.get(index));
         let record = |target: &String| {
-            let (partition, offset) = target.strip_prefix("record:")?.split_once('/')?;
+            let (partition, offset) =
+                target.strip_prefix("record:").or(target.strip_prefix("state:"))?.split_once('/')?;
             Some((partition.to_owned(), offset.parse().ok()?))
         };
         // While the clock runs, the tapes must follow the new records.

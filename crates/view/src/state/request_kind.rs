@@ -5,11 +5,11 @@
 pub enum RequestKind {
     /// Only the Produce API.
     Produce,
-    /// Fetch and ListOffsets.
+    /// Fetch, ShareFetch and ListOffsets.
     Fetch,
     /// Group membership.
     Group,
-    /// Committed offsets.
+    /// Committed offsets, and the states of records in share groups.
     Offsets,
     /// Topics, configs, producer ids and everything else.
     Admin,
@@ -25,9 +25,9 @@ impl RequestKind {
     pub const fn of(api_key: i16) -> Self {
         match api_key {
             0 => Self::Produce,
-            1 | 2 => Self::Fetch,
-            8 | 9 => Self::Offsets,
-            10..=16 | 42 | 68 | 69 => Self::Group,
+            1 | 2 | 78 => Self::Fetch,
+            8 | 9 | 79 | 83..=87 | 90..=92 => Self::Offsets,
+            10..=16 | 42 | 68 | 69 | 76 | 77 => Self::Group,
             3 | 18 | 60 | 75 => Self::Metadata,
             _ => Self::Admin,
         }

@@ -1,15 +1,19 @@
-//! Records of `__consumer_offsets`: committed offsets and classic groups.
+//! Records of `__consumer_offsets`: committed offsets and groups.
 //!
 //! A key consists of the record type and its fields, a value of its version and its fields. A null value is a
 //! tombstone. [`OffsetCommitValue`] is written as version 4, or as version 1 if the client chose a retention time, and
-//! [`GroupMetadataValue`] as version 3. All versions can be read. Records of newer group protocols (KIP-848 and later)
+//! [`GroupMetadataValue`] as version 3. All versions can be read. Records of streams groups
 //! are returned as [`GroupRecord::Other`].
+
+use std::sync::Arc;
 
 use bytes::Bytes;
 use kafka_wire_core::StrBytes;
 use shore_base::Uuid;
 
-use crate::codec::{DecodeError, Reader, TaggedFields, Writer};
+use super::modern_group::{GroupKind, ModernRecord};
+use super::{read_tag, write_tag};
+use crate::codec::{DecodeError, Reader, Writer};
 
 const OFFSET_COMMIT: i16 = 1;
 const GROUP_METADATA: i16 = 2;
@@ -18,7 +22,6 @@ const OFFSET_COMMIT_VALUE_WITH_EXPIRY: i16 = 1;
 const GROUP_METADATA_VALUE: i16 = 3;
 /// The latest version of both values, and the only flexible one.
 const FIRST_FLEXIBLE_VERSION: i16 = 4;
-const TOPIC_ID_TAG: u32 = 0;
 
 /// The key and value of a record in `__consumer_offsets`. Without a value, it is a tombstone.
 #[derive(Clone, Debug, PartialEq)]
@@ -33,6 +36,11 @@ pub enum GroupRecord {
     GroupMetadata {
         group: StrBytes,
         value: Option<GroupMetadataValue>,
+    },
+    Modern {
+        kind: GroupKind,
+        group: Arc<str>,
+        record: ModernRecord,
     },
     /// A record of a group protocol that is not supported.
     Other {
@@ -109,7 +117,11 @@ impl GroupRecord {
                 group: key.string()?.into(),
                 value: value.map(GroupMetadataValue::decode).transpose()?,
             },
-            _ => return Ok(Self::Other { record_type }),
+            _ => {
+                let Some(kind) = GroupKind::of_record_type(record_type) else { return Ok(Self::Other { record_type }) };
+                let group = key.string()?.into();
+                Self::Modern { kind, group, record: ModernRecord::decode(kind, record_type, &mut key, value)? }
+            }
         };
         key.finish()?;
         Ok(record)
@@ -131,6 +143,11 @@ impl GroupRecord {
                 put_string(&mut key, "group", group)?;
                 value.as_ref().map(GroupMetadataValue::encode).transpose()?
             }
+            Self::Modern { kind, group, record } => {
+                key.i16(record.record_type(*kind));
+                put_string(&mut key, "group", group)?;
+                record.encode(*kind, &mut key)?
+            }
             Self::Other { record_type } => {
                 key.i16(*record_type);
                 None
@@ -149,9 +166,7 @@ impl OffsetCommitValue {
             out.i32(self.leader_epoch);
             out.compact_string(&self.metadata);
             out.i64(self.commit_timestamp);
-            let mut fields = TaggedFields::default();
-            fields.add(TOPIC_ID_TAG, (self.topic_id != Uuid::ZERO).then_some(self.topic_id), Writer::uuid);
-            out.tagged_fields(fields);
+            write_tag(&mut out, (self.topic_id != Uuid::ZERO).then_some(self.topic_id), Writer::uuid);
         } else {
             out.i16(OFFSET_COMMIT_VALUE_WITH_EXPIRY);
             out.i64(self.offset);
@@ -174,12 +189,7 @@ impl OffsetCommitValue {
             topic_id: Uuid::ZERO,
         };
         if version >= FIRST_FLEXIBLE_VERSION {
-            value.tagged_fields(|tag, field| {
-                if tag == TOPIC_ID_TAG {
-                    record.topic_id = field.uuid()?;
-                }
-                Ok(tag == TOPIC_ID_TAG)
-            })?;
+            record.topic_id = read_tag(&mut value, Reader::uuid)?.unwrap_or(Uuid::ZERO);
         }
         value.finish()?;
         Ok(record)
@@ -293,7 +303,7 @@ fn read_version(value: &mut Reader<'_>) -> Result<i16, DecodeError> {
     }
 }
 
-fn put_string(out: &mut Writer, field: &'static str, text: &str) -> Result<(), TooLong> {
+pub(super) fn put_string(out: &mut Writer, field: &'static str, text: &str) -> Result<(), TooLong> {
     put_nullable_string(out, field, Some(text))
 }
 
@@ -374,8 +384,8 @@ mod tests {
 
     #[test]
     fn unknown_types_are_accepted_and_malformed_records_rejected() {
-        let other = GroupRecord::decode(&parse_hex("0003000167"), Some(b"whatever"));
-        assert_eq!(other, Ok(GroupRecord::Other { record_type: 3 }));
+        let other = GroupRecord::decode(&parse_hex("0011000167"), Some(b"whatever"));
+        assert_eq!(other, Ok(GroupRecord::Other { record_type: 17 }));
         let good = parse_hex(KAFKA_RECORDS[4].1);
         for length in 0..good.len() {
             assert!(

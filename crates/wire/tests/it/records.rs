@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use shore_wire::records::group::GroupRecord;
 use shore_wire::records::metadata::MetadataRecord;
+use shore_wire::records::share::ShareRecord;
 use shore_wire::records::transaction::TransactionRecord;
 
 use crate::vectors::{Content, check_named_values, vectors};
@@ -88,6 +89,29 @@ fn transaction_records_match_apache_kafkas_encoding() {
         (3, 1),
         "(encoded values, versions that are only read)"
     );
+}
+
+#[test]
+fn records_of_consumer_groups_and_share_groups_are_encoded_as_by_kafka() {
+    let is_modern = |name: &str| name.starts_with("ConsumerGroup") || name.starts_with("Share");
+    // Kafka no longer writes the record type 4.
+    for (file, _) in files(is_modern).iter().filter(|(file, name)| name.ends_with("Key") && !file.starts_with("04")) {
+        let record_type: i16 = file[..2].parse().expect("a number");
+        let keys = vectors(&format!("records/{file}"));
+        let key = keys.iter().find(|((.., content), _)| *content == Content::Filled).expect("a key").1;
+        let key = [&record_type.to_be_bytes(), &**key].concat();
+        for ((version, _, content), bytes) in vectors(&format!("records/{}", file.replace("Key", "Value"))) {
+            let value = [&version.to_be_bytes(), &*bytes].concat();
+            let encoded = match record_type {
+                0 | 1 => ShareRecord::decode(&key, Some(&value)).expect(file).expect("a known type").encode(),
+                _ => GroupRecord::decode(&key, Some(&value)).expect(file).encode(),
+            };
+            // Decoding drops the metadata of a classic member without protocols, and fills in missing assignment epochs.
+            let is_normalized = matches!((record_type, content), (5, Content::Default) | (8, Content::Nulls));
+            let is_equal = encoded.expect(file) == (key.clone().into(), Some(value.into()));
+            assert_eq!(is_equal, !is_normalized, "{file} {content:?}");
+        }
+    }
 }
 
 /// Decodes all values of a record type and encodes those in `written_versions` again. Returns the number of encoded

@@ -79,11 +79,14 @@ pub fn partition_row(
         props.selection.clone().filter(|selection| selection.partition().is_none_or(|at| at == (name, index)));
     let tape = props.tapes.get(&(name.clone(), index)).cloned();
     let commits = overview::commits(screen, name, index);
+    let share_groups: Vec<_> =
+        screen.groups.iter().filter(|group| group.share_partition(name, index).is_some()).cloned().collect();
     let (_, status) = health(topic, partition);
     let selected_key = selected_key(props, name);
     html! {
         <PartitionRow key={format!("{}-{index}", topic.id)} topic={name.clone()} partition={partition.clone()} {width}
-            {with_topic} {tape} {consumers} {commits} {status} {selection} {selected_key} jumps={props.jumps} />
+            {with_topic} {tape} {consumers} {commits} {status} {selection} {selected_key} {share_groups}
+            jumps={props.jumps} />
     }
 }
 

@@ -7,14 +7,16 @@ use shore_base::Duration;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::join_group_response::JoinGroupResponseMember;
 use shore_wire::messages::{JoinGroupRequest, JoinGroupResponse, StrBytes};
+use shore_wire::records::modern_group::GroupKind;
 
 use super::ClassicGroup;
 use super::member::{Member, MemberUpdate, Protocol, Waiting};
-use super::state::{GroupState, StateName};
+use super::state::GroupState;
 use crate::group::copy_string;
 use crate::group::effects::Effects;
 use crate::group::event::RemovalReason;
-use crate::group::input::Caller;
+use crate::group::input::{Caller, ClusterMetadata};
+use crate::group::modern::Draft;
 use crate::group::shard::{FollowUp, Proposal, Shard};
 use crate::group::state_machine::GroupCoordinator;
 use crate::group::timer::{GroupTimer, millis};
@@ -24,10 +26,10 @@ use crate::group::timer::{GroupTimer, millis};
 const NEW_MEMBER_JOIN_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// From this version on, a dynamic member without a member id gets an id and has to join again with it.
-const KNOWN_MEMBER_ID_VERSION: i16 = 4;
+pub const KNOWN_MEMBER_ID_VERSION: i16 = 4;
 
 impl GroupCoordinator {
-    pub fn join_group(&mut self, caller: &Caller<'_>, request: &JoinGroupRequest) {
+    pub fn join_group(&mut self, caller: &Caller<'_>, request: &JoinGroupRequest, metadata: &dyn ClusterMetadata) {
         let waiting = Waiting::of(caller);
         let config = &self.fx.config;
         let timeouts = config.min_session_timeout_ms..=config.max_session_timeout_ms;
@@ -38,15 +40,27 @@ impl GroupCoordinator {
             return self.fx.respond_join(waiting, join_error(&request.member_id, ErrorCode::InvalidSessionTimeout));
         }
         match self.shard_mut(&request.group_id) {
-            Ok((shard, fx)) => shard.join(fx, caller, request),
+            Ok((shard, fx)) => shard.join(fx, caller, request, metadata),
             Err(error) => self.fx.respond_join(waiting, join_error("", error)),
         }
     }
 }
 
 impl Shard {
-    fn join(&mut self, fx: &mut Effects, caller: &Caller<'_>, request: &JoinGroupRequest) {
-        if let Some(group) = self.state.classic_group_mut(&request.group_id) {
+    fn join(
+        &mut self,
+        fx: &mut Effects,
+        caller: &Caller<'_>,
+        request: &JoinGroupRequest,
+        metadata: &dyn ClusterMetadata,
+    ) {
+        // An empty consumer group becomes a classic one.
+        let keeps_type = |draft: &Draft| draft.kind == GroupKind::Share || !draft.members.is_empty();
+        if let Some(draft) = self.state.any_draft(&request.group_id).filter(keeps_type) {
+            if let Err(error) = self.join_modern(fx, caller, draft, request, metadata) {
+                fx.respond_join(Waiting::of(caller), join_error("", error.code));
+            }
+        } else if let Some(group) = self.state.classic_group_mut(&request.group_id) {
             if let Some(proposal) = group.join(fx, caller, request) {
                 self.propose(fx, proposal);
             }
@@ -62,7 +76,10 @@ impl Shard {
     fn create_and_join(&mut self, fx: &mut Effects, caller: &Caller<'_>, request: &JoinGroupRequest) {
         let mut group = ClassicGroup::new(copy_string(&request.group_id), self.partition, fx.wall);
         let creation = Proposal { records: vec![group.record(|_| Bytes::new())], follow_up: FollowUp::Nothing };
-        let proposal = group.join(fx, caller, request).unwrap_or(creation);
+        let mut proposal = group.join(fx, caller, request).unwrap_or(creation);
+        if let Some(replaced) = self.state.groups.latest(&group.id) {
+            proposal.records.splice(..0, replaced.tombstones());
+        }
         self.propose(fx, proposal);
         match self.state.classic_group_mut(&request.group_id) {
             Some(created) => *created = group,
@@ -101,12 +118,12 @@ impl ClassicGroup {
     /// Applies `group.max.size`. During a rebalance only members that have already rejoined count, so the last ones to
     /// rejoin are rejected. At other times all members count.
     fn has_room_for(&self, member: &str, max_size: usize) -> bool {
-        match self.state.name() {
-            StateName::Empty | StateName::Dead => true,
-            StateName::PreparingRebalance => {
+        match self.state {
+            GroupState::Empty | GroupState::Dead => true,
+            GroupState::PreparingRebalance { .. } => {
                 self.members.get(member).is_some_and(|member| member.join.is_some()) || self.awaiting_join < max_size
             }
-            StateName::CompletingRebalance | StateName::Stable => {
+            GroupState::CompletingRebalance(_) | GroupState::Stable(_) => {
                 self.members.contains_key(member) || self.members.len() < max_size
             }
         }
@@ -137,13 +154,13 @@ impl ClassicGroup {
             return None;
         }
         let unchanged = self.members.get(id).is_some_and(|member| member.has_protocols(&request.protocols));
-        let needs_rebalance = match self.state.name() {
-            StateName::PreparingRebalance => true,
+        let needs_rebalance = match self.state {
+            GroupState::PreparingRebalance { .. } => true,
             // A member with unchanged metadata is retrying because it missed the response.
-            StateName::CompletingRebalance => !unchanged,
+            GroupState::CompletingRebalance(_) => !unchanged,
             // A leader rejoins when something outside of its metadata changed, such as the number of partitions.
-            StateName::Stable => !unchanged || self.is_leader(id),
-            StateName::Empty | StateName::Dead => unreachable!("a group without members has no valid member"),
+            GroupState::Stable(_) => !unchanged || self.is_leader(id),
+            GroupState::Empty | GroupState::Dead => unreachable!("a group without members has no valid member"),
         };
         if needs_rebalance {
             self.update_member(id, MemberUpdate::new(request, waiting));
@@ -171,8 +188,7 @@ impl ClassicGroup {
             id: id.clone(),
             instance: request.group_instance_id.as_deref().map(Arc::from),
             client_id: Arc::from(caller.client_id),
-            // Java prints an address without a host name like this.
-            client_host: Arc::from(format!("/{}", caller.client_host)),
+            client_host: caller.java_host(),
             rebalance_timeout_ms: request.rebalance_timeout_ms,
             session_timeout_ms: request.session_timeout_ms,
             protocols: Protocol::copy_all(&request.protocols),

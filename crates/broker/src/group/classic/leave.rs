@@ -8,10 +8,10 @@ use shore_wire::messages::leave_group_response::MemberResponse;
 use shore_wire::messages::{LeaveGroupRequest, LeaveGroupResponse};
 
 use super::ClassicGroup;
-use super::state::StateName;
+use super::state::GroupState;
 use crate::group::effects::Effects;
 use crate::group::event::RemovalReason;
-use crate::group::input::Caller;
+use crate::group::input::{Caller, ClusterMetadata};
 use crate::group::response::GroupResponse;
 use crate::group::shard::{FollowUp, Proposal, Shard};
 use crate::group::state_machine::GroupCoordinator;
@@ -22,20 +22,26 @@ pub const BATCH_VERSION: i16 = 3;
 impl GroupCoordinator {
     /// Handles LeaveGroup. `request.members` is set in all versions, although clients before version 3 send a single
     /// member in another field.
-    pub fn leave_group(&mut self, caller: &Caller<'_>, request: &LeaveGroupRequest) {
+    pub fn leave_group(&mut self, caller: &Caller<'_>, request: &LeaveGroupRequest, metadata: &dyn ClusterMetadata) {
         let reject = |error| GroupResponse::LeaveGroup(adapt_leave_response(leave_error(error), caller.version));
         if request.group_id.is_empty() {
             return self.fx.respond(caller.request, reject(ErrorCode::InvalidGroupId));
         }
         match self.shard_mut(&request.group_id) {
-            Ok((shard, fx)) => shard.leave(fx, caller, request),
+            Ok((shard, fx)) => shard.leave(fx, caller, request, metadata),
             Err(error) => self.fx.respond(caller.request, reject(error)),
         }
     }
 }
 
 impl Shard {
-    fn leave(&mut self, fx: &mut Effects, caller: &Caller<'_>, request: &LeaveGroupRequest) {
+    fn leave(
+        &mut self,
+        fx: &mut Effects,
+        caller: &Caller<'_>,
+        request: &LeaveGroupRequest,
+        metadata: &dyn ClusterMetadata,
+    ) {
         let mut response = LeaveGroupResponse::default();
         let mut proposal = None;
         match self.state.classic_group_mut(request.group_id.as_str()) {
@@ -49,8 +55,12 @@ impl Shard {
                 }
             }
             None => {
-                let unknown = |member| member_response(member, Err(ErrorCode::UnknownMemberId));
-                response.members = request.members.iter().map(unknown).collect();
+                let results = match self.state.consumer_draft(&request.group_id) {
+                    Some(draft) => self.leave_modern(fx, draft, request, metadata),
+                    None => vec![Err(ErrorCode::UnknownMemberId); request.members.len()],
+                };
+                let members = request.members.iter().zip(results);
+                response.members = members.map(|(member, result)| member_response(member, result)).collect();
             }
         }
         if let Some(proposal) = proposal {
@@ -81,10 +91,12 @@ impl ClassicGroup {
     }
 
     fn rebalance_after_leave(&mut self, fx: &mut Effects) -> Option<Proposal> {
-        match self.state.name() {
-            StateName::Stable | StateName::CompletingRebalance => self.rebalance(fx, || "members left".to_owned()),
-            StateName::PreparingRebalance => self.complete_joins_if_ready(fx),
-            StateName::Empty | StateName::Dead => None,
+        match self.state {
+            GroupState::Stable(_) | GroupState::CompletingRebalance(_) => {
+                self.rebalance(fx, || "members left".to_owned())
+            }
+            GroupState::PreparingRebalance { .. } => self.complete_joins_if_ready(fx),
+            GroupState::Empty | GroupState::Dead => None,
         }
     }
 }

@@ -48,6 +48,8 @@ pub struct ClassicGroup {
     pub protocol: Option<Arc<str>>,
     /// Invariant: the id of a member, or `None` if there are no members.
     pub leader: Option<Arc<str>>,
+    /// The stored assignment may leave partitions without an owner. Its record says so by having no leader.
+    pub has_partial_assignment: bool,
     pub members: BTreeMap<Arc<str>, Member>,
     /// Member ids by `group.instance.id`. Invariant: holds exactly the members with an instance id.
     pub static_members: BTreeMap<Arc<str>, Arc<str>>,
@@ -73,6 +75,7 @@ impl ClassicGroup {
             protocol_type: None,
             protocol: None,
             leader: None,
+            has_partial_assignment: false,
             members: BTreeMap::new(),
             static_members: BTreeMap::new(),
             pending_joins: BTreeMap::new(),
@@ -94,6 +97,12 @@ impl ClassicGroup {
     pub fn transition_to(&mut self, fx: &mut Effects, to: GroupState, reason: impl FnOnce() -> String) {
         let from = self.state.name();
         let entered = to.name();
+        self.enter(fx, to);
+        fx.emit(|| GroupEvent::StateChanged { group: self.id.clone(), from, to: entered, reason: reason() });
+    }
+
+    /// Like [`Self::transition_to`], without an event.
+    pub fn enter(&mut self, fx: &mut Effects, to: GroupState) {
         match self.state.transition(to) {
             GroupState::PreparingRebalance { mut timer, .. } => fx.timers.cancel(&mut timer),
             GroupState::CompletingRebalance(mut pending_syncs) | GroupState::Stable(mut pending_syncs) => {
@@ -102,7 +111,6 @@ impl ClassicGroup {
             GroupState::Empty | GroupState::Dead => {}
         }
         self.since = Some(fx.wall);
-        fx.emit(|| GroupEvent::StateChanged { group: self.id.clone(), from, to: entered, reason: reason() });
     }
 
     pub fn timer(&self, kind: GroupTimer) -> Timer {
@@ -212,6 +220,10 @@ impl ClassicGroup {
     /// Closes a group that this broker drops: cancels its timers and responds to waiting requests with `error`.
     pub fn close(&mut self, fx: &mut Effects, error: ErrorCode, reason: &str) {
         self.transition_to(fx, GroupState::Dead, || reason.to_owned());
+        self.drop_members(fx, error);
+    }
+
+    pub fn drop_members(&mut self, fx: &mut Effects, error: ErrorCode) {
         self.cancel_pending_joins(fx);
         for (id, mut member) in std::mem::take(&mut self.members) {
             fx.timers.cancel(&mut member.session);

@@ -20,6 +20,9 @@ impl GroupCoordinator {
     /// Starts a rebalance of a stable group. No request of Kafka's protocol can do that without changing the members.
     pub fn force_rebalance(&mut self, group: &str) {
         let Ok((shard, fx)) = self.shard_mut(group) else { return };
+        if let Some(draft) = shard.state.any_draft(group) {
+            return shard.force_epoch(fx, draft);
+        }
         let stable = shard.state.classic_group_mut(group).filter(|group| group.is(StateName::Stable));
         if let Some(proposal) = stable.and_then(|group| group.rebalance(fx, || "an action has requested it".to_owned()))
         {

@@ -28,6 +28,7 @@ impl ClassicGroup {
             group.insert_member(group.loaded_member(member));
         }
         group.leader = value.leader.as_ref().map(copy_string).filter(|leader| group.members.contains_key(leader));
+        group.has_partial_assignment = value.leader.is_none() && !group.members.is_empty();
         group.elect_leader_if_missing();
         group.subscribed = group.subscribed_topics();
         group
@@ -57,6 +58,14 @@ impl ClassicGroup {
 
     /// The group's record. `assignment` returns the assignment of each member.
     pub fn record(&self, assignment: impl Fn(&Member) -> Bytes) -> GroupRecord {
+        GroupRecord::GroupMetadata { group: (&*self.id).into(), value: Some(self.stored_value(assignment)) }
+    }
+
+    pub fn tombstone(&self) -> GroupRecord {
+        GroupRecord::GroupMetadata { group: (&*self.id).into(), value: None }
+    }
+
+    pub fn stored_value(&self, assignment: impl Fn(&Member) -> Bytes) -> GroupMetadataValue {
         let member = |member: &Member| MemberMetadata {
             member_id: (&*member.id).into(),
             group_instance_id: member.instance.as_deref().map(StrBytes::from),
@@ -67,14 +76,13 @@ impl ClassicGroup {
             subscription: member.metadata(self.protocol.as_deref()),
             assignment: assignment(member),
         };
-        let value = GroupMetadataValue {
+        GroupMetadataValue {
             protocol_type: self.protocol_type.as_deref().unwrap_or_default().into(),
             generation: self.generation,
             protocol: self.protocol.as_deref().map(StrBytes::from),
-            leader: self.leader.as_deref().map(StrBytes::from),
+            leader: self.leader.as_deref().filter(|_| !self.has_partial_assignment).map(StrBytes::from),
             current_state_timestamp: self.since.map_or(-1, WallTime::as_millis),
             members: self.members.values().map(member).collect(),
-        };
-        GroupRecord::GroupMetadata { group: (&*self.id).into(), value: Some(value) }
+        }
     }
 }

@@ -10,19 +10,19 @@ use super::ClassicGroup;
 use super::state::StateName;
 use crate::group::effects::Effects;
 use crate::group::event::RemovalReason;
-use crate::group::input::Caller;
+use crate::group::input::{Caller, ClusterMetadata};
 use crate::group::response::GroupResponse;
 use crate::group::shard::{FollowUp, Proposal, Shard};
 use crate::group::state_machine::GroupCoordinator;
 use crate::group::timer::{GroupTimer, TimerId, millis};
 
 impl GroupCoordinator {
-    pub fn heartbeat(&mut self, caller: &Caller<'_>, request: &HeartbeatRequest) {
+    pub fn heartbeat(&mut self, caller: &Caller<'_>, request: &HeartbeatRequest, metadata: &dyn ClusterMetadata) {
         if request.group_id.is_empty() {
             return self.fx.respond(caller.request, heartbeat_response(Err(ErrorCode::InvalidGroupId)));
         }
         match self.shard_mut(&request.group_id) {
-            Ok((shard, fx)) => shard.heartbeat(fx, caller, request),
+            Ok((shard, fx)) => shard.heartbeat(fx, caller, request, metadata),
             // Sessions start after the load, so there is no timer to reset.
             Err(ErrorCode::CoordinatorLoadInProgress) => self.fx.respond(caller.request, heartbeat_response(Ok(()))),
             Err(error) => self.fx.respond(caller.request, heartbeat_response(Err(error))),
@@ -31,10 +31,19 @@ impl GroupCoordinator {
 }
 
 impl Shard {
-    fn heartbeat(&mut self, fx: &mut Effects, caller: &Caller<'_>, request: &HeartbeatRequest) {
+    fn heartbeat(
+        &mut self,
+        fx: &mut Effects,
+        caller: &Caller<'_>,
+        request: &HeartbeatRequest,
+        metadata: &dyn ClusterMetadata,
+    ) {
         let result = match self.state.classic_group_mut(request.group_id.as_str()) {
             Some(group) => group.heartbeat(fx, request),
-            None => Err(ErrorCode::UnknownMemberId),
+            None => match self.state.consumer_draft(&request.group_id) {
+                Some(group) => self.heartbeat_modern(fx, &group, request, metadata),
+                None => Err(ErrorCode::UnknownMemberId),
+            },
         };
         match result {
             // The state of the group may depend on writes in flight that can still fail.
@@ -67,6 +76,9 @@ impl ClassicGroup {
         if self.members.len() > fx.config.max_size {
             // The last members to rejoin are rejected. No member has joined yet, so there is nothing to write.
             self.prepare_rebalance(fx, || "the group is larger than group.max.size".to_owned());
+        }
+        if std::mem::take(&mut self.has_partial_assignment) {
+            self.rebalance(fx, || "the last member with the consumer protocol has gone".to_owned());
         }
     }
 

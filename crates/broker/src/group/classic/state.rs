@@ -53,7 +53,7 @@ pub struct PendingSyncs {
     pub timer: Option<TimerId>,
 }
 
-/// The state of a classic group, without its timers.
+/// The state of a group, without its timers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum StateName {
     /// No members. Groups that only commit offsets stay in this state.
@@ -62,6 +62,10 @@ pub enum StateName {
     PreparingRebalance,
     /// A new generation has begun, and its leader has to send the assignment.
     CompletingRebalance,
+    /// A consumer group needs a new target assignment.
+    Assigning,
+    /// Members of a consumer group are moving to their target assignment.
+    Reconciling,
     /// The assignment is stored.
     Stable,
     /// The group was unloaded, or does not exist.
@@ -99,6 +103,7 @@ impl StateName {
             Self::CompletingRebalance | Self::Empty => matches!(self, Self::PreparingRebalance),
             Self::Stable => matches!(self, Self::CompletingRebalance),
             Self::Dead => true,
+            Self::Assigning | Self::Reconciling => false,
         }
     }
 
@@ -108,6 +113,8 @@ impl StateName {
             Self::Empty => "Empty",
             Self::PreparingRebalance => "PreparingRebalance",
             Self::CompletingRebalance => "CompletingRebalance",
+            Self::Assigning => "Assigning",
+            Self::Reconciling => "Reconciling",
             Self::Stable => "Stable",
             Self::Dead => "Dead",
         }

@@ -8,7 +8,7 @@ use shore_wire::messages::JoinGroupRequest;
 use super::ClassicGroup;
 use super::join::reason;
 use super::member::{MemberUpdate, Waiting};
-use super::state::StateName;
+use super::state::{GroupState, StateName};
 use crate::group::effects::Effects;
 use crate::group::event::GroupEvent;
 use crate::group::input::Caller;
@@ -60,8 +60,8 @@ impl ClassicGroup {
             join: None,
         })?;
         self.update_member(id, MemberUpdate::new(request, Waiting::of(caller)));
-        match self.state.name() {
-            StateName::Stable if self.protocol == self.select_protocol() => {
+        match self.state {
+            GroupState::Stable(_) if self.protocol == self.select_protocol() => {
                 let record = self.record(|member| member.assignment.clone());
                 let follow_up = FollowUp::StaticMemberReplaced(Replacement {
                     group: self.id.clone(),
@@ -74,13 +74,13 @@ impl ClassicGroup {
                 });
                 Some(Proposal { records: vec![record], follow_up })
             }
-            StateName::Stable => self.rebalance(fx, || format!("static member {id} changed the group's protocol")),
+            GroupState::Stable(_) => self.rebalance(fx, || format!("static member {id} changed the group's protocol")),
             // The leader may already have assigned partitions to the old member id.
-            StateName::CompletingRebalance => {
+            GroupState::CompletingRebalance(_) => {
                 self.prepare_rebalance(fx, || format!("static member {id} joined again: {}", reason(request)))
             }
-            StateName::PreparingRebalance => self.complete_joins_if_ready(fx),
-            StateName::Empty | StateName::Dead => unreachable!("a group without members has no static member"),
+            GroupState::PreparingRebalance { .. } => self.complete_joins_if_ready(fx),
+            GroupState::Empty | GroupState::Dead => unreachable!("a group without members has no static member"),
         }
     }
 

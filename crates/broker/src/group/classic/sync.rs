@@ -12,7 +12,8 @@ use super::member::Waiting;
 use super::state::{GroupState, StateName};
 use crate::group::effects::Effects;
 use crate::group::event::{GroupEvent, RemovalReason};
-use crate::group::input::Caller;
+use crate::group::input::{Caller, ClusterMetadata};
+use crate::group::response::GroupResponse;
 use crate::group::shard::{FollowUp, Proposal, Shard, response_error};
 use crate::group::state_machine::GroupCoordinator;
 
@@ -20,13 +21,13 @@ use crate::group::state_machine::GroupCoordinator;
 pub const PROTOCOL_VERSION: i16 = 5;
 
 impl GroupCoordinator {
-    pub fn sync_group(&mut self, caller: &Caller<'_>, request: &SyncGroupRequest) {
+    pub fn sync_group(&mut self, caller: &Caller<'_>, request: &SyncGroupRequest, metadata: &dyn ClusterMetadata) {
         let waiting = Waiting::of(caller);
         if request.group_id.is_empty() {
             return self.fx.respond_sync(waiting, sync_error(ErrorCode::InvalidGroupId));
         }
         match self.shard_mut(&request.group_id) {
-            Ok((shard, fx)) => shard.sync(fx, waiting, request),
+            Ok((shard, fx)) => shard.sync(fx, waiting, request, metadata),
             Err(error) => self.fx.respond_sync(waiting, sync_error(error)),
         }
     }
@@ -38,7 +39,13 @@ impl GroupCoordinator {
 }
 
 impl Shard {
-    fn sync(&mut self, fx: &mut Effects, waiting: Waiting, request: &SyncGroupRequest) {
+    fn sync(&mut self, fx: &mut Effects, waiting: Waiting, request: &SyncGroupRequest, metadata: &dyn ClusterMetadata) {
+        if let Some(group) = self.state.consumer_draft(&request.group_id) {
+            let response = self.sync_modern(fx, &group, request, metadata).unwrap_or_else(sync_error);
+            let response = GroupResponse::SyncGroup(adapt_sync_response(response, waiting.version));
+            let on_failure = |_, error| GroupResponse::SyncGroup(sync_error(error));
+            return self.after_writes(fx, FollowUp::Respond { request: waiting.request, response, on_failure });
+        }
         let proposal = match self.state.classic_group_mut(request.group_id.as_str()) {
             Some(group) => group.sync(fx, waiting, request),
             None => {
@@ -86,25 +93,25 @@ impl ClassicGroup {
             return None;
         }
         let id = request.member_id.as_str();
-        match self.state.name() {
-            StateName::PreparingRebalance => {
+        match self.state {
+            GroupState::PreparingRebalance { .. } => {
                 fx.respond_sync(waiting, sync_error(ErrorCode::RebalanceInProgress));
                 None
             }
-            StateName::CompletingRebalance => {
+            GroupState::CompletingRebalance(_) => {
                 self.mark_synced(fx, id);
                 if let Some(member) = self.members.get_mut(id) {
                     member.sync = Some(waiting);
                 }
                 self.is_leader(id).then(|| self.propose_assignment(id, request))
             }
-            StateName::Stable => {
+            GroupState::Stable(_) => {
                 self.mark_synced(fx, id);
                 let response = self.sync_response(id);
                 fx.respond_sync(waiting, response);
                 None
             }
-            StateName::Empty | StateName::Dead => unreachable!("a group without members has no valid member"),
+            GroupState::Empty | GroupState::Dead => unreachable!("a group without members has no valid member"),
         }
     }
 

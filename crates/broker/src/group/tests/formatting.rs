@@ -248,6 +248,7 @@ fn join_all(parts: impl Iterator<Item = String>) -> String {
 /// Formats a record.
 pub fn format_record(key: &[u8], value: Option<&[u8]>, names: &mut Names) -> String {
     match GroupRecord::decode(key, value).expect("our own record") {
+        GroupRecord::Modern { .. } => unreachable!("these transcripts have only classic groups"),
         GroupRecord::OffsetCommit { group, topic, partition, value: None } => {
             format!("log {}/{}:{partition} tombstone", group.as_str(), topic.as_str())
         }
@@ -314,6 +315,7 @@ pub fn format_view(view: &GroupView, names: &mut Names) -> String {
 pub fn format_event(event: &GroupEvent, names: &mut Names) -> String {
     let format_item = |id: &Option<std::sync::Arc<str>>| id.as_deref().unwrap_or("-").to_owned();
     match event {
+        GroupEvent::TargetAssigned { .. } => unreachable!("these transcripts have only classic groups"),
         GroupEvent::StateChanged { group, from, to, reason } => {
             // Reasons name members by their ids.
             let reason: Vec<String> = reason.split(' ').map(|word| names.alias(word)).collect();

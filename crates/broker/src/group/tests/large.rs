@@ -6,12 +6,13 @@ use shore_wire::messages::join_group_request::JoinGroupRequestProtocol;
 use shore_wire::messages::sync_group_request::SyncGroupRequestAssignment;
 use shore_wire::messages::{HeartbeatRequest, JoinGroupRequest, SyncGroupRequest};
 
+use super::NO_TOPICS;
 use crate::coordinator::Output;
 use crate::group::config::GroupConfig;
 use crate::group::effects::Shared;
 use crate::group::input::Caller;
 use crate::group::response::GroupResponse;
-use crate::group::state_machine::{GroupCoordinator, MarkerWritten};
+use crate::group::state_machine::GroupCoordinator;
 use crate::request::RequestId;
 
 const MEMBERS: u64 = 5_000;
@@ -34,7 +35,7 @@ fn five_thousand_members_join_in_one_generation() {
     join.protocol_type = "consumer".into();
     join.protocols.push(protocol);
     for request in 0..MEMBERS {
-        groups.set_time(now, wall).join_group(&caller(request, 3), &join);
+        groups.set_time(now, wall).join_group(&caller(request, 3), &join, &NO_TOPICS);
     }
     while let Some((due, _)) = groups.next_wake().filter(|(due, _)| *due < Instant::from_millis(100)) {
         now = due;
@@ -62,7 +63,7 @@ fn five_thousand_members_join_in_one_generation() {
         if *member == leader {
             sync.assignments = members.iter().map(assignment).collect();
         }
-        groups.set_time(now, wall).sync_group(&caller(MEMBERS + index as u64, 3), &sync);
+        groups.set_time(now, wall).sync_group(&caller(MEMBERS + index as u64, 3), &sync, &NO_TOPICS);
     }
     assert_eq!(responses(&mut groups, now, wall).len() as u64, MEMBERS);
 
@@ -71,7 +72,7 @@ fn five_thousand_members_join_in_one_generation() {
         heartbeat.group_id = "g".into();
         heartbeat.generation_id = 1;
         heartbeat.member_id = member.clone();
-        groups.set_time(now, wall).heartbeat(&caller(2 * MEMBERS + index as u64, 3), &heartbeat);
+        groups.set_time(now, wall).heartbeat(&caller(2 * MEMBERS + index as u64, 3), &heartbeat, &NO_TOPICS);
     }
     assert_eq!(responses(&mut groups, now, wall).len() as u64, MEMBERS);
 }
@@ -94,7 +95,7 @@ fn responses(groups: &mut GroupCoordinator, now: Instant, wall: WallTime) -> Vec
         match output {
             Output::Append { write, .. } => groups.set_time(now, wall).finish_write(write, Ok(())),
             Output::Respond { response, .. } => responses.push(response),
-            Output::AppendMarker { .. } | Output::Command(MarkerWritten { .. }) | Output::Event(_) => {}
+            Output::AppendMarker { .. } | Output::Command(_) | Output::Event(_) => {}
         }
     }
     responses

@@ -7,18 +7,19 @@ mod requests;
 mod simulation;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use shore_base::{Duration, Instant, Random, WallTime};
 use shore_wire::api::ApiKey;
 use shore_wire::error::ErrorCode;
-use shore_wire::frame;
-use shore_wire::messages::{self};
+use shore_wire::records::modern_group::GroupKind;
+use shore_wire::{frame, messages};
 
 use super::config::GroupConfig;
 use super::effects::Shared;
-use super::input::{Caller, Topics};
-use super::state_machine::{GroupCoordinator, MarkerWritten};
+use super::input::{Caller, ClusterMetadata};
+use super::state_machine::{Command, GroupCoordinator};
 use super::types::Group;
 use crate::api::group_request::GroupRequest;
 use crate::coordinator::{Marker, Output, Producer};
@@ -81,7 +82,10 @@ enum LogEntry {
 /// All topics whose name is one letter, with three partitions each. `t'` is the id of another topic named `t`.
 struct LetterTopics(Vec<String>);
 
-impl Topics for LetterTopics {
+/// Classic groups need topics only for their offsets.
+const NO_TOPICS: LetterTopics = LetterTopics(Vec::new());
+
+impl ClusterMetadata for LetterTopics {
     fn topic_id(&self, name: &str) -> Option<shore_base::Uuid> {
         self.0.iter().any(|topic| topic == name).then(|| shore_base::Uuid(id_of(name).to_bytes()))
     }
@@ -91,8 +95,28 @@ impl Topics for LetterTopics {
         self.0.iter().find(|topic| **topic == name.trim_end_matches('\'')).map(String::as_str)
     }
 
-    fn has_partition(&self, name: &str, partition: i32) -> bool {
-        self.topic_id(name).is_some() && (0..3).contains(&partition)
+    fn version(&self) -> i64 {
+        -(self.0.len() as i64)
+    }
+
+    fn topic_names(&self) -> Vec<Arc<str>> {
+        self.0.iter().map(|name| name.as_str().into()).collect()
+    }
+
+    fn partition_count(&self, _: shore_base::Uuid) -> i32 {
+        3
+    }
+
+    fn racks(&self, _: shore_base::Uuid, _: i32) -> Vec<&str> {
+        Vec::new()
+    }
+
+    fn group_number(&self, _: &str, name: &str) -> i32 {
+        unreachable!("classic groups do not read {name}")
+    }
+
+    fn supports(&self, _: GroupKind) -> bool {
+        false
     }
 }
 
@@ -279,10 +303,11 @@ impl Harness {
                     writes.push(format!("log {} of {producer_id}", if commit { "commit" } else { "abort" }));
                     self.write(write, vec![LogEntry::Marker { producer_id, commit }]);
                 }
-                Output::Command(MarkerWritten { slot, result, .. }) => {
+                Output::Command(Command::MarkerWritten { slot, result, .. }) => {
                     let result = result.err().map_or("ok", ErrorCode::name);
                     events.push(format!("{} {result}", self.markers[slot]));
                 }
+                Output::Command(_) => unreachable!("these transcripts have only classic groups"),
                 Output::Respond { request, response } => {
                     let (name, api, version) = self.requests.remove(&request).expect("one response per request");
                     let frame =
@@ -292,8 +317,10 @@ impl Harness {
                 Output::Event(event) => events.push(format_event(&event, &mut self.names)),
             }
         }
-        for Group::Classic(group) in self.groups.shards.values().flat_map(|shard| shard.state.groups.latest_values()) {
-            group.assert_invariants();
+        for group in self.groups.shards.values().flat_map(|shard| shard.state.groups.latest_values()) {
+            if let Group::Classic(group) = group {
+                group.assert_invariants();
+            }
         }
         responses.sort_by(|left, right| left.0.cmp(&right.0));
         let mut lines = events;
@@ -314,7 +341,7 @@ impl Harness {
     }
 
     fn views(&mut self) -> Vec<String> {
-        let views = self.groups.view();
+        let views = self.groups.view(&NO_TOPICS);
         views.iter().map(|view| format_view(view, &mut self.names)).collect()
     }
 }

@@ -16,13 +16,14 @@ use shore_wire::messages::{
     OffsetCommitResponse, SyncGroupRequest,
 };
 
+use super::NO_TOPICS;
 use crate::coordinator::{Output, Records};
 use crate::group::classic::state::StateName;
 use crate::group::config::GroupConfig;
 use crate::group::effects::Shared;
 use crate::group::input::Caller;
 use crate::group::response::GroupResponse;
-use crate::group::state_machine::{GroupCoordinator, MarkerWritten};
+use crate::group::state_machine::GroupCoordinator;
 use crate::group::types::Group;
 use crate::replica::WriteId;
 use crate::request::RequestId;
@@ -51,7 +52,7 @@ fn the_same_seed_repeats_the_same_run() {
         for _ in 0..STEPS {
             simulation.step();
         }
-        (format!("{:?}", simulation.groups.view()), simulation.log)
+        (format!("{:?}", simulation.groups.view(&NO_TOPICS)), simulation.log)
     };
     assert_eq!(run(7), run(7));
     assert_ne!(run(7), run(8));
@@ -193,7 +194,7 @@ impl Simulation {
             protocol.metadata = Bytes::from(vec![self.random.below(2) as u8]);
             request.protocols.push(protocol);
         }
-        self.send(client, Purpose::Join, |groups, caller| groups.join_group(caller, &request));
+        self.send(client, Purpose::Join, |groups, caller| groups.join_group(caller, &request, &NO_TOPICS));
     }
 
     fn sync(&mut self, client: usize) {
@@ -210,7 +211,7 @@ impl Simulation {
             request.assignments.push(assignment);
         }
         self.send(client, Purpose::Sync { generation }, |groups, caller| {
-            groups.sync_group(caller, &request);
+            groups.sync_group(caller, &request, &NO_TOPICS);
         });
     }
 
@@ -221,7 +222,7 @@ impl Simulation {
         request.member_id = member.as_str().into();
         request.generation_id = generation;
         request.group_instance_id = instance.as_deref().map(Into::into);
-        self.send(client, Purpose::Heartbeat, |groups, caller| groups.heartbeat(caller, &request));
+        self.send(client, Purpose::Heartbeat, |groups, caller| groups.heartbeat(caller, &request, &NO_TOPICS));
     }
 
     fn leave(&mut self, client: usize) {
@@ -232,7 +233,7 @@ impl Simulation {
         let mut request = LeaveGroupRequest::default();
         request.group_id = "g".into();
         request.members.push(identity);
-        self.send(client, Purpose::Leave, |groups, caller| groups.leave_group(caller, &request));
+        self.send(client, Purpose::Leave, |groups, caller| groups.leave_group(caller, &request, &NO_TOPICS));
     }
 
     fn commit(&mut self, client: usize) {
@@ -277,7 +278,7 @@ impl Simulation {
                     }
                     self.handle_response(client, is_waiting, purpose, response);
                 }
-                Output::AppendMarker { .. } | Output::Command(MarkerWritten { .. }) => {
+                Output::AppendMarker { .. } | Output::Command(_) => {
                     panic!("these clients have no transactions")
                 }
                 Output::Event(_) => {}
@@ -383,7 +384,7 @@ impl Simulation {
     /// Whether the group no longer has the member id of this client.
     fn is_unknown_member(&self, client: usize) -> bool {
         let client = &self.clients[client];
-        let view = self.groups.view();
+        let view = self.groups.view(&NO_TOPICS);
         let Some(group) = view.first() else { return true };
         !group.members.iter().any(|member| *member.member == *client.member)
     }
@@ -435,10 +436,11 @@ impl Simulation {
 
     fn check(&self) {
         let groups = self.groups.shards.values().flat_map(|shard| shard.state.groups.latest_values());
-        for Group::Classic(group) in groups {
+        for group in groups {
+            let Group::Classic(group) = group else { unreachable!("all clients are classic") };
             group.assert_invariants();
         }
-        let view = self.groups.view();
+        let view = self.groups.view(&NO_TOPICS);
         let offsets: BTreeMap<i32, i64> =
             view.iter().flat_map(|group| &group.offsets).map(|offset| (offset.partition, offset.offset)).collect();
         for (partition, acknowledged) in &self.acknowledged {
@@ -477,7 +479,7 @@ impl Simulation {
             self.advance(Duration::from_millis(500));
             self.check();
         }
-        let view = self.groups.view();
+        let view = self.groups.view(&NO_TOPICS);
         let group = view.first().expect("the group");
         assert_eq!(group.state, StateName::Stable, "seed {}: {group:#?}", self.seed);
         let members: BTreeSet<Arc<str>> = group.members.iter().map(|member| member.member.clone()).collect();
@@ -485,9 +487,9 @@ impl Simulation {
         assert_eq!(members, clients, "seed {}", self.seed);
         assert!(self.clients.iter().all(|client| client.has_assignment && client.generation == group.generation));
         // A restart restores the same state.
-        let before = self.groups.view();
+        let before = self.groups.view(&NO_TOPICS);
         self.restart();
-        let mut after = self.groups.view();
+        let mut after = self.groups.view(&NO_TOPICS);
         for (after, before) in after.iter_mut().zip(&before) {
             // The log holds only the chosen protocol of each member.
             for (after, before) in after.members.iter_mut().zip(&before.members) {

@@ -1,24 +1,29 @@
 //! A consumer whose application processes records at some pace.
 
+mod share;
 mod spec;
 
 use std::collections::VecDeque;
 
-use bytes::Bytes;
 use shore_app::{
     ActorEvent, ActorState, Application, ClientId, Clock, Context, Output, assigned_partitions, consumer_event,
     producer_event,
 };
-use shore_base::{Duration, Instant, earlier};
+use shore_base::{Duration, Instant, Random, earlier};
 use shore_client::{
-    ClientConfig, ConsumedRecord, Consumer, ConsumerConfig, Input, Producer, ProducerConfig, Record, Records,
-    TopicPartition,
+    ClientConfig, ConsumedRecord, Consumer, ConsumerConfig, GroupProtocol, Input, Producer, ProducerConfig, Record,
+    Records, TopicPartition,
 };
+
+use self::share::Job;
 
 pub use spec::{CommitTime, ConsumerSpec, OnError};
 
 /// The delay before the application retries a failed record.
 const RETRY_BACKOFF: Duration = Duration::from_secs(1);
+
+/// A user may take long to acknowledge a record.
+const MANUAL_POLL_INTERVAL: Duration = Duration::from_secs(24 * 3_600);
 
 const CONSUMER: ClientId = ClientId::MAIN;
 const PRODUCER: ClientId = ClientId(1);
@@ -37,26 +42,37 @@ pub(crate) struct ConsumerApp {
     /// The producer for the dead-letter topic, created on first use.
     dead_letters: Option<Box<Producer>>,
     events: VecDeque<ActorEvent>,
+    /// Only in a share group.
+    jobs: VecDeque<Job>,
+    /// When the locks of the jobs began, or were last renewed.
+    locked_at: Instant,
+    random: Random,
 }
 
 impl ConsumerApp {
     pub fn new(client: ClientConfig, spec: ConsumerSpec, now: Instant) -> Self {
         // A slow application takes few records at a time, so that it polls often enough.
         let max_poll_records = match spec.records_per_second {
+            _ if spec.is_manual => 1,
             0 => 500,
             pace => (pace / 5).clamp(1, 500) as u32,
         };
+        let defaults = ConsumerConfig::default();
         let mut consumer = Consumer::new(ConsumerConfig {
             client: client.clone(),
             group_id: Some(spec.group.clone()),
             group_instance_id: spec.instance_id.clone(),
+            protocol: spec.protocol,
+            remote_assignor: spec.remote_assignor.clone(),
+            has_record_limit: spec.is_manual || spec.records_per_second > 0,
             auto_offset_reset: spec.reset,
             isolation: spec.isolation,
-            auto_commit: spec.auto_commit.filter(|_| spec.commit.is_none()),
+            auto_commit: spec.auto_commit.filter(|_| spec.commit.is_none() && spec.protocol != GroupProtocol::Share),
             session_timeout: spec.session_timeout,
             assignors: spec.assignors.clone(),
             max_poll_records,
-            ..ConsumerConfig::default()
+            max_poll_interval: if spec.is_manual { MANUAL_POLL_INTERVAL } else { defaults.max_poll_interval },
+            ..defaults
         });
         consumer.subscribe(now, &spec.topics);
         Self {
@@ -66,6 +82,9 @@ impl ConsumerApp {
             consumed: 0,
             paused: false,
             has_uncommitted: false,
+            jobs: VecDeque::new(),
+            locked_at: now,
+            random: Random::stream(client.seed, "failures"),
             client,
             dead_letters: None,
             events: VecDeque::new(),
@@ -102,14 +121,10 @@ impl ConsumerApp {
     /// Applies `on_error` to the records that the application fails on. Returns true if a record will be retried, and
     /// then removes that record and all later ones from `records`.
     fn handle_failures(&mut self, clock: Clock, at: &TopicPartition, records: &mut Vec<ConsumedRecord>) -> bool {
-        let Some(text) = self.spec.fails_on.as_deref().filter(|text| !text.is_empty()) else { return false };
-        let contains = |value: &Bytes| value.windows(text.len()).any(|part| part == text.as_bytes());
-        let fails = |record: &ConsumedRecord| record.value.as_ref().is_some_and(contains);
-        let failed: Vec<usize> = (0..records.len()).filter(|&index| fails(&records[index])).collect();
+        let failed: Vec<usize> = (0..records.len()).filter(|&index| self.fails_on(&records[index])).collect();
         for index in failed {
             let record = &records[index];
-            let problem = format!("the application fails on offset {} of {at}", record.offset);
-            self.events.push_back(ActorEvent::Problem(problem));
+            self.report_failure(at, record);
             match self.spec.on_error {
                 OnError::Retry => {
                     self.consumer.seek(clock.now, at, record.offset);
@@ -121,6 +136,16 @@ impl ConsumerApp {
             }
         }
         false
+    }
+
+    fn fails_on(&self, record: &ConsumedRecord) -> bool {
+        let Some(text) = self.spec.fails_on.as_deref().filter(|text| !text.is_empty()) else { return false };
+        record.value.as_ref().is_some_and(|value| value.windows(text.len()).any(|part| part == text.as_bytes()))
+    }
+
+    fn report_failure(&mut self, at: &TopicPartition, record: &ConsumedRecord) {
+        let problem = format!("the application fails on offset {} of {at}", record.offset);
+        self.events.push_back(ActorEvent::Problem(problem));
     }
 
     fn send_dead_letter(&mut self, clock: Clock, from: &TopicPartition, record: ConsumedRecord) {
@@ -156,6 +181,9 @@ impl Application for ConsumerApp {
         let clock = context.clock;
         if self.paused {
             self.pause_assigned(clock.now);
+        }
+        if self.spec.protocol == GroupProtocol::Share {
+            return self.run_shared(clock);
         }
         while self.busy_until <= clock.now && !self.consumer.is_closed() {
             self.commit_if_due(clock.now, CommitTime::After);
@@ -201,13 +229,17 @@ impl Application for ConsumerApp {
         // Even without records the application must poll, because a rebalance waits for the next poll.
         let has_unfinished_poll = self.busy_until > Instant::ZERO && self.consumer.is_processing();
         let must_poll = !self.consumer.is_closed() && (self.consumer.has_records() || has_unfinished_poll);
-        let next_poll = must_poll.then_some((self.busy_until, "the application is done"));
+        let awaits_user = self.busy_until == Instant::MAX;
+        let next_poll = (must_poll && !awaits_user).then_some((self.busy_until, "the application is done"));
         let dead_letters = self.dead_letters.as_ref().and_then(|producer| producer.next_wake());
-        earlier(earlier(next_poll, self.consumer.next_wake()), dead_letters)
+        let renewal = self.next_renewal().map(|at| (at, "renew the locks"));
+        earlier(earlier(next_poll, self.consumer.next_wake()), earlier(dead_letters, renewal))
     }
 
     fn stop(&mut self, now: Instant) {
         self.commit_if_due(now, CommitTime::After);
+        // Closing releases the unfinished records.
+        self.jobs.clear();
         self.consumer.close(now);
         if let Some(producer) = &mut self.dead_letters {
             producer.close(now);

@@ -2,6 +2,7 @@
 
 use shore_app::LocalFiles;
 use shore_base::{Duration, Instant};
+use shore_client::GroupProtocol::{self, Classic, Consumer, Share};
 use shore_client::{Assignor, ClientConfig, Isolation, OffsetReset};
 
 use super::ConsumerApp;
@@ -19,6 +20,10 @@ pub struct ConsumerSpec {
     pub group: String,
     /// The topics to subscribe to.
     pub topics: Vec<String>,
+    /// `group.protocol`, or a share consumer. Each protocol has only some of the other settings.
+    pub protocol: GroupProtocol,
+    /// `group.remote.assignor`
+    pub remote_assignor: Option<String>,
     /// The number of records that the application processes in a second; 0 for no limit.
     pub records_per_second: u64,
     /// `partition.assignment.strategy`, in order of preference.
@@ -39,6 +44,12 @@ pub struct ConsumerSpec {
     pub fails_on: Option<String>,
     /// What happens to the records that match `fails_on`.
     pub on_error: OnError,
+    /// A share consumer fails on this share of its deliveries.
+    pub fail_percent: u64,
+    /// A share consumer holds each record until [`crate::ClientAction::Acknowledge`].
+    pub is_manual: bool,
+    /// A share consumer renews the locks of its records while it holds them.
+    pub renews: bool,
 }
 
 /// When an application commits the records that it has polled.
@@ -53,21 +64,43 @@ pub enum CommitTime {
 /// What an application does with a record that it cannot handle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OnError {
-    /// Retries the record forever.
+    /// Retries the record forever. A share consumer releases it.
     Retry,
-    /// Continues with the next record.
+    /// Continues with the next record. A share consumer rejects this one.
     Skip,
     /// Sends the record to the topic `NAME-dead`, and continues.
     DeadLetter,
 }
 
+/// The fields that only some protocols have, and what to do with the other protocols.
+const LIMITED_FIELDS: &[(&str, &[GroupProtocol], &str)] = &[
+    ("assignors", &[Classic], "the coordinator assigns the partitions"),
+    ("session-timeout", &[Classic], "set it for the whole group with configure-group"),
+    ("remote-assignor", &[Consumer], "use protocol=consumer"),
+    ("reset", &[Classic, Consumer], "set share.auto.offset.reset with configure-group"),
+    ("isolation", &[Classic, Consumer], "set share.isolation.level with configure-group"),
+    ("auto-commit", &[Classic, Consumer], "it acknowledges each record"),
+    ("commit", &[Classic, Consumer], "it acknowledges each record"),
+    ("instance", &[Classic, Consumer], "share groups have no static members"),
+    ("fail-percent", &[Share], "use fails-on, or protocol=share"),
+    ("manual", &[Share], "use protocol=share"),
+    ("renew", &[Share], "use protocol=share"),
+];
+
 impl ConsumerSpec {
+    /// Whether the field of `add-consumer` with this name applies to the consumer's protocol.
+    pub fn has_field(&self, name: &str) -> bool {
+        LIMITED_FIELDS.iter().all(|(limited, protocols, _)| *limited != name || protocols.contains(&self.protocol))
+    }
+
     /// Reads everything from the start. Everything else is Kafka's default.
     pub fn new(name: impl Into<String>, group: impl Into<String>, topic: impl Into<String>) -> Self {
         Self {
             name: name.into(),
             group: group.into(),
             topics: vec![topic.into()],
+            protocol: GroupProtocol::Classic,
+            remote_assignor: None,
             records_per_second: 0,
             assignors: vec![Assignor::Range, Assignor::CooperativeSticky],
             reset: OffsetReset::Earliest,
@@ -78,6 +111,9 @@ impl ConsumerSpec {
             commit: None,
             fails_on: None,
             on_error: OnError::Retry,
+            fail_percent: 0,
+            is_manual: false,
+            renews: false,
         }
     }
 }
@@ -85,9 +121,12 @@ impl ConsumerSpec {
 impl AppSpec for ConsumerSpec {
     type App = ConsumerApp;
 
-    const DOC: &'static str = "Adds a simulated consumer that processes `pace` records per second.";
+    const DOC: &'static str = "Adds a simulated consumer that processes `pace` records per second. With `protocol=consumer` \
+        or `protocol=share`, the configs of its group replace some fields.";
     const EXAMPLES: &'static [&'static str] = &[
         "add-consumer name=a group=g topics=x,y pace=50 assignors=range,cooperative-sticky reset=earliest isolation=read_committed auto-commit=off commit=before session-timeout=45s instance=i1 fails-on=broken on-error=dead-letter",
+        "add-consumer name=a group=g topics=x pace=0 protocol=consumer remote-assignor=range reset=earliest isolation=read_uncommitted auto-commit=5s on-error=retry",
+        "add-consumer name=a group=g topics=x pace=2 protocol=share fail-percent=10 manual=true renew=true on-error=retry",
         "restart-consumer name=a group=g topics=x pace=0 assignors=cooperative-sticky reset=earliest isolation=read_uncommitted auto-commit=5s session-timeout=45s on-error=retry",
     ];
 
@@ -112,6 +151,9 @@ impl AppSpec for ConsumerSpec {
     }
 
     fn check(&self) -> Result<(), String> {
+        if self.fail_percent > 100 {
+            return Err("fail-percent must be between 0 and 100".to_owned());
+        }
         check_timeout("session-timeout", self.session_timeout)
     }
 
@@ -119,6 +161,16 @@ impl AppSpec for ConsumerSpec {
         let mut spec = Self::new(read_name(fields)?, fields.require::<String>("group")?, "");
         spec.topics = fields.require("topics")?;
         fields.set("pace", &mut spec.records_per_second)?;
+        fields.set("protocol", &mut spec.protocol)?;
+        for (name, _, remedy) in LIMITED_FIELDS.iter().filter(|(name, ..)| !spec.has_field(name)) {
+            if fields.get::<String>(name)?.is_some() {
+                return Err(fields.error(format!("protocol={} has no {name}; {remedy}", spec.protocol)));
+            }
+        }
+        fields.set("remote-assignor", &mut spec.remote_assignor)?;
+        fields.set("fail-percent", &mut spec.fail_percent)?;
+        fields.set("manual", &mut spec.is_manual)?;
+        fields.set("renew", &mut spec.renews)?;
         fields.set("assignors", &mut spec.assignors)?;
         fields.set("reset", &mut spec.reset)?;
         fields.set("isolation", &mut spec.isolation)?;
@@ -134,17 +186,26 @@ impl AppSpec for ConsumerSpec {
     }
 
     fn write(&self, line: Line) -> Line {
+        let assignors = if self.has_field("assignors") { self.assignors.clone() } else { Vec::new() };
         line.field("name", &self.name)
             .field("group", &self.group)
             .field("topics", &self.topics)
             .field("pace", &self.records_per_second)
-            .field("assignors", &self.assignors)
-            .field("reset", &self.reset)
-            .field("isolation", &self.isolation)
-            .field("auto-commit", &AutoCommit(self.auto_commit))
-            .field("commit", &self.commit)
-            .field("session-timeout", &self.session_timeout)
-            .field("instance", &self.instance_id)
+            .field("protocol", &Some(self.protocol).filter(|protocol| *protocol != Classic))
+            .field("remote-assignor", &self.remote_assignor.clone().filter(|_| self.has_field("remote-assignor")))
+            .field(
+                "fail-percent",
+                &Some(self.fail_percent).filter(|percent| *percent > 0 && self.has_field("fail-percent")),
+            )
+            .field("manual", &(self.is_manual && self.has_field("manual")).then_some(true))
+            .field("renew", &(self.renews && self.has_field("renew")).then_some(true))
+            .field("assignors", &assignors)
+            .field("reset", &self.has_field("reset").then_some(self.reset))
+            .field("isolation", &self.has_field("isolation").then_some(self.isolation))
+            .field("auto-commit", &self.has_field("auto-commit").then_some(AutoCommit(self.auto_commit)))
+            .field("commit", &self.commit.filter(|_| self.has_field("commit")))
+            .field("session-timeout", &self.has_field("session-timeout").then_some(self.session_timeout))
+            .field("instance", &self.instance_id.clone().filter(|_| self.has_field("instance")))
             .field("fails-on", &self.fails_on)
             .field("on-error", &self.on_error)
     }

@@ -4,6 +4,7 @@ use std::rc::Rc;
 
 use shore_broker::event::Event;
 use shore_broker::group::{GroupEvent, RemovalReason, StateName};
+use shore_broker::share::{Change, RecordState};
 use shore_broker::txn::TxnEvent;
 use shore_wire::records::metadata::MetadataRecord;
 
@@ -52,6 +53,7 @@ pub fn describe(event: &Event, node: impl Fn() -> Subject) -> Option<EventEntry>
         }
         Event::MetadataRecord { record: MetadataRecord::Config(record) } => {
             let subject = match record.resource_type {
+                GROUP_RESOURCE_TYPE => Subject::Group(record.resource_name.as_str().into()),
                 TOPIC_RESOURCE_TYPE => Subject::Topic(record.resource_name.as_str().into()),
                 _ => node(),
             };
@@ -66,6 +68,7 @@ pub fn describe(event: &Event, node: impl Fn() -> Subject) -> Option<EventEntry>
             (Subject::Group(group.as_ref().into()), format!("{} unloaded the group: {reason}", node().label()), None)
         }
         Event::Group(event) => describe_group_event(event)?,
+        Event::Share(event) => describe_share_event(event)?,
         Event::Transaction(event) => describe_transaction_event(event),
         Event::StoreFailed { reason } => (node(), format!("Storage failed: {reason}"), None),
         Event::StoreRecovered => (node(), "Storage works again".into(), None),
@@ -170,11 +173,13 @@ fn kind_of(event: &Event) -> EventType {
         Event::LogCleaned { .. } => EventType::LogCleaned,
         Event::Truncated { .. } => EventType::Truncated,
         Event::Group(GroupEvent::StateChanged { to: StateName::PreparingRebalance, .. }) => EventType::RebalanceBegan,
-        Event::Group(GroupEvent::GenerationStarted { .. }) => EventType::GenerationBegan,
+        Event::Group(GroupEvent::GenerationStarted { .. } | GroupEvent::TargetAssigned { .. }) => {
+            EventType::GenerationBegan
+        }
         Event::Group(GroupEvent::MemberRemoved { reason, .. }) => {
             EventType::MemberRemoved { has_timed_out: *reason == RemovalReason::SessionTimeout }
         }
-        Event::Group(_) => EventType::GroupChanged,
+        Event::Group(_) | Event::Share(_) => EventType::GroupChanged,
         Event::Transaction(TxnEvent::TimedOut { .. }) => EventType::TransactionTimedOut,
         Event::Transaction(_) => EventType::TransactionChanged,
         // Of the remaining events, the page lists only metadata records that change a config.
@@ -191,6 +196,7 @@ fn kind_of(event: &Event) -> EventType {
 }
 
 const TOPIC_RESOURCE_TYPE: i8 = 2;
+const GROUP_RESOURCE_TYPE: i8 = 32;
 
 fn partition_subject(topic: &str, partition: i32) -> Subject {
     Subject::Partition(topic.into(), partition)
@@ -220,6 +226,9 @@ fn describe_group_event(event: &GroupEvent) -> Option<Description> {
             let protocol = protocol.as_deref().unwrap_or("no protocol");
             (group, format!("Generation {generation} started with {}, {protocol}", count(*members, "member")))
         }
+        GroupEvent::TargetAssigned { group, epoch, .. } => {
+            (group, format!("Computed the target assignment of epoch {epoch}"))
+        }
         GroupEvent::Assigned { group, generation } => {
             (group, format!("Stored the assignment of generation {generation}"))
         }
@@ -238,6 +247,20 @@ fn describe_group_event(event: &GroupEvent) -> Option<Description> {
         GroupEvent::OffsetsCommitted { .. } => return None,
     };
     Some((Subject::Group(group.as_ref().into()), text, None))
+}
+
+/// Acquisitions and acknowledgements are frequent, and visible as requests.
+fn describe_share_event(event: &shore_broker::share::ShareEvent) -> Option<Description> {
+    let span = &event.span;
+    let outcome = match event.change {
+        Change::Stored | Change::Skipped | Change::Rejected => return None,
+        _ if span.state == RecordState::Archived => "Reached the delivery limit and archived",
+        Change::Expired => "The lock expired on",
+        _ => return None,
+    };
+    let offsets = text::offsets(span.offsets.start, span.offsets.end - 1);
+    let text = format!("{outcome} {offsets} of {}", text::partition(&event.topic, event.partition));
+    Some((Subject::Group(event.group.as_ref().into()), text, None))
 }
 
 fn describe_removal(member: &str, reason: RemovalReason) -> String {

@@ -6,17 +6,18 @@ use std::rc::Rc;
 use shore_base::Instant;
 use shore_broker::group::{GroupView, MemberView, StateName};
 use shore_broker::txn::TransactionView;
-use shore_client::TransactionState;
+use shore_client::{GroupProtocol, TransactionState};
 use shore_ledger::{HandledRecord, Ledger};
 use shore_sim::snapshot::{ActorSnapshot, ActorState, PartitionSnapshot, Snapshot, TransactionsSnapshot};
 use shore_sim::{Action, ClientSpec, Rate, key_hash};
+use shore_wire::records::modern_group::GroupKind;
 
 use super::Errors;
 use crate::capture::Nodes;
 use crate::capture::sent::{entry_text, sent_record};
 use crate::message::{
-    AssignedPartition, CommittedOffset, Group, Member, NO_COORDINATOR, Ownership, ProcessorState, Producer, Silence,
-    Transaction, TransactionStats,
+    AssignedPartition, CommittedOffset, Group, GroupType, Member, NO_COORDINATOR, Ownership, ProcessorState, Producer,
+    Silence, Transaction, TransactionStats,
 };
 
 pub(super) fn producer(
@@ -91,7 +92,10 @@ pub(super) fn groups(snapshot: &Snapshot, nodes: &Nodes, ledger: &Ledger, errors
             continue;
         };
         let index = groups.iter().position(|group| *group.id == **id).unwrap_or_else(|| {
-            groups.push(Group { id: id.as_str().into(), state: "Empty".into(), ..Group::default() });
+            let is_shared =
+                matches!(&actor.spec, Some(ClientSpec::Consumer(spec)) if spec.protocol == GroupProtocol::Share);
+            let kind = if is_shared { GroupType::Share } else { GroupType::Classic };
+            groups.push(Group { id: id.as_str().into(), kind, state: "Empty".into(), ..Group::default() });
             groups.len() - 1
         });
         let members = &mut groups[index].members;
@@ -147,10 +151,17 @@ fn group(view: &GroupView, snapshot: &Snapshot) -> Group {
     let members = view.members.iter().map(|member_view| Rc::new(member(member_view, view, snapshot)));
     Group {
         id: view.group.as_ref().into(),
+        kind: match view.kind {
+            None => GroupType::Classic,
+            Some(GroupKind::Consumer) => GroupType::Consumer,
+            Some(GroupKind::Share) => GroupType::Share,
+        },
         state: view.state.as_str().into(),
         protocol: view.protocol.as_deref().unwrap_or_default().into(),
         cooperative: !view.members.is_empty() && view.members.iter().all(is_cooperative),
         generation: view.generation,
+        assignment_epoch: view.assignment_epoch,
+        share_partitions: Vec::new(),
         since_millis: view.since.map(|at| at.as_millis()),
         members: members.collect(),
         handled_twice: 0,
@@ -173,7 +184,8 @@ fn is_cooperative(member: &MemberView) -> bool {
 
 fn member(view: &MemberView, group: &GroupView, snapshot: &Snapshot) -> Member {
     let actor = snapshot.actors.iter().find(|actor| is_member(actor, view, group));
-    let assigned = view.assignment.iter().map(|(topic, partition)| AssignedPartition {
+    let partitions = if actor.is_some() { &view.target } else { &view.assignment };
+    let assigned = partitions.iter().map(|(topic, partition)| AssignedPartition {
         topic: topic.as_ref().into(),
         partition: *partition,
         ..AssignedPartition::default()
@@ -197,6 +209,7 @@ fn member(view: &MemberView, group: &GroupView, snapshot: &Snapshot) -> Member {
             _ => group.state.as_str().into(),
         };
     }
+    member.epoch = (group.kind == Some(GroupKind::Consumer)).then_some(view.epoch);
     member.leader = group.leader.as_deref() == Some(&*view.member);
     member
 }
@@ -228,7 +241,7 @@ fn mark_changes(
                 entry.ownership = Ownership::Revoking;
             }
         }
-        StateName::Stable => {
+        StateName::Stable | StateName::Assigning | StateName::Reconciling => {
             for entry in owned.iter_mut().filter(|entry| !is_in(entry, &assigned)) {
                 entry.ownership = Ownership::Revoking;
             }
@@ -266,6 +279,7 @@ fn simulated_member(actor: &ActorSnapshot) -> Member {
     member.member_id = member_id.as_str().into();
     member.state = (*state).into();
     member.settings = settings(actor);
+    member.is_manual = matches!(&actor.spec, Some(ClientSpec::Consumer(spec)) if spec.is_manual);
     member.assignment = partitions.iter().map(assigned).collect();
     member
 }

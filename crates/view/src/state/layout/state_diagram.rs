@@ -56,6 +56,30 @@ pub const GROUP: StateDiagram = StateDiagram {
     height: 206.0,
 };
 
+/// The states of a group with the consumer protocol.
+pub const CONSUMER_GROUP: StateDiagram = StateDiagram {
+    boxes: &[
+        state_box("Empty", &["Empty"], 52.0, 24.0),
+        state_box("Assigning", &["Assigning"], 52.0, 102.0),
+        state_box("Reconciling", &["Reconciling"], 250.0, 102.0),
+        state_box("Stable", &["Stable"], 250.0, 24.0),
+    ],
+    transitions: &[
+        ("Empty", "Stable"),
+        ("Stable", "Empty"),
+        ("Empty", "Assigning"),
+        ("Assigning", "Empty"),
+        ("Stable", "Assigning"),
+        ("Assigning", "Stable"),
+        ("Assigning", "Reconciling"),
+        ("Reconciling", "Assigning"),
+        ("Reconciling", "Stable"),
+        ("Stable", "Reconciling"),
+    ],
+    width: 302.0,
+    height: 126.0,
+};
+
 /// The states of a transactional id.
 pub const TRANSACTION: StateDiagram = StateDiagram {
     boxes: &[

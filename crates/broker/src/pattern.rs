@@ -1,4 +1,4 @@
-//! The regular expressions of ListTransactions, which must match a whole transactional id.
+//! The regular expressions of ListTransactions and of subscriptions, which must match a whole id or topic name.
 //!
 //! Apache Kafka uses RE2/J. `regex-lite` has nearly the same syntax, and also matches in linear time. docs/FIDELITY.md
 //! lists the differences.
@@ -105,7 +105,7 @@ mod tests {
 
     #[test]
     fn patterns_match_as_in_re2j_except_for_the_known_differences() {
-        let table = include_str!("../../../../tests/wire/re2j.txt");
+        let table = include_str!("../../../tests/wire/re2j.txt");
         let mut lines: Vec<&str> = table.lines().skip(1).collect();
         let inputs: Vec<String> = lines.pop().expect("a last line").split(' ').skip(1).map(decode_hex).collect();
         let rows = lines.iter().map(|line| line.split_once(' ').expect("a pattern and a result"));

@@ -1,0 +1,20 @@
+//! ConsumerGroupDescribe (key 69, versions 0 and 1): describes consumer groups. v1 adds the protocol of each member.
+
+use shore_wire::codec::DecodeError;
+use shore_wire::messages::ConsumerGroupDescribeRequest;
+use shore_wire::records::modern_group::GroupKind;
+
+use super::group_request::GroupRequest;
+use crate::group::{Caller, ClusterMetadata, GroupCoordinator};
+use crate::limits::check_repeats;
+
+impl GroupRequest for ConsumerGroupDescribeRequest {
+    fn check_limits(&self) -> Result<(), DecodeError> {
+        check_repeats(self.group_ids.iter())
+    }
+
+    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, metadata: &dyn ClusterMetadata) {
+        let Self { group_ids, include_authorized_operations, .. } = self;
+        groups.describe_modern_groups(caller, GroupKind::Consumer, &group_ids, include_authorized_operations, metadata);
+    }
+}

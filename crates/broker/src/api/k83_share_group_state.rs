@@ -1,0 +1,33 @@
+//! InitializeShareGroupState, ReadShareGroupState, WriteShareGroupState, DeleteShareGroupState and
+//! ReadShareGroupStateSummary (keys 83 to 87), which brokers send to the share coordinator.
+//!
+//! v1 of the write and of the summary adds the number of finished records, for the lag.
+
+use bytes::Bytes;
+use shore_wire::api::ApiKey;
+use shore_wire::codec::DecodeError;
+
+use crate::coordinator::Coordinator;
+use crate::env::Env;
+use crate::replica_manager::Replicas;
+use crate::request::{RequestContext, Served};
+use crate::share::coordinator::ShareStates;
+use crate::share_state::Operation;
+
+pub(crate) fn handle(
+    env: &mut Env,
+    replicas: &mut Replicas,
+    states: &mut Coordinator<ShareStates>,
+    ctx: RequestContext,
+    body: Bytes,
+) -> Result<Served, DecodeError> {
+    let operation = match ctx.api {
+        ApiKey::InitializeShareGroupState => Operation::Initialize,
+        ApiKey::ReadShareGroupState => Operation::Read,
+        ApiKey::WriteShareGroupState => Operation::Write,
+        ApiKey::DeleteShareGroupState => Operation::Delete,
+        _ => Operation::Summarize,
+    };
+    let request = operation.decode_request(&ctx, body)?;
+    Ok(states.serve(env, replicas, &ctx, |states, env| states.serve_state(&ctx, request, &env.metadata)))
+}
