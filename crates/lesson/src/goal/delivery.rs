@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use shore_base::{Duration, Instant};
-use shore_ledger::{Outcome, RecordEntry, RecordEvent};
+use shore_ledger::{Outcome, RATE_WINDOW, RecordEntry, RecordEvent};
 
 use super::state::matches;
 use super::{ClusterState, Query, Value};
@@ -17,6 +17,13 @@ pub(super) fn delay(cluster: &ClusterState, query: &Query) -> Value {
         .newest_first()
         .filter(|(_, entry)| entry.is_pending() && is_selected(&records.stream_of(entry).producer));
     seconds_since_send(cluster, waiting.take(pending as usize).last().map(|(_, entry)| entry))
+}
+
+pub(super) fn rate_of_others(cluster: &ClusterState, query: &Query) -> Value {
+    let records = cluster.ledger.records();
+    let recent = records.newest_first().take_while(|(_, entry)| entry.sent_at + RATE_WINDOW > cluster.world.now());
+    let count = recent.filter(|(_, entry)| !matches(&query.argument, &records.stream_of(entry).producer)).count();
+    Value::Number((count as f64 / RATE_WINDOW.as_secs_f64()).round())
 }
 
 /// The seconds since the oldest record that a group has not handled was sent.

@@ -349,6 +349,13 @@ pub const FACTS: &[Fact] = &[
         },
     },
     Fact {
+        name: "others",
+        argument: Argument::Client,
+        options: &[],
+        doc: "`others(c)`: records per second that all other producers have sent, in the last 10 s",
+        evaluate: delivery::rate_of_others,
+    },
+    Fact {
         name: "batch",
         argument: Argument::Client,
         options: &[],

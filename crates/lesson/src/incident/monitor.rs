@@ -8,7 +8,8 @@ use shore_base::{Duration, Instant, Random};
 use shore_history::recording::Recording;
 use shore_history::timeline::Watcher;
 use shore_sim::{
-    Action, AdminAction, ClientAction, ClientSpec, Event, EventKind, LinkAction, NodeAction, TerminalAction, World,
+    Action, AdminAction, ClientAction, ClientSpec, ConsumerSpec, Event, EventKind, LinkAction, NodeAction,
+    TerminalAction, World,
 };
 
 use super::{Check, Incident};
@@ -168,6 +169,9 @@ impl Monitor {
     }
 
     fn permit_client(&self, new: &ClientSpec) -> Result<(), String> {
+        let commits_often = |spec: &ConsumerSpec| {
+            spec.commit.is_some() || spec.auto_commit.is_some_and(|interval| interval <= QUIET_TIME)
+        };
         for old in self.incident.start_clients() {
             match (&old, new) {
                 (ClientSpec::Producer(old), ClientSpec::Producer(new))
@@ -179,6 +183,15 @@ impl Monitor {
                     if old.group == new.group && old.isolation != new.isolation =>
                 {
                     return Err(format!("{} relies on its isolation level; keep that setting", old.group));
+                }
+                (ClientSpec::Consumer(old), ClientSpec::Consumer(new))
+                    if old.group == new.group && commits_often(old) && !commits_often(new) =>
+                {
+                    let seconds = QUIET_TIME.as_secs();
+                    return Err(format!(
+                        "{} must commit at least every {seconds} s, or a restart would repeat its work",
+                        old.group
+                    ));
                 }
                 (ClientSpec::Consumer(old), ClientSpec::Processor(new)) if old.group == new.group => {
                     return Err(format!("a processor cannot do the work of {}; use another group", old.group));
@@ -299,6 +312,8 @@ fn describe_action(action: &Action, clients: &mut BTreeMap<String, String>) -> O
             Some(format!("You restart `{name}`{}.", changes.collect::<String>()))
         }
         Action::Client(name, ClientAction::Stop) => Some(format!("You stop `{name}`.")),
+        Action::Client(name, ClientAction::Pause) => Some(format!("You pause `{name}`.")),
+        Action::Client(name, ClientAction::Resume) => Some(format!("You resume `{name}`.")),
         Action::Node(node, NodeAction::Start) => Some(format!("You start node {node}.")),
         Action::Node(node, NodeAction::Kill | NodeAction::Stop) => Some(format!("You stop node {node}.")),
         Action::Node(node, NodeAction::HealDisk) => Some(format!("You repair the disk of node {node}.")),

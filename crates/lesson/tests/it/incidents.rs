@@ -87,6 +87,7 @@ fn neither_the_past_nor_the_applications_can_be_changed() {
         ("restart-producer name=shop topic=orders rate=1", "must keep its records per second"),
         ("add-consumer group=billing topics=orders", "relies on its isolation level"),
         ("add-consumer group=billing topics=orders isolation=read_committed", "records per second; keep"),
+        ("add-consumer group=billing topics=orders isolation=read_committed auto-commit=off", "must commit"),
         ("add-processor group=billing from=orders to=copy", "use another group"),
     ] {
         let error = monitor.permit(&action.parse().unwrap()).unwrap_err();
