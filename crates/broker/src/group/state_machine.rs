@@ -93,7 +93,12 @@ impl StateMachine for Groups {
             }
             FollowUp::ResumeOnFailure { group, then } => {
                 match shard.state.groups.latest_mut(&group).filter(|_| result.is_err()) {
-                    Some(Group::Classic(classic)) => classic.resume_after_upgrade(fx),
+                    Some(Group::Classic(classic)) => {
+                        classic.resume_after_upgrade(fx);
+                        for (_, timer) in shard.state.member_timers.extract_if(.., |(id, ..), _| *id == group) {
+                            fx.timers.cancel(&mut Some(timer));
+                        }
+                    }
                     Some(Group::Modern(_)) => fx.submit(Command::StartTimers(group)),
                     None => {}
                 }

@@ -5,6 +5,7 @@ mod brokers;
 mod cleaner;
 mod cluster;
 mod configs;
+mod consumer_groups;
 mod controller;
 mod elections;
 mod fetch;

@@ -7,6 +7,7 @@ use shore_wire::messages::{HeartbeatRequest, HeartbeatResponse, StrBytes};
 
 use super::assignor::{Assignor, Member};
 use super::coordinator::Coordinator;
+use super::modern::ModernAssignment;
 use super::{Consumer, ConsumerEvent, Purpose};
 use crate::cluster::TopicPartition;
 use crate::error::{ClientError, is_retriable, is_wrong_coordinator};
@@ -225,6 +226,7 @@ impl Consumer {
     /// Reports an error that the consumer cannot recover from.
     pub(super) fn fail(&mut self, what: &'static str, error: ClientError) {
         self.membership = Membership::Fatal;
+        self.modern = ModernAssignment::default();
         if !self.partitions.is_empty() {
             let partitions = core::mem::take(&mut self.partitions).into_keys().collect();
             self.events.push_back(ConsumerEvent::Lost { partitions });

@@ -4,6 +4,7 @@ use shore_wire::messages::leave_group_request::MemberIdentity;
 use shore_wire::messages::{LeaveGroupRequest, StrBytes};
 
 use super::group::Membership;
+use super::modern::ModernAssignment;
 use super::{Consumer, ConsumerEvent, Purpose};
 
 impl Consumer {
@@ -35,6 +36,7 @@ impl Consumer {
     pub(super) fn leave_after_max_poll_interval(&mut self) {
         self.send_leave();
         self.membership = Membership::Dormant;
+        self.modern = ModernAssignment::default();
         if self.is_classic() {
             self.member_id.clear();
         }

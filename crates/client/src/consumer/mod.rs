@@ -263,6 +263,7 @@ impl Consumer {
         self.now = now;
         self.topics.clear();
         self.membership = Membership::Out;
+        self.modern = ModernAssignment::default();
         for tp in partitions {
             self.network.track_topic(&tp.topic);
         }

@@ -101,12 +101,16 @@ impl Shard {
             self.begin_state_change(fx, &draft.id, change, FollowUp::Nothing);
         }
         self.start_sessions(fx, &draft, is_joining, &id, metadata);
-        if member.current.state == CurrentAssignment::UNREVOKED {
-            self.ensure_timer(fx, &draft, &id, MemberTimer::Rebalance, metadata);
-        } else {
+        // Each revocation gets the whole rebalance timeout.
+        let is_revoking = member.current.state == CurrentAssignment::UNREVOKED;
+        if !is_revoking || member.current != before.current {
             self.cancel_timer(fx, &draft, &id, MemberTimer::Rebalance);
         }
-        if needs_check && is_unchanged {
+        if is_revoking {
+            self.ensure_timer(fx, &draft, &id, MemberTimer::Rebalance, metadata);
+        }
+        // A pending state change can still fail, and a later heartbeat must then plan it again.
+        if needs_check && is_unchanged && !self.state.state_changes.contains_key(&draft.id) {
             self.state.set_checked_metadata(&draft.id, Some(metadata.version()));
         }
         Ok(())

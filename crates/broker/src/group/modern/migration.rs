@@ -9,7 +9,7 @@ use shore_wire::records::modern_group::{ClassicMember, CurrentAssignment, GroupE
 use super::records::emit_changes;
 use super::{Draft, ModernMember};
 use crate::group::classic::ClassicGroup;
-use crate::group::classic::member::{Member, Protocol};
+use crate::group::classic::member::{Member, MemberUpdate, Protocol};
 use crate::group::classic::state::{GroupState, StateName};
 use crate::group::config::GroupConfig;
 use crate::group::consumer_protocol::{self, EmbeddedSubscription};
@@ -101,10 +101,16 @@ impl Shard {
 impl ClassicGroup {
     /// Stops the timers and the rebalance of a group that is being upgraded. It remains in case of a rollback.
     pub(super) fn suspend(&mut self, fx: &mut Effects) {
-        let stored = self.stored_value(|member| member.assignment.clone());
+        let mut stored = self.stored_value(|member| member.assignment.clone());
+        stored.members.retain(|member| !self.members[member.member_id.as_str()].is_new);
+        let members = self.members.clone();
         self.enter(fx, GroupState::Dead);
         self.drop_members(fx, ErrorCode::RebalanceInProgress);
         *self = Self::load(self.id.clone(), self.partition, &stored);
+        // The record has only the group's protocol, which is not chosen before the first generation.
+        for (id, Member { protocols, rebalance_timeout_ms, session_timeout_ms, .. }) in members {
+            self.update_member(&id, MemberUpdate { protocols, rebalance_timeout_ms, session_timeout_ms, join: None });
+        }
     }
 
     /// Continues after the upgrade was rolled back.
