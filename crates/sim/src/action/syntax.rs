@@ -76,6 +76,11 @@ impl<'a> Fields<'a> {
         ParseActionError { column: self.verb_column, message }
     }
 
+    /// Unlike reading a field, this does not add it to the reference.
+    pub fn contains(&self, name: &str) -> bool {
+        self.fields.contains_key(name)
+    }
+
     /// Returns `None` if the line does not have the field.
     pub fn get<T: Field>(&mut self, name: &'static str) -> Result<Option<T>, ParseActionError> {
         T::read(self, name)

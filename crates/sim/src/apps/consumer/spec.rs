@@ -163,7 +163,7 @@ impl AppSpec for ConsumerSpec {
         fields.set("pace", &mut spec.records_per_second)?;
         fields.set("protocol", &mut spec.protocol)?;
         for (name, _, remedy) in LIMITED_FIELDS.iter().filter(|(name, ..)| !spec.has_field(name)) {
-            if fields.get::<String>(name)?.is_some() {
+            if fields.contains(name) {
                 return Err(fields.error(format!("protocol={} has no {name}; {remedy}", spec.protocol)));
             }
         }
