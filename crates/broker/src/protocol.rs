@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use shore_base::Uuid;
 use shore_wire::error::ErrorCode;
 use shore_wire::frame;
-use shore_wire::messages::{self, StrBytes};
+use shore_wire::messages::StrBytes;
 
 use crate::limits::truncate;
+
+pub(crate) use shore_wire::uuid::{from_wire, to_wire};
 
 /// An error code, and the message for responses that have one.
 #[derive(Clone, Debug)]
@@ -36,14 +37,6 @@ impl From<ErrorCode> for ResponseError {
     fn from(code: ErrorCode) -> Self {
         Self { code, message: None }
     }
-}
-
-pub(crate) fn to_wire(id: Uuid) -> messages::Uuid {
-    messages::Uuid::from_bytes(id.0)
-}
-
-pub(crate) fn from_wire(id: messages::Uuid) -> Uuid {
-    Uuid(id.to_bytes())
 }
 
 /// Merges items with the same key. Each key keeps the position of its first item.

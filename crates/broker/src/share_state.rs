@@ -45,7 +45,7 @@ pub struct Job {
     pub request: StateRequest,
 }
 
-/// Who gets the results of a job.
+/// The part of the broker that receives the results of a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Requester {
     /// The leader's copy of the state, with the number that it got when it was loaded.
@@ -106,7 +106,8 @@ macro_rules! apis {
             pub fn decode_request(self, ctx: &RequestContext, body: Bytes) -> Result<StateRequest, DecodeError> {
                 match self {$(Self::$operation => {
                     let request: wire::$Request = ctx.decode(body)?;
-                    let is_empty = request.group_id.is_empty() || request.topics.iter().any(|it| it.partitions.is_empty());
+                    let has_empty_topic = request.topics.iter().any(|it| it.partitions.is_empty());
+                    let is_empty = request.group_id.is_empty() || has_empty_topic;
                     let mut partitions = BTreeMap::new();
                     for topic in request.topics.iter().filter(|_| !is_empty) {
                         for data in &topic.partitions {
@@ -128,14 +129,20 @@ macro_rules! apis {
                         copy_state!(data = state, $request_fields, wire::$request::StateBatch);
                         (id.topic, data)
                     });
-                    let topic = |(id, partitions)| message!(wire::$request::$Topic { topic_id: to_wire(id), partitions });
+                    let topic = |(id, partitions)|
+                        message!(wire::$request::$Topic { topic_id: to_wire(id), partitions });
                     let topics = by_topic(partitions).into_iter().map(topic).collect();
                     let request = message!(wire::$Request { group_id: text(&request.group), topics });
                     Outgoing::new(from, route, $version, &request, deadline, Purpose::ShareState { coordinator: to })
                 })*}
             }
 
-            pub fn encode_response(self, results: &StateResults, correlation_id: i32, version: i16) -> Result<Frame, EncodeError> {
+            pub fn encode_response(
+                self,
+                results: &StateResults,
+                correlation_id: i32,
+                version: i16,
+            ) -> Result<Frame, EncodeError> {
                 match self {$(Self::$operation => {
                     let partitions = results.iter().map(|(id, result)| {
                         let mut data = message!(wire::$response::PartitionResult { partition: id.partition });

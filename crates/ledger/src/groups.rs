@@ -238,9 +238,7 @@ impl Consumption {
 fn time_per_record(world: &World, actor: ActorId) -> Duration {
     match world.actor_spec(actor) {
         // A share consumer reports a record after its work.
-        Some(ClientSpec::Consumer(spec)) if spec.protocol != GroupProtocol::Share => {
-            Duration::from_micros(1_000_000_u64.checked_div(spec.records_per_second).unwrap_or(0))
-        }
+        Some(ClientSpec::Consumer(spec)) if spec.protocol != GroupProtocol::Share => spec.processing_time(1),
         _ => Duration::ZERO,
     }
 }

@@ -17,3 +17,4 @@ pub mod message_set;
 pub mod messages;
 pub mod records;
 mod removed_api_versions;
+pub mod uuid;

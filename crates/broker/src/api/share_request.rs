@@ -1,4 +1,4 @@
-//! What ShareFetch and ShareAcknowledge have in common.
+//! Request parsing and response fields for both ShareFetch and ShareAcknowledge.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

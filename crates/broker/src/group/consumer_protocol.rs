@@ -56,7 +56,7 @@ pub(super) fn encode_assignment<'a>(
     writer.into_bytes()
 }
 
-/// What a classic member's metadata means in a consumer group.
+/// The subscription and the owned partitions in a classic member's JoinGroup metadata.
 pub(super) struct EmbeddedSubscription {
     /// Without the fields that come from the JoinGroup request itself.
     pub subscription: Subscription,

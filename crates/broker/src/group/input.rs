@@ -29,7 +29,7 @@ impl<'a> Caller<'a> {
     }
 }
 
-/// What the coordinator needs of the cluster's metadata.
+/// The topics, features and group configs that the group coordinator reads.
 pub trait ClusterMetadata {
     /// Changes whenever the metadata does.
     fn version(&self) -> i64;

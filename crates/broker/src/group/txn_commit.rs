@@ -44,8 +44,8 @@ impl GroupCoordinator {
         }
     }
 
-    /// Writes the marker that ends a transaction in a partition of `__consumer_offsets`. [`Command::MarkerWritten`] reports the
-    /// result.
+    /// Writes the marker that ends a transaction in a partition of `__consumer_offsets`.
+    /// [`Command::MarkerWritten`] reports the result.
     pub fn complete_transaction(&mut self, partition: i32, marker: Marker, request: RequestId, slot: usize) {
         let follow_up = FollowUp::MarkerWritten { request, slot };
         match self.shards.get_mut(&partition).filter(|shard| !shard.is_loading) {

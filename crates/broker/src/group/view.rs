@@ -64,9 +64,7 @@ pub struct MemberView {
     pub subscribed: Vec<Arc<str>>,
     /// Topic and partition. Empty unless the group uses the consumer protocol.
     pub assignment: Vec<(Arc<str>, i32)>,
-    /// The part of `assignment` that the member must give up.
-    pub revoking: Vec<(Arc<str>, i32)>,
-    /// What the member should have. In a classic group, the same as `assignment`.
+    /// The target assignment. In a classic group, the same as `assignment`.
     pub target: Vec<(Arc<str>, i32)>,
     /// The member epoch. In a classic group, the generation.
     pub epoch: i32,
@@ -136,7 +134,6 @@ impl Shard {
                 protocols: protocols.map(|(name, _)| name.clone()).collect(),
                 subscribed: group.topics_of(member).cloned().collect::<BTreeSet<_>>().into_iter().collect(),
                 assignment: named(&mut member.current.owned()),
-                revoking: named(&mut member.current.revoking.keys()),
                 target: named(&mut member.target.iter().flatten()),
                 epoch: member.current.member_epoch,
                 awaits_join: false,
@@ -202,7 +199,6 @@ impl Member {
             subscribed,
             target: assignment.clone(),
             assignment,
-            revoking: Vec::new(),
             epoch: group.generation,
             awaits_join: self.join.is_some(),
             awaits_sync: self.sync.is_some(),

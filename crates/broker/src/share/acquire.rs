@@ -9,7 +9,7 @@ use super::config::ShareConfig;
 use super::event::Change;
 use super::window::{Holder, Span, Window};
 
-/// What a fetch asks for.
+/// The record limits of a ShareFetch request.
 #[derive(Clone, Copy, Debug)]
 pub struct Demand {
     pub max_records: i64,

@@ -1,4 +1,4 @@
-//! What observers learn about share groups.
+//! Events and snapshots of share partitions, for observers.
 
 use std::sync::Arc;
 

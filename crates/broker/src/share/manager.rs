@@ -191,10 +191,10 @@ impl ShareManager {
     }
 
     /// The session of a former member can outlast a reset or the deletion of its group, and keeps the old state loaded.
-    /// So each new session loads those partitions again of which the coordinator knows everything.
+    /// So each new session reloads the partitions that have no locks and no pending writes.
     fn reload(&mut self, env: &mut Env, group: &Arc<str>) {
-        for old in self.partitions.values_mut().filter(|it| it.group == *group && it.window.is_some() && it.is_stored())
-        {
+        let loaded = self.partitions.values_mut().filter(|it| it.group == *group && it.window.is_some());
+        for old in loaded.filter(|partition| partition.is_stored()) {
             self.last_ticket += 1;
             let mut new = SharePartition::load(env, group.clone(), old.id, old.leader_epoch, self.last_ticket);
             new.waiters = std::mem::take(&mut old.waiters);
@@ -368,7 +368,7 @@ impl ShareManager {
         Some(parked)
     }
 
-    /// Continues a request, if it is one of ours.
+    /// Continues a parked ShareFetch or ShareAcknowledge request. Ignores other requests.
     pub fn retry(&mut self, env: &mut Env, manager: &mut ReplicaManager, request: RequestId) {
         if let Some(parked) = self.unpark(env, request) {
             let group = parked.request.group.clone();

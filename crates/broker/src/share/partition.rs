@@ -150,7 +150,7 @@ impl SharePartition {
         !self.is_writing && self.timer.is_none()
     }
 
-    /// The log can have lost records in an unclean election, whose offsets it will use again.
+    /// After an unclean election, the log can reuse offsets that the group has already finished.
     pub fn warn_if_past_log(&self, env: &mut Env, replicas: &Replicas) {
         let Some((window, replica)) = self.window.as_ref().zip(replicas.get(self.id)) else { return };
         if window.end() > replica.log.end_offset() {

@@ -17,7 +17,7 @@ pub struct Window {
     pub start: i64,
     /// Invariant: consecutive, from `start` on.
     pub spans: Vec<Span>,
-    /// What has happened since the owner last took these, for observers.
+    /// The state changes that have not been emitted as events yet.
     pub changes: Vec<(Change, Span)>,
 }
 
@@ -64,7 +64,7 @@ enum Storage {
     InFlight,
 }
 
-/// What a member says about records that it has acquired.
+/// A member's acknowledgement of a range of acquired records.
 #[derive(Clone, Debug)]
 pub struct Acknowledgement {
     pub offsets: Range<i64>,

@@ -542,7 +542,6 @@ fn invariant_49_no_fetch_returns_records_from_before_the_logs_start() {
 fn group(state: StateName, protocol: &str, members: &[(&str, &[i32])]) -> NodeView {
     let member = |(id, partitions): &(&str, &[i32])| MemberView {
         epoch: 1,
-        revoking: Vec::new(),
         target: Vec::new(),
         member: Arc::from(*id),
         client_id: "c".into(),

@@ -14,6 +14,7 @@ use shore_wire::messages::{
     ShareGroupHeartbeatResponse, StrBytes,
 };
 use shore_wire::records::modern_group::{Partitions, by_topic};
+use shore_wire::uuid::{from_wire, to_wire};
 
 use super::group::Membership;
 use super::{Consumer, ConsumerEvent, Purpose};
@@ -211,12 +212,4 @@ impl Consumer {
             self.next_heartbeat = self.now;
         }
     }
-}
-
-pub(super) fn to_wire(id: Uuid) -> shore_wire::messages::Uuid {
-    shore_wire::messages::Uuid::from_bytes(id.0)
-}
-
-pub(super) fn from_wire(id: shore_wire::messages::Uuid) -> Uuid {
-    Uuid(id.to_bytes())
 }

@@ -15,8 +15,8 @@ use shore_wire::messages::{
     share_acknowledge_request as acknowledge, share_fetch_request as fetch,
 };
 use shore_wire::records::modern_group::{Partitions, by_topic};
+use shore_wire::uuid::{from_wire, to_wire};
 
-use super::modern::{from_wire, to_wire};
 use super::records::read_all_records;
 use super::{Consumer, ConsumerEvent, Purpose, Records};
 use crate::cluster::TopicPartition;
@@ -27,7 +27,7 @@ const CLOSING_EPOCH: i32 = -1;
 /// The acknowledgement type for an offset without a record.
 const GAP: i8 = 0;
 
-/// What a member of a share group says about a record.
+/// The acknowledgement types of a share group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Acknowledgement {
     /// The record is processed.
@@ -115,7 +115,7 @@ impl Consumer {
         }
     }
 
-    /// Sends the last acknowledgements, which also releases all other records. Returns true when all sessions are closed.
+    /// Closes the sessions, which releases all unacknowledged records. Returns true when all are closed.
     pub(super) fn close_share_sessions(&mut self) -> bool {
         self.share.buffered.clear();
         self.share.sessions.retain(|_, session| session.is_busy || session.epoch > 0);

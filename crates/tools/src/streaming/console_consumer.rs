@@ -77,7 +77,7 @@ struct ConsoleConsumer {
     subscription: Subscription,
     formatter: Formatter,
     skips_errors: bool,
-    /// What a member of a share group says about each printed record.
+    /// The acknowledgement type for printed records. `None` outside a share group.
     acknowledgement: Option<Acknowledgement>,
     count: u64,
     limit: u64,

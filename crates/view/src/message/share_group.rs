@@ -58,7 +58,7 @@ pub struct ShareCell {
     pub detail: Rc<str>,
 }
 
-/// Kafka's states of a record, and one for records of which it has no state.
+/// Kafka's four record states, and `Passed`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "the names say it all")]
 pub enum ShareState {

@@ -65,7 +65,7 @@ pub struct TargetEpoch {
     pub assignment_timestamp: i64,
 }
 
-/// What a member has told the coordinator about itself.
+/// A member's identity, subscribed topics and settings.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct Subscription {

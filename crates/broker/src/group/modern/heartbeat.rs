@@ -100,7 +100,11 @@ impl Shard {
         if let Some(change) = initialization {
             self.begin_state_change(fx, &draft.id, change, FollowUp::Nothing);
         }
-        self.start_sessions(fx, &draft, is_joining, &id, metadata);
+        self.restart_timer(fx, &draft, &id, MemberTimer::Session, metadata);
+        if is_joining {
+            // The join may have upgraded a classic group, whose members need timers too.
+            self.start_missing_timers(fx, &draft, metadata);
+        }
         // Each revocation gets the whole rebalance timeout.
         let is_revoking = member.current.state == CurrentAssignment::UNREVOKED;
         if !is_revoking || member.current != before.current {

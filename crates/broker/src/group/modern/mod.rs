@@ -56,7 +56,7 @@ pub struct ModernGroup {
     pub members: BTreeMap<Arc<str>, Arc<ModernMember>>,
     pub regexes: BTreeMap<Arc<str>, ResolvedRegex>,
     pub share_topics: Arc<ShareTopics>,
-    /// The version of the metadata that needs no further changes of the group. Only in memory, and each record resets it.
+    /// The metadata version with which the group is up to date. It is not stored, and each record clears it.
     checked_metadata: Option<i64>,
 }
 

@@ -14,8 +14,8 @@ use crate::group::shard::{FollowUp, Proposal, Shard};
 use crate::group::types::Group;
 
 impl Shard {
-    /// Writes the changes of a draft. It replaces a classic group with the same id. `reason` applies to the members that
-    /// the draft lacks.
+    /// Writes the changes of a draft. It replaces a classic group with the same id.
+    /// `reason` applies to the removed members.
     pub(super) fn write_draft(&mut self, fx: &mut Effects, draft: &Draft, reason: RemovalReason, follow_up: FollowUp) {
         let mut records = Vec::new();
         let old = match self.state.groups.latest_mut(&draft.id) {

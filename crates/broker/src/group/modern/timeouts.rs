@@ -9,7 +9,7 @@ use crate::group::input::ClusterMetadata;
 use crate::group::shard::{FollowUp, Shard};
 use crate::group::timer::{Timer, millis};
 
-/// What a member must do in time.
+/// The deadlines of a member. Each variant names the step that is due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum MemberTimer {
     /// Send a heartbeat.
@@ -50,21 +50,6 @@ impl Shard {
             if !member.current.revoking.is_empty() && !member.is_classic() {
                 self.ensure_timer(fx, group, id, MemberTimer::Rebalance, metadata);
             }
-        }
-    }
-
-    /// Restarts the session of a member. A join may have upgraded a classic group, whose members need sessions too.
-    pub(super) fn start_sessions(
-        &mut self,
-        fx: &mut Effects,
-        group: &ModernGroup,
-        is_joining: bool,
-        id: &Arc<str>,
-        metadata: &dyn ClusterMetadata,
-    ) {
-        self.restart_timer(fx, group, id, MemberTimer::Session, metadata);
-        if is_joining {
-            self.start_missing_timers(fx, group, metadata);
         }
     }
 

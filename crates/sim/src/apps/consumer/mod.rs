@@ -205,8 +205,7 @@ impl Application for ConsumerApp {
             self.has_uncommitted = true;
             self.commit_if_due(clock.now, CommitTime::Before);
             self.consumed += count;
-            let micros = (count * 1_000_000).checked_div(self.spec.records_per_second);
-            let work = Duration::from_micros(micros.unwrap_or_default());
+            let work = self.spec.processing_time(count);
             if work + pause > Duration::ZERO {
                 self.busy_until = clock.now + work + pause;
             }

@@ -35,8 +35,7 @@ impl ConsumerApp {
                 self.jobs.extend(records.into_iter().map(|record| Job { at: tp.clone(), record }));
             }
             self.locked_at = clock.now;
-            let micros = (self.jobs.len() as u64 * 1_000_000).checked_div(self.spec.records_per_second);
-            let work = Duration::from_micros(micros.unwrap_or_default());
+            let work = self.spec.processing_time(self.jobs.len() as u64);
             self.busy_until = if self.spec.is_manual { Instant::MAX } else { clock.now + work };
         }
     }

@@ -44,7 +44,7 @@ pub struct ConsumerSpec {
     pub fails_on: Option<String>,
     /// What happens to the records that match `fails_on`.
     pub on_error: OnError,
-    /// A share consumer fails on this share of its deliveries.
+    /// A share consumer fails on this percentage of its deliveries.
     pub fail_percent: u64,
     /// A share consumer holds each record until [`crate::ClientAction::Acknowledge`].
     pub is_manual: bool,
@@ -88,6 +88,11 @@ const LIMITED_FIELDS: &[(&str, &[GroupProtocol], &str)] = &[
 ];
 
 impl ConsumerSpec {
+    /// The time that the application needs for this many records.
+    pub fn processing_time(&self, records: u64) -> Duration {
+        Duration::from_micros((records * 1_000_000).checked_div(self.records_per_second).unwrap_or(0))
+    }
+
     /// Whether the field of `add-consumer` with this name applies to the consumer's protocol.
     pub fn has_field(&self, name: &str) -> bool {
         LIMITED_FIELDS.iter().all(|(limited, protocols, _)| *limited != name || protocols.contains(&self.protocol))
