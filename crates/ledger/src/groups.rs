@@ -149,7 +149,9 @@ impl Ledger {
         let group_name = consumption.group.clone();
         let count = offsets.len();
         let topic: Rc<str> = topic.into();
-        let time_per_record = time_per_record(world, actor);
+        let spec = world.actor_spec(actor);
+        let is_simulated = spec.is_some();
+        let time_per_record = time_per_record(spec);
         let group = self.groups.entry(group_name.clone()).or_default();
         let progress = group.partitions.entry((topic.clone(), partition)).or_default();
         let log = self.topics.get(&topic).and_then(|topic| topic.partitions.get(&partition));
@@ -185,7 +187,12 @@ impl Ledger {
                 }
                 entry.add_event(
                     now,
-                    RecordEvent::Handled { group: group_name.clone(), consumer: consumer.clone(), is_repeated },
+                    RecordEvent::Handled {
+                        group: group_name.clone(),
+                        consumer: consumer.clone(),
+                        is_repeated,
+                        is_simulated,
+                    },
                 );
             });
         }
@@ -235,8 +242,8 @@ impl Consumption {
     }
 }
 
-fn time_per_record(world: &World, actor: ActorId) -> Duration {
-    match world.actor_spec(actor) {
+fn time_per_record(spec: Option<ClientSpec>) -> Duration {
+    match spec {
         // A share consumer reports a record after its work.
         Some(ClientSpec::Consumer(spec)) if spec.protocol != GroupProtocol::Share => spec.processing_time(1),
         _ => Duration::ZERO,

@@ -177,6 +177,8 @@ pub enum RecordEvent {
         group: Rc<str>,
         consumer: Rc<str>,
         is_repeated: bool,
+        /// The consumer is not a tool, a program or a REST client.
+        is_simulated: bool,
     },
     /// The consumer crashed before it had finished its work on the record.
     Interrupted {

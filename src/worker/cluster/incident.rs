@@ -26,6 +26,9 @@ impl Cluster {
         inner.messages.push(FromWorker::Incident(Rc::new(incident.text.clone())));
         inner.screen.hides_faults = true;
         inner.lesson.is_pausing = true;
+        if saved.is_some() {
+            inner.respond(0, Ok("The incident continues from your last action.".to_owned()));
+        }
         inner.replay = Some(saved.map_or(arrival, |saved| saved.extended_by(SETTLE_TIME)));
         drop(inner);
         Ok(cluster)

@@ -87,10 +87,10 @@ pub(super) fn count_skipped(cluster: &ClusterState, query: &Query) -> Value {
 
 pub(super) fn count_rehandled(cluster: &ClusterState, query: &Query) -> Value {
     let is_recent = |at: Instant| cluster.world.now().since(at) < Duration::from_secs(15);
-    let is_by_group = |event: &RecordEvent| matches!(event, RecordEvent::Handled { group, .. } if query.option("group").is_none_or(|name| name == &**group));
+
     let is_rehandled = |entry: &&RecordEntry| {
         let events = entry.details.iter().flat_map(|details| &details.events);
-        events.filter(|(_, event)| is_by_group(event)).skip(1).any(|(at, _)| is_recent(*at))
+        events.filter(|(_, event)| is_handled_by_group(event, query)).skip(1).any(|(at, _)| is_recent(*at))
     };
     Value::count(sent_to_topic(cluster, query).filter(is_rehandled).count())
 }
@@ -137,9 +137,7 @@ fn handled_at(entry: &RecordEntry, query: &Query) -> Option<Instant> {
     let mut first = None;
     for (at, event) in &entry.details.as_ref()?.events {
         match event {
-            RecordEvent::Handled { group, consumer, .. }
-                if query.option("group").is_none_or(|name| name == &**group) =>
-            {
+            RecordEvent::Handled { consumer, .. } if is_handled_by_group(event, query) => {
                 first.get_or_insert((*at, consumer));
             }
             RecordEvent::Interrupted { consumer } => {
@@ -149,6 +147,13 @@ fn handled_at(entry: &RecordEntry, query: &Query) -> Option<Instant> {
         }
     }
     first.map(|(at, _)| at)
+}
+
+/// A tool or a program that joins a group takes records away from its application, without doing its work.
+fn is_handled_by_group(event: &RecordEvent, query: &Query) -> bool {
+    let RecordEvent::Handled { group, is_simulated, .. } = event else { return false };
+    let is_of_group = query.option("group").is_none_or(|name| name == &**group);
+    is_of_group && (*is_simulated || query.option("simulated").is_none())
 }
 
 fn key_of(entry: &RecordEntry) -> Option<&[u8]> {

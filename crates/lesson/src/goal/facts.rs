@@ -207,15 +207,15 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "age",
         argument: Argument::Topic,
-        options: &["group", "by", "stored"],
-        doc: "`age(t, group=g, by=c, stored)`: the seconds since the oldest unhandled record was sent; with `stored`, the oldest in the log",
+        options: &["group", "by", "stored", "simulated"],
+        doc: "`age(t, group=g, by=c, stored, simulated)`: the seconds since the oldest unhandled record was sent; with `stored`, the oldest in the log; with `simulated`, tools and programs do not count as consumers",
         evaluate: delivery::age,
     },
     Fact {
         name: "skipped",
         argument: Argument::Topic,
-        options: &["group", "by"],
-        doc: "`skipped(t, group=g, by=c)`: unhandled records in front of a handled one of their partition",
+        options: &["group", "by", "simulated"],
+        doc: "`skipped(t, group=g, by=c, simulated)`: unhandled records in front of a handled one of their partition",
         evaluate: delivery::count_skipped,
     },
     Fact {

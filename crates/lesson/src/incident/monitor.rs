@@ -250,7 +250,8 @@ impl Monitor {
             } else if now.since(self.last_held[index]) >= KEEP_FIRING_TIME {
                 alert.firing_since_micros = None;
             } else {
-                alert.status.insert_str(0, "Recovering. ");
+                let remaining = KEEP_FIRING_TIME - now.since(self.last_held[index]);
+                alert.status = format!("Back to normal; clears in {} s", remaining.as_secs().max(1));
             }
         }
     }
@@ -314,9 +315,9 @@ fn describe_action(action: &Action, clients: &mut BTreeMap<String, String>) -> O
         Action::Client(name, ClientAction::Stop) => Some(format!("You stop `{name}`.")),
         Action::Client(name, ClientAction::Pause) => Some(format!("You pause `{name}`.")),
         Action::Client(name, ClientAction::Resume) => Some(format!("You resume `{name}`.")),
-        Action::Node(node, NodeAction::Start) => Some(format!("You start node {node}.")),
-        Action::Node(node, NodeAction::Kill | NodeAction::Stop) => Some(format!("You stop node {node}.")),
-        Action::Node(node, NodeAction::HealDisk) => Some(format!("You repair the disk of node {node}.")),
+        Action::Node(node, NodeAction::Start) => Some(format!("You start broker {node}.")),
+        Action::Node(node, NodeAction::Kill | NodeAction::Stop) => Some(format!("You stop broker {node}.")),
+        Action::Node(node, NodeAction::HealDisk) => Some(format!("You repair the disk of broker {node}.")),
         Action::Link(LinkAction::Heal { .. } | LinkAction::Reconnect { .. }) => Some("You repair a link.".to_owned()),
         Action::Link(LinkAction::SetLatency { latency, .. }) => {
             Some(format!("You bring the latency of some links to {} ms.", latency.as_millis()))

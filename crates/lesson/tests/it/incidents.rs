@@ -65,6 +65,19 @@ fn a_forbidden_change_cannot_be_undone_once_the_alerts_are_quiet() {
 }
 
 #[test]
+fn a_console_consumer_does_not_do_the_work_of_its_group() {
+    let incident = (0..).map(incident).find(|it| it.cause().name == "The group has too few consumers").unwrap();
+    let actions = [
+        "stop actor=billing-1",
+        r#"type line="kafka-console-consumer --bootstrap-server localhost:9092 --topic orders --group billing""#,
+    ];
+    let script = actions.map(|action| ScriptLine { at: Duration::ZERO, action: action.parse().unwrap() });
+    let timeline = attempt(&arrive(&incident), &script).unwrap();
+    assert!(timeline.world().shell().lines().count() > 100);
+    assert!(!timeline.watcher().report().is_resolved);
+}
+
+#[test]
 fn consecutive_seeds_draw_all_causes_and_each_names_a_lesson() {
     let course = course();
     let count = incident(0).text.causes.len();

@@ -59,7 +59,7 @@ fn sentence(event: &RecordEvent, producer: &str, is_retry: bool) -> String {
         RecordEvent::Handled { group, consumer, .. } if **group == *shore_sim::NO_GROUP => {
             format!("{consumer} received it.")
         }
-        RecordEvent::Handled { group, consumer, is_repeated } => {
+        RecordEvent::Handled { group, consumer, is_repeated, .. } => {
             format!("{consumer} of the group {group} received it{}.", if *is_repeated { " again" } else { "" })
         }
         RecordEvent::Shared(step) => share_groups::describe_step(step),
