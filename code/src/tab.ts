@@ -61,7 +61,7 @@ class Tab {
   readonly #programs = new Map<Program, HTMLButtonElement>();
   #shown!: Program;
   readonly #system: SourceFile | undefined;
-  readonly #systemChip = element('button', { className: 'chip system', title: 'Read-only' });
+  readonly #systemChip = element('button', { className: 'chip system' });
 
   readonly #chips = element('div', { className: 'programs', role: 'group', ariaLabel: 'Programs' });
   readonly #unsaved = element(
@@ -121,7 +121,7 @@ class Tab {
 
   #addSystem([name, source]: SourceFile): void {
     const editor = new Editor(name, source);
-    this.#systemChip.textContent = name;
+    this.#systemChip.textContent = `${name} (read-only)`;
     this.#systemChip.onclick = () => {
       this.body.firstElementChild!.replaceWith(editor.element);
       this.#update();

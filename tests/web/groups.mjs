@@ -42,6 +42,10 @@ export const groups = {
     await panel(page).getByText('Delivery 2 in the share group workers: worker acquired it.').waitFor();
     await page.screenshot({ path: join(shots, 'share-group.png') });
 
+    await state(/Offset 2/).click();
+    await panel(page).getByRole('button', { name: 'Accept' }).click();
+    await state(/Offset 2: acknowledged/).waitFor();
+
     await showGroup(page, 'workers');
     await panel(page).getByRole('button', { name: 'Edit configs' }).click();
     await fill(page, { 'Lock duration': '1000' }, 'Save');

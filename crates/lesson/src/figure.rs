@@ -8,6 +8,8 @@ use shore_wire::api::ApiKey;
 pub enum Figure {
     /// Who reads each partition over time, in all groups.
     Rebalances,
+    /// The current and the target assignment of a group with the consumer protocol.
+    Assignment(String),
     /// A sequence diagram of requests and responses.
     Sequence(SequenceFilter),
     /// The segment files of a topic's first partition.
@@ -40,12 +42,12 @@ impl Figure {
         match words[..] {
             ["none"] => Ok(None),
             ["rebalances"] => Ok(Some(Self::Rebalances)),
+            ["assignment", group] => Ok(Some(Self::Assignment(group.to_owned()))),
             ["segments", topic] => Ok(Some(Self::Segments(topic.to_owned()))),
             ["sequence", ref options @ ..] => Ok(Some(Self::Sequence(SequenceFilter::parse(options)?))),
-            _ => {
-                Err("write none, rebalances, \"segments TOPIC\" or \"sequence from=shop api=Produce last=3\""
-                    .to_owned())
-            }
+            _ => Err("write none, rebalances, \"assignment GROUP\", \"segments TOPIC\" or \
+                      \"sequence from=shop api=Produce last=3\""
+                .to_owned()),
         }
     }
 }

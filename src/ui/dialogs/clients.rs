@@ -379,8 +379,9 @@ fn consumer_fields(spec: &ConsumerSpec) -> Html {
             </div>
             { share_fields(spec) }
             <p class="small muted" data-protocols="classic consumer">
-                { "The dead letter topic of a topic such as orders is orders-dead. A new group starts at the oldest \
-                   record (auto.offset.reset=earliest)." }
+                { "The dead letter topic of a topic such as orders is orders-dead. " }
+                { "Without a committed offset, this consumer follows auto.offset.reset=" }
+                { spec.reset.to_string() }{ "." }
             </p>
             <div data-protocols="classic">
                 { select_field("assignors", "Assignors", &ASSIGNORS.map(|name| (name, name)), &assignors) }

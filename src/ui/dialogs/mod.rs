@@ -76,7 +76,7 @@ pub fn dialogs(app: &App) -> Html {
             let replicas =
                 app.screen.partition(topic, *partition).into_iter().flat_map(|partition| &partition.replicas);
             let replicas: Vec<i32> = replicas.map(|replica| replica.broker).collect();
-            let brokers: Vec<i32> = app.screen.brokers().map(|broker| broker.id).collect();
+            let brokers: Vec<_> = app.screen.brokers().map(|broker| (broker.id, broker.rack.clone())).collect();
             html! { <Reassign topic={topic.clone()} partition={*partition} {replicas} {brokers} /> }
         }
         Dialog::NewProducer => html! { <AddProducer {topics} /> },

@@ -206,7 +206,8 @@ pub struct ReassignProps {
     pub partition: i32,
     /// The current replicas, the preferred leader first.
     pub replicas: Vec<i32>,
-    pub brokers: Vec<i32>,
+    /// The id and the rack of each broker.
+    pub brokers: Vec<(i32, Option<Rc<str>>)>,
 }
 
 #[component]
@@ -221,7 +222,9 @@ pub fn Reassign(props: &ReassignProps) -> Html {
             (!replicas.is_empty()).then(|| Action::Admin(action).into())
         })
     };
-    let checkbox = |&broker: &i32| {
+    let checkbox = |&(broker, ref rack): &(i32, Option<Rc<str>>)| {
+        let rack = rack.as_ref().map(|rack| format!(" ({rack})")).unwrap_or_default();
+        let label = format!("Broker {broker}{rack}");
         let checked = replicas.contains(&broker);
         let replicas = replicas.clone();
         let onchange = Callback::from(move |_| {
@@ -229,7 +232,7 @@ pub fn Reassign(props: &ReassignProps) -> Html {
             replicas.set(others.chain((!checked).then_some(broker)).collect());
         });
         html! {
-            <label key={broker}><input type="checkbox" {checked} {onchange} />{ format!("Broker {broker}") }</label>
+            <label key={broker}><input type="checkbox" {checked} {onchange} />{ label }</label>
         }
     };
     let prefer = {

@@ -1,5 +1,6 @@
 //! The large figure of a lesson, which takes the place of the brokers.
 
+mod assignment;
 mod rebalances;
 mod segments;
 mod sequence;
@@ -8,6 +9,7 @@ use shore_lesson::{Control, Figure};
 use shore_view::state::{App, Dialog, Msg, Selection};
 use yew::prelude::*;
 
+pub use self::assignment::assignment_table;
 use self::segments::Segments;
 pub use self::sequence::sequence_diagram;
 use super::context::Ui;
@@ -41,6 +43,7 @@ pub fn figure_bar(ui: &Ui, app: &App) -> Html {
 pub fn figure(ui: &Ui, app: &App, figure: &Figure) -> Html {
     let drawing = match figure {
         Figure::Rebalances => rebalances::timelines(&app.screen, &ui.guide),
+        Figure::Assignment(group) => assignment::figure(&app.screen, group),
         Figure::Sequence(filter) => sequence_diagram(app, filter.clone(), false),
         Figure::Segments(topic) => html! {
             <Segments topic={topic.clone()} files={app.segments.clone()} refresh={app.refresh_key(REFRESH_MILLIS)} />

@@ -188,6 +188,7 @@ fn post_mortem(ui: &Ui, state: &IncidentState, course: Option<&Course>) -> Html 
             { success_note(format!("Resolved: {}", text.causes[text.actual_cause])) }
             <h3>{ "Post-mortem" }</h3>
             <table class="table costs"><tbody>{ for impacts }</tbody></table>
+            <p class="small muted">{ "These figures were sampled once per second." }</p>
             <div class="run-report"><ol>{ for report.steps.iter().map(|it| step(ui, it, true)) }</ol></div>
             <section class="production">
                 <h3>{ "In production" }</h3>
@@ -217,7 +218,8 @@ fn buttons(ui: &Ui, props: &Props, phase: Phase, choice: Option<usize>, navigato
         let class = if phase == Phase::PostMortem { "button primary next" } else { "button next" };
         button(class, "Another incident", Some(on_next(props, navigator)))
     };
-    html! { <>{ button("button plain", "Show a hint", has_more_hints.then_some(show_hint)) }{ primary }</> }
+    let hint = button("button plain", "Show a hint", has_more_hints.then_some(show_hint));
+    html! { <>{ (phase != Phase::PostMortem).then_some(hint) }{ primary }</> }
 }
 
 /// The hints that are shown, and whether there are more.

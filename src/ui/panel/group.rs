@@ -13,6 +13,7 @@ use yew::prelude::*;
 use super::{Sheet, events, facts, state_diagram};
 use crate::ui::context::use_ui;
 use crate::ui::elements::{anchored_button, table_head};
+use crate::ui::figure::assignment_table;
 use crate::ui::stage::rebalance;
 
 pub fn group(app: &App, id: &Rc<str>) -> Html {
@@ -71,10 +72,7 @@ fn members(group: &Group) -> Html {
             if group.members.is_empty() {
                 <p class="muted">{ "None" }</p>
             } else if group.kind == GroupType::Consumer {
-                <table class="table members">
-                    { table_head(&["Member", "Epoch", "Current", "Target"]) }
-                    <tbody>{ for group.members.iter().map(|member| target_row(member)) }</tbody>
-                </table>
+                { assignment_table(group) }
             } else {
                 <table class="table members">
                     { table_head(&["Member", "State", "Partitions"]) }
@@ -95,21 +93,6 @@ fn member_row(member: &Member) -> Html {
             </td>
             <td>{ member.state.clone() }</td>
             <td>{ partitions(member) }</td>
-        </tr>
-    }
-}
-
-fn target_row(member: &Member) -> Html {
-    let owned_or = |other: Ownership| {
-        let chosen = member.assignment.iter().filter(|it| it.ownership == Ownership::Owned || it.ownership == other);
-        chosen.map(|it| text::partition(&it.topic, it.partition)).collect::<Vec<_>>().join(", ")
-    };
-    html! {
-        <tr key={&**member.name()}>
-            <td>{ member.client_id.clone() }</td>
-            <td>{ member.epoch }</td>
-            <td>{ owned_or(Ownership::Revoking) }</td>
-            <td>{ owned_or(Ownership::Pending) }</td>
         </tr>
     }
 }

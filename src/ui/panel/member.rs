@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_sim::{Acknowledgement, Action, ClientAction, ClientSpec, CommitTime, ConsumerSpec, GroupProtocol, OnError};
-use shore_view::message::Member;
+use shore_view::message::{GroupType, Member};
 use shore_view::state::{App, Dialog};
 use shore_view::text;
 use yew::prelude::*;
@@ -16,13 +16,15 @@ use crate::ui::stage::share_group::acknowledge_button;
 pub fn member(app: &App, group: &str, name: &str) -> Html {
     let Some(member) = app.screen.member(group, name) else { return Html::default() };
     let client = member.actor.as_ref().and_then(|name| app.screen.client(name));
-    html! { <MemberPanel member={member.clone()} group={Rc::<str>::from(group)} {client} /> }
+    let kind = app.screen.groups.iter().find(|it| *it.id == *group).map(|it| it.kind).unwrap_or_default();
+    html! { <MemberPanel member={member.clone()} group={Rc::<str>::from(group)} {kind} {client} /> }
 }
 
 #[derive(PartialEq, Properties)]
 struct MemberProps {
     member: Rc<Member>,
     group: Rc<str>,
+    kind: GroupType,
     client: Option<Rc<ClientSpec>>,
 }
 
@@ -41,6 +43,10 @@ fn MemberPanel(props: &MemberProps) -> Html {
                 <h3>{ "Assigned partitions" }</h3>
                 if member.assignment.is_empty() {
                     <p class="muted">{ "None" }</p>
+                } else if props.kind == GroupType::Share {
+                    <div class="actions">
+                        { for member.assignment.iter().map(|it| partition_button(&ui, &it.topic, it.partition)) }
+                    </div>
                 } else {
                     <table class="table">
                         { table_head(&["Partition", "Next offset", "Lag"]) }
@@ -112,13 +118,14 @@ fn seek_to_start(ui: &Ui, actor: &str, member: &Member) -> Callback<MouseEvent> 
 fn fact_rows(props: &MemberProps) -> Vec<(&'static str, String)> {
     let member = &props.member;
     let member_id = if member.member_id.is_empty() { "none until it joins" } else { &*member.member_id };
-    let mut rows = vec![
-        ("Group", props.group.to_string()),
-        ("State", member.state.to_string()),
-        ("Group leader", if member.leader { "yes" } else { "no" }.to_owned()),
-        ("Instance id", member.instance.as_deref().unwrap_or("none").to_owned()),
-        ("Member id", member_id.to_owned()),
-    ];
+    let mut rows = vec![("Group", props.group.to_string()), ("State", member.state.to_string())];
+    if props.kind == GroupType::Classic {
+        rows.push(("Group leader", if member.leader { "yes" } else { "no" }.to_owned()));
+    }
+    if props.kind != GroupType::Share {
+        rows.push(("Instance id", member.instance.as_deref().unwrap_or("none").to_owned()));
+    }
+    rows.push(("Member id", member_id.to_owned()));
     if let Some(processing) = &member.processing {
         let transactions = &processing.transactions;
         rows.push(("Reads from", processing.from.to_string()));

@@ -2,14 +2,16 @@
 
 use std::rc::Rc;
 
+use shore_sim::Acknowledgement;
 use shore_view::message::format::{self, Format};
-use shore_view::message::{BatchState, Content, Details, Query, Record, RecordRef};
+use shore_view::message::{BatchState, Content, Details, Member, Query, Record, RecordRef};
 use shore_view::state::{App, Msg, Selection};
 use shore_view::text;
 use yew::prelude::*;
 
 use super::{Sheet, facts, history, placeholder};
 use crate::ui::context::{use_query, use_ui};
+use crate::ui::stage::share_group::{acknowledge_button, acknowledge_buttons};
 
 pub fn record(app: &App, topic: &Rc<str>, partition: i32, offset: i64) -> Html {
     let details = app.details.as_deref();
@@ -20,6 +22,7 @@ pub fn record(app: &App, topic: &Rc<str>, partition: i32, offset: i64) -> Html {
     let content = match details {
         Some(Details::Record(record)) if (record.partition, record.offset) == (partition, offset) => html! {
             <>
+                <>{ for locks(app, topic, partition, offset) }</>
                 // The history comes first in a lesson: the panel is short, and the stage shows the key and the value.
                 { history(record.is_marker() || app.lesson.is_none()) }
                 <RecordView topic={topic.clone()} record={record.clone()} {format} />
@@ -34,6 +37,37 @@ pub fn record(app: &App, topic: &Rc<str>, partition: i32, offset: i64) -> Html {
     };
     let title = format!("Record at offset {}", text::format_number(offset));
     html! { <Sheet {title} subtitle={text::partition(topic, partition)}>{ content }</Sheet> }
+}
+
+/// One for each share group in which a member holds the record.
+fn locks(app: &App, topic: &str, partition: i32, offset: i64) -> impl Iterator<Item = Html> {
+    let members = app.screen.groups.iter().flat_map(|group| &group.members);
+    members.filter_map(move |member| {
+        let held = member.held.iter().find(|it| (&*it.topic, it.partition, it.offset) == (topic, partition, offset))?;
+        Some(html! { <AcquisitionLock holder={member.clone()} seconds_left={held.lock.seconds_left} /> })
+    })
+}
+
+#[derive(PartialEq, Properties)]
+struct LockProps {
+    holder: Rc<Member>,
+    seconds_left: u64,
+}
+
+#[component]
+fn AcquisitionLock(LockProps { holder, seconds_left }: &LockProps) -> Html {
+    let ui = use_ui();
+    html! {
+        <section>
+            <h3>{ format!("Acquired by {}, {seconds_left} s left", holder.client_id) }</h3>
+            if holder.is_manual {
+                <div class="actions">
+                    { acknowledge_buttons(&ui, holder) }
+                    { acknowledge_button(&ui, holder, "Renew", Acknowledgement::Renew) }
+                </div>
+            }
+        </section>
+    }
 }
 
 #[derive(PartialEq, Properties)]

@@ -91,12 +91,18 @@ pub fn held_records(ui: &Ui, member: &Member) -> Html {
                 </p>
             }) }
             if member.is_manual {
-                <div class="acknowledgements above">
-                    { acknowledge_button(ui, member, "Accept", Acknowledgement::Accept) }
-                    { acknowledge_button(ui, member, "Release", Acknowledgement::Release) }
-                    { acknowledge_button(ui, member, "Reject", Acknowledgement::Reject) }
-                </div>
+                <div class="acknowledgements above">{ acknowledge_buttons(ui, member) }</div>
             }
+        </>
+    }
+}
+
+pub fn acknowledge_buttons(ui: &Ui, member: &Member) -> Html {
+    html! {
+        <>
+            { acknowledge_button(ui, member, "Accept", Acknowledgement::Accept) }
+            { acknowledge_button(ui, member, "Release", Acknowledgement::Release) }
+            { acknowledge_button(ui, member, "Reject", Acknowledgement::Reject) }
         </>
     }
 }

@@ -3,6 +3,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use shore_base::Instant;
 use shore_history::recording::{Recording, VERSION};
 use shore_lesson::incident::Incident;
 use shore_view::message::FromWorker;
@@ -12,6 +13,8 @@ use crate::worker::start;
 
 /// A run is saved right after a change. Without this time to take effect, the change would look undone after a reload.
 const SETTLE_TIME: Duration = Duration::from_secs(2);
+/// A reload replays the saved run, so a tab that was left open must not make it endless.
+const MAX_SAVED_IDLE_TIME: Duration = Duration::from_mins(10);
 
 impl Cluster {
     /// Replays the incident up to the learner's arrival, or else their saved run, which begins in the same way.
@@ -26,9 +29,7 @@ impl Cluster {
         inner.messages.push(FromWorker::Incident(Rc::new(incident.text.clone())));
         inner.screen.hides_faults = true;
         inner.lesson.is_pausing = true;
-        if saved.is_some() {
-            inner.respond(0, Ok("The incident continues from your last action.".to_owned()));
-        }
+
         inner.replay = Some(saved.map_or(arrival, |saved| saved.extended_by(SETTLE_TIME)));
         drop(inner);
         Ok(cluster)
@@ -60,7 +61,8 @@ impl Inner {
         let Some(monitor) = self.timeline.watcher().monitor.as_ref().filter(|_| self.replay.is_none()) else { return };
         if self.sent_report.as_deref() != Some(monitor.report()) {
             let report = Rc::new(monitor.report().clone());
-            self.lesson.has_unsaved_changes |= report.is_resolved;
+            let last_step = Instant::from_micros(report.steps.last().map_or(0, |step| step.at_micros));
+            self.lesson.has_unsaved_changes |= self.timeline.world().now() < last_step + MAX_SAVED_IDLE_TIME;
             self.messages.push(FromWorker::IncidentReport(report.clone()));
             self.sent_report = Some(report);
         }

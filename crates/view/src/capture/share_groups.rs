@@ -43,7 +43,7 @@ fn add_held_records(group: &mut Group, span: &Span, view: &SharePartitionView, w
     for offset in span.offsets.clone().take(MAX_HELD_RECORDS - member.held.len()) {
         let entry = ledger(world).record_at(&view.topic, view.partition, offset);
         let text = entry.and_then(|(_, entry)| entry_text(entry, ledger(world)));
-        member.held.push(HeldRecord { offset, text, lock });
+        member.held.push(HeldRecord { topic: (*view.topic).into(), partition: view.partition, offset, text, lock });
     }
     Some(())
 }

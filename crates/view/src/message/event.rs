@@ -63,7 +63,8 @@ impl EventEntry {
             EventType::TopicDeleted => ("deleted", "admin"),
             EventType::LeaderMoved { to: -1, .. } => ("lost its leader", "error"),
             EventType::RecordsLost { .. } => ("lost records", "error"),
-            EventType::RebalanceBegan => ("rebalances", "group"),
+            EventType::LockExpired => ("lock expired", "offsets"),
+            EventType::RebalanceBegan | EventType::ReconciliationBegan => ("rebalances", "group"),
             EventType::HandledTwice { .. } => ("repeats records", "offsets"),
             EventType::TransactionTimedOut => ("timed out", "produce"),
             _ => return None,
@@ -128,6 +129,9 @@ pub enum EventType {
     HandledTwice {
         burst: u64,
     },
+    /// A rebalance with the consumer protocol.
+    ReconciliationBegan,
+    LockExpired,
     GroupChanged,
     TransactionChanged,
     TransactionTimedOut,

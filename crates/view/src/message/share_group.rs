@@ -32,6 +32,8 @@ pub struct Lock {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "the names say it all")]
 pub struct HeldRecord {
+    pub topic: Rc<str>,
+    pub partition: i32,
     pub offset: i64,
     pub text: Option<RecordText>,
     pub lock: Lock,

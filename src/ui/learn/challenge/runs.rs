@@ -98,7 +98,7 @@ fn report(ui: &Ui, run: &Rc<RunReport>, is_open: bool) -> Html {
 }
 
 pub fn step(ui: &Ui, step: &RunStep, is_open: bool) -> Html {
-    let time = text::clock_in_seconds(step.at_micros);
+    let time = text::clock_in_tenths(step.at_micros);
     let dot = match step.kind {
         StepKind::Fault => "dot busy",
         StepKind::Note => "dot",

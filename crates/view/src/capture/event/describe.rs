@@ -173,12 +173,16 @@ fn kind_of(event: &Event) -> EventType {
         Event::LogCleaned { .. } => EventType::LogCleaned,
         Event::Truncated { .. } => EventType::Truncated,
         Event::Group(GroupEvent::StateChanged { to: StateName::PreparingRebalance, .. }) => EventType::RebalanceBegan,
-        Event::Group(GroupEvent::GenerationStarted { .. } | GroupEvent::TargetAssigned { .. }) => {
-            EventType::GenerationBegan
-        }
+        Event::Group(GroupEvent::GenerationStarted { .. }) => EventType::GenerationBegan,
         Event::Group(GroupEvent::MemberRemoved { reason, .. }) => {
             EventType::MemberRemoved { has_timed_out: *reason == RemovalReason::SessionTimeout }
         }
+        Event::Group(GroupEvent::StateChanged {
+            from: StateName::Stable,
+            to: StateName::Assigning | StateName::Reconciling,
+            ..
+        }) => EventType::ReconciliationBegan,
+        Event::Share(event) if event.change == Change::Expired => EventType::LockExpired,
         Event::Group(_) | Event::Share(_) => EventType::GroupChanged,
         Event::Transaction(TxnEvent::TimedOut { .. }) => EventType::TransactionTimedOut,
         Event::Transaction(_) => EventType::TransactionChanged,
