@@ -261,14 +261,21 @@ impl Broker {
         parked.unverified_produces.retry(env, &mut manager.replicas, &mut self.verifier, &mut parked.produces, request);
     }
 
-    /// Handles the queued notices depth first: the notices that a notice causes precede the next queued notice.
     fn handle_notices(&mut self) {
+        while self.env.has_notices() {
+            self.drain_notices();
+            self.shares.retry_woken(&mut self.env, &mut self.manager);
+        }
+    }
+
+    /// Handles the queued notices depth first: the notices that a notice causes precede the next queued notice.
+    fn drain_notices(&mut self) {
         if !self.env.has_notices() {
             return;
         }
         for queued in self.env.take_notices() {
             self.handle_notice(queued.notice);
-            self.handle_notices();
+            self.drain_notices();
             for output in queued.later_outputs {
                 self.env.output(output);
             }
@@ -289,7 +296,7 @@ impl Broker {
                 let served = apis::retry_parked(self, RequestContext { has_waited: true, ..ctx }, body);
                 self.env.finish_request(id, served);
             }
-            Notice::RecordsCommitted(id) => self.shares.handle_new_records(&mut self.env, &mut self.manager, id),
+            Notice::RecordsCommitted(id) => self.shares.handle_new_records(id),
             Notice::TopicNeeded(name) => self.topic_creator.create_topics(&mut self.env, vec![name.to_owned()]),
             Notice::ShareJob(job) => self.persister.submit(&mut self.env, job),
             Notice::ShareJobDone { requester, group, results } => self.finish_share_job(requester, &group, results),
@@ -300,7 +307,7 @@ impl Broker {
     fn finish_share_job(&mut self, requester: Requester, group: &str, results: StateResults) {
         let Self { env, manager, coordinators, parked, .. } = self;
         match requester {
-            Requester::Partition { ticket } => self.shares.finish_job(env, manager, ticket, results),
+            Requester::Partition { ticket } => self.shares.finish_job(env, &manager.replicas, ticket, results),
             Requester::Group { ticket } => {
                 let replicas = &mut manager.replicas;
                 coordinators.groups.run(env, replicas, |groups, _| groups.finish_share_job(group, ticket, &results));

@@ -23,5 +23,5 @@ pub use effects::{Effects, Marker, Producer};
 #[cfg(test)]
 pub use effects::{Output, Records};
 pub use runtime::Runtime;
-pub use shard::{Shard, record_batches};
+pub use shard::{Shard, record_batches, record_batches_within};
 pub use state_machine::{Origin, StateMachine};

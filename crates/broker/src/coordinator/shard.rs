@@ -127,8 +127,17 @@ fn encode<M: StateMachine>(records: &[M::Record]) -> Option<Records> {
 
 /// Splits records into batches that stay well below `max.message.bytes`, even if the records are large.
 pub fn record_batches<T>(records: &[T], bytes: impl Fn(&T) -> usize) -> std::slice::Chunks<'_, T> {
+    record_batches_within(usize::MAX, records, bytes)
+}
+
+/// Like [`record_batches`], for a topic whose limit may be lower than the default.
+pub fn record_batches_within<T>(
+    max_bytes: usize,
+    records: &[T],
+    bytes: impl Fn(&T) -> usize,
+) -> std::slice::Chunks<'_, T> {
     const MAX_RECORDS: usize = 1_000;
     const MAX_BYTES: usize = 512 << 10;
     let largest = records.iter().map(bytes).fold(1, usize::max);
-    records.chunks((MAX_BYTES / largest).clamp(1, MAX_RECORDS))
+    records.chunks((max_bytes.min(MAX_BYTES) / largest).clamp(1, MAX_RECORDS))
 }

@@ -19,7 +19,7 @@ use super::window::Window;
 use crate::config::Settings;
 use crate::coordinator::timeline::{Timeline, TimelineMap, Versioned};
 use crate::coordinator::timers::Scheduled;
-use crate::coordinator::{Origin, Runtime, StateMachine, record_batches};
+use crate::coordinator::{Origin, Runtime, StateMachine, record_batches, record_batches_within};
 use crate::coordinator_topic::CoordinatorTopic;
 use crate::env::Env;
 use crate::event::Event;
@@ -176,6 +176,10 @@ fn check(
             ErrorCode::FencedLeaderEpoch.into()
         }
         Some(stored) if has_state_epoch && is_fenced(argument.state_epoch, stored.state_epoch) => {
+            ErrorCode::FencedStateEpoch.into()
+        }
+        // The writer has loaded the state of a deleted group with the same name.
+        Some(stored) if operation == Operation::Write && argument.state_epoch > stored.state_epoch => {
             ErrorCode::FencedStateEpoch.into()
         }
         _ if image.partition(id.topic, id.partition).is_none() => ErrorCode::UnknownTopicOrPartition.into(),
@@ -361,7 +365,7 @@ impl StateMachine for ShareStates {
     }
 
     fn skip_damaged_records(&mut self) -> &'static str {
-        "share groups may get records again, or need a reset of their offsets"
+        "share groups may repeat or skip records; check their offsets with kafka-share-groups"
     }
 
     fn resume(shard: &mut Shard, fx: &mut Effects) {
@@ -403,7 +407,8 @@ impl StateMachine for ShareStates {
                 shard.state.records = 0;
                 let states = shard.state.states.iter_latest();
                 let snapshots: Vec<_> = states.map(|(key, it)| snapshot(fx, key.clone(), it.state.clone())).collect();
-                for records in record_batches(&snapshots, estimated_bytes) {
+                let max_bytes = log.config().max_message_bytes as usize / 2;
+                for records in record_batches_within(max_bytes, &snapshots, estimated_bytes) {
                     shard.write(fx, records.to_vec(), None, FollowUp::Nothing);
                 }
                 // The snapshots are appended after this call. If one write fails, all later ones fail too.

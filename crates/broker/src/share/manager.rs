@@ -26,6 +26,8 @@ use crate::share_state::{StateResults, share_key};
 
 const OPENING_EPOCH: i32 = 0;
 const CLOSING_EPOCH: i32 = -1;
+/// A session keeps partitions that this broker does not know yet, unless it has more than this many.
+const MAX_UNCHECKED_PARTITIONS: usize = 10_000;
 /// How long a request waits for its acknowledgements to be stored. Less than the request timeout of clients.
 const ACKNOWLEDGEMENT_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -35,6 +37,9 @@ pub struct ShareManager {
     sessions: BTreeMap<Arc<str>, BTreeMap<Arc<str>, Session>>,
     partitions: BTreeMap<(PartitionId, Arc<str>), SharePartition>,
     parked: BTreeMap<RequestId, Box<Parked>>,
+    /// The requests and groups whose partitions have changed, until [`Self::retry_woken`].
+    woken_requests: BTreeSet<RequestId>,
+    woken_groups: BTreeSet<Arc<str>>,
     last_ticket: u64,
 }
 
@@ -138,6 +143,9 @@ impl ShareManager {
         }
         for id in fetch.forgotten.iter().filter(|_| epoch != OPENING_EPOCH) {
             session.partitions.remove(id);
+        }
+        if session.partitions.len() > MAX_UNCHECKED_PARTITIONS {
+            session.partitions.retain(|id, _| env.metadata.partition(id.topic, id.partition).is_some());
         }
         let wants_records = fetch.demand.max_records > 0 && fetch.max_bytes > 0;
         let mut ids: Vec<_> = session.partitions.keys().copied().filter(|_| wants_records).collect();
@@ -397,11 +405,20 @@ impl ShareManager {
         self.parked.get(&request).is_some_and(|parked| parked.is_loading)
     }
 
-    /// Offers new records to the fetches that wait, oldest first.
-    pub fn handle_new_records(&mut self, env: &mut Env, manager: &mut ReplicaManager, id: PartitionId) {
+    /// Wakes the fetches that wait for a partition.
+    pub fn handle_new_records(&mut self, id: PartitionId) {
         let waiters: Vec<_> = self.groups_of(id).flat_map(|partition| partition.waiters.iter().copied()).collect();
-        for request in waiters {
+        self.woken_requests.extend(waiters);
+    }
+
+    /// Continues the woken requests, oldest first. A retry visits all partitions of its request, so it runs once for all
+    /// that have changed together.
+    pub fn retry_woken(&mut self, env: &mut Env, manager: &mut ReplicaManager) {
+        while let Some(request) = self.woken_requests.pop_first() {
             self.retry(env, manager, request);
+        }
+        while let Some(group) = self.woken_groups.pop_first() {
+            self.unload_if_unused(&group);
         }
     }
 
@@ -414,21 +431,19 @@ impl ShareManager {
     }
 
     /// Handles the result of a partition's request to its share coordinator.
-    pub fn finish_job(&mut self, env: &mut Env, manager: &mut ReplicaManager, ticket: u64, mut results: StateResults) {
+    pub fn finish_job(&mut self, env: &mut Env, replicas: &Replicas, ticket: u64, mut results: StateResults) {
         let Some((id, result)) = results.pop_first() else { return };
         let Some(partition) = self.groups_of(id).find(|partition| partition.ticket == ticket) else { return };
         let group = partition.group.clone();
         let waiters = partition.waiters.clone();
         let was_loading = partition.state_epoch.is_none();
         match partition.handle_result(env, result) {
-            Ok(()) if was_loading => partition.warn_if_past_log(env, &manager.replicas),
+            Ok(()) if was_loading => partition.warn_if_past_log(env, replicas),
             Ok(()) => {}
             Err(error) => self.unload(env, id, &group, &error),
         }
-        for request in waiters {
-            self.retry(env, manager, request);
-        }
-        self.unload_if_unused(&group);
+        self.woken_requests.extend(waiters);
+        self.woken_groups.insert(group);
     }
 
     /// Drops the partitions whose leader epoch has ended. Another leader may have changed their state.

@@ -28,20 +28,27 @@ fn each_revocation_has_the_whole_rebalance_timeout() {
 #[test]
 fn a_failed_upgrade_during_the_first_rebalance_can_be_repeated() {
     let mut server = start();
-    let metadata = Bytes::from_static(b"\0\0\0\0\0\x01\0\x01t\xff\xff\xff\xff");
-    let classic = message!(JoinGroupRequest {
-        group_id: "g".into(),
-        session_timeout_ms: 30_000,
-        rebalance_timeout_ms: 30_000,
-        protocol_type: "consumer".into(),
-        protocols: vec![message!(JoinGroupRequestProtocol { name: "range".into(), metadata })],
-    });
     let conn = server.connect();
-    server.send(conn, 3, &classic);
+    server.send(conn, 3, &classic_join());
     let mut too_large = join("a");
     too_large.subscribed_topic_names = Some((0..6_000).map(|number| format!("{number:0200}").into()).collect());
     assert_ne!(server.call(1, &too_large).error_code, 0);
     assert_eq!(server.call(1, &join("a")).error_code, 0);
+}
+
+#[test]
+fn a_downgrade_waits_for_a_static_member_without_a_rebalance_timeout() {
+    let mut server = start();
+    server.call(1, &join("a"));
+    let mut classic = classic_join();
+    classic.group_instance_id = Some("i".into());
+    classic.rebalance_timeout_ms = 0;
+    assert_eq!(server.call(9, &classic).error_code, 0);
+    let mut leave = join("a");
+    leave.member_epoch = -1;
+    assert_eq!(server.call(1, &leave).error_code, 0);
+    server.advance(Duration::from_secs(1));
+    assert_eq!(server.call(9, &classic).error_code, 0);
 }
 
 fn start() -> Server {
@@ -52,6 +59,17 @@ fn start() -> Server {
     server.call(3, &message!(FindCoordinatorRequest { key: "g".into() }));
     server.advance(Duration::from_secs(1));
     server
+}
+
+fn classic_join() -> JoinGroupRequest {
+    let metadata = Bytes::from_static(b"\0\0\0\0\0\x01\0\x01t\xff\xff\xff\xff");
+    message!(JoinGroupRequest {
+        group_id: "g".into(),
+        session_timeout_ms: 30_000,
+        rebalance_timeout_ms: 30_000,
+        protocol_type: "consumer".into(),
+        protocols: vec![message!(JoinGroupRequestProtocol { name: "range".into(), metadata })],
+    })
 }
 
 fn join(member: &str) -> ConsumerGroupHeartbeatRequest {

@@ -9,8 +9,9 @@ use shore_wire::messages::alter_share_group_offsets_request::{
 use shore_wire::messages::share_fetch_request::{FetchPartition, FetchTopic};
 use shore_wire::messages::write_share_group_state_request::{PartitionData, StateBatch, WriteStateData};
 use shore_wire::messages::{
-    AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, FindCoordinatorRequest, ShareFetchRequest,
-    ShareFetchResponse, Uuid, WriteShareGroupStateRequest,
+    AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, FindCoordinatorRequest,
+    InitializeShareGroupStateRequest, ShareFetchRequest, ShareFetchResponse, ShareGroupHeartbeatRequest, Uuid,
+    WriteShareGroupStateRequest, initialize_share_group_state_request as initialize,
 };
 
 use crate::harness::Server;
@@ -36,22 +37,66 @@ fn a_state_cannot_outgrow_its_snapshot() {
     let codes = [0, 60_000].map(|first: i64| {
         let batch = |offset| message!(StateBatch { first_offset: offset, last_offset: offset, delivery_count: 1 });
         let state_batches = (first..first + 60_000).step_by(2).map(batch).collect();
-        let partitions = vec![message!(PartitionData { state_epoch: -1, leader_epoch: -1, state_batches })];
-        let topics = vec![message!(WriteStateData { topic_id, partitions })];
-        let response = server.call(1, &message!(WriteShareGroupStateRequest { group_id: "g".into(), topics }));
-        response.results[0].partitions[0].error_code
+        write_state(&mut server, topic_id, message!(PartitionData { state_epoch: -1, leader_epoch: -1, state_batches }))
     });
     assert_eq!(codes, [0, ErrorCode::InvalidRequest.code()]);
 }
 
-/// A topic with three records, and a share group with this start offset.
+#[test]
+fn a_write_with_the_state_epoch_of_a_deleted_group_is_fenced() {
+    let (mut server, topic) = start_at(0);
+    let code = write_state(&mut server, topic, message!(PartitionData { state_epoch: 5, start_offset: 3 }));
+    assert_eq!(code, ErrorCode::FencedStateEpoch.code());
+    assert_eq!(fetch(&mut server, topic, "a"), [(0, 2)]);
+}
+
+#[test]
+fn a_session_does_not_collect_unknown_partitions() {
+    let (mut server, topic) = start_at(0);
+    assert_eq!(fetch_partitions(&mut server, topic, "a", 20_000).responses[0].partitions.len(), 1);
+}
+
+#[test]
+fn a_group_that_has_lost_its_records_keeps_its_state() {
+    let (mut server, topic_id) = start();
+    server.call(
+        6,
+        &message!(FindCoordinatorRequest { key_type: 2, coordinator_keys: vec!["g:AAAAAAAAAAAAAAAAAAAAAg:0".into()] }),
+    );
+    server.advance(Duration::from_secs(1));
+    let partitions = vec![message!(initialize::PartitionData { state_epoch: 1, start_offset: 1 })];
+    let topics = vec![message!(initialize::InitializeStateData { topic_id, partitions })];
+    server.call(0, &message!(InitializeShareGroupStateRequest { group_id: "g".into(), topics }));
+
+    let subscribed_topic_names = Some(vec!["t".into()]);
+    let join =
+        message!(ShareGroupHeartbeatRequest { group_id: "g".into(), member_id: "a".into(), subscribed_topic_names });
+    assert_eq!(server.call(1, &join).error_code, 0);
+    server.advance(Duration::from_secs(5));
+    assert_eq!(fetch(&mut server, topic_id, "a"), [(1, 2)]);
+}
+
+/// Returns the error code.
+fn write_state(server: &mut Server, topic_id: Uuid, state: PartitionData) -> i16 {
+    let topics = vec![message!(WriteStateData { topic_id, partitions: vec![state] })];
+    let response = server.call(1, &message!(WriteShareGroupStateRequest { group_id: "g".into(), topics }));
+    response.results[0].partitions[0].error_code
+}
+
+/// A share group with this start offset.
 fn start_at(offset: i64) -> (Server, Uuid) {
+    let (mut server, topic) = start();
+    reset(&mut server, offset);
+    (server, topic)
+}
+
+/// A topic with three records.
+fn start() -> (Server, Uuid) {
     let mut server = Server::start();
     let topic = server.create_topic("t", 1, &[]).topics[0].topic_id;
     server.produce("t", 0, &["a", "b", "c"]);
     server.call(3, &message!(FindCoordinatorRequest { key: "g".into() }));
     server.advance(Duration::from_secs(1));
-    reset(&mut server, offset);
     (server, topic)
 }
 
@@ -67,17 +112,23 @@ fn reset(server: &mut Server, start_offset: i64) {
 
 /// Opens a session that stays open. Returns the first and the last offsets of what it has acquired.
 fn fetch(server: &mut Server, topic_id: Uuid, member: &str) -> Vec<(i64, i64)> {
+    let response = fetch_partitions(server, topic_id, member, 1);
+    response.responses[0].partitions[0].acquired_records.iter().map(|it| (it.first_offset, it.last_offset)).collect()
+}
+
+fn fetch_partitions(server: &mut Server, topic_id: Uuid, member: &str, count: i32) -> ShareFetchResponse {
+    let partitions = (0..count).map(|partition_index| message!(FetchPartition { partition_index })).collect();
     let request = message!(ShareFetchRequest {
         group_id: Some("g".into()),
         member_id: Some(member.into()),
         max_wait_ms: 500,
         max_records: 10,
         batch_size: 10,
-        topics: vec![message!(FetchTopic { topic_id, partitions: vec![FetchPartition::default()] })],
+        topics: vec![message!(FetchTopic { topic_id, partitions })],
     });
     let conn = server.connect();
     server.send(conn, 2, &request);
     server.advance(Duration::from_secs(1));
     let (_, response) = server.take_response::<ShareFetchResponse>(conn, 2).expect("a response");
-    response.responses[0].partitions[0].acquired_records.iter().map(|it| (it.first_offset, it.last_offset)).collect()
+    response
 }

@@ -43,8 +43,11 @@ pub(super) fn plan_members(seed: u64) -> Vec<(Duration, Action)> {
             one_of(random, &[&classic, &classic, "protocol=consumer", "protocol=consumer remote-assignor=range"]);
         // A manual worker never acknowledges anything, so its locks expire.
         let pace = if number == 1 { "manual=true" } else { one_of(random, &["pace=0", "pace=20"]) };
+        let is_static = number > 0 && random.percent(50);
+        // A static member may take over from an earlier one, or be refused.
+        let instance = if is_static { format!("instance=host-{}", number % 2) } else { String::new() };
         let members = [
-            (MIXED_GROUP, format!("isolation=read_committed auto-commit=500ms {protocol}")),
+            (MIXED_GROUP, format!("isolation=read_committed auto-commit=500ms {protocol} {instance}")),
             (SHARE_GROUP, format!("protocol=share fail-percent=25 {pace}")),
         ];
         for (group, settings) in members {

@@ -8,4 +8,5 @@ mod crash;
 mod hostile;
 mod kafka_directory;
 mod start;
+mod tools;
 mod wait;

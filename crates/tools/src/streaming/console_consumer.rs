@@ -79,6 +79,8 @@ struct ConsoleConsumer {
     skips_errors: bool,
     /// The acknowledgement type for printed records. `None` outside a share group.
     acknowledgement: Option<Acknowledgement>,
+    /// These are sent once the output is written. If that fails, the records are delivered again.
+    pending_acknowledgements: Vec<(TopicPartition, i64, Acknowledgement)>,
     count: u64,
     limit: u64,
     timeout: Option<Duration>,
@@ -178,13 +180,14 @@ impl ConsoleConsumer {
             subscription: Subscription::open(args, config, partition.as_ref(), io)?,
             skips_errors: args.has("skip-message-on-error") || args.has("reject-message-on-error"),
             acknowledgement: None,
+            pending_acknowledgements: Vec::new(),
             count: 0,
             last_record_at: io.now,
             unchecked_partition: partition,
         })
     }
 
-    /// Formats a record, and acknowledges it in a share group.
+    /// Formats a record, and chooses its acknowledgement in a share group.
     fn process(
         &mut self,
         io: &mut Io,
@@ -196,15 +199,21 @@ impl ConsoleConsumer {
         let Some(acknowledgement) = self.acknowledgement else {
             return self.formatter.format(text, tp.partition, record, None);
         };
-        let now = io.now;
         let consumer = io.clients.consumer(self.subscription.consumer);
         let result = self.formatter.format(text, tp.partition, record, consumer.delivery_count(tp, record.offset));
         if result.is_ok() {
-            consumer.acknowledge(now, tp, record.offset, acknowledgement);
+            self.pending_acknowledgements.push((tp.clone(), record.offset, acknowledgement));
         } else if self.skips_errors {
-            consumer.acknowledge(now, tp, record.offset, Acknowledgement::Reject);
+            self.pending_acknowledgements.push((tp.clone(), record.offset, Acknowledgement::Reject));
         }
         result
+    }
+
+    fn acknowledge_written(&mut self, io: &mut Io) {
+        let now = io.now;
+        for (tp, offset, acknowledgement) in self.pending_acknowledgements.drain(..) {
+            io.clients.consumer(self.subscription.consumer).acknowledge(now, &tp, offset, acknowledgement);
+        }
     }
 
     /// Prints a hint if the partition of `--partition` does not exist. Kafka's tool waits for it silently.
@@ -227,6 +236,7 @@ impl Job for ConsoleConsumer {
         self.hint_at_missing_partition(io);
         // Polling again tells the consumer that the records are processed, so they must be written first.
         while !io.has_output() {
+            self.acknowledge_written(io);
             let is_late = self.timeout.is_some_and(|timeout| self.last_record_at + timeout <= io.now);
             let failure = self.subscription.failure.take();
             if let Some(failure) = &failure {

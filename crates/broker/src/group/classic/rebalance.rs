@@ -16,6 +16,9 @@ use crate::group::shard::{FollowUp, Proposal};
 use crate::group::state_machine::GroupCoordinator;
 use crate::group::timer::{GroupTimer, millis};
 
+/// A timer that restarts itself without a delay would never let time pass.
+const MIN_REPEATED_TIMEOUT: Duration = Duration::from_millis(100);
+
 impl GroupCoordinator {
     /// Starts a rebalance of a stable group. No request of Kafka's protocol can do that without changing the members.
     pub fn force_rebalance(&mut self, group: &str) {
@@ -102,7 +105,7 @@ impl ClassicGroup {
         }
         if !self.members.is_empty() && !self.elect_joined_leader() {
             // Only static members are left and none has joined: wait until one joins or all sessions time out.
-            let timeout = fx.now + self.rebalance_timeout();
+            let timeout = fx.now + self.rebalance_timeout().max(MIN_REPEATED_TIMEOUT);
             let join = self.timer(GroupTimer::Join);
             if let GroupState::PreparingRebalance { timer, .. } = &mut self.state {
                 fx.timers.reset(timer, timeout, join);

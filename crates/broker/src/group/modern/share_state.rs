@@ -3,6 +3,9 @@
 //! A *state change* has three steps. The group first stores its intent, so that a deletion finds all state after a
 //! failover. Then the share coordinators do the work, and the group stores the result. Members get only initialized
 //! partitions. A group has one state change at a time.
+//!
+//! An initialization first asks what the share coordinators have. After damage to `__consumer_offsets`, they can have
+//! state that the group has forgotten.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -20,6 +23,7 @@ use crate::group::shard::{FollowUp, Groups, Proposal, Shard};
 use crate::group::state_machine::GroupCoordinator;
 use crate::group::types::Group;
 use crate::protocol::ResponseError;
+use crate::replica::PartitionId;
 use crate::share_state::{Job, Operation, Requester, StateRequest, StateResults};
 
 #[derive(Clone, Debug)]
@@ -35,6 +39,8 @@ pub struct PendingChange {
     change: StateChange,
     /// Distinguishes the results of changes from before the partition was last loaded.
     ticket: u64,
+    /// For an initialization, the summaries of the existing states, once they have arrived.
+    existing: Option<StateResults>,
     /// Responds to the admin client that has asked for the change.
     pub then: FollowUp,
 }
@@ -100,11 +106,7 @@ impl GroupCoordinator {
             topics.iter().flat_map(partitions).map(|partition| (partition.into(), ShareState::default())).collect()
         };
         let (operation, partitions) = match &pending.change {
-            StateChange::Initialize(offsets) => {
-                let state =
-                    |start_offset| ShareState { state_epoch: draft.epoch.epoch, start_offset, ..ShareState::default() };
-                (Operation::Initialize, offsets.iter().map(|(id, offset)| ((*id).into(), state(*offset))).collect())
-            }
+            StateChange::Initialize(offsets) => pending.initialization_step(offsets, draft.epoch.epoch),
             StateChange::DeleteTopics(topics) => (Operation::Delete, deletions(topics)),
             StateChange::DeleteGroup => (Operation::Delete, deletions(&draft.share_topics.deleting)),
         };
@@ -115,11 +117,15 @@ impl GroupCoordinator {
     /// Stores the result of a state change.
     pub fn finish_share_job(&mut self, group: &str, ticket: u64, results: &StateResults) {
         let Ok((shard, fx)) = self.shard_mut(group) else { return };
-        if shard.state.state_changes.get(group).is_none_or(|pending| pending.ticket != ticket) {
+        let Some(pending) = shard.state.state_changes.get_mut(group).filter(|pending| pending.ticket == ticket) else {
             return;
-        }
+        };
         if let Some(error) = results.values().find_map(|result| result.as_ref().err()) {
             return shard.fail_state_change(fx, group, error.code);
+        }
+        if matches!(pending.change, StateChange::Initialize(_)) && pending.existing.is_none() {
+            pending.existing = Some(results.clone());
+            return shard.after_writes(fx, FollowUp::ChangeShareState(group.into()));
         }
         let Some(PendingChange { change, then, .. }) = shard.state.state_changes.remove(group) else { return };
         let Some(mut draft) = shard.state.any_draft(group) else { return fx.finish(then, Ok(())) };
@@ -147,6 +153,29 @@ impl GroupCoordinator {
                 Arc::make_mut(shard).write_draft(&mut self.fx, &draft, RemovalReason::Left, FollowUp::Nothing);
             }
         }
+    }
+}
+
+impl PendingChange {
+    const fn is_by_admin(&self) -> bool {
+        !matches!(self.then, FollowUp::Nothing)
+    }
+
+    fn initialization_step(
+        &self,
+        offsets: &BTreeMap<(Uuid, i32), i64>,
+        group_epoch: i32,
+    ) -> (Operation, BTreeMap<PartitionId, ShareState>) {
+        let Some(existing) = &self.existing else {
+            return (Operation::Summarize, offsets.keys().map(|id| ((*id).into(), ShareState::default())).collect());
+        };
+        let states = offsets.iter().filter_map(|(&id, &start_offset)| {
+            let old = existing.get(&id.into())?.as_ref().ok()?;
+            let state_epoch = group_epoch.max(old.state_epoch);
+            let may_overwrite = self.is_by_admin() || old.start_offset < 0;
+            may_overwrite.then(|| (id.into(), ShareState { state_epoch, start_offset, ..ShareState::default() }))
+        });
+        (Operation::Initialize, states.collect())
     }
 }
 
@@ -190,7 +219,9 @@ impl Shard {
             return fx.finish(then, Err(ErrorCode::UnknownServerError));
         }
         fx.shared.last_ticket += 1;
-        self.state.state_changes.insert(group.clone(), PendingChange { change, ticket: fx.shared.last_ticket, then });
+        self.state
+            .state_changes
+            .insert(group.clone(), PendingChange { change, ticket: fx.shared.last_ticket, existing: None, then });
         self.after_writes(fx, FollowUp::ChangeShareState(group.clone()));
     }
 
@@ -218,7 +249,7 @@ impl Groups {
 
     /// Whether an admin client is changing the state, so that the group must stay empty.
     pub(super) fn has_admin_change(&self, id: &str) -> bool {
-        self.state_changes.get(id).is_some_and(|pending| !matches!(pending.then, FollowUp::Nothing))
+        self.state_changes.get(id).is_some_and(PendingChange::is_by_admin)
     }
 }
 
