@@ -53,6 +53,16 @@ impl Log {
         Some(self.start_offset).filter(|&start| start > self.segments[0].base_offset)
     }
 
+    /// Frees the memory of the records before the start offset, without waiting for retention. Those in the active
+    /// segment are freed by a later call.
+    pub fn free_deleted_records(&mut self, now: WallTime) {
+        self.delete_segments_before_start(now);
+        self.delete_pending_files();
+        if self.start_offset > self.active().base_offset {
+            self.roll_before_next_append();
+        }
+    }
+
     fn delete_segments_before_start(&mut self, now: WallTime) -> usize {
         let start = self.start_offset;
         let end = self.active().base_offset;

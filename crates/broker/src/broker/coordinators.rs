@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use shore_base::Random;
 
-use crate::config::Settings;
 use crate::coordinator::{AnyCoordinator, Coordinator, Runtime};
+use crate::env::Env;
 use crate::group::{self, GroupConfig, Groups};
 use crate::share::coordinator::{ShareStates, StateConfig};
 use crate::txn::{self, Transactions, TxnConfig};
@@ -19,11 +19,15 @@ pub(crate) struct Coordinators {
 
 impl Coordinators {
     /// `random` generates the ids of group members.
-    pub fn new(settings: &Settings, random: Random) -> Self {
+    pub fn new(env: &Env, random: Random) -> Self {
+        let settings = &env.settings;
         Self {
             groups: Coordinator::new(Runtime::new(GroupConfig::new(settings), group::Shared::new(random))),
             transactions: Coordinator::new(Runtime::new(TxnConfig::new(settings), txn::Shared::default())),
-            share: Coordinator::new(Runtime::new(StateConfig::new(settings), BTreeMap::new())),
+            share: Coordinator::new(Runtime::new(
+                StateConfig::new(settings, env.node.memory_ceiling_bytes),
+                BTreeMap::new(),
+            )),
         }
     }
 

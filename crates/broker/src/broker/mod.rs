@@ -98,7 +98,7 @@ impl Broker {
         let env = Env::new(node, settings, MetadataCache::new(base), registration, now, wall);
         let mut broker = Self {
             manager: ReplicaManager::new(&env, disk, random("fetch sessions of epoch")),
-            coordinators: Coordinators::new(&env.settings, random("members of epoch")),
+            coordinators: Coordinators::new(&env, random("members of epoch")),
             shares: ShareManager::default(),
             persister: Persister::default(),
             forwarder: Forwarder::default(),
@@ -307,7 +307,7 @@ impl Broker {
     fn finish_share_job(&mut self, requester: Requester, group: &str, results: StateResults) {
         let Self { env, manager, coordinators, parked, .. } = self;
         match requester {
-            Requester::Partition { ticket } => self.shares.finish_job(env, &manager.replicas, ticket, results),
+            Requester::Partition { ticket } => self.shares.finish_job(env, manager, ticket, results),
             Requester::Group { ticket } => {
                 let replicas = &mut manager.replicas;
                 coordinators.groups.run(env, replicas, |groups, _| groups.finish_share_job(group, ticket, &results));

@@ -149,7 +149,7 @@ impl<M: StateMachine> AnyCoordinator for Coordinator<M> {
                 }
             }
             CoordinatorNotice::TopicDeleted { ref name, id } => {
-                self.run(env, replicas, |runtime, _| M::forget_topic(runtime, name, id));
+                self.run(env, replicas, |runtime, env| M::forget_topic(runtime, name, id, env));
             }
             _ => {}
         }

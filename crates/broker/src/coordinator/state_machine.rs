@@ -76,7 +76,7 @@ pub trait StateMachine: Timeline + Clone + 'static {
     fn unload(self, fx: &mut Effects<Self>, partition: i32);
 
     /// Deletes the state that belongs to a deleted topic.
-    fn forget_topic(_runtime: &mut Runtime<Self>, _name: &str, _id: Uuid) {}
+    fn forget_topic(_runtime: &mut Runtime<Self>, _name: &str, _id: Uuid, _env: &Env) {}
 
     /// Deletes the state of topics that were deleted before a partition was loaded.
     fn forget_missing_topics(_runtime: &mut Runtime<Self>, _partition: i32, _env: &Env) {}

@@ -145,9 +145,9 @@ impl StateMachine for Groups {
         }
     }
 
-    fn forget_topic(groups: &mut GroupCoordinator, name: &str, id: Uuid) {
+    fn forget_topic(groups: &mut GroupCoordinator, name: &str, id: Uuid, env: &Env) {
         groups.delete_topic_offsets(name, id);
-        groups.forget_share_topic(id);
+        groups.forget_share_topic(id, env);
     }
 
     fn forget_missing_topics(groups: &mut GroupCoordinator, partition: i32, env: &Env) {

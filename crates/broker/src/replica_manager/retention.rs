@@ -6,6 +6,7 @@ use shore_base::Duration;
 
 use super::ReplicaManager;
 use super::replicas::Replicas;
+use crate::coordinator_topic::CoordinatorTopic;
 use crate::env::{Env, Timer};
 use crate::event::Event;
 use crate::replica::{Partition, PartitionId};
@@ -87,6 +88,7 @@ impl Retention {
     /// Deletes the segments with the oldest records until all logs fit into the ceiling, as far as that is allowed.
     fn enforce_ceiling(&mut self, env: &mut Env, replicas: &mut Replicas) {
         let Some(ceiling) = env.node.memory_ceiling_bytes else { return };
+        free_pruned_share_states(env, replicas);
         let mut total: u64 = replicas.iter().map(|partition| partition.log.memory_bytes()).sum();
         let mut oldest = BTreeSet::new();
         // Logs whose oldest segment has to stay for now.
@@ -150,6 +152,19 @@ pub(super) fn max_fetch_bytes(env: &Env) -> i32 {
     let limit = env.node.memory_ceiling_bytes.unwrap_or(env.node.cache_bytes);
     let part = (limit / FETCHES_PER_LIMIT).max(MIN_FETCH_LIMIT_BYTES);
     env.settings.int("fetch.max.bytes").min(part.try_into().unwrap_or(i32::MAX))
+}
+
+/// Each acknowledgement writes a state, so the pruned ones would soon displace the records of other topics.
+fn free_pruned_share_states(env: &Env, replicas: &mut Replicas) {
+    let is_pruned = |partition: &&Partition| {
+        *partition.topic == *CoordinatorTopic::SHARE_STATE.name && partition.log.start_within_segment().is_some()
+    };
+    let ids: Vec<_> = replicas.iter().filter(is_pruned).map(|partition| partition.id).collect();
+    for id in ids {
+        if let Some(partition) = replicas.get_mut(id) {
+            partition.log.free_deleted_records(env.wall);
+        }
+    }
 }
 
 fn memory_full_message(env: &Env, replicas: &Replicas, ceiling: u64) -> String {

@@ -34,6 +34,8 @@ use crate::share_state::{Operation, StateRequest, StateResults, share_key};
 const DEFAULT_PRUNE_INTERVAL: Duration = Duration::from_mins(5);
 /// A partition with this many obsolete records is pruned at once, which keeps its next load short.
 const MAX_OBSOLETE_RECORDS: usize = 20_000;
+/// With a memory ceiling, a partition is also pruned when it has grown by this fraction of it.
+const CEILING_DIVISOR: u64 = 256;
 
 /// A snapshot with more would not fit into one record, which would stop the pruning of its whole partition.
 const MAX_STATE_BATCHES: usize = 45_000;
@@ -48,6 +50,8 @@ pub struct ShareStates {
     states: TimelineMap<ShareKey, Versioned<StoredState>>,
     /// The number of records since the partition was last pruned.
     records: usize,
+    /// Their estimated size.
+    bytes: u64,
     prune_timer: Option<Scheduled<i32>>,
 }
 
@@ -61,15 +65,17 @@ struct StoredState {
 pub struct StateConfig {
     updates_per_snapshot: i32,
     prune_interval: Duration,
+    max_unpruned_bytes: u64,
 }
 
 impl StateConfig {
-    pub fn new(settings: &Settings) -> Self {
+    pub fn new(settings: &Settings, memory_ceiling: Option<u64>) -> Self {
         // As in Kafka, this config is internal: DescribeConfigs does not list it.
         let millis = settings.static_value("share.coordinator.state.topic.prune.interval.ms");
         let millis = millis.and_then(|text| text.parse::<u32>().ok()).filter(|millis| *millis > 0);
         Self {
             updates_per_snapshot: settings.int("share.coordinator.snapshot.update.records.per.snapshot"),
+            max_unpruned_bytes: memory_ceiling.map_or(u64::MAX, |ceiling| ceiling / CEILING_DIVISOR),
             prune_interval: millis.map_or(DEFAULT_PRUNE_INTERVAL, |millis| Duration::from_millis(millis.into())),
         }
     }
@@ -302,7 +308,8 @@ fn schedule_pruning(shard: &mut Shard, fx: &mut Effects) {
     let states = &mut shard.state;
     let keys = states.states.entries().len();
     let obsolete = states.records.saturating_sub(keys);
-    if obsolete >= MAX_OBSOLETE_RECORDS.max(keys) {
+    let is_large = obsolete >= MAX_OBSOLETE_RECORDS || states.bytes > fx.config.max_unpruned_bytes;
+    if is_large && obsolete > keys {
         fx.timers.reset(&mut states.prune_timer, fx.now, shard.partition);
     } else if obsolete > 0 && states.prune_timer.is_none() {
         fx.timers.reset(&mut states.prune_timer, fx.now + fx.config.prune_interval, shard.partition);
@@ -339,6 +346,7 @@ impl StateMachine for ShareStates {
     }
 
     fn apply(shard: &mut Shard, _: &mut Effects, record: ShareRecord, origin: Origin) {
+        shard.state.bytes += estimated_bytes(&record) as u64;
         let base = shard.state.states.latest(&record.key).filter(|_| !record.is_snapshot);
         let stored = record.value.map(|state| match base {
             Some(base) => StoredState {
@@ -365,7 +373,7 @@ impl StateMachine for ShareStates {
     }
 
     fn skip_damaged_records(&mut self) -> &'static str {
-        "share groups may repeat or skip records; check their offsets with kafka-share-groups"
+        "share groups may repeat records, skip them, or fail until kafka-share-groups --reset-offsets is run"
     }
 
     fn resume(shard: &mut Shard, fx: &mut Effects) {
@@ -376,7 +384,7 @@ impl StateMachine for ShareStates {
         fx.timers.cancel(&mut self.prune_timer);
     }
 
-    fn forget_topic(runtime: &mut ShareCoordinator, _: &str, id: Uuid) {
+    fn forget_topic(runtime: &mut ShareCoordinator, _: &str, id: Uuid, _: &Env) {
         for partition in runtime.shards.keys().copied().collect::<Vec<_>>() {
             runtime.delete_states(partition, |topic| topic == id);
         }
@@ -405,6 +413,7 @@ impl StateMachine for ShareStates {
             Command::WriteSnapshots { .. } => {
                 shard.state.prune_timer = None;
                 shard.state.records = 0;
+                shard.state.bytes = 0;
                 let states = shard.state.states.iter_latest();
                 let snapshots: Vec<_> = states.map(|(key, it)| snapshot(fx, key.clone(), it.state.clone())).collect();
                 let max_bytes = log.config().max_message_bytes as usize / 2;

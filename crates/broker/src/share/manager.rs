@@ -431,18 +431,23 @@ impl ShareManager {
     }
 
     /// Handles the result of a partition's request to its share coordinator.
-    pub fn finish_job(&mut self, env: &mut Env, replicas: &Replicas, ticket: u64, mut results: StateResults) {
+    pub fn finish_job(&mut self, env: &mut Env, manager: &mut ReplicaManager, ticket: u64, mut results: StateResults) {
         let Some((id, result)) = results.pop_first() else { return };
         let Some(partition) = self.groups_of(id).find(|partition| partition.ticket == ticket) else { return };
         let group = partition.group.clone();
         let waiters = partition.waiters.clone();
         let was_loading = partition.state_epoch.is_none();
         match partition.handle_result(env, result) {
-            Ok(()) if was_loading => partition.warn_if_past_log(env, replicas),
+            Ok(()) if was_loading => partition.warn_if_past_log(env, &manager.replicas),
             Ok(()) => {}
             Err(error) => self.unload(env, id, &group, &error),
         }
-        self.woken_requests.extend(waiters);
+        for request in waiters {
+            // As in Kafka, a fetch responds with the first partition that becomes ready. The others share one retry.
+            if self.woken_requests.insert(request) {
+                self.retry(env, manager, request);
+            }
+        }
         self.woken_groups.insert(group);
     }
 

@@ -14,7 +14,7 @@ use shore_wire::messages::{
     WriteShareGroupStateRequest, initialize_share_group_state_request as initialize,
 };
 
-use crate::harness::Server;
+use crate::harness::{Server, config};
 
 #[test]
 fn the_session_of_a_former_member_does_not_hide_a_reset() {
@@ -76,6 +76,16 @@ fn a_group_that_has_lost_its_records_keeps_its_state() {
     assert_eq!(fetch(&mut server, topic_id, "a"), [(1, 2)]);
 }
 
+#[test]
+fn obsolete_states_do_not_displace_records_under_a_memory_ceiling() {
+    let (mut server, topic) = start_at(0);
+    for _ in 0..5_000 {
+        assert_eq!(write_state(&mut server, topic, message!(PartitionData { state_epoch: -1 })), 0);
+        server.advance(Duration::from_millis(1));
+    }
+    assert_eq!(fetch(&mut server, topic, "a"), [(0, 2)]);
+}
+
 /// Returns the error code.
 fn write_state(server: &mut Server, topic_id: Uuid, state: PartitionData) -> i16 {
     let topics = vec![message!(WriteStateData { topic_id, partitions: vec![state] })];
@@ -92,7 +102,9 @@ fn start_at(offset: i64) -> (Server, Uuid) {
 
 /// A topic with three records.
 fn start() -> (Server, Uuid) {
-    let mut server = Server::start();
+    let mut config = config();
+    config.memory_ceiling_bytes = Some(1 << 20);
+    let mut server = Server::with(config);
     let topic = server.create_topic("t", 1, &[]).topics[0].topic_id;
     server.produce("t", 0, &["a", "b", "c"]);
     server.call(3, &message!(FindCoordinatorRequest { key: "g".into() }));

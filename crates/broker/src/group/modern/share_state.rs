@@ -144,12 +144,14 @@ impl GroupCoordinator {
     }
 
     /// Removes a deleted topic from all share groups. The share coordinators delete its state on their own.
-    pub fn forget_share_topic(&mut self, topic: Uuid) {
+    pub fn forget_share_topic(&mut self, topic: Uuid, metadata: &dyn ClusterMetadata) {
+        // Each record lists all topics of its group, so topics that were deleted together must share one.
+        let is_deleted = |other: &Uuid| metadata.topic_name(*other).is_none();
         for shard in self.shards.values_mut().filter(|shard| !shard.is_loading) {
             let groups = shard.state.groups.latest_values().filter_map(Group::as_modern);
             let affected = groups.filter(|group| group.share_topics.names.contains_key(&topic));
             for mut draft in affected.cloned().map(Draft).collect::<Vec<_>>() {
-                forget_topics(Arc::make_mut(&mut draft.edit().share_topics), |other| *other == topic);
+                forget_topics(Arc::make_mut(&mut draft.edit().share_topics), is_deleted);
                 Arc::make_mut(shard).write_draft(&mut self.fx, &draft, RemovalReason::Left, FollowUp::Nothing);
             }
         }
