@@ -26,6 +26,8 @@ pub enum Control {
     Time,
     /// The last rebalance of each group.
     Rebalances,
+    /// The choice of the group protocol in the dialogs of a consumer.
+    Protocol,
     /// The batch figures on the cards of producers.
     Batching,
     /// How a fetch finds the committed offset.
@@ -35,7 +37,7 @@ pub enum Control {
 }
 
 impl Control {
-    const ALL: [(&str, Self); 17] = [
+    const ALL: [(&str, Self); 18] = [
         ("add-producer", Self::AddProducer),
         ("add-consumer", Self::AddConsumer),
         ("add-processor", Self::AddProcessor),
@@ -50,6 +52,7 @@ impl Control {
         ("overview", Self::Overview),
         ("time", Self::Time),
         ("rebalances", Self::Rebalances),
+        ("protocol", Self::Protocol),
         ("batching", Self::Batching),
         ("lookup", Self::Lookup),
         ("address", Self::Address),

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_base::Duration;
-
+use shore_lesson::Control;
 use shore_sim::{
     Acks, Action, AdminAction, Assignor, ClientSpec, Codec, CommitTime, ConsumerSpec, GroupProtocol, Isolation,
     OnError, ProcessorSpec, ProducerSpec, Rate, TransactionSpec,
@@ -14,6 +14,7 @@ use yew::prelude::*;
 use super::frame::{Form, Frame, Input, OnSubmit, folded_settings, more_settings};
 use super::records::TopicField;
 use super::use_preset;
+use crate::ui::context::use_ui;
 use crate::ui::elements::suggestion;
 
 #[derive(PartialEq, Properties)]
@@ -298,7 +299,7 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
                 <small>{ "The members of a group share the partitions. Enter a new name for a new group." }</small>
             </label>
             <TopicField topics={props.topics.clone()} selected={topic} />
-            { protocol_field(&defaults) }
+            <ProtocolField protocol={defaults.protocol} />
             // A lesson's setting must not be hidden.
             { folded_settings(defaults.isolation == Isolation::ReadCommitted, consumer_fields(&defaults)) }
         </Frame>
@@ -320,8 +321,19 @@ const PROTOCOLS: [(&str, GroupProtocol, &str); 3] = [
 ];
 
 /// The style sheet hides each element whose `data-protocols` lacks the chosen protocol.
-fn protocol_field(spec: &ConsumerSpec) -> Html {
-    select_field("protocol", "Protocol", &PROTOCOLS.map(|(name, _, text)| (name, text)), &spec.protocol.to_string())
+#[derive(PartialEq, Properties)]
+struct ProtocolProps {
+    protocol: GroupProtocol,
+}
+
+/// The text of most lessons holds for one protocol only. The hidden field still selects the other fields.
+#[component]
+fn ProtocolField(props: &ProtocolProps) -> Html {
+    let ui = use_ui();
+    let is_hidden = !ui.guide.shows(Control::Protocol);
+    let choices = PROTOCOLS.map(|(name, _, text)| (name, text));
+    let field = select_field("protocol", "Protocol", &choices, &props.protocol.to_string());
+    html! { <div hidden={is_hidden}>{ field }</div> }
 }
 
 fn share_fields(spec: &ConsumerSpec) -> Html {
@@ -472,7 +484,9 @@ pub fn ClientSettings(props: &SettingsProps) -> Html {
     };
     let fields = match &*props.client {
         ClientSpec::Producer(spec) => html! { <>{ common_producer_fields(spec) }{ other_producer_fields(spec) }</> },
-        ClientSpec::Consumer(spec) => html! { <>{ protocol_field(spec) }{ consumer_fields(spec) }</> },
+        ClientSpec::Consumer(spec) => {
+            html! { <><ProtocolField protocol={spec.protocol} />{ consumer_fields(spec) }</> }
+        }
         _ => Html::default(),
     };
     html! {

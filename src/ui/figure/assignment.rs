@@ -70,9 +70,9 @@ pub fn assignment_table(group: &Group) -> Html {
     }
 }
 
-fn owned_or(member: &Member, other: &Ownership) -> String {
+fn owned_or(member: &Member, other: &Ownership) -> Html {
     let chosen = member.assignment.iter().filter(|it| it.ownership == Ownership::Owned || it.ownership == *other);
-    chosen.map(|it| text::partition(&it.topic, it.partition)).collect::<Vec<_>>().join(", ")
+    chosen.map(|it| html! { <><code>{ text::partition(&it.topic, it.partition) }</code>{ " " }</> }).collect()
 }
 
 fn ownership(member: &Member, partition: (&str, i32)) -> Option<Html> {

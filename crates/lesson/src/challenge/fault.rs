@@ -116,7 +116,9 @@ impl Targets {
         match self {
             Self::Listed(targets) => targets.clone(),
             Self::Members(group) => {
-                consumers.iter().filter(|spec| spec.group == *group).map(member_variables).collect()
+                let members = consumers.iter().filter(|spec| spec.group == *group);
+                let successors = members.clone().cycle().skip(1);
+                members.zip(successors).map(|(spec, next)| member_variables(spec, &next.name)).collect()
             }
         }
     }
@@ -125,7 +127,7 @@ impl Targets {
     fn examples(&self) -> Vec<Variables> {
         match self {
             Self::Listed(targets) => targets.clone(),
-            Self::Members(group) => vec![member_variables(&ConsumerSpec::new("member", group, "topic"))],
+            Self::Members(group) => vec![member_variables(&ConsumerSpec::new("member", group, "topic"), "next")],
         }
     }
 }
@@ -138,9 +140,9 @@ pub(crate) fn read_choices(directive: &Directive) -> Result<Vec<Variables>, Less
     choices.ok_or_else(|| directive.error("write choices such as \"node=1 | node=2\""))
 }
 
-fn member_variables(spec: &ConsumerSpec) -> Variables {
+fn member_variables(spec: &ConsumerSpec, next: &str) -> Variables {
     let start = Action::Add(ClientSpec::Consumer(spec.clone())).to_string();
-    vec![("$member".to_owned(), spec.name.clone()), ("$start".to_owned(), start)]
+    vec![("$member".to_owned(), spec.name.clone()), ("$start".to_owned(), start), ("$next".to_owned(), next.to_owned())]
 }
 
 impl Wait {

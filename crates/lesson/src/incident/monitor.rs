@@ -313,6 +313,7 @@ fn describe_action(action: &Action, clients: &mut BTreeMap<String, String>) -> O
             Some(format!("You restart `{name}`{}.", changes.collect::<String>()))
         }
         Action::Client(name, ClientAction::Stop) => Some(format!("You stop `{name}`.")),
+        Action::Client(name, ClientAction::Vanish) => Some(format!("You kill `{name}`.")),
         Action::Client(name, ClientAction::Pause) => Some(format!("You pause `{name}`.")),
         Action::Client(name, ClientAction::Resume) => Some(format!("You resume `{name}`.")),
         Action::Node(node, NodeAction::Start) => Some(format!("You start broker {node}.")),

@@ -148,6 +148,9 @@ impl App {
             // A replay refuses all actions.
             listed.retain(|control| matches!(control, Control::Overview | Control::Rebalances | Control::Batching));
         }
+        if self.challenge.is_some() {
+            listed.push(Control::Protocol);
+        }
         if self.incident.is_some() {
             listed = vec![Control::AddProducer, Control::AddConsumer, Control::Power, Control::Faults];
         }
