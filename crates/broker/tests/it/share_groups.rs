@@ -51,6 +51,15 @@ fn a_write_with_the_state_epoch_of_a_deleted_group_is_fenced() {
 }
 
 #[test]
+fn a_second_reset_fences_the_state_of_the_first() {
+    let (mut server, topic) = start_at(3);
+    let old_state = message!(PartitionData { state_epoch: 1, start_offset: 3 });
+    assert_eq!(write_state(&mut server, topic, old_state.clone()), 0);
+    reset(&mut server, 0);
+    assert_eq!(write_state(&mut server, topic, old_state), ErrorCode::FencedStateEpoch.code());
+}
+
+#[test]
 fn a_session_does_not_collect_unknown_partitions() {
     let (mut server, topic) = start_at(0);
     assert_eq!(fetch_partitions(&mut server, topic, "a", 20_000).responses[0].partitions.len(), 1);

@@ -125,6 +125,9 @@ impl GroupCoordinator {
         }
         if matches!(pending.change, StateChange::Initialize(_)) && pending.existing.is_none() {
             pending.existing = Some(results.clone());
+            if pending.is_by_admin() {
+                shard.pass_state_epochs(fx, group, results);
+            }
             return shard.after_writes(fx, FollowUp::ChangeShareState(group.into()));
         }
         let Some(PendingChange { change, then, .. }) = shard.state.state_changes.remove(group) else { return };
@@ -225,6 +228,15 @@ impl Shard {
             .state_changes
             .insert(group.clone(), PendingChange { change, ticket: fx.shared.last_ticket, existing: None, then });
         self.after_writes(fx, FollowUp::ChangeShareState(group.clone()));
+    }
+
+    /// A reset needs a new state epoch, which fences the leaders that have loaded the old state.
+    fn pass_state_epochs(&mut self, fx: &mut Effects, group: &str, existing: &StateResults) {
+        let highest = existing.values().flatten().map(|state| state.state_epoch).max().unwrap_or(0);
+        if let Some(mut draft) = self.state.any_draft(group).filter(|draft| draft.epoch.epoch <= highest) {
+            draft.edit().epoch.epoch = highest.saturating_add(1);
+            self.write_draft(fx, &draft, RemovalReason::Left, FollowUp::Nothing);
+        }
     }
 
     pub fn fail_state_change(&mut self, fx: &mut Effects, group: &str, error: ErrorCode) {
