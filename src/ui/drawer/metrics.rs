@@ -118,6 +118,11 @@ struct ChartProps {
 fn ChartRow(props: &ChartProps) -> Html {
     let chart = &props.charts.charts[props.index];
     let axis = chart.axis();
+    // A long run has longer points, which flatten a short peak.
+    let peak_label = match props.charts.seconds_per_point {
+        ..=1 => "peak".to_owned(),
+        seconds => format!("{seconds} s peak"),
+    };
     let style = |index: usize| format!("series-{}", index % STYLES);
     let value = |series: &Series| series.points.get(props.point).copied().flatten();
     let format = |value: Option<f32>| value.map_or("none".into(), |value| chart.format(value));
@@ -139,7 +144,7 @@ fn ChartRow(props: &ChartProps) -> Html {
                 { for chart.series.iter().enumerate().map(|(index, series)| html! {
                     <li class={style(index)}>
                         <span>{ series.name.clone() }</span>{ " " }<b>{ format(value(series)) }</b>
-                        <small>{ format!("peak {}", format(series.peak())) }</small>
+                        <small>{ format!("{peak_label} {}", format(series.peak())) }</small>
                     </li>
                 }) }
             </ul>

@@ -149,7 +149,15 @@ impl Change {
 }
 
 pub(crate) fn client_differences(from: &str, to: &str) -> Vec<Difference> {
-    let fields = |action: &str| action.parse::<Action>().map(|action| action.fields()).unwrap_or_default();
+    let fields = |action: &str| {
+        let mut fields = action.parse::<Action>().map(|action| action.fields()).unwrap_or_default();
+        // Without the field `commit`, a consumer has no default time of committing: it depends on `auto-commit`.
+        if let Some(interval) = fields.get("auto-commit") {
+            let time = if interval == "off" { "never" } else { "periodic" };
+            fields.entry("commit".to_owned()).or_insert_with(|| time.to_owned());
+        }
+        fields
+    };
     let from = fields(from);
     let to = fields(to);
     let names: BTreeSet<&String> = from.keys().chain(to.keys()).collect();
@@ -184,5 +192,17 @@ impl Difference {
     fn new(prefix: &str, from: Option<&String>, to: Option<&String>) -> Self {
         let from = from.map_or("set".to_owned(), |from| format!("from {from}"));
         Self { lead: format!("{prefix}{from} to "), value: to.map_or("the default", String::as_str).to_owned() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn never_committing_is_not_called_the_default() {
+        let never = "add-consumer group=g topics=t auto-commit=off";
+        let differences = client_differences(&format!("{never} commit=before"), never);
+        assert_eq!(differences.iter().map(|it| it.value.as_str()).collect::<Vec<_>>(), ["never"]);
     }
 }

@@ -19,7 +19,7 @@ pub(crate) struct Measure {
 /// A guarantee or a cost, as the page lists it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MeasureText {
-    /// Such as "Writes pause for at most 15 s".
+    /// Such as "Each send succeeds or fails within 15 s".
     pub label: String,
     /// Follows a value, such as `s` or `lost`. Can be empty.
     pub unit: String,

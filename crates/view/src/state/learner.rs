@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use shore_lesson::{Control, Drawer, Figure, Header, Page, StepText, TaskText};
-use shore_sim::Action;
+use shore_sim::{Action, ClientSpec, ConsumerSpec};
 
 use super::{App, Selection, Tab};
 use crate::message::OutcomeFilter;
@@ -118,7 +118,7 @@ impl App {
     }
 
     /// The presets of the lesson's tasks, from the current one on. Dialogs take their initial values from them.
-    /// In a challenge or an incident, a new consumer begins like those of the start state.
+    /// In a challenge or an incident, a new consumer begins like the existing ones.
     pub fn presets(&self) -> impl Iterator<Item = Action> {
         let steps = self.lesson.iter().flat_map(|lesson| &lesson.steps).skip(self.progress.report.step);
         let tasks = steps.flat_map(|step| &step.tasks).skip(self.progress.report.task);
@@ -129,7 +129,16 @@ impl App {
         // The learner most likely wants to replace a consumer that is gone.
         consumers
             .sort_by_key(|action| matches!(action, Action::Add(client) if self.screen.client(client.name()).is_some()));
+        let consumers = consumers.into_iter().map(|action| self.with_learner_changes(&action).unwrap_or(action));
         tasks.flat_map(|task| &task.presets).filter_map(|action| action.parse().ok()).chain(consumers)
+    }
+
+    /// The current settings of a challenge's consumer, except for the instance id, which must be unique.
+    fn with_learner_changes(&self, start: &Action) -> Option<Action> {
+        let (Action::Add(client), Some(_)) = (start, &self.challenge) else { return None };
+        let current = self.screen.client(client.name())?;
+        let ClientSpec::Consumer(spec) = &*current else { return None };
+        Some(Action::Add(ConsumerSpec { instance_id: None, ..spec.clone() }.into()))
     }
 
     /// How the lesson changes the page now. The caller passes `is_lesson`, which it knows from the route before the
