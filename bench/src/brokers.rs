@@ -180,6 +180,7 @@ impl Broker {
                  listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}\n\
                  advertised.listeners=PLAINTEXT://127.0.0.1:{port}\n\
                  listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
+                 share.coordinator.state.topic.replication.factor={nodes}\nshare.coordinator.state.topic.min.isr=1\n\
                  log.dirs={}\noffsets.topic.replication.factor={nodes}\n{DELETE_DELAY}\n",
                 voters.join(","),
                 directory.join("data").display()

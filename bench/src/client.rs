@@ -15,7 +15,7 @@ use crate::brokers::PARTITIONS;
 
 /// Messages per call.
 const BULK: usize = 1_000;
-const TIMEOUT: Duration = Duration::from_secs(120);
+pub const TIMEOUT: Duration = Duration::from_secs(120);
 
 static FAILED: AtomicU64 = AtomicU64::new(0);
 
@@ -24,25 +24,9 @@ struct Client(*mut raw::rd_kafka_t);
 impl Client {
     fn new(kind: rd::RDKafkaType, settings: &[(&str, &str)]) -> Self {
         let mut error_text = [0 as c_char; 512];
-        // SAFETY: the strings live through the calls; the configuration is handed over to the client.
+        // SAFETY: the configuration is handed over to the client.
         unsafe {
-            let conf = raw::rd_kafka_conf_new();
-            for (key, value) in settings {
-                let name = c_string(key);
-                let text = c_string(value);
-                let set = raw::rd_kafka_conf_set(
-                    conf,
-                    name.as_ptr(),
-                    text.as_ptr(),
-                    error_text.as_mut_ptr(),
-                    error_text.len(),
-                );
-                assert!(
-                    set == rd::RDKafkaConfRes::RD_KAFKA_CONF_OK,
-                    "{key}: {:?}",
-                    CStr::from_ptr(error_text.as_ptr())
-                );
-            }
+            let conf = configuration(settings);
             if kind == rd::RDKafkaType::RD_KAFKA_PRODUCER {
                 raw::rd_kafka_conf_set_dr_msg_cb(conf, Some(delivered));
             }
@@ -62,6 +46,23 @@ impl Drop for Client {
     fn drop(&mut self) {
         // SAFETY: nobody else has the handle.
         unsafe { raw::rd_kafka_destroy(self.0) };
+    }
+}
+
+/// The caller must hand the result over to a client.
+pub fn configuration(settings: &[(&str, &str)]) -> *mut raw::rd_kafka_conf_t {
+    let mut error_text = [0 as c_char; 512];
+    // SAFETY: the strings live through the calls.
+    unsafe {
+        let conf = raw::rd_kafka_conf_new();
+        for (key, value) in settings {
+            let name = c_string(key);
+            let text = c_string(value);
+            let set =
+                raw::rd_kafka_conf_set(conf, name.as_ptr(), text.as_ptr(), error_text.as_mut_ptr(), error_text.len());
+            assert!(set == rd::RDKafkaConfRes::RD_KAFKA_CONF_OK, "{key}: {:?}", CStr::from_ptr(error_text.as_ptr()));
+        }
+        conf
     }
 }
 
@@ -277,6 +278,6 @@ fn payload(len: usize) -> Vec<u8> {
     (0..len).map(|_| next()).collect()
 }
 
-fn c_string(text: &str) -> CString {
+pub fn c_string(text: &str) -> CString {
     CString::new(text).expect("the text has no zero byte")
 }

@@ -1,8 +1,8 @@
 //! Compares `shore serve` with reference brokers: librdkafka's mock broker, tansu and Apache Kafka.
 //!
-//! `bench [--rounds N] [--megabytes N] [start|produce|consume|send|java|cluster|scale]...` prints rows for the table of
-//! `cargo xtask bench`. Each round measures all brokers, so that other load on the machine affects all of them. A
-//! figure is the median of all rounds but the first, which warms up the JVM.
+//! `bench [--rounds N] [--megabytes N] [start|produce|consume|send|java|share|cluster|scale]...` prints rows for the
+//! table of `cargo xtask bench`. Each round measures all brokers, so that other load on the machine affects all of
+//! them. A figure is the median of all rounds but the first, which warms up the JVM.
 
 mod brokers;
 mod client;
@@ -10,6 +10,7 @@ mod disk;
 mod java;
 mod report;
 mod scale;
+mod share;
 
 use std::time::Instant;
 
@@ -48,11 +49,12 @@ fn main() {
             "consume" => consume(&options),
             "send" => send(&options),
             "java" => java::bench(&options).unwrap_or_else(|error| exit(&error)),
+            "share" => share::bench(&options).unwrap_or_else(|error| exit(&error)),
             // With less data, the page cache hides the disk.
             "cluster" => cluster(&Options { rounds: rounds.unwrap_or(3), megabytes: megabytes.unwrap_or(2_000) }),
             "scale" => scale::bench().unwrap_or_else(|error| exit(&error)),
             unknown => exit(&format!(
-                "there is no benchmark `{unknown}`; there are start, produce, consume, send, java, cluster and scale"
+                "there is no benchmark `{unknown}`; there are start, produce, consume, send, java, share, cluster and scale"
             )),
         }
     }

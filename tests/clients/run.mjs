@@ -15,7 +15,7 @@ import { checkFailover, killBrokers } from './failover.mjs';
 import { startWithFaults } from './faults.mjs';
 
 const HERE = fileURLToPath(new URL('.', import.meta.url));
-const TIMEOUT_S = 180;
+const TIMEOUT_S = 300;
 
 /**
  * @typedef {object} Toolchain

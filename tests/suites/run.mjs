@@ -144,7 +144,7 @@ const onThree = (test) => ({ ...test, name: `${test.name} on three brokers`, onT
 
 /** Runs a suite and returns the unexplained differences. */
 async function runSuite(suite, wanted, { ours }) {
-  const installDir = join(TARGET, 'suites', suite.name);
+  const installDir = join(TARGET, 'suites', suite.installation ?? suite.name);
   installOnce(
     installDir,
     suite.locks.map((file) => join(HERE, suite.name, file)),

@@ -43,6 +43,11 @@ const BENCHES: &[Bench] = &[
         run: |options| brokers("java", options),
     },
     Bench {
+        name: "share",
+        about: "A share group of four consumers, with `shore serve` and with Apache Kafka",
+        run: |options| brokers("share", options),
+    },
+    Bench {
         name: "cluster",
         about: "Three brokers of `shore serve` and of Apache Kafka: producing to three replicas, and failover",
         run: |options| brokers("cluster", options),
@@ -62,6 +67,11 @@ const BENCHES: &[Bench] = &[
         name: "growth",
         about: "How fast simulated clusters run, and how costs grow with records, partitions, group members and brokers",
         run: |options| core("growth", options),
+    },
+    Bench {
+        name: "heartbeats",
+        about: "The cost of a heartbeat of the consumer protocol, in a stable group of 500 members and in one of 5",
+        run: |options| core("heartbeats", options),
     },
     Bench {
         name: "simulator",
@@ -218,7 +228,7 @@ mod tests {
         for (line, expected) in [
             (
                 "tabs",
-                "there is no benchmark `tabs`; there are start, produce, consume, send, clients, java, cluster, scale, tools, wasm, growth, simulator, tab, page, wire",
+                "there is no benchmark `tabs`; there are start, produce, consume, send, clients, java, share, cluster, scale, tools, wasm, growth, heartbeats, simulator, tab, page, wire",
             ),
             ("--rounds", "--rounds takes a number above 0"),
             ("--rounds 0 tab", "--rounds takes a number above 0"),

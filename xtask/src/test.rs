@@ -160,6 +160,12 @@ pub const LONG_RUN: &[Part] = &[
         run: || suite("librdkafka"),
     },
     Part {
+        name: "librdkafka-groups",
+        about: "The test suite of librdkafka with the consumer protocol, and its tests of share groups",
+        needs: &[setup::node, setup::java, setup::cmake],
+        run: || suite("librdkafka-groups"),
+    },
+    Part {
         name: "release",
         about: "Release builds of the page and the package: their sizes, their tests, and all packaging tests",
         needs: &[setup::node, setup::wasm_target, setup::trunk, setup::wasm_bindgen, setup::chromium],

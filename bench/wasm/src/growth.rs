@@ -22,7 +22,7 @@ const JOIN_VERSION: i16 = 3;
 const SYNC_VERSION: i16 = 3;
 const HEARTBEAT_VERSION: i16 = 3;
 const COMMIT_VERSION: i16 = 7;
-const GROUP: &str = "readers";
+pub(crate) const GROUP: &str = "readers";
 
 /// One kind of cost, measured at several sizes.
 pub struct Growth {
@@ -284,7 +284,7 @@ async fn fetch(
 }
 
 /// Finds the coordinator. The first request creates the offsets topic.
-async fn find_coordinator(node: &mut Node<MemoryStore>) {
+pub(crate) async fn find_coordinator(node: &mut Node<MemoryStore>) {
     let mut request = FindCoordinatorRequest::default();
     request.key = StrBytes::from(GROUP);
     let request = encode_request(1, Some("bench"), FIND_VERSION, &request).expect("our own request").body();

@@ -1,7 +1,8 @@
 //! Prints rows for the table of `cargo xtask bench`: each case as WebAssembly in Node, natively, and their ratio.
 //!
-//! `bench-wasm [--rounds N] [wire|wasm|growth]...` needs the WebAssembly in `target/bench-wasm/node`. The two sides
-//! alternate, and each round of the WebAssembly runs in a new process. `growth` is only measured natively.
+//! `bench-wasm [--rounds N] [wire|wasm|growth|heartbeats]...` needs the WebAssembly in `target/bench-wasm/node`. The
+//! two sides alternate, and each round of the WebAssembly runs in a new process. `growth` and `heartbeats` are only
+//! measured natively.
 
 use std::process::Command;
 use std::time::Instant;
@@ -34,6 +35,7 @@ fn main() {
                 simulate(rounds);
                 measure_growth(rounds);
             }
+            "heartbeats" => measure_heartbeats(rounds),
             bench => compare(bench, rounds),
         }
     }
@@ -71,6 +73,15 @@ fn measure_growth(rounds: usize) {
         let goal = if *name == growth::COPIED { "" } else { FLAT };
         println!("| cost of {name}, from {of}: exponent, last to first | {exponent:.2} | | {factor:.2}x | {goal} |");
     }
+}
+
+fn measure_heartbeats(rounds: usize) {
+    let start = Instant::now();
+    let micros = |members| bench_wasm::heartbeats::cost(members, &|| start.elapsed().as_secs_f64() * 1e3) * 1e3;
+    let (mut large, mut small): (Vec<_>, Vec<_>) = (0..rounds).map(|_| (micros(500), micros(5))).unzip();
+    let large = median(&mut large);
+    let small = median(&mut small);
+    println!("| a heartbeat: 500 members to 5 | {large:.2} us | {small:.2} us | {:.2}x | <= 2x |", large / small);
 }
 
 fn compare(bench: &str, rounds: usize) {

@@ -17,7 +17,7 @@ import org.apache.kafka.tools.DumpLogSegments;
 /**
  * Apache Kafka and kafka-shore alternate on one log directory: Apache Kafka, kafka-shore until it is killed,
  * kafka-shore again, and Apache Kafka again. Each finds everything that was written before. DumpLogSegments reads the
- * files of kafka-shore.
+ * files of kafka-shore. Two groups keep their members throughout, and our tools print the same about them as Kafka's.
  */
 public class Directory {
     static final int PARTITIONS = 3;
@@ -27,9 +27,12 @@ public class Directory {
     /** The values that the topics must contain. `atomic` has committed transactions only. */
     static final Set<String> plain = new TreeSet<>(), atomic = new TreeSet<>();
     static Path workDir, data;
-    static String address;
+    static String address, shore;
+    /** The epochs, members and assignments of the groups that keep running. */
+    static String liveGroups;
 
     public static void main(String[] args) throws Exception {
+        shore = args[0];
         workDir = Files.createTempDirectory("shore-directory");
         data = workDir.resolve("data");
         try {
@@ -44,6 +47,7 @@ public class Directory {
             }
             try (var broker = new Shore(args[0])) {
                 phase("ours again", 2);
+                compareTools();
             }
             int files = dump();
             try (var broker = new Application(workDir, "kafka", kafka.Kafka.class, kafka)) {
@@ -66,11 +70,13 @@ public class Directory {
             admin.createPartitions(Map.of("plain", NewPartitions.increaseTo(PARTITIONS))).all().get();
             admin.deleteTopics(List.of("gone")).all().get();
         }
+        startLiveMembers();
         write("theirs");
         find("theirs");
         commit(1);
         ShareGroups.create(address, "jobs", 10);
         continueGroups(0);
+        liveGroups = describeLiveGroups();
     }
 
     /** Checks the data of all earlier phases, adds more, and checks again. */
@@ -88,6 +94,77 @@ public class Directory {
         find("after " + name);
         commit(number + 1);
         continueGroups(number);
+        // A coordinator with another metadata hash would begin a new epoch.
+        var described = describeLiveGroups();
+        check(described.equals(liveGroups), name + ": the groups were\n" + liveGroups + "\nand are\n" + described);
+    }
+
+    static void startLiveMembers() {
+        var consumer = new KafkaConsumer<>(Map.<String, Object>of("bootstrap.servers", address, "group.id", "live", "group.protocol", "consumer",
+            "enable.auto.commit", false), new StringDeserializer(), new StringDeserializer());
+        consumer.subscribe(new SubscriptionPattern("pla.*"));
+        repeat(() -> consumer.poll(Duration.ofSeconds(1)));
+        var worker = new KafkaShareConsumer<>(Map.<String, Object>of("bootstrap.servers", address, "group.id", "live-share"),
+            new StringDeserializer(), new StringDeserializer());
+        worker.subscribe(List.of("plain"));
+        repeat(() -> worker.poll(Duration.ofSeconds(1)));
+    }
+
+    static void repeat(Runnable poll) {
+        var thread = new Thread(() -> {
+            while (true) poll.run();
+        });
+        thread.setDaemon(true);
+        thread.setUncaughtExceptionHandler((failed, error) -> {
+            error.printStackTrace();
+            System.exit(1);
+        });
+        thread.start();
+    }
+
+    static String describeLiveGroups() throws Exception {
+        // Longer than the heartbeat interval.
+        Thread.sleep(7_000);
+        try (var admin = admin()) {
+            var group = admin.describeConsumerGroups(List.of("live")).all().get().get("live");
+            var member = group.members().iterator().next();
+            var shareGroup = admin.describeShareGroups(List.of("live-share")).all().get().get("live-share");
+            var worker = shareGroup.members().iterator().next();
+            return List.of(group.groupEpoch(), member.consumerId(), member.memberEpoch(), member.assignment().topicPartitions().size(),
+                shareGroup.groupEpoch(), worker.consumerId(), worker.memberEpoch(), worker.assignment().topicPartitions().size()).toString();
+        }
+    }
+
+    /** Recorded sessions cannot cover this output, which has random member ids and hashes. */
+    static void compareTools() throws Exception {
+        var server = "--bootstrap-server " + address;
+        for (var view : List.of("--members", "--members --verbose", "--state --verbose")) {
+            compare("consumer-groups", "consumer.group.ConsumerGroupCommand", server + " --describe --group live " + view);
+            compare("share-groups", "consumer.group.ShareGroupCommand", server + " --describe --group live-share " + view);
+        }
+        for (var decoder : Map.of("__consumer_offsets", "--offsets-decoder", "__share_group_state", "--share-group-state-decoder").entrySet()) {
+            var logs = list(data).stream().filter(log -> log.getFileName().toString().startsWith(decoder.getKey()));
+            var files = logs.map(log -> log + "/00000000000000000000.log").toList();
+            compare("dump-log", "DumpLogSegments", decoder.getValue() + " --files " + String.join(",", files));
+        }
+    }
+
+    static void compare(String ourTool, String theirClass, String options) throws Exception {
+        var classPath = System.getProperty("java.class.path");
+        var theirs = outputOf(options, "java", "-XX:TieredStopAtLevel=1", "-cp", classPath, "org.apache.kafka.tools." + theirClass);
+        var ours = outputOf(options, shore, ourTool);
+        check(theirs.size() > 1 && theirs.size() == ours.size(), options + " prints\n" + ours + "\ninstead of\n" + theirs);
+        var differences = new StringBuilder();
+        for (int at = 0; at < theirs.size(); at++) {
+            if (!theirs.get(at).equals(ours.get(at))) differences.append("\n- " + theirs.get(at) + "\n+ " + ours.get(at));
+        }
+        check(differences.isEmpty(), ourTool + " " + options + differences);
+    }
+
+    static List<String> outputOf(String options, String... program) throws IOException {
+        var command = Stream.concat(Stream.of(program), Stream.of(options.split(" "))).toList();
+        var process = new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.DISCARD).start();
+        return process.inputReader().lines().map(String::stripTrailing).toList();
     }
 
     /** A share group and a group of the consumer protocol each finish one more record. */

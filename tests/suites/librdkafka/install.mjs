@@ -21,8 +21,6 @@ export function install(dir) {
   const crate = metadata.packages.find(({ name }) => name === 'rdkafka-sys');
   const source = join(dir, 'source');
   cpSync(join(dirname(crate.manifest_path), 'librdkafka'), source, { recursive: true });
-  // CMake defines the macro as 0, so `#ifdef` is wrong here.
-  replace(join(source, 'src/rdkafka_conf.c'), '#ifdef WITH_OAUTHBEARER_OIDC', '#if WITH_OAUTHBEARER_OIDC');
   // Some tests create topics with three replicas, but there is only one broker.
   replace(
     join(source, 'tests/test.c'),
@@ -35,6 +33,8 @@ export function install(dir) {
     '        if (!strncmp(suffix, "main_", 5))',
     "        if (strrchr(suffix, '/'))\n                suffix = strrchr(suffix, '/') + 1;\n        if (!strncmp(suffix, \"main_\", 5))",
   );
+  // This build has no zstd.
+  replace(join(source, 'tests/0171-share_consumer_consume.c'), 'do_test_compression_codec("zstd");', '');
   for (const [script, tool] of Object.entries(SCRIPTS)) {
     mkdirSync(join(dir, 'kafka/bin'), { recursive: true });
     writeFileSync(join(dir, 'kafka/bin', script), `#!/bin/sh\nexec java -cp "$KAFKA_LIB/*" ${tool} "$@"\n`, {

@@ -6,7 +6,7 @@ import { kafkaJars } from '../../oracle/brokers.mjs';
 
 export { install } from './install.mjs';
 
-export const about = "librdkafka's own tests (2.12.1) that need a broker";
+export const about = "librdkafka's own tests (2.16.0) that need a broker";
 export const needs = ['cargo', 'cmake', 'make', 'cc', 'c++'];
 export const locks = ['install.mjs', '../../../bench/Cargo.lock'];
 export const atOnce = 4;
@@ -31,11 +31,16 @@ const CALLERS = {
 /** Tests that call shell tools of Apache Kafka. */
 const CALL_TOOLS = ['0045', '0052', '0077', '0109', '0115', '0119'];
 
+/** Share groups are in the suite librdkafka-groups. */
+export const tests = (dir) => allTests(dir).filter((test) => !isShareTest(test));
+
+export const isShareTest = ({ name }) => name.includes('_share_');
+
 /**
  * librdkafka selects tests by number and scenario, so all functions with the same number are one test here. Leaves out
  * tests that need no broker, manual tests, and tests that are known to fail.
  */
-export function tests(dir) {
+export function allTests(dir) {
   const declared = readFileSync(join(dir, 'source/tests/test.c'), 'utf8').matchAll(
     /^ +_TEST\((\w+),\s*([^,)]+)([^;]*?)\)(?=,\s*(?:_TEST|#|\/\*|\{NULL))/gm,
   );
@@ -59,8 +64,7 @@ export function tests(dir) {
 function splitIntoSubtests(test, dir) {
   const caller = CALLERS[test.number];
   if (!caller) return [test];
-  const file = readdirSync(join(dir, 'source/tests')).find((file) => file.startsWith(`${test.number}-`));
-  const body = readFileSync(join(dir, 'source/tests', file), 'utf8')
+  const body = readSource(test, dir)
     .split(new RegExp(`^[\\w ]+ ${caller}\\([^;]*?\\{$`, 'm'))[1]
     .split('\n}')[0];
   const called = [...body.matchAll(/^ +((?:do_test|[a-z])_\w+)\(/gm)].map(([, name]) => name);
@@ -72,10 +76,17 @@ function splitIntoSubtests(test, dir) {
   }));
 }
 
+export function readSource(test, dir) {
+  const file = readdirSync(join(dir, 'source/tests')).find((file) => file.startsWith(`${test.number}-`));
+  return readFileSync(join(dir, 'source/tests', file), 'utf8');
+}
+
 export function command(test, bootstrap, dir) {
   const run = join(dir, 'run', `${bootstrap.split(':').at(-1)}-${test.name.replace(/\W+/g, '-')}`);
   mkdirSync(run, { recursive: true });
-  writeFileSync(join(run, 'test.conf'), `bootstrap.servers=${bootstrap}\ntest.topic.random=true\n`);
+  const configs = [`bootstrap.servers=${bootstrap}`, 'test.topic.random=true'];
+  if (test.timeoutFactor) configs.push(`test.timeout.multiplier=${test.timeoutFactor}`);
+  writeFileSync(join(run, 'test.conf'), `${configs.join('\n')}\n`);
   const part = test.part && { SUBTESTS: test.part === 'a_assign_tests' ? 'assign_test' : `${test.part}:` };
   const tools = CALL_TOOLS.includes(test.number) && {
     KAFKA_PATH: join(dir, 'kafka'),
@@ -86,6 +97,7 @@ export function command(test, bootstrap, dir) {
     TESTS: test.number,
     ...part,
     ...tools,
+    ...test.env,
     TEST_SCENARIO: test.setting,
     TEST_KAFKA_VERSION: '4.3.1',
     CI: '',
@@ -117,13 +129,12 @@ export function verdict(test, { code, signal, out }) {
 /** Time limits in seconds for tests that repeat themselves with many options. */
 const LIMITS = { u_multiple_subscription_changes: 600 };
 
-const SEGMENTS = 'creates a topic with segments below 1 MiB, which Apache Kafka 4 rejects';
 const ACLS = 'needs an authorizer';
 
 /** Why tests fail or are skipped with both brokers. */
 export const notes = {
-  '0077_compaction': SEGMENTS,
-  '0129_fetch_aborted_msgs': SEGMENTS,
+  '0005_order on three brokers': 'the producer is not idempotent, so a retry can change the order',
+  '0064_interceptors': 'needs a build of librdkafka with OpenSSL',
   '0081_admin: CreateAcls': ACLS,
   '0081_admin: DescribeAcls': ACLS,
   '0081_admin: DeleteAcls': ACLS,
