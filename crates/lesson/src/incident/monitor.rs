@@ -317,7 +317,8 @@ fn describe_action(action: &Action, clients: &mut BTreeMap<String, String>) -> O
         Action::Client(name, ClientAction::Pause) => Some(format!("You pause `{name}`.")),
         Action::Client(name, ClientAction::Resume) => Some(format!("You resume `{name}`.")),
         Action::Node(node, NodeAction::Start) => Some(format!("You start broker {node}.")),
-        Action::Node(node, NodeAction::Kill | NodeAction::Stop) => Some(format!("You stop broker {node}.")),
+        Action::Node(node, NodeAction::Kill) => Some(format!("You kill broker {node}.")),
+        Action::Node(node, NodeAction::Stop) => Some(format!("You stop broker {node}.")),
         Action::Node(node, NodeAction::HealDisk) => Some(format!("You repair the disk of broker {node}.")),
         Action::Link(LinkAction::Heal { .. } | LinkAction::Reconnect { .. }) => Some("You repair a link.".to_owned()),
         Action::Link(LinkAction::SetLatency { latency, .. }) => {
