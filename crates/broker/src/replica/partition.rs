@@ -307,8 +307,7 @@ impl Partition {
         self.log.mark_stored(extent.end);
     }
 
-    /// Handles a failed store call, after which the log normally ends at its durable end. Returns all waiters, unless
-    /// the log keeps its records to retry their write.
+    /// Handles a failed store call, after which the log normally ends at its durable end. Returns the waiters that fail.
     pub fn roll_back(&mut self) -> Vec<Waiter> {
         self.log.store_failed();
         if self.log.durable_end() < self.log.end_offset() {
@@ -319,7 +318,17 @@ impl Partition {
             leadership.roll_back(self.log.end_offset());
         }
         self.appended_bytes = self.durable_bytes;
-        self.take_waiters()
+        let mut failed = self.awaiting_store.take_until(i64::MAX);
+        for (end, waiter) in std::mem::take(&mut self.awaiting_commit.0) {
+            // A coordinator undoes a failed write in memory, so a write that stays in the log must not fail.
+            let stays_in_log = end <= self.log.end_offset();
+            if stays_in_log && matches!(waiter, Waiter::Coordinator { .. }) {
+                self.awaiting_commit.add(end, waiter);
+            } else {
+                failed.push(waiter);
+            }
+        }
+        failed
     }
 
     pub fn take_waiters(&mut self) -> Vec<Waiter> {
