@@ -4,6 +4,7 @@
 pub mod cluster;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod growth;
+#[cfg(not(target_arch = "wasm32"))]
 pub mod heartbeats;
 pub mod node;
 #[cfg(target_arch = "wasm32")]
