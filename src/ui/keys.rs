@@ -45,6 +45,9 @@ pub fn listen_for_shortcuts(ui: Ui, paused: bool) -> EventListener {
                 let broker = target.and_then(|element| element.closest(".broker").ok().flatten());
                 click_if_found(|| query_all(&broker?, ".power").pop());
             }
+            key @ ("a" | "A" | "r" | "R" | "x" | "X") if !is_typing => {
+                click_if_found(|| acknowledge_button(key, target))
+            }
             "ArrowLeft" | "ArrowRight" | "ArrowUp" | "ArrowDown" if !is_typing => {
                 if let Some(cell) = target.and_then(|element| next_cell(&element, &event.key())) {
                     event.prevent_default();
@@ -54,6 +57,19 @@ pub fn listen_for_shortcuts(ui: Ui, paused: bool) -> EventListener {
             _ => {}
         }
     })
+}
+
+/// The button of the focused consumer, or else of the selected record, or else of the only manual consumer.
+fn acknowledge_button(key: &str, focused: Option<Element>) -> Option<HtmlElement> {
+    let button = format!("[aria-keyshortcuts={}]", key.to_uppercase());
+    if let Some(card) = focused.and_then(|element| element.closest(".client").ok().flatten()) {
+        return query_all(&card, &button).pop();
+    }
+    let only_match = |selector: &str| {
+        let mut buttons = query_all(&document_element(), selector);
+        buttons.pop().filter(|_| buttons.is_empty())
+    };
+    only_match(&format!(".actions {button}")).or_else(|| only_match(&button))
 }
 
 /// The rows of the stage: the partition headers, and below them the brokers with their replicas.

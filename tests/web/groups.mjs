@@ -45,6 +45,9 @@ export const groups = {
     await state(/Offset 2/).click();
     await panel(page).getByRole('button', { name: 'Accept' }).click();
     await state(/Offset 2: acknowledged/).waitFor();
+    await state(/Offset 3.*acquired/).waitFor();
+    await page.keyboard.press('x');
+    await state(/Offset 3: archived rejected/).waitFor();
 
     await showGroup(page, 'workers');
     await panel(page).getByRole('button', { name: 'Edit configs' }).click();
@@ -52,6 +55,18 @@ export const groups = {
     await waitForDialogError(page, /share.record.lock.duration.ms/);
     await fill(page, { 'Lock duration': '20000' }, 'Save');
     await fact(page, 'Lock duration').getByText('20 s').waitFor();
+  },
+
+  'a new consumer gets the assignor of its group': async ({ browser, url, watch }) => {
+    const route = sharedRoute(1, [
+      'create-topic name=t partitions=2',
+      'add-consumer name=a-1 group=a topics=t assignors=range',
+      'add-consumer name=b-1 group=b topics=t assignors=roundrobin',
+    ]);
+    const page = watch(await open(browser, url + route));
+    await card(page, 'Consumer b-1').getByText('t-0').waitFor();
+    await addConsumer(page, { Group: 'b' });
+    await card(page, 'Consumer b-2').getByText('t-1').waitFor();
   },
 
   'a group migrates to the consumer protocol, and a reload leaves no old members': async ({
@@ -73,6 +88,7 @@ export const groups = {
         .waitFor();
     };
     await waitUntilBothRead();
+    await page.getByRole('group', { name: 'States in the share group workers' }).waitFor();
     await showGroup(page, 'billing');
     await panel(page)
       .getByRole('row', { name: /^billing-3 \d+ orders-\d orders-\d$/ })

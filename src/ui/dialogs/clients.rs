@@ -9,6 +9,7 @@ use shore_sim::{
     OnError, ProcessorSpec, ProducerSpec, Rate, TransactionSpec,
 };
 use shore_view::demo;
+use web_sys::HtmlInputElement;
 use yew::prelude::*;
 
 use super::frame::{Form, Frame, Input, OnSubmit, folded_settings, more_settings};
@@ -262,7 +263,8 @@ pub fn AddProcessor(props: &TopicsProps) -> Html {
 #[derive(PartialEq, Properties)]
 pub struct ConsumerProps {
     pub topics: Vec<Rc<str>>,
-    pub groups: Vec<Rc<str>>,
+    /// Each group with the assignors that a new member should have.
+    pub groups: Vec<(Rc<str>, Option<Vec<Assignor>>)>,
 }
 
 /// Values of `partition.assignment.strategy`, Kafka's default first.
@@ -274,8 +276,17 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
         Action::Add(ClientSpec::Consumer(spec)) => Some(spec.clone()),
         _ => None,
     });
-    let group = props.groups.first().map_or("readers", |group| group);
-    let defaults = (*preset).clone().unwrap_or_else(|| demo::consumer("", group, ""));
+    let group = props.groups.first().map_or("readers", |(group, _)| group);
+    let mut defaults = (*preset).clone().unwrap_or_else(|| demo::consumer("", group, ""));
+    let typed_group = use_state_eq(|| defaults.group.clone());
+    let follows_lesson = preset.is_some() && *typed_group == defaults.group;
+    let existing = props.groups.iter().find(|(group, _)| **group == **typed_group);
+    if let Some((_, Some(assignors))) = existing.filter(|_| !follows_lesson) {
+        defaults.assignors.clone_from(assignors);
+    }
+    let oninput = Callback::from(move |event: InputEvent| {
+        typed_group.set(event.target_unchecked_into::<HtmlInputElement>().value().trim().to_owned());
+    });
     let onsubmit = {
         let defaults = defaults.clone();
         OnSubmit::from(move |form: Form| {
@@ -293,9 +304,9 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
     let topic = defaults.topics.first().map(|topic| Rc::from(&**topic));
     html! {
         <Frame title="Add a consumer" action="Add" {onsubmit}>
-            <label class="field"><span>{ "Group" }</span>
+            <label class="field" {oninput}><span>{ "Group" }</span>
                 <Input name="group" value={defaults.group.clone()} list="groups" />
-                <datalist id="groups">{ for props.groups.iter().map(suggestion) }</datalist>
+                <datalist id="groups">{ for props.groups.iter().map(|(group, _)| suggestion(group)) }</datalist>
                 <small>{ "The members of a group share the partitions. Enter a new name for a new group." }</small>
             </label>
             <TopicField topics={props.topics.clone()} selected={topic} />

@@ -16,6 +16,7 @@ pub fn Help() -> Html {
         ("←  →  ↑  ↓", "Move between partitions, brokers and their replicas; Enter opens one"),
         ("←  →", "In a leader's log: previous or next batch; Home and End for the first and last"),
         ("K", "Kill or start the focused broker"),
+        ("A  R  X", "Accept, release or reject the record that a manual share consumer holds"),
         ("Esc", "Close the panel or dialog"),
         ("?", "Help"),
     ];

@@ -13,8 +13,8 @@ mod until;
 
 use std::rc::Rc;
 
-use shore_sim::{Action, AdminAction};
-use shore_view::message::{Command, Config};
+use shore_sim::{Action, AdminAction, Assignor, ClientSpec};
+use shore_view::message::{Command, Config, Group};
 use shore_view::state::{App, Dialog, SentCommand};
 use yew::prelude::*;
 
@@ -81,7 +81,8 @@ pub fn dialogs(app: &App) -> Html {
         }
         Dialog::NewProducer => html! { <AddProducer {topics} /> },
         Dialog::NewConsumer => {
-            let groups = app.screen.groups.iter().map(|group| group.id.clone()).collect::<Vec<_>>();
+            let groups = app.screen.groups.iter().map(|group| (group.id.clone(), group_assignors(app, group)));
+            let groups: Vec<_> = groups.collect();
             html! { <AddConsumer {topics} {groups} /> }
         }
         Dialog::NewProcessor => html! { <AddProcessor {topics} /> },
@@ -141,6 +142,14 @@ pub fn dialogs(app: &App) -> Html {
 fn use_preset<T: 'static>(pick: impl Fn(&Action) -> Option<T>) -> Rc<Option<T>> {
     let presets: Option<Rc<[Action]>> = use_context();
     use_memo((), |()| presets?.iter().find_map(pick))
+}
+
+/// The assignors of a group's first simulated consumer.
+fn group_assignors(app: &App, group: &Group) -> Option<Vec<Assignor>> {
+    group.members.iter().find_map(|member| match &*app.screen.client(member.name())? {
+        ClientSpec::Consumer(spec) => Some(spec.assignors.clone()),
+        _ => None,
+    })
 }
 
 /// Clears the name of a new client if that name is taken. A client without a name gets an unused one.

@@ -109,5 +109,11 @@ pub fn acknowledge_buttons(ui: &Ui, member: &Member) -> Html {
 
 pub fn acknowledge_button(ui: &Ui, member: &Member, label: &'static str, with: Acknowledgement) -> Html {
     let action = Action::Client(member.name().to_string(), ClientAction::Acknowledge { with });
-    html! { <button class="button" onclick={ui.on_command(action)}>{ label }</button> }
+    let shortcut = match with {
+        Acknowledgement::Accept => Some("A"),
+        Acknowledgement::Release => Some("R"),
+        Acknowledgement::Reject => Some("X"),
+        _ => None,
+    };
+    html! { <button class="button" aria-keyshortcuts={shortcut} onclick={ui.on_command(action)}>{ label }</button> }
 }

@@ -52,7 +52,7 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
     let layout = MatrixLayout::new(&ui, props, &topics, width);
     let is_busy = use_is_busy(screen);
     let has_rows = has_partition_rows(screen);
-    let selected = props.selection.as_ref().and_then(Selection::partition);
+    let selected = props.selection.as_ref().and_then(Selection::partition).or_else(|| first_shared(screen));
     let selected = selected.and_then(|(topic, index)| Some((screen.topic(topic)?, screen.partition(topic, index)?)));
     let is_too_wide = !has_rows && !layout.is_stacked && layout.width() > width;
     let has_health_summary = !has_rows && !layout.has_room_for_health();
@@ -87,6 +87,12 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
             }
         </section>
     }
+}
+
+/// Only a row of records can show their states in a share group, so one is open from the start.
+fn first_shared(screen: &Screen) -> Option<(&Rc<str>, i32)> {
+    let shared = screen.groups.iter().find_map(|group| group.share_partitions.first())?;
+    Some((&shared.topic, shared.partition))
 }
 
 fn header(ui: &Ui, props: &ClusterProps, topics: &[Rc<Topic>], has_health_summary: bool) -> Html {
