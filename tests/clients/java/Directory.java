@@ -4,6 +4,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.*;
 import java.time.Duration;
 import java.util.*;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import kafka.tools.StorageTool;
 import org.apache.kafka.clients.admin.*;
@@ -147,12 +148,27 @@ public class Directory {
             var files = logs.map(log -> log + "/00000000000000000000.log").toList();
             compare("dump-log", "DumpLogSegments", decoder.getValue() + " --files " + String.join(",", files));
         }
+        compareFormatter("__consumer_offsets", "ShareGroupMessageFormatter");
+        compareFormatter("__share_group_state", "group.share.ShareGroupStateMessageFormatter");
+    }
+
+    static void compareFormatter(String topic, String formatter) throws Exception {
+        var options = "--bootstrap-server " + address + " --topic " + topic + " --from-beginning --timeout-ms 10000"
+            + " --command-property enable.auto.commit=false --formatter org.apache.kafka.tools.consumer." + formatter;
+        // The records are on one line, and their partitions come in any order.
+        UnaryOperator<List<String>> records = lines -> lines.stream()
+            .flatMap(line -> Stream.of(line.split("(?=\\{\"key\":)"))).filter(text -> text.startsWith("{")).sorted().toList();
+        compare("console-consumer", "consumer.ConsoleConsumer", options, records);
     }
 
     static void compare(String ourTool, String theirClass, String options) throws Exception {
+        compare(ourTool, theirClass, options, lines -> lines);
+    }
+
+    static void compare(String ourTool, String theirClass, String options, UnaryOperator<List<String>> normalize) throws Exception {
         var classPath = System.getProperty("java.class.path");
-        var theirs = outputOf(options, "java", "-XX:TieredStopAtLevel=1", "-cp", classPath, "org.apache.kafka.tools." + theirClass);
-        var ours = outputOf(options, shore, ourTool);
+        var theirs = normalize.apply(outputOf(options, "java", "-XX:TieredStopAtLevel=1", "-cp", classPath, "org.apache.kafka.tools." + theirClass));
+        var ours = normalize.apply(outputOf(options, shore, ourTool));
         check(theirs.size() > 1 && theirs.size() == ours.size(), options + " prints\n" + ours + "\ninstead of\n" + theirs);
         var differences = new StringBuilder();
         for (int at = 0; at < theirs.size(); at++) {

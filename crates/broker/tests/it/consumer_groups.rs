@@ -6,7 +6,8 @@ use shore_wire::message;
 use shore_wire::messages::consumer_group_heartbeat_request::TopicPartitions;
 use shore_wire::messages::join_group_request::JoinGroupRequestProtocol;
 use shore_wire::messages::{
-    ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, FindCoordinatorRequest, JoinGroupRequest,
+    ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, FindCoordinatorRequest, HeartbeatRequest,
+    JoinGroupRequest, JoinGroupResponse,
 };
 
 use crate::harness::{Server, config};
@@ -30,9 +31,7 @@ fn a_failed_upgrade_during_the_first_rebalance_can_be_repeated() {
     let mut server = start();
     let conn = server.connect();
     server.send(conn, 3, &classic_join());
-    let mut too_large = join("a");
-    too_large.subscribed_topic_names = Some((0..6_000).map(|number| format!("{number:0200}").into()).collect());
-    assert_ne!(server.call(1, &too_large).error_code, 0);
+    fail_to_upgrade(&mut server);
     assert_eq!(server.call(1, &join("a")).error_code, 0);
 }
 
@@ -49,6 +48,30 @@ fn a_downgrade_waits_for_a_static_member_without_a_rebalance_timeout() {
     assert_eq!(server.call(1, &leave).error_code, 0);
     server.advance(Duration::from_secs(1));
     assert_eq!(server.call(9, &classic).error_code, 0);
+}
+
+#[test]
+fn a_failed_upgrade_does_not_shorten_the_sessions_after_the_next_one() {
+    let mut server = start();
+    let conn = server.connect();
+    server.send(conn, 3, &classic_join());
+    server.advance(Duration::from_secs(4));
+    let (_, joined) = server.take_response::<JoinGroupResponse>(conn, 3).expect("a response");
+    let member_id = joined.member_id;
+    let heartbeat = message!(HeartbeatRequest { group_id: "g".into(), member_id, generation_id: joined.generation_id });
+    fail_to_upgrade(&mut server);
+    server.advance(Duration::from_secs(25));
+    server.call(3, &heartbeat);
+    assert_eq!(server.call(1, &join("a")).error_code, 0);
+    server.advance(Duration::from_secs(10));
+    assert_eq!(server.node.view().groups[0].members.len(), 2);
+}
+
+/// The new member's record is too large for the log.
+fn fail_to_upgrade(server: &mut Server) {
+    let mut too_large = join("a");
+    too_large.subscribed_topic_names = Some((0..6_000).map(|number| format!("{number:0200}").into()).collect());
+    assert_ne!(server.call(1, &too_large).error_code, 0);
 }
 
 fn start() -> Server {

@@ -1,5 +1,7 @@
 //! Share groups where they differ from Apache Kafka. The transcripts in tests/oracle cover the rest.
 
+use std::ops::Range;
+
 use shore_base::Duration;
 use shore_wire::error::ErrorCode;
 use shore_wire::message;
@@ -9,9 +11,9 @@ use shore_wire::messages::alter_share_group_offsets_request::{
 use shore_wire::messages::share_fetch_request::{FetchPartition, FetchTopic};
 use shore_wire::messages::write_share_group_state_request::{PartitionData, StateBatch, WriteStateData};
 use shore_wire::messages::{
-    AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, FindCoordinatorRequest,
-    InitializeShareGroupStateRequest, ShareFetchRequest, ShareFetchResponse, ShareGroupHeartbeatRequest, Uuid,
-    WriteShareGroupStateRequest, initialize_share_group_state_request as initialize,
+    AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, DeleteTopicsRequest, FindCoordinatorRequest,
+    InitializeShareGroupStateRequest, ShareFetchRequest, ShareFetchResponse, ShareGroupHeartbeatRequest, StrBytes,
+    Uuid, WriteShareGroupStateRequest, initialize_share_group_state_request as initialize,
 };
 
 use crate::harness::{Server, config};
@@ -77,11 +79,7 @@ fn a_group_that_has_lost_its_records_keeps_its_state() {
     let topics = vec![message!(initialize::InitializeStateData { topic_id, partitions })];
     server.call(0, &message!(InitializeShareGroupStateRequest { group_id: "g".into(), topics }));
 
-    let subscribed_topic_names = Some(vec!["t".into()]);
-    let join =
-        message!(ShareGroupHeartbeatRequest { group_id: "g".into(), member_id: "a".into(), subscribed_topic_names });
-    assert_eq!(server.call(1, &join).error_code, 0);
-    server.advance(Duration::from_secs(5));
+    join(&mut server, vec!["t".into()]);
     assert_eq!(fetch(&mut server, topic_id, "a"), [(1, 2)]);
 }
 
@@ -93,6 +91,50 @@ fn obsolete_states_do_not_displace_records_under_a_memory_ceiling() {
         server.advance(Duration::from_millis(1));
     }
     assert_eq!(fetch(&mut server, topic, "a"), [(0, 2)]);
+}
+
+#[test]
+fn states_are_pruned_with_a_low_limit_for_batches() {
+    let mut config = config();
+    config.static_configs.insert("message.max.bytes".into(), "4000".into());
+    config.static_configs.insert("share.coordinator.state.topic.num.partitions".into(), "1".into());
+    let mut server = Server::with(config);
+    let topic = server.create_topic("t", 200, &[]).topics[0].topic_id;
+    join(&mut server, vec!["t".into()]);
+    assert_eq!(write_state(&mut server, topic, message!(PartitionData { state_epoch: -1 })), 0);
+    server.advance(Duration::from_mins(6));
+    assert!(offsets(&server, "__share_group_state").start > 200);
+}
+
+#[test]
+fn topics_that_are_deleted_together_leave_their_group_together() {
+    let mut server = Server::start();
+    let topic_names: Vec<StrBytes> = (0..30).map(|number| format!("t{number}").into()).collect();
+    for name in &topic_names {
+        server.create_topic(name, 1, &[]);
+    }
+    join(&mut server, topic_names.clone());
+    let before = offsets(&server, "__consumer_offsets").end;
+    server.call(5, &message!(DeleteTopicsRequest { topic_names, timeout_ms: 1_000 }));
+    server.advance(Duration::from_secs(1));
+    assert_eq!(offsets(&server, "__consumer_offsets").end, before + 1);
+}
+
+fn join(server: &mut Server, topics: Vec<StrBytes>) {
+    server.call(3, &message!(FindCoordinatorRequest { key: "g".into() }));
+    server.advance(Duration::from_secs(1));
+    let subscribed_topic_names = Some(topics);
+    let join =
+        message!(ShareGroupHeartbeatRequest { group_id: "g".into(), member_id: "a".into(), subscribed_topic_names });
+    assert_eq!(server.call(1, &join).error_code, 0);
+    server.advance(Duration::from_secs(5));
+}
+
+/// The offsets of the longest log of a topic.
+fn offsets(server: &Server, topic: &str) -> Range<i64> {
+    let topic = server.node.view().topics.into_iter().find(|it| &*it.name == topic).expect("the topic");
+    let logs = topic.partitions.iter().filter_map(|partition| partition.log.as_ref());
+    logs.map(|log| log.start_offset..log.high_watermark).max_by_key(|offsets| offsets.end).expect("a log")
 }
 
 /// Returns the error code.

@@ -33,7 +33,7 @@ pub(super) fn configure_share_group() -> Action {
     line.parse().expect("an action")
 }
 
-/// The actions that add and remove members, each with its delay. The first member of each group stays.
+/// The actions of the members, each with its delay. The first member of each group stays.
 pub(super) fn plan_members(seed: u64) -> Vec<(Duration, Action)> {
     let random = &mut Random::stream(seed, "modern groups");
     let classic = format!("session-timeout=6s assignors={}", one_of(random, &["range", "cooperative-sticky"]));
@@ -41,7 +41,7 @@ pub(super) fn plan_members(seed: u64) -> Vec<(Duration, Action)> {
     for number in 0..5 {
         let protocol =
             one_of(random, &[&classic, &classic, "protocol=consumer", "protocol=consumer remote-assignor=range"]);
-        // A manual worker never acknowledges anything, so its locks expire.
+        // The manual worker is slow, so some of its locks expire.
         let pace = if number == 1 { "manual=true" } else { one_of(random, &["pace=0", "pace=20"]) };
         let is_static = number > 0 && random.percent(50);
         // A static member may take over from an earlier one, or be refused.
@@ -58,6 +58,11 @@ pub(super) fn plan_members(seed: u64) -> Vec<(Duration, Action)> {
                 plan.push((start + 1 + random.below(8_000), format!("{verb} actor={group}-{number}")));
             }
         }
+    }
+    // These actions fail without harm while the manual worker has no record.
+    for _ in 0..12 {
+        let acknowledgement = one_of(random, &["renew", "renew", "release"]);
+        plan.push((random.below(12_000), format!("acknowledge actor={SHARE_GROUP}-1 with={acknowledgement}")));
     }
     plan.into_iter().map(|(millis, line)| (Duration::from_millis(millis), line.parse().expect("an action"))).collect()
 }

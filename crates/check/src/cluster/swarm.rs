@@ -520,7 +520,7 @@ mod tests {
             &["set-rate", "set-pace", "pause-consumer", "resume-consumer", "seek", "commit", "limit-version"],
             "they change only a simulated client, whose requests the cluster gets anyway",
         ),
-        (&["acknowledge", "configure-group"], "the share group of `modern_groups` sends the same requests"),
+        (&["acknowledge", "configure-group"], "`modern_groups` plans them"),
         (
             &["stop", "vanish", "restart-producer", "restart-consumer", "restart-processor"],
             "they end a client, and the runs with one broker stop and kill clients at any time",

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use shore_base::NodeId;
 use shore_broker::{CONTROLLERS, Durability};
+use shore_client::{Consumer, ConsumerConfig, GroupProtocol};
 use shore_sim::testing::cluster_config;
-use shore_sim::{Disk, DiskModel, World};
+use shore_sim::{AnyClient, Disk, DiskModel, World};
 
 #[test]
 fn a_member_on_a_slow_network_joins_again_while_records_keep_arriving() {
@@ -37,6 +38,30 @@ fn a_slow_consumer_reads_all_its_partitions() {
     let groups = (1..=6).flat_map(|id| world.node(NodeId(id)).unwrap().view().groups);
     let offsets: Vec<i64> = groups.flat_map(|group| group.offsets).map(|committed| committed.offset).collect();
     assert!(offsets.len() == 6 && offsets.iter().all(|offset| *offset >= 10), "{offsets:?}");
+}
+
+#[test]
+fn a_member_of_the_consumer_protocol_can_subscribe_after_its_poll_interval_has_expired() {
+    let mut world = run(1, &["create-topic name=t partitions=2 replication=1"]);
+    let id = world.open_client("slow", |client| {
+        AnyClient::Consumer(Box::new(Consumer::new(ConsumerConfig {
+            client,
+            group_id: Some("g".into()),
+            protocol: GroupProtocol::Consumer,
+            max_poll_interval: Duration::from_secs(20),
+            ..ConsumerConfig::default()
+        })))
+    });
+    for _ in 0..2 {
+        world.use_client(id, |client, clock| {
+            let AnyClient::Consumer(consumer) = client else { unreachable!() };
+            consumer.subscribe(clock.now, &["t".into()]);
+        });
+        for members in [1, 0] {
+            world.advance(world.now() + Duration::from_secs(15));
+            assert_eq!(world.node(NodeId(1)).unwrap().view().groups[0].members.len(), members);
+        }
+    }
 }
 
 /// Takes an action every ten seconds, and then runs for another minute.
