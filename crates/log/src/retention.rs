@@ -165,6 +165,10 @@ impl Log {
         if count == self.segments.len() {
             self.roll_empty(now);
         }
+        if count + 1 == self.segments.len() {
+            // Otherwise a power loss could leave no segment at all, and the log would begin at offset 0 again.
+            self.ops.push(StoreOp::Sync { directory: self.dir.clone() });
+        }
         let deleted: Vec<Arc<Segment>> = self.segments.drain(..count).collect();
         self.start_offset = self.start_offset.max(self.segments[0].base_offset);
         self.high_watermark = self.high_watermark.max(self.start_offset);

@@ -1,6 +1,6 @@
 use shore_log::{CleanupPolicy, LogConfig};
 
-use crate::support::{Disk, at, batch, batch_ranges, dir};
+use crate::support::{Disk, at, batch, batch_ranges, describe, dir};
 
 fn config() -> LogConfig {
     LogConfig { segment_bytes: 2 * batch(1).len() as u32, ..LogConfig::default() }
@@ -98,4 +98,13 @@ fn a_shorter_delay_does_not_wait_for_earlier_deletions() {
         disk.log.maintain(at(0));
     }
     assert_eq!(disk.log.next_deletion(), Some(at(500)));
+}
+
+#[test]
+fn the_last_segment_is_synced_before_all_others_are_deleted() {
+    let mut disk = filled_log(LogConfig { retention_ms: 0, ..config() }, 10);
+    disk.log.maintain(at(1));
+    let ops = describe(&disk.log.take_ops());
+    let since_creation = ops.iter().skip_while(|op| *op != "append 00000000000000000010.log 0");
+    assert!(since_creation.take_while(|op| !op.starts_with("rename")).any(|op| op == "sync"), "{ops:?}");
 }
