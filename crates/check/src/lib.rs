@@ -60,6 +60,7 @@
 //! | 54 | The same seed gives the same run |
 //! | 55 | The cluster becomes idle after all faults are repaired |
 //! | 56 | A repair never removes the last intact copy of a batch |
+//! | 57 | A new transaction or share coordinator waits until its state is committed |
 //!
 //! Other invariants have no number: producers give up only if they must, and ListOffsets returns the ends of the log.
 //! Missing numbers are reserved, for example 50 to 53 for quotas, ACLs, share groups and streams.

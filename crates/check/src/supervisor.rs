@@ -6,6 +6,8 @@ use shore_sim::{Action, ActorEvent, ActorId, Event, EventKind, TransactionStep, 
 use shore_sim::{ClientAction, ClientSpec, ConsumerSpec, ProcessorSpec, ProducerSpec};
 use std::collections::BTreeMap;
 
+use crate::checker::modern_groups::is_modern;
+
 pub(crate) struct Supervisor {
     /// All consumers so far, by name.
     consumers: BTreeMap<String, ConsumerSpec>,
@@ -84,6 +86,10 @@ impl Supervisor {
     /// has sent the assignment. If the node crashes in between, the previous member id returns and fences the member.
     /// Apache Kafka behaves the same.
     fn restart_consumer(&mut self, world: &mut World, fenced: &str) {
+        // These members share their instance ids on purpose. With restarts, they would fence each other forever.
+        if is_modern(fenced) {
+            return;
+        }
         let Some(spec) = self.consumers.get(fenced).cloned() else { return };
         self.schedule(world, Duration::from_millis(200), Action::Client(spec.name.clone(), ClientAction::Vanish));
         self.schedule(world, Duration::from_millis(1_000), Action::add(spec));

@@ -6,6 +6,7 @@
 
 mod agreement;
 mod bit_flips;
+mod coordinators;
 mod in_sync;
 mod ledger;
 mod modern_groups;
@@ -27,6 +28,7 @@ use crate::idle;
 use crate::run::{BECOMES_IDLE, Outcome, Run, Scenario};
 use agreement::AgreementChecker;
 use bit_flips::BitFlips;
+use coordinators::CoordinatorChecker;
 use in_sync::InSyncChecker;
 use setup::{PARTITIONS, Setup};
 use swarm::{FaultStep, TIME_WITH_FAULTS};
@@ -44,6 +46,7 @@ pub(crate) struct Cluster {
     setup: Setup,
     agreement: AgreementChecker,
     in_sync: InSyncChecker,
+    coordinators: CoordinatorChecker,
     bit_flips: BitFlips,
 }
 
@@ -51,7 +54,14 @@ impl Cluster {
     pub fn new(seed: u64) -> Self {
         let setup = Setup::of_seed(seed);
         let in_sync = InSyncChecker::new(setup.durability, setup.controllers[0]);
-        Self { seed, setup, agreement: AgreementChecker::default(), in_sync, bit_flips: BitFlips::default() }
+        Self {
+            seed,
+            setup,
+            agreement: AgreementChecker::default(),
+            coordinators: CoordinatorChecker::default(),
+            in_sync,
+            bit_flips: BitFlips::default(),
+        }
     }
 
     fn views_of(&self, world: &World, nodes: &[NodeId]) -> Vec<NodeView> {
@@ -181,9 +191,10 @@ impl Run<Cluster> {
     }
 
     fn check_event(&mut self, event: &Event) {
-        let Cluster { setup, agreement, in_sync, bit_flips, .. } = &mut self.scenario;
+        let Cluster { setup, agreement, in_sync, coordinators, bit_flips, .. } = &mut self.scenario;
         let mut broken = Vec::new();
         broken.extend(agreement.observe(event));
+        broken.extend(coordinators.observe(event));
         broken.extend(in_sync.observe(&self.world, event));
         if let Some(node) = in_sync.node_that_loses_files(event) {
             broken.extend(bit_flips.check(&self.world, in_sync, &setup.brokers, Some(node)));
