@@ -72,6 +72,7 @@
 //!   it, and then only requires that the replicas become equal.
 //! - Bits flip only in batches, and in a leader epoch only if both neighbouring batches have the same epoch.
 //!   `crates/sim/tests/it/damage.rs` tests other damage.
+//! - No member subscribes with a regular expression. The transcripts in `tests/oracle` cover those.
 //! - Requests between nodes are not checked, only their effects.
 //! - 11 skips transactional requests, which may wait before they append.
 //! - 18 skips partitions that a request takes from its fetch session.
