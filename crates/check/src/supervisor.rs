@@ -86,7 +86,7 @@ impl Supervisor {
     /// has sent the assignment. If the node crashes in between, the previous member id returns and fences the member.
     /// Apache Kafka behaves the same.
     fn restart_consumer(&mut self, world: &mut World, fenced: &str) {
-        // These members share their instance ids on purpose. With restarts, they would fence each other forever.
+        // Members of the mixed group share instance ids on purpose. With restarts, they would fence each other forever.
         if is_modern(fenced) {
             return;
         }

@@ -89,7 +89,7 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
     }
 }
 
-/// Only a row of records can show their states in a share group, so one is open from the start.
+/// The first partition of a share group. The matrix cannot show record states, so this row is open by default.
 fn first_shared(screen: &Screen) -> Option<(&Rc<str>, i32)> {
     let shared = screen.groups.iter().find_map(|group| group.share_partitions.first())?;
     Some((&shared.topic, shared.partition))
