@@ -81,6 +81,7 @@ fn write_corpus() -> Outcome {
     add_messages()?;
     add_records()?;
     add_faults()?;
+    add_topologies()?;
     add_found_inputs()
 }
 
@@ -181,6 +182,24 @@ fn add_faults() -> Outcome {
                     &[client, response, fault, 0, 20, 4, 0x7f, 0xff, 0xff, 0xff, 0],
                 )?;
             }
+        }
+    }
+    Ok(())
+}
+
+/// Adds the sources that are compared with Java, each with a few values.
+fn add_topologies() -> Outcome {
+    const VALUES: &str = "\0a b\x0012345678\0\0{\"id\":\"x\",\"at\":4}\0c,d";
+    for file in ["written", "random", "expressions"] {
+        let cases = text(&root().join(format!("tests/streams/{file}.txt")))?;
+        for (number, case) in cases.split("=== ").enumerate() {
+            let source = case.lines().filter_map(|line| line.strip_prefix("| ")).collect::<Vec<_>>().join("\n");
+            add_input("topologies", &format!("{file}-{number}"), format!("{source}{VALUES}").as_bytes())?;
+        }
+        for (number, (expression, _)) in cases.lines().filter_map(|line| line.split_once(" ⇒")).enumerate() {
+            let source =
+                format!("long wide = 7; String none = null; builder.stream(\"in\").mapValues(text -> {expression});");
+            add_input("topologies", &format!("expression-{number}"), format!("{source}{VALUES}").as_bytes())?;
         }
     }
     Ok(())

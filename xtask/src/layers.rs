@@ -6,8 +6,18 @@ use crate::crates::{Kind, Package, normal_tree, packages};
 use crate::runner::{Outcome, Run, root};
 
 /// A world, and everything that it runs.
-const CORE: &[&str] =
-    &["shore-base", "shore-wire", "shore-log", "shore-broker", "shore-client", "shore-app", "shore-tools", "shore-sim"];
+const CORE: &[&str] = &[
+    "shore-base",
+    "shore-wire",
+    "shore-log",
+    "shore-broker",
+    "shore-client",
+    "shore-app",
+    "shore-java",
+    "shore-streams",
+    "shore-tools",
+    "shore-sim",
+];
 
 /// The crates that observe and drive a world.
 const AROUND_WORLD: &[&str] = &["shore-ledger", "shore-history", "shore-explore"];
@@ -20,11 +30,10 @@ const MAY_USE: &[(&str, &[&[&str]])] = &[
     ("shore-broker", &[&["shore-base", "shore-wire", "shore-log"]]),
     ("shore-client", &[&["shore-base", "shore-wire"]]),
     ("shore-app", &[&["shore-base", "shore-client"]]),
+    ("shore-java", &[&["shore-base"]]),
+    ("shore-streams", &[&["shore-base", "shore-wire", "shore-client", "shore-app", "shore-java"]]),
     ("shore-tools", &[&["shore-base", "shore-wire", "shore-client", "shore-app"]]),
-    (
-        "shore-sim",
-        &[&["shore-base", "shore-wire", "shore-log", "shore-broker", "shore-client", "shore-app", "shore-tools"]],
-    ),
+    ("shore-sim", &[CORE]),
     ("shore-ledger", &[CORE]),
     ("shore-history", &[CORE, &["shore-ledger"]]),
     ("shore-explore", &[CORE, AROUND_WORLD]),
@@ -49,6 +58,8 @@ const SANS_IO: &[&str] = &[
     "shore-broker",
     "shore-client",
     "shore-app",
+    "shore-java",
+    "shore-streams",
     "shore-tools",
     "shore-sim",
     "shore-ledger",

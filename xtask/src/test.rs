@@ -33,11 +33,12 @@ pub const GATE: &[Part] = &[
     },
     Part {
         name: "seeds",
-        about: "Simulated runs with faults: 100 with one broker and 20 with several",
+        about: "Simulated runs with faults: 100 with one broker, 16 with several and 4 with Kafka Streams",
         needs: &[],
         run: || {
             native::program("shore-check")?.args(["seeds", "100"]).go()?;
-            native::program("shore-check")?.args(["clusters", "20"]).go()
+            native::program("shore-check")?.args(["clusters", "16"]).go()?;
+            native::program("shore-check")?.args(["pipelines", "4"]).go()
         },
     },
     Part {
@@ -54,7 +55,7 @@ pub const GATE: &[Part] = &[
             native::script("tests/clients/run.mjs kafkajs confluent-kafka confluent-kafka-faults kafka-node-program")?
                 .go()?;
             // These sessions need no Java.
-            let sessions = "cluster console features groups offsets three-brokers three-controllers three-reassign topics tutorials";
+            let sessions = "cluster console features groups offsets streams three-brokers three-controllers three-reassign topics tutorials";
             suite(&format!("kafka-python:group shore-tools:{}", sessions.replace(' ', " shore-tools:")))
         },
     },
@@ -87,6 +88,12 @@ pub const LONG_RUN: &[Part] = &[
         run: many_seeds,
     },
     Part { name: "bugs", about: "The simulated runs find each planted bug", needs: &[], run: || bugs::run(&[]) },
+    Part {
+        name: "streams",
+        about: "1,000 topologies beside Apache Kafka Streams, an exported application, and 300 runs with faults",
+        needs: &[setup::node, setup::java],
+        run: streams,
+    },
     Part {
         name: "examples",
         about: "The fixed services of examples/ pass 1,000 runs of `explore` each",
@@ -303,6 +310,14 @@ fn wasm() -> Outcome {
         .env("CHROMEDRIVER", setup::find("chromedriver").unwrap_or_default())
         .env("WASM_BINDGEN_TEST_TIMEOUT", "300")
         .go()
+}
+
+fn streams() -> Outcome {
+    Run::line("node tests/streams/referee.mjs").go()?;
+    Run::line("cargo test --locked --quiet --test it random_topologies")
+        .env("SHORE_TOPOLOGIES", "target/streams/random.txt")
+        .go()?;
+    native::simulator().args(["pipelines", "300"]).go()
 }
 
 fn many_seeds() -> Outcome {

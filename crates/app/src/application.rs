@@ -90,8 +90,19 @@ pub enum Output {
     HttpResponse(RequestId, HttpResponse),
     /// Run a file of the user's code as the process with this number.
     StartProgram(u32, String),
-    /// End the process of an [`Output::StartProgram`].
+    /// Run a Kafka Streams application as the process with this number.
+    StartStreams(u32, Box<StreamsProgram>),
+    /// End the process of an [`Output::StartProgram`] or an [`Output::StartStreams`].
     StopProgram(u32),
+}
+
+/// A Kafka Streams application that a command starts.
+#[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "the names say it all")]
+pub struct StreamsProgram {
+    pub application_id: String,
+    pub source: &'static str,
+    pub configs: std::collections::BTreeMap<String, String>,
 }
 
 impl Output {

@@ -14,6 +14,9 @@ pub enum ActorEvent {
     /// A producer queued or transmitted records. Only from clients with
     /// [`tracks_records`](shore_client::ClientConfig::tracks_records).
     Sending(SendProgress),
+    /// The queued records with these numbers were computed from records that the application has read. Only from
+    /// clients that track records.
+    Derived(Vec<(u64, Source)>),
     /// The records with these numbers were acknowledged. `base_offset` is the offset of the first one, or -1 if the
     /// broker did not return it: with `acks=0`, and for a duplicate that it no longer remembers.
     Acknowledged { topic: String, partition: i32, base_offset: i64, numbers: Vec<u64> },
@@ -47,6 +50,15 @@ pub enum ActorEvent {
     Problem(String),
     /// The client was removed, after it stopped or was killed.
     Gone,
+}
+
+/// A record from which another was computed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
+pub struct Source {
+    pub topic: std::sync::Arc<str>,
+    pub partition: i32,
+    pub offset: i64,
 }
 
 /// Why a producer has given up on records.

@@ -16,10 +16,10 @@ mod host;
 mod http;
 mod state;
 
-pub use application::{Application, Output, Signal};
+pub use application::{Application, Output, Signal, StreamsProgram};
 pub use clients::{ClientId, ClientOutput, Clients};
-pub use event::{ActionId, ActorEvent, SendFailure, TransactionStep, consumer_event, producer_event};
+pub use event::{ActionId, ActorEvent, SendFailure, Source, TransactionStep, consumer_event, producer_event};
 pub use files::LocalFiles;
 pub use host::{Clock, Context, Environment, Host, LogDirectories};
 pub use http::{HttpRequest, HttpResponse, RequestId};
-pub use state::{ActorState, PartitionSnapshot, Rate, TransactionsSnapshot, assigned_partitions};
+pub use state::{ActorState, Membership, PartitionSnapshot, Rate, TransactionsSnapshot, assigned_partitions};

@@ -45,12 +45,42 @@ pub enum ActorState {
         transactions: TransactionsSnapshot,
         partitions: Vec<PartitionSnapshot>,
     },
+    /// An instance of a Kafka Streams application.
+    Streams {
+        /// The `application.id`.
+        group: String,
+        /// The state of the group member.
+        state: &'static str,
+        member_id: String,
+        processed: u64,
+        partitions: Vec<PartitionSnapshot>,
+    },
     Admin {
         /// The number of calls without a result.
         pending_calls: u64,
     },
     /// An actor without a state to show, such as the client of a program outside of the world.
     Program,
+}
+
+/// What all kinds of group members have.
+#[expect(missing_docs, reason = "the names say it all")]
+pub struct Membership<'a> {
+    pub group: &'a str,
+    pub member_id: &'a str,
+    pub partitions: &'a [PartitionSnapshot],
+}
+
+impl ActorState {
+    /// `None` unless the actor reads topics.
+    pub fn membership(&self) -> Option<Membership<'_>> {
+        match self {
+            Self::Consumer { group, member_id, partitions, .. }
+            | Self::Processor { group, member_id, partitions, .. }
+            | Self::Streams { group, member_id, partitions, .. } => Some(Membership { group, member_id, partitions }),
+            Self::Producer { .. } | Self::Admin { .. } | Self::Program => None,
+        }
+    }
 }
 
 /// The state of a transactional producer.

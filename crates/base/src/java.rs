@@ -13,6 +13,12 @@ pub fn hash_map_bucket(hash: i32, size: usize) -> u32 {
     (hash ^ (hash >> 16)) & (buckets - 1)
 }
 
+/// Sorts items as a `HashMap` iterates over them, given the hash code of their keys.
+pub fn sort_like_hash_map<T>(items: &mut [T], hash: impl Fn(&T) -> i32) {
+    let size = items.len();
+    items.sort_by_cached_key(|item| hash_map_bucket(hash(item), size));
+}
+
 /// The milliseconds of an ISO 8601 duration that is not negative, such as `P1DT2H30M1.5S`.
 pub fn parse_duration(text: &str) -> Option<i64> {
     let text = text.to_ascii_uppercase();

@@ -5,6 +5,7 @@
 
 #![warn(missing_docs)]
 
+pub mod calendar;
 mod id;
 pub mod java;
 mod random;

@@ -22,6 +22,10 @@ impl Auditor {
         Self { name: "committed-auditor", isolation: Isolation::ReadCommitted, ..Self::read_uncommitted() }
     }
 
+    pub fn with_name(self, name: &'static str) -> Self {
+        Self { name, ..self }
+    }
+
     /// The action that starts this consumer.
     pub fn start(&self, topics: &[String]) -> Action {
         Action::add(ConsumerSpec {

@@ -44,7 +44,7 @@ fn is_finished(actor: &ActorSnapshot, limits: &BTreeMap<String, u64>) -> bool {
         ActorState::Processor { transactions, .. } => is_ready(&transactions.state),
         ActorState::Admin { pending_calls } => *pending_calls == 0,
         ActorState::Program => true,
-        ActorState::Consumer { .. } => true,
+        ActorState::Consumer { .. } | ActorState::Streams { .. } => true,
     }
 }
 
@@ -119,6 +119,10 @@ fn members(actors: Vec<ActorSnapshot>) -> impl Iterator<Item = Member> {
         }
         ActorState::Processor { group, from, state, partitions, .. } => {
             Some(Member { subscription: (group, BTreeSet::from([from])), state, partitions })
+        }
+        ActorState::Streams { group, state, partitions, .. } => {
+            let topics = partitions.iter().map(|assigned| assigned.topic.clone()).collect();
+            Some(Member { subscription: (group, topics), state, partitions })
         }
         ActorState::Producer { .. } | ActorState::Admin { .. } | ActorState::Program => None,
     })

@@ -7,7 +7,7 @@
 //! - In `single_node`, the node crashes at any disk call or loses its power, its disk is slow, full or failing, and
 //!   links and connections break while responses are in flight. Some clients speak old versions of the protocol.
 //! - `cluster` has several brokers, and draws its faults as a swarm. It also compares the nodes with each other all the
-//!   time. At the end, all replicas are in sync and equal.
+//!   time. At the end, all replicas are in sync and equal. A *pipeline* run adds a Kafka Streams application.
 //!
 //! `cargo xtask bugs` tests the invariants: it injects the bugs of `bugs.txt` one at a time, and expects each to be
 //! caught.
@@ -57,13 +57,14 @@
 //! | 47 | Retention deletes only committed records, oldest first |
 //! | 48 | Compaction keeps the last record of each key, and the memory ceiling does too |
 //! | 49 | Deleted records stay deleted, and no fetch returns them |
+//! | 53 | Kafka Streams loses no input, and with exactly-once counts each one once |
 //! | 54 | The same seed gives the same run |
 //! | 55 | The cluster becomes idle after all faults are repaired |
 //! | 56 | A repair never removes the last intact copy of a batch |
 //! | 57 | A new transaction or share coordinator waits until its state is committed |
 //!
 //! Other invariants have no number: producers give up only if they must, and ListOffsets returns the ends of the log.
-//! Missing numbers are reserved, for example 50 to 53 for quotas, ACLs, share groups and streams.
+//! Missing numbers are reserved, for example 50 to 52 for quotas, ACLs and share groups.
 //!
 //! # What the invariants do not cover
 //!

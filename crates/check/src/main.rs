@@ -21,7 +21,9 @@ usage: cargo xtask sim COMMAND
   trace N             cluster-trace N        prints the trace of a run
   events N            cluster-events N       prints the events of a run
 
-  hunt COUNT  runs seeds of both scenarios until one fails
+With `pipeline` in place of `cluster`, the brokers also serve a Kafka Streams application.
+
+  hunt COUNT  runs seeds of all scenarios until one fails
   hashes      prints the table that the replay tests compare with";
 
 /// The longest line that `events` prints, in characters.
@@ -45,8 +47,12 @@ fn run_command(arguments: &[&str]) -> Result<bool, String> {
     let (command, numbers) = arguments.split_first().ok_or(USAGE)?;
     let parse = |text: &&str| text.parse().map_err(|_| format!("\"{text}\" is not a whole number\n{USAGE}"));
     let numbers: Vec<u64> = numbers.iter().map(parse).collect::<Result<_, _>>()?;
-    let scenario = if command.starts_with("cluster") { RunSpec::cluster } else { RunSpec::single_node };
-    match (*command, numbers.as_slice()) {
+    let scenario = match command {
+        _ if command.starts_with("cluster") => RunSpec::cluster,
+        _ if command.starts_with("pipeline") => RunSpec::pipeline,
+        _ => RunSpec::single_node,
+    };
+    match (command.replace("pipeline", "cluster").as_str(), numbers.as_slice()) {
         ("seed" | "cluster", &[seed]) => Ok(replay(scenario(seed))),
         ("seeds" | "clusters", &[count]) => Ok(run_seeds(scenario, 0..count)),
         ("seeds" | "clusters", &[count, from]) => Ok(run_seeds(scenario, from..from + count)),
@@ -109,7 +115,10 @@ fn run_seeds(scenario: fn(u64) -> RunSpec, seeds: Range<u64>) -> bool {
 fn find_first_failure(count: u64) -> Option<RunReport> {
     const BATCH_SIZE: u64 = 10;
     for from in (0..count).step_by(BATCH_SIZE as usize) {
-        for scenario in [RunSpec::single_node, RunSpec::cluster] {
+        // Pipeline runs are slow, and find their bugs early.
+        const PIPELINE_SEEDS: u64 = 40;
+        let scenarios = [RunSpec::single_node, RunSpec::cluster, RunSpec::pipeline];
+        for scenario in scenarios.into_iter().take(if from < PIPELINE_SEEDS { 3 } else { 2 }) {
             let mut reports = Vec::new();
             run_in_parallel(scenario, from..from + BATCH_SIZE, |report| reports.push(report));
             if let Some(failure) = reports.into_iter().find(|report| !report.has_passed()) {

@@ -72,7 +72,7 @@ pub(crate) struct Run<S> {
     pub next_check: Instant,
     spec: RunSpec,
     uncommitted_auditor: Auditor,
-    committed_auditor: Auditor,
+    pub committed_auditor: Auditor,
     /// How many records each producer sends, by name.
     record_limits: BTreeMap<String, u64>,
     log: Vec<String>,

@@ -22,6 +22,7 @@ pub struct RunSpec {
 enum ScenarioKind {
     SingleNode(Settings),
     Cluster,
+    Pipeline,
 }
 
 impl RunSpec {
@@ -40,6 +41,11 @@ impl RunSpec {
         Self { seed, scenario: ScenarioKind::Cluster, keeps_trace: false }
     }
 
+    /// The same with a Kafka Streams application, whose instances have faults too.
+    pub fn pipeline(seed: u64) -> Self {
+        Self { seed, scenario: ScenarioKind::Pipeline, keeps_trace: false }
+    }
+
     /// Adds the trace and the events to the report. The run stays the same.
     pub fn with_trace(self) -> Self {
         Self { keeps_trace: true, ..self }
@@ -50,6 +56,7 @@ impl RunSpec {
         match self.scenario {
             ScenarioKind::SingleNode(settings) => self.run_scenario(SingleNode::new(self.seed, settings)),
             ScenarioKind::Cluster => self.run_scenario(Cluster::new(self.seed)),
+            ScenarioKind::Pipeline => self.run_scenario(Cluster::with_streams(self.seed)),
         }
     }
 
@@ -59,6 +66,7 @@ impl RunSpec {
         match self.scenario {
             ScenarioKind::SingleNode(settings) => self.shrink_faults(|| SingleNode::new(self.seed, settings)),
             ScenarioKind::Cluster => self.shrink_faults(|| Cluster::new(self.seed)),
+            ScenarioKind::Pipeline => self.shrink_faults(|| Cluster::with_streams(self.seed)),
         }
     }
 
@@ -95,6 +103,7 @@ impl fmt::Display for RunSpec {
         match self.scenario {
             ScenarioKind::SingleNode(_) => write!(f, "seed {}", self.seed),
             ScenarioKind::Cluster => write!(f, "cluster {}", self.seed),
+            ScenarioKind::Pipeline => write!(f, "pipeline {}", self.seed),
         }
     }
 }

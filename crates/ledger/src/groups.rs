@@ -6,7 +6,6 @@ use std::rc::Rc;
 
 use shore_base::{Duration, Instant};
 use shore_client::GroupProtocol;
-use shore_sim::snapshot::ActorState;
 use shore_sim::{ActorId, ClientSpec, World};
 
 use crate::shares::share_partitions;
@@ -107,13 +106,9 @@ impl Ledger {
         }
         let mut of_consumers = Vec::new();
         for actor in world.actor_snapshots() {
-            let (ActorState::Consumer { group, partitions, .. } | ActorState::Processor { group, partitions, .. }) =
-                actor.state
-            else {
-                continue;
-            };
-            of_consumers.extend(partitions.into_iter().filter_map(|assigned| {
-                Some(((group.as_str().into(), assigned.topic.into(), assigned.partition), assigned.position?))
+            let Some(member) = actor.state.membership() else { continue };
+            of_consumers.extend(member.partitions.iter().filter_map(|assigned| {
+                Some(((member.group.into(), assigned.topic.as_str().into(), assigned.partition), assigned.position?))
             }));
         }
         // A removed member can still read the partition of another one. The later position counts.
@@ -228,13 +223,8 @@ impl Ledger {
 
 impl Consumption {
     pub fn of(world: &World, actor: ActorId) -> Option<Self> {
-        let (ActorState::Consumer { group, .. } | ActorState::Processor { group, .. }) =
-            world.actor_snapshot(actor)?.state
-        else {
-            return None;
-        };
         Some(Self {
-            group: group.into(),
+            group: world.actor_snapshot(actor)?.state.membership()?.group.into(),
             last: VecDeque::new(),
             in_progress: VecDeque::new(),
             busy_until: Instant::ZERO,

@@ -8,6 +8,7 @@
 //! - `producing`: from a producer's `send` to the leader's log, and back
 //! - `partitions`: which records are in the leader's log, through elections, retention and compaction
 //! - `groups`: what consumers have handled, and their lag
+//! - `lineage`: which records were computed from which
 //! - `shares`: the deliveries in share groups
 //! - `metrics`: throughput, latency and lag over time
 //!
@@ -19,6 +20,7 @@
 
 mod groups;
 mod keys;
+mod lineage;
 mod metrics;
 mod offset_set;
 mod partitions;
@@ -249,6 +251,7 @@ impl Ledger {
     fn record_client_event(&mut self, world: &World, now: Instant, actor: ActorId, event: &ActorEvent) {
         match event {
             ActorEvent::Sending(progress) => self.record_progress(now, actor, progress),
+            ActorEvent::Derived(links) => self.record_lineage(actor, links),
             ActorEvent::Acknowledged { topic, numbers, .. } => self.record_delivery(now, actor, topic, numbers),
             ActorEvent::Failed { error, numbers, .. } => self.record_failure(now, actor, numbers, error),
             ActorEvent::Consumed { topic, partition, records } => {

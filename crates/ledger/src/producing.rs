@@ -68,7 +68,7 @@ impl Ledger {
                 for (index, number) in records.iter().enumerate() {
                     let preview = |bytes: &Option<Bytes>| bytes.as_deref().map(Preview::new);
                     let content = contents.get(index).map(|(key, value)| (preview(key), preview(value)));
-                    let id = self.records.add(now, &client.name, topic, Details { content, events: Vec::new() });
+                    let id = self.records.add(now, &client.name, topic, Details { content, ..Details::default() });
                     client.sends.unfinished.insert(number.0 as i64, id);
                 }
             }
@@ -272,6 +272,12 @@ impl Ledger {
     fn take_unfinished(&mut self, actor: ActorId, numbers: &[u64]) -> Vec<RecordId> {
         let Some(client) = self.clients.get_mut(&actor) else { return Vec::new() };
         numbers.iter().filter_map(|&number| client.sends.unfinished.remove(number as i64)).collect()
+    }
+}
+
+impl Sends {
+    pub fn id_of(&self, number: u64) -> Option<RecordId> {
+        self.unfinished.get(number as i64).copied()
     }
 }
 

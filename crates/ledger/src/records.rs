@@ -94,6 +94,8 @@ pub struct Details {
     pub content: Option<(Option<Preview>, Option<Preview>)>,
     /// Everything after the send, in order.
     pub events: Vec<(Instant, RecordEvent)>,
+    /// The records from which an application has computed this one.
+    pub sources: Vec<RecordId>,
 }
 
 /// The first bytes of a key or a value.
@@ -250,6 +252,11 @@ impl Records {
     /// All records that are still tracked.
     pub fn newest_first(&self) -> impl Iterator<Item = (RecordId, &RecordEntry)> {
         self.entries.iter().rev().map(|(id, entry)| (RecordId(id), entry))
+    }
+
+    pub(crate) fn detailed_after(&self, id: RecordId) -> impl Iterator<Item = (RecordId, &RecordEntry)> {
+        let first = (id.0 + 1).max(self.next_id - MAX_DETAILED);
+        self.entries.range(first..i64::MAX).map(|(id, entry)| (RecordId(id), entry))
     }
 
     /// The producer and the topic of an entry, which must belong to this ledger.
@@ -424,6 +431,10 @@ impl RecordEntry {
     /// Whether more than one request contained the record.
     pub fn is_retried(&self) -> bool {
         self.attempts > 1
+    }
+
+    pub(crate) fn sources(&self) -> &[RecordId] {
+        self.details.as_ref().map_or(&[], |details| &details.sources)
     }
 
     fn is_unusual(&self) -> bool {

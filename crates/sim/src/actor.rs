@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use shore_app::{ActorState, Application, ClientId, LocalFiles};
 use shore_base::ConnId;
+use shore_tools::shell::ProcessId;
 
 use crate::apps::ClientSpec;
 use crate::apps::program::ProgramApp;
@@ -50,6 +51,8 @@ pub(crate) struct RunningApp {
     pub is_stopping: bool,
     /// The application that replaces this one when it has stopped.
     pub successor: Option<ClientSpec>,
+    /// The command that has started the application in a terminal.
+    pub process: Option<ProcessId>,
 }
 
 /// The actors of a world, and what it remembers about their names.
@@ -170,6 +173,7 @@ impl Body {
             client_actors: BTreeMap::new(),
             is_stopping: false,
             successor: None,
+            process: None,
         }))
     }
 }

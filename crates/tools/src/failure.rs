@@ -46,6 +46,7 @@ pub(crate) enum ErrorStyle {
     Topics,
     Uncaught,
     Configs,
+    StreamsReset,
     /// The tools for "consumer" and "share" groups exit with 0 after most errors.
     Groups(&'static str),
 }
@@ -150,6 +151,7 @@ impl Failure {
             _ if self.class.is_empty() => on_stderr(format!("{}\n", self.message)),
             ErrorStyle::Trace => on_stderr(format!("{message}\n{trace}\n")),
             ErrorStyle::ErrorAndTrace => on_stdout(format!("Error: {message}\n{trace}\n")),
+            ErrorStyle::StreamsReset => on_stderr(format!("ERROR: {exception}\n{trace}")),
             ErrorStyle::Exception => on_stderr(trace),
             ErrorStyle::Prefix(prefix) => on_stderr(format!("{prefix}{}\n", self.message)),
             ErrorStyle::Topics => on_stdout(format!("Error while executing topic command : {}\n", self.message)),

@@ -30,7 +30,7 @@ pub use shore_app::{ClientId, ClientOutput, Environment};
 pub const KAFKA_VERSION: &str = "4.3.1";
 
 /// All command-line tools. [`find_tool`] finds one by its name.
-pub const TOOLS: [&Tool; 21] = [
+pub const TOOLS: [&Tool; 22] = [
     &admin::topics::TOOL,
     &streaming::console_producer::TOOL,
     &streaming::console_consumer::TOOL,
@@ -48,6 +48,7 @@ pub const TOOLS: [&Tool; 21] = [
     &admin::cluster::TOOL,
     &admin::log_dirs::TOOL,
     &admin::transactions::TOOL,
+    &admin::streams_application_reset::TOOL,
     &admin::broker_api_versions::TOOL,
     &streaming::dump_log::TOOL,
     &streaming::producer_perf_test::TOOL,

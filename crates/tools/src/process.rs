@@ -76,7 +76,7 @@ pub(crate) struct Io {
 }
 
 /// The exit statuses of a Unix process that SIGINT or SIGPIPE has ended.
-pub(crate) const INTERRUPTED: u8 = 130;
+pub const INTERRUPTED: u8 = 130;
 const BROKEN_PIPE: u8 = 141;
 
 /// The host stops reading the standard input while this much of it is unprocessed, unless the job still waits for a

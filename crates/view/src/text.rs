@@ -151,26 +151,7 @@ pub fn rate(milli: u32) -> String {
 
 /// A UTC date and time with milliseconds, from milliseconds since 1970.
 pub fn timestamp(millis: i64) -> String {
-    let days = millis.div_euclid(86_400_000);
-    let millis_of_day = millis.rem_euclid(86_400_000);
-    let (year, month, day) = civil_from_days(days);
-    let hours = millis_of_day / 3_600_000;
-    let minutes = millis_of_day / 60_000 % 60;
-    let seconds = millis_of_day / 1_000 % 60;
-    format!("{year:04}-{month:02}-{day:02} {hours:02}:{minutes:02}:{seconds:02}.{:03} UTC", millis_of_day % 1_000)
-}
-
-/// Converts days since 1970-01-01 to a Gregorian date. Counts in 400-year eras, with years that start in March.
-fn civil_from_days(days: i64) -> (i64, i64, i64) {
-    let shifted = days + 719_468;
-    let era = shifted.div_euclid(146_097);
-    let day_of_era = shifted.rem_euclid(146_097);
-    let year_of_era = (day_of_era - day_of_era / 1_460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let month_from_march = (5 * day_of_year + 2) / 153;
-    let day = day_of_year - (153 * month_from_march + 2) / 5 + 1;
-    let month = if month_from_march < 10 { month_from_march + 3 } else { month_from_march - 9 };
-    (year_of_era + era * 400 + i64::from(month <= 2), month, day)
+    format!("{} UTC", shore_base::calendar::format(millis, ' ', '.'))
 }
 
 #[cfg(test)]

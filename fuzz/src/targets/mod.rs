@@ -11,6 +11,7 @@ mod requests_to_a_live_broker;
 mod requests_to_a_live_controller;
 mod responses_to_clients;
 mod tools;
+mod topologies;
 
 use shore_wire::compress::Codec;
 
@@ -33,4 +34,5 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("requests_to_a_live_controller", requests_to_a_live_controller::run),
     ("responses_to_clients", responses_to_clients::run),
     ("terminal_lines", tools::terminal_lines),
+    ("topologies", topologies::run),
 ];

@@ -43,6 +43,7 @@ public class Shell {
         tool("kafka-console-consumer", tools + "consumer.ConsoleConsumer", Position.AFTER, server);
         tool("kafka-console-producer", tools + "ConsoleProducer", Position.AFTER, server);
         tool("kafka-console-share-consumer", tools + "consumer.ConsoleShareConsumer", Position.AFTER, server);
+        tool("kafka-streams-application-reset", tools + "StreamsResetter", Position.AFTER, server);
         tool("kafka-share-groups", tools + "consumer.group.ShareGroupCommand", Position.AFTER, server);
         tool("kafka-consumer-groups", tools + "consumer.group.ConsumerGroupCommand", Position.AFTER, server);
         tool("kafka-consumer-perf-test", tools + "ConsumerPerformance", Position.AFTER, server);

@@ -10,7 +10,7 @@ export function file(name) {
 
 const OUR_TOOLS = `topics console-producer console-consumer consumer-groups configs get-offsets groups delete-records
   leader-election reassign-partitions metadata-quorum features cluster log-dirs transactions broker-api-versions dump-log
-  producer-perf-test consumer-perf-test console-share-consumer share-groups`.split(/\s+/);
+  producer-perf-test consumer-perf-test console-share-consumer share-groups streams-application-reset`.split(/\s+/);
 
 export function isOurTool(command) {
   return OUR_TOOLS.includes(command.split(' ')[0].replace('kafka-', ''));

@@ -26,6 +26,7 @@ use shore_wire::frame::decode_request_head;
 use shore_wire::records::metadata::MetadataRecord;
 
 use self::modern_groups::{ModernGroupChecker, is_modern};
+use crate::cluster::streams::APPLICATION;
 use crate::counts::Counts;
 use crate::idle::GroupTopics;
 use groups::OffsetsRetention;
@@ -58,6 +59,7 @@ pub struct Checker {
     has_memory_ceiling: bool,
     records: RecordChecker,
     modern: ModernGroupChecker,
+    streams_actors: BTreeSet<ActorId>,
     transactions: TransactionChecker,
     /// What the checker has seen so far.
     pub counts: Counts,
@@ -103,7 +105,7 @@ impl Checker {
     /// The checker must see all events of the world, in their order.
     pub fn observe(&mut self, event: &Event) {
         let at = event.at;
-        if self.observe_modern_group(event) {
+        if self.belongs_to_streams(event) || self.observe_modern_group(event) {
             return;
         }
         let broken = self.transactions.observe(event, &mut self.counts);
@@ -147,6 +149,22 @@ impl Checker {
                 self.wire.remove_connection(*conn);
             }
             _ => {}
+        }
+    }
+
+    /// The clients of a Kafka Streams application are judged only by its output.
+    fn belongs_to_streams(&mut self, event: &Event) -> bool {
+        match &event.kind {
+            EventKind::Acted(Action::Add(spec)) => spec.name().starts_with(APPLICATION),
+            EventKind::ActorAdded { actor, name } => {
+                name.starts_with(APPLICATION) && self.streams_actors.insert(*actor)
+            }
+            _ if self.streams_actors.is_empty() => false,
+            EventKind::Actor { actor, .. } => self.streams_actors.contains(actor),
+            EventKind::Node { event: NodeEvent::Group(event), .. } => event.group().starts_with(APPLICATION),
+            EventKind::Request { frame, .. } => decode_request_head(frame)
+                .is_ok_and(|(head, _)| head.client_id.is_some_and(|id| id.starts_with(APPLICATION))),
+            _ => false,
         }
     }
 

@@ -117,6 +117,7 @@ impl RecordChecker {
             }
             ActorEvent::Committed { .. }
             | ActorEvent::Sending(_)
+            | ActorEvent::Derived(_)
             | ActorEvent::CommitFailed { .. }
             | ActorEvent::Transaction(_)
             | ActorEvent::Done { .. }

@@ -12,6 +12,7 @@ mod ledger;
 mod modern_groups;
 mod requests;
 mod setup;
+pub(crate) mod streams;
 mod swarm;
 
 use core::time::Duration;
@@ -20,9 +21,11 @@ use shore_broker::event::Event as NodeEvent;
 use shore_broker::view::{LogView, NodeView, PartitionView, TopicView};
 use shore_ledger::WithLedger;
 use shore_sim::snapshot::NodeState;
-use shore_sim::{Action, Disk, DiskModel, Event, EventKind, FaultAction, World};
-use shore_sim::{LinkAction, LinkEnd, NodeAction, Speed};
+use shore_sim::{
+    Action, Disk, DiskModel, Event, EventKind, FaultAction, LinkAction, LinkEnd, NodeAction, Speed, World,
+};
 
+use crate::auditor::Auditor;
 use crate::checker::BrokenInvariant;
 use crate::idle;
 use crate::run::{BECOMES_IDLE, Outcome, Run, Scenario};
@@ -48,6 +51,8 @@ pub(crate) struct Cluster {
     in_sync: InSyncChecker,
     coordinators: CoordinatorChecker,
     bit_flips: BitFlips,
+    /// Reads the output of the Kafka Streams application, if the run has one.
+    streams_auditor: Option<Auditor>,
 }
 
 impl Cluster {
@@ -61,7 +66,16 @@ impl Cluster {
             coordinators: CoordinatorChecker::default(),
             in_sync,
             bit_flips: BitFlips::default(),
+            streams_auditor: None,
         }
+    }
+
+    pub fn with_streams(seed: u64) -> Self {
+        let mut cluster = Self::new(seed);
+        cluster.streams_auditor = Some(Auditor::read_committed().with_name("pipeline-auditor"));
+        // The ceiling would delete inputs that are not processed yet.
+        cluster.setup.memory_ceiling_bytes = None;
+        cluster
     }
 
     fn views_of(&self, world: &World, nodes: &[NodeId]) -> Vec<NodeView> {
@@ -77,7 +91,11 @@ impl Scenario for Cluster {
     const HASHES_TRACE: bool = false;
 
     fn plan_faults(&self) -> Vec<(Instant, FaultStep)> {
-        let plan = swarm::plan(self.seed, &self.setup);
+        let mut plan = swarm::plan(self.seed, &self.setup);
+        if self.streams_auditor.is_some() {
+            plan.extend(streams::plan_faults(self.seed));
+            plan.sort_by_key(|(at, _)| *at);
+        }
         plan.into_iter().map(|(delay, step)| (Instant::ZERO + START + delay, step)).collect()
     }
 
@@ -91,16 +109,19 @@ impl Scenario for Cluster {
         run.advance_to(Instant::ZERO + START + TIME_WITH_FAULTS)?;
         run.repair(faults)?;
         run.wait_until(|_, views| find_unequal_replicas(views))?;
-        run.wait_for_clients(Run::is_idle)?;
+        run.wait_for_clients(|run, view| run.is_idle(view) && streams::is_done(&run.world))?;
         if run.scenario.setup.has_modern_groups {
             run.wait_for_clients(|run, view| modern_groups::is_share_group_done(&run.world, view))?;
         }
         run.audit()?;
-        run.check_ledger()
+        if run.scenario.streams_auditor.is_some() { run.check_streams() } else { run.check_ledger() }
     }
 
     fn on_event(run: &mut Run<Self>, event: &Event) -> Outcome {
         run.check_event(event);
+        if let Some(auditor) = &mut run.scenario.streams_auditor {
+            auditor.observe(event);
+        }
         match &event.kind {
             // A broker has no events for the topics that it learns of while it starts.
             EventKind::NodeReady { .. } => run.next_check = event.at,
@@ -144,6 +165,12 @@ impl Run<Cluster> {
         self.advance_to(Instant::ZERO + START - Duration::from_millis(500))?;
         for topic in self.scenario.setup.topics() {
             self.act(format!("create-topic name={topic} partitions={PARTITIONS}").parse().expect("an action"))?;
+        }
+        if self.scenario.streams_auditor.is_some() {
+            self.act(
+                format!("create-topic name={} partitions={PARTITIONS}", streams::OUTPUT).parse().expect("an action"),
+            )?;
+            self.revive_streams()?;
         }
         if self.scenario.setup.has_modern_groups {
             self.act(modern_groups::configure_share_group())?;
@@ -229,11 +256,26 @@ impl Run<Cluster> {
 
     /// Reads all records and checks them.
     fn audit(&mut self) -> Outcome {
-        let groups = idle::subscriptions(&self.world);
+        let mut groups = idle::subscriptions(&self.world);
+        groups.retain(|(group, _)| group != streams::APPLICATION);
+        if let Some(auditor) = &self.scenario.streams_auditor {
+            self.act(auditor.start(&[streams::OUTPUT.to_owned()]))?;
+        }
         let topics: Vec<String> = self.scenario.setup.topics().into_iter().map(str::to_owned).collect();
         self.start_auditors(&topics)?;
         self.wait_for_clients(|run, view| idle::has_no_lag(&run.world, view))?;
         self.check_audited_records(&groups)
+    }
+
+    fn revive_streams(&mut self) -> Outcome {
+        streams::revive(&self.world, self.scenario.seed).into_iter().try_for_each(|action| self.act(action))
+    }
+
+    fn check_streams(&self) -> Outcome {
+        let auditor = self.scenario.streams_auditor.as_ref().filter(|_| !self.scenario.has_allowed_loss());
+        let difference = auditor
+            .and_then(|auditor| streams::compare(self.scenario.seed, &self.committed_auditor.read, &auditor.read));
+        difference.map_or(Ok(()), |details| self.fail(streams::INVARIANT, details))
     }
 
     fn check_ledger(&self) -> Outcome {
@@ -264,6 +306,9 @@ impl Run<Cluster> {
                 }
             }
             self.advance_to(self.world.now() + Duration::from_secs(1))?;
+            if self.scenario.streams_auditor.is_some() && !self.scenario.has_allowed_loss() {
+                self.revive_streams()?;
+            }
             let obstacle = match self.world.snapshot().nodes.iter().find(|node| node.state != NodeState::Ready) {
                 Some(node) => Some(format!("node {} is {:?}", node.id, node.state)),
                 None => find_obstacle(self, &self.scenario.views_of(&self.world, &self.scenario.setup.brokers)),

@@ -521,6 +521,7 @@ mod tests {
             "they change only a simulated client, whose requests the cluster gets anyway",
         ),
         (&["acknowledge", "configure-group"], "`modern_groups` plans them"),
+        (&["add-streams-app", "restart-streams-app"], "`streams` plans them"),
         (
             &["stop", "vanish", "restart-producer", "restart-consumer", "restart-processor"],
             "they end a client, and the runs with one broker stop and kill clients at any time",

@@ -232,6 +232,7 @@ impl Consumer {
             Ok(partitions) => partitions,
             Err(error) => return self.fail("reading the assignment", ClientError::BadResponse(error.to_string())),
         };
+        self.assignment_user_data = protocol::assignment_user_data(&response.assignment);
         self.membership = Membership::Assigned(partitions);
         self.apply_assignment();
     }

@@ -158,6 +158,7 @@ pub struct Consumer {
     leader_id: String,
     protocol: String,
     owner_protocols: OwnerProtocols,
+    assignment_user_data: Option<Bytes>,
     modern: ModernAssignment,
     share: Share,
     /// The last assignment, for the sticky assignor.
@@ -217,6 +218,7 @@ impl Consumer {
             leader_id: String::new(),
             protocol: String::new(),
             owner_protocols: OwnerProtocols::Unknown,
+            assignment_user_data: None,
             modern: ModernAssignment::default(),
             share: Share::default(),
             last_assignment: Vec::new(),

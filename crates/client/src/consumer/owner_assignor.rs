@@ -35,6 +35,11 @@ impl Consumer {
         }
     }
 
+    /// What the leader's assignor has added to the last assignment.
+    pub fn assignment_user_data(&self) -> Option<&[u8]> {
+        self.assignment_user_data.as_deref()
+    }
+
     pub(super) fn has_owner_assignors(&self) -> bool {
         self.config.assignors.is_empty()
     }

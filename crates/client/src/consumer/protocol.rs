@@ -55,10 +55,15 @@ impl Subscription {
 
 /// The result is one member's assignment in a SyncGroup request.
 pub fn encode_assignment(partitions: &[TopicPartition]) -> Bytes {
+    encode_assignment_with(partitions, None)
+}
+
+/// Like [`encode_assignment`], with data for the member's assignor.
+pub fn encode_assignment_with(partitions: &[TopicPartition], user_data: Option<&[u8]>) -> Bytes {
     let mut w = Writer::new();
     w.i16(VERSION);
     write_partitions(&mut w, partitions);
-    w.nullable_bytes(None);
+    w.nullable_bytes(user_data);
     w.into_bytes()
 }
 
@@ -70,6 +75,13 @@ pub fn decode_assignment(bytes: &[u8]) -> Result<Vec<TopicPartition>, DecodeErro
     let mut r = Reader::new(bytes);
     r.i16()?;
     read_partitions(&mut r)
+}
+
+/// The data for the member's assignor in an assignment.
+pub(super) fn assignment_user_data(bytes: &[u8]) -> Option<Bytes> {
+    let mut r = Reader::new(bytes.get(2..)?);
+    read_partitions(&mut r).ok()?;
+    r.nullable_bytes().ok()?.map(Bytes::copy_from_slice)
 }
 
 /// The user data of the sticky assignor: the member's last assignment and its generation.

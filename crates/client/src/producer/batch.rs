@@ -19,6 +19,8 @@ pub(super) struct QueuedRecord {
     pub id: SendId,
     pub record: Record,
     pub size: u64,
+    /// Replaces the hash of the key.
+    pub key_hash: Option<i32>,
 }
 
 impl QueuedRecord {
@@ -26,7 +28,7 @@ impl QueuedRecord {
         let len = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len) as u64;
         let headers: u64 = record.headers.iter().map(|(name, value)| 10 + name.len() as u64 + len(value)).sum();
         let size = RECORD_OVERHEAD + len(&record.key) + len(&record.value) + headers;
-        Self { id, record, size }
+        Self { id, record, size, key_hash: None }
     }
 }
 

@@ -211,6 +211,17 @@ impl Producer {
 
     /// Queues a record for sending. An event reports the result.
     pub fn send(&mut self, now: Instant, topic: &str, record: Record) -> Result<SendId, SendError> {
+        self.send_with_hash(now, topic, record, None)
+    }
+
+    /// Like [`Self::send`], for an owner with its own partitioner. A result of [`key_hash`] selects the partition.
+    pub fn send_with_hash(
+        &mut self,
+        now: Instant,
+        topic: &str,
+        record: Record,
+        key_hash: Option<i32>,
+    ) -> Result<SendId, SendError> {
         self.now = now;
         if self.closing {
             return Err(SendError::Closed);
@@ -220,7 +231,7 @@ impl Producer {
         }
         self.check_send().map_err(SendError::Transaction)?;
         let id = SendId(self.next_id);
-        let queued = QueuedRecord::new(id, record);
+        let queued = QueuedRecord { key_hash, ..QueuedRecord::new(id, record) };
         let size = batch::OVERHEAD + queued.size;
         if size > u64::from(self.config.max_request_size) {
             return Err(SendError::TooLarge { size, limit: u64::from(self.config.max_request_size) });
@@ -322,6 +333,14 @@ impl Producer {
     pub fn close(&mut self, now: Instant) {
         self.closing = true;
         self.flush(now);
+    }
+
+    /// Drops the producer without another request. Returns its last outputs, which fail the records that have no result
+    /// and close the connections.
+    pub fn abandon(mut self) -> impl Iterator<Item = Output<ProducerEvent>> {
+        self.fail_all(&ClientError::Aborted);
+        self.network.close();
+        core::iter::from_fn(move || self.network.poll(&mut self.events))
     }
 
     /// Whether `close` was called.
@@ -453,7 +472,7 @@ impl Producer {
                 }
                 None
             }
-            Err(queued) => Some(queued),
+            Err(queued) => Some(*queued),
         }
     }
 
@@ -482,13 +501,14 @@ fn append(
     now: Instant,
     queued: QueuedRecord,
     next_id: impl FnOnce() -> BatchId,
-) -> Result<i32, QueuedRecord> {
-    let Some(count) = cluster.partition_count(topic).filter(|count| *count > 0) else { return Err(queued) };
+) -> Result<i32, Box<QueuedRecord>> {
+    let Some(count) = cluster.partition_count(topic).filter(|count| *count > 0) else { return Err(Box::new(queued)) };
     let batch_size = u64::from(config.batch_size);
     let partition = match (queued.record.partition, &queued.record.key) {
         // As in Kafka, the record waits until the partition exists.
-        (Some(partition), _) if partition >= count => return Err(queued),
+        (Some(partition), _) if partition >= count => return Err(Box::new(queued)),
         (Some(partition), _) => partition,
+        (None, _) if let Some(hash) = queued.key_hash => hash % count,
         (None, Some(key)) => partition_for_key(key, count),
         (None, None) => {
             let mut available: Vec<i32> = (0..count).filter(|index| cluster.leader(topic, *index).is_some()).collect();

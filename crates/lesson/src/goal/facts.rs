@@ -10,7 +10,7 @@ use shore_ledger::{Counts, Handling, Lag, Outcome};
 use shore_log::BatchHeader;
 use shore_sim::Action;
 use shore_sim::shell::LineKind;
-use shore_sim::snapshot::{ActorSnapshot, ActorState, NodeState};
+use shore_sim::snapshot::{ActorSnapshot, NodeState};
 use shore_wire::error::ErrorCode;
 
 use super::state::{Record, matches};
@@ -402,11 +402,7 @@ pub const FACTS: &[Fact] = &[
         doc: "`clients(c)` or `clients(g)`: how many simulated clients with this name or in this group are running",
         evaluate: |cluster, query| {
             let is_match = |actor: &&ActorSnapshot| match &actor.state {
-                ActorState::Consumer { group, .. } | ActorState::Processor { group, .. }
-                    if *group == query.argument =>
-                {
-                    true
-                }
+                state if state.membership().is_some_and(|member| member.group == query.argument) => true,
                 _ => matches(&query.argument, &actor.name),
             };
             Value::count(cluster.actors.iter().filter(is_match).count())
@@ -818,14 +814,12 @@ fn stable_members<'a>(cluster: &'a ClusterState, query: &Query) -> Vec<(&'a str,
         return Vec::new();
     };
     let members = group.members.iter().map(|member| {
-        cluster.actors.iter().find_map(|actor| match &actor.state {
-            ActorState::Consumer { member_id, partitions, .. }
-            | ActorState::Processor { member_id, partitions, .. }
-                if **member_id == *member.member && partitions.len() == member.assignment.len() =>
-            {
-                Some((&*actor.name, partitions.iter().map(|it| format!("{}-{}", it.topic, it.partition)).collect()))
-            }
-            _ => None,
+        cluster.actors.iter().find_map(|actor| {
+            let own = actor.state.membership()?;
+            let is_assigned = *own.member_id == *member.member && own.partitions.len() == member.assignment.len();
+            is_assigned.then(|| {
+                (&*actor.name, own.partitions.iter().map(|it| format!("{}-{}", it.topic, it.partition)).collect())
+            })
         })
     });
     members.collect::<Option<_>>().unwrap_or_default()

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use shore_base::{ConnId, Duration};
-use shore_sim::{Action, ActorEvent, ActorId, ClientAction, ClientSpec, Event, EventKind, TerminalAction};
+use shore_sim::{Action, ActorEvent, ActorId, ClientAction, Event, EventKind, TerminalAction};
 use shore_wire::api::ApiKey;
 use shore_wire::frame::{decode_request_head, decode_response, response_correlation_id};
 use shore_wire::messages::ProduceResponse;
@@ -81,11 +81,8 @@ impl History {
         let verb = action.to_string().split(' ').next().unwrap_or_default().to_owned();
         *self.actions.entry(verb).or_default() += 1;
         match action {
-            Action::Add(ClientSpec::Consumer(spec)) | Action::Restart(ClientSpec::Consumer(spec)) => {
-                self.add_member(&spec.name, &spec.group);
-            }
-            Action::Add(ClientSpec::Processor(spec)) | Action::Restart(ClientSpec::Processor(spec)) => {
-                self.add_member(&spec.name, &spec.group);
+            Action::Add(spec) | Action::Restart(spec) if let Some(group) = spec.group() => {
+                self.add_member(spec.name(), group)
             }
             Action::Terminal(TerminalAction::TestResult { file, passed }) => {
                 self.test_results.insert(file.clone(), *passed);

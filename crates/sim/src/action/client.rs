@@ -41,7 +41,7 @@ actions! {
 
 impl World {
     /// Gives a client without a name the first free one: `orders-producer-1`.
-    pub(super) fn name_client(&self, client: &mut ClientSpec) {
+    pub(crate) fn name_client(&self, client: &mut ClientSpec) {
         if client.name().is_empty() {
             let prefix = client.name_prefix();
             let mut names = (1..).map(|number| format!("{prefix}-{number}"));

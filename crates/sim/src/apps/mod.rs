@@ -8,6 +8,7 @@ pub(crate) mod processor;
 pub(crate) mod producer;
 pub(crate) mod program;
 mod spec;
+pub(crate) mod streams;
 #[cfg(test)]
 mod tests;
 pub(crate) mod transactions;
@@ -26,4 +27,17 @@ applications! {
     "producer" => Producer(producer::ProducerSpec),
     "consumer" => Consumer(consumer::ConsumerSpec),
     "processor" => Processor(processor::ProcessorSpec),
+    "streams-app" => Streams(streams::StreamsSpec),
+}
+
+impl ClientSpec {
+    /// The group that the application joins.
+    pub fn group(&self) -> Option<&str> {
+        match self {
+            Self::Producer(_) => None,
+            Self::Consumer(spec) => Some(&spec.group),
+            Self::Processor(spec) => Some(&spec.group),
+            Self::Streams(spec) => Some(&spec.application_id),
+        }
+    }
 }

@@ -2,7 +2,7 @@
 
 use shore_app::{ActorEvent, Application, ClientId, ClientOutput, Clock, LocalFiles, Output};
 use shore_client::{AnyClient, ClientConfig, Input};
-use shore_tools::shell::ProcessId;
+use shore_tools::shell::{INTERRUPTED, KILLED, ProcessId};
 
 use super::{Sender, World, WorldOutput};
 use crate::actor::{Actor, ActorId, Body};
@@ -155,7 +155,19 @@ impl World {
             Output::CancelHttp(number) => self.cancel_requests(Sender::App(id), Some(number)),
             Output::HttpResponse(request, response) => self.send_http_response(request, response),
             Output::StartProgram(process, file) => self.report_terminal_program(ProcessId(process), Some(file)),
-            Output::StopProgram(process) => self.report_terminal_program(ProcessId(process), None),
+            Output::StartStreams(process, program) => self.start_in_terminal(ProcessId(process), *program),
+            Output::StopProgram(process) => self.stop_process(ProcessId(process)),
+        }
+    }
+
+    fn stop_process(&mut self, process: ProcessId) {
+        let found = self
+            .actors
+            .iter()
+            .find(|(_, actor)| actor.running().is_some_and(|running| running.process == Some(process)));
+        match found {
+            Some((id, _)) => self.stop_actor(id),
+            None => self.report_terminal_program(process, None),
         }
     }
 
@@ -182,6 +194,11 @@ impl World {
             Event(event) => {
                 if let Some(Body::Client(card)) = self.actors.body_mut(id) {
                     card.observe(&event);
+                }
+                if let ActorEvent::Problem(problem) = &event
+                    && let Some(process) = self.actors.running_mut(id).and_then(|running| running.process)
+                {
+                    self.report_to_terminal(process, Some(problem), None);
                 }
                 self.track_actor_event(id, &event);
                 self.recorder.add(self.now, || EventKind::Actor { actor: id, event });
@@ -234,6 +251,9 @@ impl World {
                 self.actors.orphaned_files.insert(actor.name, files);
             }
             self.break_http_connections(Endpoint::Actor(id), None);
+            if let Some(process) = running.process {
+                self.report_to_terminal(process, None, Some(if running.is_stopping { INTERRUPTED } else { KILLED }));
+            }
         }
         self.recorder.add(self.now, || EventKind::Actor { actor: id, event: ActorEvent::Gone });
     }

@@ -12,6 +12,7 @@ mod remote;
 mod replication;
 mod rest;
 mod rules;
+mod streams;
 mod terminal;
 mod timeline;
 mod tracking;

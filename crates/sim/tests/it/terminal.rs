@@ -18,6 +18,11 @@ fn tools() {
 }
 
 #[test]
+fn streams() {
+    check("streams");
+}
+
+#[test]
 fn curl() {
     check("curl");
 }

@@ -17,6 +17,7 @@ pub mod reassign_partitions;
 mod reset_offsets;
 mod scram;
 pub mod share_groups;
+pub mod streams_application_reset;
 pub mod topics;
 pub mod transactions;
 

@@ -75,9 +75,8 @@ pub(super) fn plan(
     group: &str,
     committed: &Committed,
 ) -> Result<BTreeMap<TopicPartition, i64>, Stop> {
-    let from_file = parse_csv(&args.text_file("from-file")?.unwrap_or_default(), group)?;
     let chosen = match scenario {
-        "from-file" => existing(script, from_file.keys().cloned().collect())?,
+        "from-file" => existing(script, offsets_in_file(args, group)?.into_keys().collect())?,
         _ if args.has("all-topics") => existing(script, committed.keys().cloned().collect())?,
         _ => {
             let (named, missing) = named_partitions(args, script)?;
@@ -87,6 +86,18 @@ pub(super) fn plan(
             existing(script, named)?
         }
     };
+    plan_for(args, script, scenario, group, committed, &chosen)
+}
+
+pub(super) fn plan_for(
+    args: &Args,
+    script: &mut Script,
+    scenario: &str,
+    group: &str,
+    committed: &Committed,
+    chosen: &Partitions,
+) -> Result<BTreeMap<TopicPartition, i64>, Stop> {
+    let from_file = offsets_in_file(args, group)?;
     if let Some((tp, _)) = chosen.iter().find(|(_, partition)| partition.leader_id < 0) {
         return Err(
             Failure::of_code(ErrorCode::LeaderNotAvailable, format!("The partitions \"{tp}\" have no leader")).into()
@@ -105,10 +116,10 @@ pub(super) fn plan(
         }
         _ => None,
     };
-    let starts = list_offsets(script, &chosen, calls::EARLIEST)?;
-    let ends = list_offsets(script, &chosen, calls::LATEST)?;
+    let starts = list_offsets(script, chosen, calls::EARLIEST)?;
+    let ends = list_offsets(script, chosen, calls::LATEST)?;
     let by_time =
-        timestamp.map(|timestamp| list_offsets(script, &chosen, timestamp.max(0))).transpose()?.unwrap_or_default();
+        timestamp.map(|timestamp| list_offsets(script, chosen, timestamp.max(0))).transpose()?.unwrap_or_default();
     let offset = |(tp, end): (TopicPartition, i64)| {
         let start = starts.get(&tp).copied().unwrap_or(0);
         let current = committed.get(&tp).map(|(offset, _)| *offset);
@@ -144,7 +155,8 @@ fn read_time(text: &str) -> Result<i64, Failure> {
 }
 
 /// Lines are `topic,partition,offset`, with or without a group in front.
-fn parse_csv(text: &str, group: &str) -> Result<BTreeMap<TopicPartition, i64>, Stop> {
+fn offsets_in_file(args: &Args, group: &str) -> Result<BTreeMap<TopicPartition, i64>, Stop> {
+    let text = args.text_file("from-file")?.unwrap_or_default();
     let mut offsets = BTreeMap::new();
     for line in text.lines().filter(|line| !line.trim().is_empty()) {
         let fields: Vec<&str> = line.split(',').map(|field| field.trim().trim_matches('"')).collect();

@@ -1,12 +1,12 @@
 //! Finds out what a command is, and runs the built-in ones.
 
 use bytes::Bytes;
-use shore_app::HttpRequest;
+use shore_app::{HttpRequest, StreamsProgram};
 
 use super::curl::{self, CurlOutput};
 use super::files::{HOME, View};
 use super::terminal::Terminal;
-use super::{Context, filters, tutorials};
+use super::{Context, demos, filters, tutorials};
 use crate::java::{format_time, join};
 use crate::options::Tool;
 use crate::process::{Files, Job};
@@ -25,6 +25,7 @@ pub(super) enum Launch {
     Job(Box<dyn Job>, Option<Bytes>),
     Http(HttpRequest, CurlOutput),
     Program(String),
+    Streams(StreamsProgram),
 }
 
 /// The commands that `help` and the completion list, besides the tools.
@@ -99,6 +100,9 @@ fn run_builtin(
     Ok(Launch::print(match (name, arguments) {
         ("cat" | "grep" | "head" | "tail" | "sort" | "wc" | "sleep", _) => {
             return filters::launch(name, arguments, &terminal.files(context));
+        }
+        ("kafka-run-class", [class, rest @ ..]) if class.starts_with(demos::PACKAGE) => {
+            return demos::launch(class, rest, &terminal.files(context));
         }
         ("curl", _) => return curl::launch(arguments, &terminal.files(context)),
         ("echo", _) => echo(arguments),
@@ -216,7 +220,7 @@ fn seq(arguments: &[&str]) -> Result<String, String> {
 }
 
 fn help() -> String {
-    let tools = join(TOOLS.iter().map(|tool| format!("  kafka-{:24}{}", tool.name, tool.about)), "\n");
+    let tools = join(TOOLS.iter().map(|tool| format!("  kafka-{:27}{}", tool.name, tool.about)), "\n");
     let commands = join(COMMANDS.iter().map(|(name, about)| format!("  {name:7}{about}")), "\n");
     format!(
         "Kafka's tools, each with --help. Broker 1 is at localhost:9092, broker 2 at 9093, and so on.\n{tools}\n\nOther commands:\n{commands}\n\n\

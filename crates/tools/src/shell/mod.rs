@@ -13,6 +13,7 @@ mod arithmetic;
 mod commands;
 mod completion;
 mod curl;
+mod demos;
 mod files;
 mod filters;
 mod pipeline;
@@ -35,6 +36,7 @@ use crate::process::Process;
 
 pub use self::completion::{Candidate, Completion, Names};
 pub use self::screen::{Line, LineKind, TerminalView};
+pub use crate::process::INTERRUPTED;
 
 /// All terminals of a page, with the files that they share.
 #[derive(Clone, Default)]
@@ -90,7 +92,7 @@ struct Context<'a> {
 /// How many terminals can be open at a time.
 pub const MAX_TERMINALS: usize = 12;
 /// The exit status of a process that SIGKILL has ended.
-const KILLED: u8 = 137;
+pub const KILLED: u8 = 137;
 
 impl Shell {
     /// Passes input to the terminal with this number. The first input opens the terminal.

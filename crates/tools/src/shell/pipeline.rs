@@ -29,6 +29,8 @@ pub(super) enum Work {
     Http(CurlOutput),
     /// A file of the Code tab.
     Program,
+    /// An application of the host. It ends only when it has left its group.
+    Streams,
     /// All output is in [`Stage::outputs`].
     Finished,
     Exited(u8),
@@ -59,7 +61,7 @@ impl Stage {
     }
 
     pub fn handle_program_output(&mut self, line: Option<&str>, is_error: bool, status: Option<u8>) {
-        if matches!(self.work, Work::Program) {
+        if matches!(self.work, Work::Program | Work::Streams) {
             let stream = if is_error { ProcessOutput::Stderr } else { ProcessOutput::Stdout };
             self.outputs.extend(line.map(|line| stream(format!("{line}\n").into())));
             if let Some(status) = status {
@@ -75,6 +77,7 @@ impl Stage {
                 outputs.push_back(ShellOutput::Host(Output::StopProgram(self.id.0)));
                 self.finish(INTERRUPTED);
             }
+            Work::Streams => outputs.push_back(ShellOutput::Host(Output::StopProgram(self.id.0))),
             Work::Http(_) => {
                 outputs.push_back(ShellOutput::Host(Output::CancelHttp(self.id.0)));
                 self.finish(INTERRUPTED);

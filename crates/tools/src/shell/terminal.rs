@@ -329,6 +329,10 @@ impl Terminal {
                 stage.work = Work::Http(output);
                 outputs.push(ShellOutput::Host(Output::HttpRequest(stage.id.0, request)));
             }
+            Launch::Streams(program) => {
+                stage.work = Work::Streams;
+                outputs.push(ShellOutput::Host(Output::StartStreams(stage.id.0, Box::new(program))));
+            }
             Launch::Program(file) => {
                 stage.work = Work::Program;
                 outputs.push(ShellOutput::Host(Output::StartProgram(stage.id.0, file)));

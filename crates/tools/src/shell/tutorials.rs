@@ -11,7 +11,7 @@ const MISSING_TOOLS: [&str; 7] = [
     "kafka-acls",
     "kafka-delegation-tokens",
     "kafka-client-metrics",
-    "kafka-streams-",
+    "kafka-streams-groups",
     "kafka-verifiable-",
     "kafka-share-",
     "kafka-mirror-maker",
@@ -40,6 +40,7 @@ pub(super) fn resolve_class<'a>(name: &'a str, arguments: &'a [String]) -> (&'a 
         Some("kafka.tools.DumpLogSegments" | "org.apache.kafka.tools.DumpLogSegments") => "kafka-dump-log",
         Some("org.apache.kafka.tools.GetOffsetShell") => "kafka-get-offsets",
         Some("org.apache.kafka.tools.ProducerPerformance") => "kafka-producer-perf-test",
+        Some("org.apache.kafka.tools.StreamsResetter") => "kafka-streams-application-reset",
         _ => return (name, arguments),
     };
     (tool, &arguments[1..])

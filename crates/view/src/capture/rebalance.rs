@@ -52,9 +52,9 @@ impl Rebalances {
                     self.add_to_group(&spec.name, &spec.group);
                 }
             }
-            EventKind::Acted(
-                Action::Add(ClientSpec::Processor(spec)) | Action::Restart(ClientSpec::Processor(spec)),
-            ) => self.add_to_group(&spec.name, &spec.group),
+            EventKind::Acted(Action::Add(spec) | Action::Restart(spec)) if let Some(group) = spec.group() => {
+                self.add_to_group(spec.name(), group)
+            }
             EventKind::ProgramConsumerAdded { name, group } => self.add_to_group(name, group),
             EventKind::ActorAdded { actor, name } => {
                 self.names.insert(*actor, name.as_str().into());

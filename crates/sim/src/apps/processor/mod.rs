@@ -18,6 +18,7 @@ use shore_client::{
 };
 
 use super::transactions::{Readiness, TransactionDriver};
+use crate::Source;
 
 pub use spec::ProcessorSpec;
 
@@ -37,6 +38,9 @@ pub(crate) struct ProcessorApp {
     phase: Phase,
     is_stopping: bool,
     events: VecDeque<ActorEvent>,
+    tracks_records: bool,
+    /// Reported after the producer has reported the records themselves.
+    lineage: Vec<(u64, Source)>,
 }
 
 /// Reading -> Working -> SendingOffsets -> Ending -> Reading.
@@ -56,6 +60,7 @@ enum Phase {
 
 impl ProcessorApp {
     pub fn new(client: ClientConfig, spec: ProcessorSpec, now: Instant) -> Self {
+        let tracks_records = client.tracks_records;
         let transactions = TransactionDriver::new(spec.transactions.clone(), client.seed);
         let producer = Producer::new(ProducerConfig {
             client: client.clone(),
@@ -84,6 +89,8 @@ impl ProcessorApp {
             phase: Phase::Reading,
             is_stopping: false,
             events: VecDeque::new(),
+            tracks_records,
+            lineage: Vec::new(),
         }
     }
 
@@ -106,6 +113,11 @@ impl ProcessorApp {
             let position = self.consumer.position(&records.tp);
             offsets.extend(position.map(|position| (records.tp.clone(), position)));
             let mut records_read = Vec::new();
+            let source = self.tracks_records.then(|| Source {
+                topic: records.tp.topic.as_str().into(),
+                partition: records.tp.partition,
+                offset: 0,
+            });
             for record in records.records {
                 records_read.push((record.offset, record.value.clone()));
                 if failure.is_some() {
@@ -121,7 +133,9 @@ impl ProcessorApp {
                     headers: record.headers,
                 };
                 match self.producer.send(clock.now, &self.spec.to, processed) {
-                    Ok(_) => {
+                    Ok(id) => {
+                        self.lineage
+                            .extend(source.clone().map(|source| (id.0, Source { offset: record.offset, ..source })));
                         self.sent += 1;
                         values.push(value);
                         keys.push(key);
@@ -214,7 +228,10 @@ impl Application for ProcessorApp {
         if let Some(output) = self.consumer.poll() {
             return Some(Output::of_client(CONSUMER, output.map_event(consumer_event)));
         }
-        let output = self.producer.poll()?;
+        let Some(output) = self.producer.poll() else {
+            return (!self.lineage.is_empty())
+                .then(|| Output::Event(ActorEvent::Derived(core::mem::take(&mut self.lineage))));
+        };
         Some(Output::of_client(PRODUCER, output.map_event(|event| self.handle_producer_event(event))))
     }
 

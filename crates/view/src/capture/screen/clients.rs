@@ -88,20 +88,18 @@ pub(super) fn groups(snapshot: &Snapshot, nodes: &Nodes, ledger: &Ledger, errors
     let mut groups: Vec<Group> = nodes.groups().into_iter().map(|view| group(view, snapshot)).collect();
     let coordinated: BTreeSet<Rc<str>> = groups.iter().map(|group| group.id.clone()).collect();
     for actor in &snapshot.actors {
-        let (ActorState::Consumer { group: id, .. } | ActorState::Processor { group: id, .. }) = &actor.state else {
-            continue;
-        };
-        let index = groups.iter().position(|group| *group.id == **id).unwrap_or_else(|| {
+        let Some(id) = actor.state.membership().map(|member| member.group) else { continue };
+        let index = groups.iter().position(|group| *group.id == *id).unwrap_or_else(|| {
             let is_shared =
                 matches!(&actor.spec, Some(ClientSpec::Consumer(spec)) if spec.protocol == GroupProtocol::Share);
             let kind = if is_shared { GroupType::Share } else { GroupType::Classic };
-            groups.push(Group { id: id.as_str().into(), kind, state: "Empty".into(), ..Group::default() });
+            groups.push(Group { id: id.into(), kind, state: "Empty".into(), ..Group::default() });
             groups.len() - 1
         });
         let members = &mut groups[index].members;
         if !members.iter().any(|member| member.actor.as_deref() == Some(&actor.name)) {
             let mut member = simulated_member(actor);
-            member.is_removed = &*member.state == "stable" && coordinated.contains(id.as_str());
+            member.is_removed = &*member.state == "stable" && coordinated.contains(id);
             if member.is_removed {
                 member.state = "removed, not yet aware".into();
             }
@@ -220,8 +218,7 @@ fn is_member(actor: &ActorSnapshot, view: &MemberView, group_view: &GroupView) -
         ActorState::Consumer { member_id, group, instance, .. } if member_id.is_empty() => {
             instance.is_some() && instance.as_deref() == view.instance.as_deref() && **group == *group_view.group
         }
-        ActorState::Consumer { member_id, .. } | ActorState::Processor { member_id, .. } => **member_id == *view.member,
-        _ => false,
+        state => state.membership().is_some_and(|member| *member.member_id == *view.member),
     }
 }
 
@@ -272,6 +269,11 @@ fn simulated_member(actor: &ActorSnapshot) -> Member {
                 is_open: matches!(transactions.state, TransactionState::InTransaction),
                 transactions: transactions_of(transactions),
             });
+            (state, member_id, partitions)
+        }
+        ActorState::Streams { state, member_id, processed, partitions, .. } => {
+            member.running = true;
+            member.read = *processed;
             (state, member_id, partitions)
         }
         _ => return member,

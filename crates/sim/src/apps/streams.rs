@@ -1,0 +1,103 @@
+//! The action that adds an instance of a Kafka Streams application, and instances that run in a terminal.
+
+use shore_app::{LocalFiles, StreamsProgram};
+use shore_base::Instant;
+use shore_client::ClientConfig;
+use shore_streams::Instance;
+use shore_tools::shell::{ProcessId, Shell};
+
+use super::ClientSpec;
+use super::spec::{AppSpec, read_name};
+use crate::World;
+use crate::action::ParseActionError;
+use crate::action::syntax::{Fields, Line};
+use crate::actor::ActorId;
+
+pub use shore_streams::Settings as StreamsSpec;
+
+impl AppSpec for StreamsSpec {
+    type App = Instance;
+
+    const DOC: &'static str = "Starts an instance of a Kafka Streams application. `source` has the Java statements that \
+        build its topology (docs/STREAMS.md). Instances with the same `application-id` share the work; its default is \
+        the name.";
+    const EXAMPLES: &'static [&'static str] = &[
+        r#"add-streams-app name=copy-1 application-id=copy source="builder.stream(\"x\").to(\"y\");" config.linger.ms=0 pace=100 restore-pace=1000"#,
+        r#"restart-streams-app name=copy-1 application-id=copy source="builder.stream(\"x\").to(\"y\");" config.linger.ms=0 pace=0 restore-pace=0"#,
+    ];
+
+    fn name(&self) -> &str {
+        &self.name
+    }
+
+    fn set_name(&mut self, name: String) {
+        if self.application_id.is_empty() {
+            self.application_id.clone_from(&name);
+        }
+        self.name = name;
+    }
+
+    fn name_prefix(&self) -> String {
+        if self.application_id.is_empty() { "streams".to_owned() } else { self.application_id.clone() }
+    }
+
+    fn start(self, client: ClientConfig, files: &LocalFiles, now: Instant) -> Instance {
+        Instance::start(self, client, files, now).expect("the settings are checked")
+    }
+
+    fn of(app: &Instance) -> &Self {
+        &app.settings
+    }
+
+    fn check(&self) -> Result<(), String> {
+        self.compile().map(drop).map_err(|exception| exception.to_string())
+    }
+
+    fn read(fields: &mut Fields) -> Result<Self, ParseActionError> {
+        let name = read_name(fields)?;
+        let mut spec = Self {
+            name: String::new(),
+            application_id: fields.get("application-id")?.unwrap_or_default(),
+            source: fields.require::<String>("source")?.into(),
+            configs: fields.require("config")?,
+            pace: fields.get("pace")?.unwrap_or(0),
+            restore_pace: fields.get("restore-pace")?.unwrap_or(0),
+        };
+        spec.set_name(name);
+        Ok(spec)
+    }
+
+    fn write(&self, line: Line) -> Line {
+        line.field("name", &self.name)
+            .field("application-id", &self.application_id)
+            .field("source", &self.source.to_string())
+            .field("config", &self.configs)
+            .field("pace", &self.pace)
+            .field("restore-pace", &self.restore_pace)
+    }
+}
+
+impl World {
+    /// The instances of all Kafka Streams applications, oldest first.
+    pub fn streams_instances(&self) -> impl Iterator<Item = &Instance> {
+        self.actors.iter().filter_map(|(_, actor)| actor.app())
+    }
+
+    pub(crate) fn start_in_terminal(&mut self, process: ProcessId, program: StreamsProgram) {
+        let StreamsProgram { application_id, source, configs } = program;
+        let mut client =
+            ClientSpec::from(StreamsSpec { application_id, source: source.into(), configs, ..StreamsSpec::default() });
+        self.name_client(&mut client);
+        let id = self.actors.next_id();
+        if let Err(reason) = self.add_client(client) {
+            self.report_to_terminal(process, Some(&reason), Some(1));
+        } else if let Some(running) = self.actors.running_mut(id) {
+            running.process = Some(process);
+        }
+    }
+
+    /// Prints an error of a process, or ends it with a status.
+    pub(crate) fn report_to_terminal(&mut self, process: ProcessId, error: Option<&str>, status: Option<u8>) {
+        self.with_app(ActorId::SHELL, |shell: &mut Shell| shell.handle_program_output(process, error, true, status));
+    }
+}

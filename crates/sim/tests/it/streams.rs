@@ -1,0 +1,84 @@
+//! Instances of Kafka Streams applications in a cluster. `streams.txt` has the transcripts, and `UPDATE=1` rewrites it.
+//!
+//! In a transcript, `|` lines are the source for the following instances. `$` is an action, after which two seconds
+//! pass. `?` shows the instances, or the committed records of a topic.
+
+use std::time::Duration;
+
+use shore_broker::{CONTROLLERS, Durability};
+use shore_sim::streams::Instance;
+use shore_sim::testing::cluster_config;
+use shore_sim::{ActorEvent, Disk, DiskModel, EventKind, World};
+
+#[test]
+#[expect(clippy::disallowed_methods, reason = "the transcripts are a file")]
+fn transcripts() {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/streams.txt");
+    let expected = std::fs::read_to_string(path).unwrap();
+    let actual: Vec<String> = expected.trim_end().split("\n\n").map(play).collect();
+    if std::env::var_os("UPDATE").is_some() {
+        return std::fs::write(path, actual.join("\n\n") + "\n").unwrap();
+    }
+    for (actual, expected) in actual.iter().zip(expected.trim_end().split("\n\n")) {
+        assert!(actual == expected, "{actual}");
+    }
+}
+
+fn play(transcript: &str) -> String {
+    let mut world = World::new(7);
+    for config in cluster_config(7, Durability::Written, 1, &CONTROLLERS[..1]) {
+        world.boot(config, Disk::Model(DiskModel::default()));
+    }
+    wait(&mut world, 3);
+    let mut source = String::new();
+    let mut lines: Vec<String> = Vec::new();
+    for line in transcript.lines().filter(|line| !line.starts_with(' ')) {
+        let continues_source = lines.last().is_some_and(|last| last.starts_with('|'));
+        lines.push(line.to_owned());
+        match line.split_once(' ').unwrap() {
+            ("|", code) if continues_source => source += &format!("\n{code}"),
+            ("|", code) => source = code.to_owned(),
+            ("$", action) => {
+                let action =
+                    action.replace("-streams-app", &format!("-streams-app application-id=app source={source:?}"));
+                lines.extend(world.act(action.parse().unwrap()).err().map(|error| format!("  {error}")));
+                wait(&mut world, 2);
+            }
+            ("wait", seconds) => wait(&mut world, seconds.parse().unwrap()),
+            ("?", "instances") => lines.extend(world.streams_instances().map(describe)),
+            ("?", topic) => lines.push(format!("  [{}]", read(world.clone(), topic).join(", "))),
+            _ => {}
+        }
+    }
+    lines.join("\n")
+}
+
+fn describe(instance: &Instance) -> String {
+    let tasks: Vec<String> = instance.tasks.iter().map(|(id, task)| format!("{id} {:?}", task.role)).collect();
+    let name = &instance.settings.name;
+    match &instance.failure {
+        Some(failure) => format!("  {name}: {failure}"),
+        None => {
+            format!("  {name}: {:?}, {} restored [{}]", instance.status(), instance.counts.restored, tasks.join(", "))
+        }
+    }
+}
+
+fn read(mut world: World, topic: &str) -> Vec<String> {
+    world.subscribe();
+    world
+        .act(format!("add-consumer name=reader group=reader topics={topic} isolation=read_committed").parse().unwrap())
+        .unwrap();
+    wait(&mut world, 2);
+    let batches = world.events().into_iter().filter_map(|event| match event.kind {
+        EventKind::Actor { event: ActorEvent::Consumed { topic: read, records, .. }, .. } if read == topic => {
+            Some(records)
+        }
+        _ => None,
+    });
+    batches.flatten().map(|(_, value)| value.unwrap_or_default().escape_ascii().to_string()).collect()
+}
+
+fn wait(world: &mut World, seconds: u64) {
+    world.advance(world.now() + Duration::from_secs(seconds));
+}

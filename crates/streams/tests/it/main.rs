@@ -1,0 +1,3 @@
+#![expect(clippy::disallowed_methods, reason = "tests read their cases from files")]
+
+mod referee;
