@@ -4,10 +4,15 @@
   let tab;
   let cluster;
   let lesson = ['', []];
+  let applications = [];
+  let current;
+  const pane = Object.assign(document.createElement('div'), { className: 'topology-pane', tabIndex: 0 });
   const load = async () => {
     tab = await import('./code/tab.js');
     tab.setCluster(cluster);
-    return tab.tabOf(...lesson);
+    current = tab.tabOf(...lesson);
+    current.setApplications(applications);
+    return current;
   };
   /** The programs that terminals have started, by process id. */
   const runs = new Map();
@@ -18,6 +23,22 @@
     },
     setLesson(name, programs, system) {
       lesson = [name, programs, system];
+      current = undefined;
+    },
+    topologyPane: () => pane,
+    setApplications(all) {
+      applications = all;
+      current?.setApplications(all);
+    },
+    showTopology(id, replaces) {
+      // `show` reports a failure to load.
+      load().then(
+        (shown) => shown.showTopology(id, replaces),
+        () => {},
+      );
+    },
+    markLines(selected, error) {
+      current?.markLines(selected, error);
     },
     /** Returns a function that stops the test. */
     startTest(challenge, source, numbers, onUpdate) {

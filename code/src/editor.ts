@@ -1,4 +1,5 @@
 import { defaultKeymap, history, historyKeymap } from '@codemirror/commands';
+import { javaLanguage } from '@codemirror/lang-java';
 import { typescriptLanguage } from '@codemirror/lang-javascript';
 import { HighlightStyle, bracketMatching, indentOnInput, syntaxHighlighting } from '@codemirror/language';
 import { EditorState, StateEffect, StateField } from '@codemirror/state';
@@ -12,7 +13,7 @@ export class Editor {
   readonly #view: EditorView;
 
   /** Without `on`, the source cannot be changed. */
-  constructor(name: string, source: string, on?: { change(): void; run(): void }) {
+  constructor(name: string, source: string, on?: { change(): void; run(): void; caret?(line: number): void }) {
     // In a shadow root, CodeMirror needs no <style> element, which the page's Content Security Policy forbids.
     const root = this.element.attachShadow({ mode: 'open' });
     const run = () => {
@@ -22,19 +23,21 @@ export class Editor {
     const extensions = [
       // Tab is not bound, so that it moves the focus out of the editor.
       keymap.of([{ key: 'Mod-Enter', run }, ...defaultKeymap, ...historyKeymap]),
-      typescriptLanguage,
+      name.endsWith('.java') ? [javaLanguage, EditorView.lineWrapping] : typescriptLanguage,
       history(),
       lineNumbers(),
       indentOnInput(),
       bracketMatching(),
-      errorLine,
+      lineMarker(setSelected, 'is-selected'),
+      lineMarker(setError, 'has-error'),
       theme,
       syntaxHighlighting(colors),
 
       EditorState.readOnly.of(!on),
       EditorView.contentAttributes.of({ 'aria-label': `Code of ${name}`, tabindex: '0' }),
-      EditorView.updateListener.of(({ docChanged }) => {
+      EditorView.updateListener.of(({ docChanged, selectionSet, state }) => {
         if (docChanged) on?.change();
+        else if (selectionSet) on?.caret?.(state.doc.lineAt(state.selection.main.head).number);
       }),
     ];
     this.#view = new EditorView({ doc: source, root, parent: root, extensions });
@@ -42,6 +45,18 @@ export class Editor {
 
   get source(): string {
     return this.#view.state.doc.toString();
+  }
+
+  /** Undo brings the old text back. */
+  replace(source: string): void {
+    if (source !== this.source)
+      this.#view.dispatch({ changes: { from: 0, to: this.#view.state.doc.length, insert: source } });
+  }
+
+  markSelected(line: number | undefined): void {
+    const start = line ? this.#startOf(line) : null;
+    this.#view.dispatch({ effects: setSelected.of(start) });
+    if (start !== null) this.#view.dispatch({ effects: EditorView.scrollIntoView(start) });
   }
 
   /** Marks a line until the next edit. */
@@ -71,15 +86,18 @@ export class Editor {
 
 const setError = StateEffect.define<number | null>();
 
-const errorLine = StateField.define({
-  create: () => Decoration.none,
-  update(marks, { effects, docChanged }) {
-    const start = effects.find((effect) => effect.is(setError))?.value;
-    if (typeof start === 'number') return Decoration.set(Decoration.line({ class: 'has-error' }).range(start));
-    return docChanged || start === null ? Decoration.none : marks;
-  },
-  provide: (field) => EditorView.decorations.from(field),
-});
+const setSelected = StateEffect.define<number | null>();
+
+const lineMarker = (setStart: typeof setError, className: string) =>
+  StateField.define({
+    create: () => Decoration.none,
+    update(marks, { effects, docChanged }) {
+      const start = effects.find((effect) => effect.is(setStart))?.value;
+      if (typeof start === 'number') return Decoration.set(Decoration.line({ class: className }).range(start));
+      return docChanged || start === null ? Decoration.none : marks;
+    },
+    provide: (field) => EditorView.decorations.from(field),
+  });
 
 const theme = EditorView.theme({
   '&': { height: '100%' },
@@ -89,6 +107,7 @@ const theme = EditorView.theme({
   '.cm-gutters': { border: 'none', background: 'var(--paper)', color: 'var(--ink-3)' },
   '.cm-lineNumbers .cm-gutterElement': { minWidth: '44px', padding: '0 8px' },
   '&.cm-focused .cm-matchingBracket': { background: 'var(--sea-tint)' },
+  '.is-selected': { background: 'var(--sea-tint)', boxShadow: 'inset 2px 0 var(--sea)' },
   '.has-error': { background: 'var(--error-tint)', boxShadow: 'inset 2px 0 var(--error)' },
 });
 

@@ -2,6 +2,9 @@
 export type CodeEvent =
   | 'Started'
   | { Edited: string }
+  | { TopologyShown: [id: string, source: string] | null }
+  | { CaretMoved: number }
+  | { Streams: [id: string, command: 'Stop' | { Run: string }] }
   | { Row: { kind: 'row' | 'problem'; text: string } }
   | { TestEnded: { file: string; passed: boolean } };
 

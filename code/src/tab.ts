@@ -8,6 +8,8 @@ import { Program } from './program.js';
 import type { Run } from './run.js';
 import { findFile, runInTerminal, type OnOutput } from './terminal.js';
 
+import { type ApplicationState, Topology } from './topology.js';
+
 export { startTest } from './challenge/start.js';
 export { setCluster } from './run.js';
 
@@ -25,9 +27,15 @@ const MENU = {
   'reader.ts': 'Upstash reader',
   'retry.test.ts': 'Test with a fault rule',
   'explore.test.ts': 'Test with explore',
+  'sales.java': 'Streams: sum by item',
+  'wordcount.java': 'Streams: word count',
+  'windows.java': 'Streams: windows',
+  'join.java': 'Streams: join',
 };
 /** A program's name and source. Without a source, it is the sample of this name. */
 type InitialProgram = [name: string, source?: string];
+
+type CodeFile = Program | Topology;
 
 const FIRST_PROGRAMS: InitialProgram[] = [['producer.ts'], ['consumer.ts']];
 /** An embedded page must not touch the visitor's storage. */
@@ -58,8 +66,10 @@ class Tab {
   readonly #storageKey: string;
   readonly #initial: InitialProgram[];
   /** The programs, and the buttons that show them. */
-  readonly #programs = new Map<Program, HTMLButtonElement>();
-  #shown!: Program;
+  readonly #programs = new Map<CodeFile, HTMLButtonElement>();
+  #shown!: CodeFile;
+  #applications: ApplicationState[] = [];
+  readonly #isLesson: boolean;
   readonly #system: SourceFile | undefined;
   readonly #systemChip = element('button', { className: 'chip system' });
 
@@ -86,6 +96,7 @@ class Tab {
     this.#system = system;
     this.#storageKey = storageKey;
     this.#initial = initial;
+    this.#isLesson = isLesson;
     const remove = plainButton('Delete', () => this.#deleteShown());
     const rename = plainButton('Rename', () => this.#renameShown());
     const restore = plainButton('Restore', () => this.#restore());
@@ -97,9 +108,35 @@ class Tab {
     if (system) this.#addSystem(system);
   }
 
-  /** Tells the page which solution of a challenge it would test. */
+  /** Tells the page which solution of a challenge it would test, or which topology is shown. */
   reportSource(): void {
-    if (this.#system) tellPage({ Edited: this.#shown.editor.source });
+    const shown = this.#shown;
+    if (this.#system) tellPage({ Edited: shown.editor.source });
+    else tellPage({ TopologyShown: shown instanceof Topology ? [shown.id, shown.editor.source] : null });
+  }
+
+  setApplications(applications: ApplicationState[]): void {
+    this.#applications = applications;
+    for (const file of this.#programs.keys()) {
+      if (file instanceof Topology) file.update(applications, this.#isLesson);
+    }
+    this.#update();
+  }
+
+  showTopology(id: string, replaces: boolean): void {
+    const name = `${id}.java`;
+    const running = this.#applications.find((application) => application.id === id);
+    const file = [...this.#programs.keys()].find((other) => other.name === name) ?? this.#add(name, running?.source);
+    if (file !== this.#shown) this.#show(file);
+    if (replaces && file instanceof Topology) file.loadRunningCode();
+  }
+
+  markLines(selected: number | undefined, error: number | undefined): void {
+    if (!(this.#shown instanceof Topology)) return;
+    const { editor } = this.#shown;
+    editor.markSelected(selected);
+    if (error) editor.markError(error);
+    else editor.clearError();
   }
 
   /** Replaces all programs with the initial ones. */
@@ -111,7 +148,7 @@ class Tab {
 
   /** Runs a file as it is now, independently of the Run button. */
   runInTerminal(file: string, onOutput: OnOutput): Run | undefined {
-    const programs = [...this.#programs.keys()];
+    const programs = [...this.#programs.keys()].filter((other) => other instanceof Program);
     const program = findFile(programs, file);
     if (program) return runInTerminal(program, onOutput);
     const names = programs.map(({ name }) => name).join(', ');
@@ -147,11 +184,16 @@ class Tab {
     return menu;
   }
 
-  #add(baseName: string, source = SAMPLE_SOURCES[baseName] ?? ''): Program {
+  #add(baseName: string, source = SAMPLE_SOURCES[baseName] ?? ''): CodeFile {
     const usedNames = [...this.#programs.keys()].map(({ name }) => name);
     let name = baseName;
-    for (let number = 2; usedNames.includes(name); number += 1) name = baseName.replace(/(\.ts)?$/, `-${number}.ts`);
-    const program = new Program(name, source, { edit: () => this.#save(), state: () => this.#update() }, this.#system);
+    for (let number = 2; usedNames.includes(name); number += 1)
+      name = baseName.replace(/(\.ts|\.java)?$/, (suffix) => `-${number}${suffix || '.ts'}`);
+    const on = { edit: () => this.#save(), state: () => this.#update() };
+    const program = name.endsWith('.java')
+      ? new Topology(name, source, on.edit)
+      : new Program(name, source, on, this.#system);
+    if (program instanceof Topology) program.update(this.#applications, false);
     const chip = element('button', { className: 'chip', onclick: () => this.#show(program) }, element('i', {}), name);
     this.#programs.set(program, chip);
     this.#chips.append(chip);
@@ -182,8 +224,9 @@ class Tab {
     this.#showFirst();
   }
 
-  #remove(program: Program): void {
-    program.stop();
+  #remove(program: CodeFile): void {
+    // An application belongs to the cluster, and outlives its file.
+    if (program instanceof Program) program.stop();
     program.editor.destroy();
     this.#programs.get(program)?.remove();
     this.#programs.delete(program);
@@ -197,13 +240,14 @@ class Tab {
     this.#show(first!);
   }
 
-  #show(program: Program): void {
+  #show(program: CodeFile): void {
     this.#shown = program;
     const others = [...this.#programs.keys()].filter((other) => other !== program);
     const lastEntries = others.map(({ name, lastEntry }) => element('p', {}, element('b', {}, name), ' ', lastEntry));
     const outputs = element('div', { className: 'outputs' }, program.output, ...lastEntries);
     this.body.replaceChildren(program.editor.element, outputs);
     this.#update();
+    this.reportSource();
   }
 
   #update(): void {
@@ -219,6 +263,8 @@ class Tab {
     // A disabled button would lose the focus.
     if (!this.#shown.isRunning && document.activeElement === this.#stop) this.#run.focus();
     this.#stop.disabled = !this.#shown.isRunning;
+    const restarts = this.#shown instanceof Topology && this.#shown.isRunning;
+    this.#run.lastChild!.textContent = restarts ? 'Apply and restart' : 'Run';
   }
 
   #load(): [name: string, source: string][] {
@@ -248,8 +294,8 @@ function plainButton(label: string, onclick: () => void): HTMLButtonElement {
   return element('button', { className: 'button slim plain', onclick }, label);
 }
 
-function statusOf(program: Program): { dot: string; title: string } {
-  if (program.isRunning) return { dot: 'on', title: 'Running' };
+function statusOf(program: CodeFile): { dot: string; title: string } {
   if (program.hasFailed) return { dot: 'dot-error', title: 'Failed' };
+  if (program.isRunning) return { dot: 'on', title: 'Running' };
   return { dot: 'off', title: 'Not running' };
 }

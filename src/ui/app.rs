@@ -6,7 +6,7 @@ use std::rc::{Rc, Weak};
 use gloo::timers::callback::Timeout;
 use gloo::timers::future::TimeoutFuture;
 use shore_view::message::{FromWorker, Start, ToWorker};
-use shore_view::state::{App, Msg, Tab, WorkerState};
+use shore_view::state::{App, FlowState, Msg, Tab, WorkerState};
 use yew::prelude::*;
 use yew_router::prelude::*;
 
@@ -15,7 +15,9 @@ use super::clicks::defer_during_clicks;
 use super::context::{PageState, Ui};
 use super::dialogs::dialogs;
 use super::drawer::drawer;
+use super::drawer::topology::TopologyPane;
 use super::figure::{figure, figure_bar};
+use super::flow::{FlowView, use_flow_updates};
 use super::header::Header;
 use super::keys::listen_for_shortcuts;
 use super::learn::challenge::{Changes, replay_banner, replayed_output, system_card};
@@ -63,7 +65,13 @@ pub struct PageProps {
 pub fn Page(props: &PageProps) -> Html {
     let state = use_reducer(|| {
         let notes = props.lesson.as_deref().map(saved::notes).unwrap_or_default();
-        PageState(App { notes: Rc::new(notes), is_drawer_closed: props.lesson.is_some(), ..App::default() })
+        let flow = FlowState { is_shown: props.start == Start::Stored && browser::is_narrow(), ..FlowState::default() };
+        PageState(App {
+            flow: Rc::new(flow),
+            notes: Rc::new(notes),
+            is_drawer_closed: props.lesson.is_some(),
+            ..App::default()
+        })
     });
     let link = use_memo((), |()| WorkerLink::for_cluster(STORE, &props.start));
     let motion = use_memo((), |()| Motion::new());
@@ -100,6 +108,7 @@ pub fn Page(props: &PageProps) -> Html {
     }
 
     use_selection_in_url(&ui, &state.0);
+    use_flow_updates(&ui, &state.0);
 
     let app = &state.0;
     let open_run = app.challenge.as_ref().and_then(|challenge| challenge.open_run);
@@ -141,6 +150,7 @@ pub fn Page(props: &PageProps) -> Html {
                 }
             </div>
             { dialogs(app) }
+            <TopologyPane state={app.flow.clone()} />
             <Toast notice={app.notice.clone()} />
             <Announcer events={announced} />
         </ContextProvider<Ui>>
@@ -160,15 +170,21 @@ fn main_area(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
     let layout_class = match app.tab {
         _ if shows_topics => Some("with-topics"),
         _ if app.is_drawer_closed => Some("without-drawer"),
-        Tab::Code if lesson.is_some() => Some("with-editor"),
+        Tab::Code if lesson.is_some() && !app.teaches_streams() => Some("with-editor"),
         Tab::Metrics => Some("with-metrics"),
         Tab::Terminal => Some("with-terminal"),
         _ => None,
     };
 
+    let class = classes!(
+        "work",
+        lesson.is_some().then_some("in-lesson"),
+        layout_class,
+        (app.flow.is_shown && !shows_topics).then_some("with-flow")
+    );
     let shared_app = Rc::new(app.clone());
     html! {
-        <main class={classes!("work", lesson.is_some().then_some("in-lesson"), layout_class)} tabindex="-1">
+        <main {class} tabindex="-1">
             if shows_topics {
                 <section key="topics" class="topics-region" aria-label="Topics">{ topics(app, topic) }</section>
             } else {
@@ -197,7 +213,7 @@ fn main_area(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
     }
 }
 
-/// The brokers, or the figure of a lesson.
+/// The brokers, the flow, or the figure of a lesson.
 fn stage(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
     let screen = &app.screen;
     let is_running = app.worker_state == WorkerState::Running;
@@ -217,10 +233,14 @@ fn stage(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
             { app.figure().map(|_| figure_bar(ui, app)) }
             if let Some(shown) = app.figure().filter(|_| !app.hides_figure) {
                 { figure(ui, app, shown) }
+            } else if app.flow.is_shown {
+                <FlowView state={app.flow.clone()} is_running={is_running && screen.is_ready()} />
+                { changes }
             } else {
                 <Stage screen={screen.clone()} selection={app.selection.clone()} show_internal={app.show_internal}
                     tapes={app.tapes.clone()} jumps={app.jumps} motion={motion.clone()} below_producers={changes}
-                    running={is_running && screen.is_ready()} is_incident={app.incident.is_some()} />
+                    running={is_running && screen.is_ready()} is_incident={app.incident.is_some()}
+                    has_view_switch={!ui.guide.is_limited || app.teaches_streams()} />
             }
             { system_card(ui, app, &props.start) }
         </>

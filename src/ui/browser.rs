@@ -15,7 +15,16 @@ pub fn now_millis() -> f64 {
 }
 
 pub fn prefers_reduced_motion() -> bool {
-    window().match_media("(prefers-reduced-motion: reduce)").ok().flatten().is_some_and(|query| query.matches())
+    matches_media("(prefers-reduced-motion: reduce)")
+}
+
+/// Whether the style sheets use their layout for phones.
+pub fn is_narrow() -> bool {
+    matches_media("(max-width: 719px)")
+}
+
+fn matches_media(query: &str) -> bool {
+    window().match_media(query).ok().flatten().is_some_and(|list| list.matches())
 }
 
 /// Animates an element from a CSS transform to its normal position, unless the visitor prefers reduced motion.
@@ -153,7 +162,7 @@ pub fn is_dark() -> bool {
     match document_element().get_attribute("data-theme").as_deref() {
         Some("dark") => true,
         Some("light") => false,
-        _ => window().match_media("(prefers-color-scheme: dark)").ok().flatten().is_some_and(|query| query.matches()),
+        _ => matches_media("(prefers-color-scheme: dark)"),
     }
 }
 

@@ -32,6 +32,10 @@ pub fn anchored_button(anchor: &'static str, label: &'static str, onclick: Callb
     html! { <button data-anchor={anchor} class="button" {onclick}>{ label }</button> }
 }
 
+pub fn slim_button(label: &'static str, onclick: Callback<MouseEvent>) -> Html {
+    html! { <button class="button slim" {onclick}>{ label }</button> }
+}
+
 /// The name of an item, as a button that shows the item in the panel.
 pub fn select_button(ui: &Ui, name: impl Into<AttrValue>, selection: Selection) -> Html {
     let name: AttrValue = name.into();

@@ -4,7 +4,7 @@ use gloo::events::{EventListener, EventListenerOptions};
 use gloo::utils::{document_element, window};
 use shore_sim::{Action, ClockAction};
 use shore_view::message::Command;
-use shore_view::state::{Dialog, Msg};
+use shore_view::state::{Dialog, FlowMsg, Msg};
 use wasm_bindgen::prelude::*;
 use web_sys::{Element, HtmlElement, KeyboardEvent};
 
@@ -29,7 +29,13 @@ pub fn listen_for_shortcuts(ui: Ui, paused: bool) -> EventListener {
         let is_typing = is_in("input, textarea, select, dialog, .code-body");
         match event.key().as_str() {
             // A dialog closes on its own.
-            "Escape" if !is_in("dialog") => ui.send(Msg::Select(None)),
+            "Escape" if !is_in("dialog") => {
+                ui.send(Msg::Select(None));
+                ui.send(Msg::Flow(FlowMsg::Trace(None)));
+            }
+            "v" | "V" if !is_typing => {
+                click_if_found(|| query_all(&document_element(), ".view-switch [aria-pressed=false]").pop())
+            }
             " " if !is_typing && !is_in("button, summary") => {
                 event.prevent_default();
                 ui.command(Action::Clock(if paused { ClockAction::Resume } else { ClockAction::Pause }));

@@ -9,6 +9,7 @@ mod drawer;
 mod elements;
 mod faults;
 mod figure;
+mod flow;
 mod header;
 mod icons;
 mod keys;

@@ -21,3 +21,7 @@ pub fn value(text: &RecordText) -> Html {
         None => html! { <i class="muted">{ "null" }</i> },
     }
 }
+
+pub fn tooltip(text: &RecordText) -> String {
+    format!("{}: {}", text.key.as_deref().unwrap_or("no key"), text.value.as_deref().unwrap_or("null"))
+}

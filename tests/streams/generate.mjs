@@ -47,9 +47,25 @@ class Generator {
 
   generate() {
     const steps = [
-      this.transformStream, this.transformStream, this.split, this.merge, this.repartition, this.toTable, this.aggregateStream,
-      this.aggregateStream, this.aggregateStream, this.transformTable, this.aggregateTable, this.suppress, this.toStream,
-      this.joinStreams, this.joinStreams, this.joinTable, this.joinGlobalTable, this.joinTables, this.joinTables,
+      this.transformStream,
+      this.transformStream,
+      this.split,
+      this.merge,
+      this.repartition,
+      this.toTable,
+      this.aggregateStream,
+      this.aggregateStream,
+      this.aggregateStream,
+      this.transformTable,
+      this.aggregateTable,
+      this.suppress,
+      this.toStream,
+      this.joinStreams,
+      this.joinStreams,
+      this.joinTable,
+      this.joinGlobalTable,
+      this.joinTables,
+      this.joinTables,
     ];
     for (let left = 1 + this.below(6); left > 0; left--) this.pick(steps).call(this);
     for (const variable of this.variables.filter(({ isUsed }) => !isUsed || this.chance(15))) this.write(variable);
@@ -59,7 +75,9 @@ class Generator {
       'errors.dead.letter.queue.topic.name=dead',
     ];
     const configs = this.skipsErrors ? handlers.map((config) => `config ${config}`) : [];
-    return [`=== seed ${this.seed}`, ...configs, ...this.lines.map((line) => `| ${line}`), ...this.inputs(), ''].join('\n');
+    return [`=== seed ${this.seed}`, ...configs, ...this.lines.map((line) => `| ${line}`), ...this.inputs(), ''].join(
+      '\n',
+    );
   }
 
   /** Timestamps are often equal, and sometimes late. */
@@ -78,12 +96,18 @@ class Generator {
 
   source(kind) {
     const same = this.topics.find((topic) => kind === 'KStream' && topic.kind === kind && this.chance(10));
-    const topic = same ?? { name: `in${this.topics.length}`, kind, type: this.pick(['String', 'String', 'Long', 'Item']) };
+    const topic = same ?? {
+      name: `in${this.topics.length}`,
+      kind,
+      type: this.pick(['String', 'String', 'Long', 'Item']),
+    };
     if (!same) this.topics.push(topic);
     const { name, type } = topic;
     const extractor = '.withTimestampExtractor((r, before) -> r.value() == null ? before : ((Item) r.value()).at())';
     const hasExtractor = type === 'Item' && kind !== 'GlobalKTable' && this.chance(50);
-    const consumed = hasExtractor ? `Consumed.with(Serdes.String(), ${TYPES[type].serde})${extractor}` : this.options('Consumed', type);
+    const consumed = hasExtractor
+      ? `Consumed.with(Serdes.String(), ${TYPES[type].serde})${extractor}`
+      : this.options('Consumed', type);
     const store = kind !== 'KStream' && this.chance(30) && `Materialized.as("${this.name()}")`;
     const method = { KStream: 'stream', KTable: 'table', GlobalKTable: 'globalTable' }[kind];
     return this.declare(kind, type, call('builder', method, `"${name}"`, consumed, store));
@@ -111,9 +135,12 @@ class Generator {
     const prefix = this.name();
     const branches = `.branch(${this.predicate()}).branch(${this.predicate()}, Branched.as("-b"))`;
     const hasDefault = this.chance(50);
-    const end = hasDefault ? `.defaultBranch(Branched.withFunction(s -> s.filter(${this.predicate()})))` : '.noDefaultBranch()';
+    const end = hasDefault
+      ? `.defaultBranch(Branched.withFunction(s -> s.filter(${this.predicate()})))`
+      : '.noDefaultBranch()';
     this.lines.push(`var ${prefix} = ${name}.split(Named.as("${prefix}"))${branches}${end};`);
-    for (const suffix of hasDefault ? ['1', '-b', '0'] : ['1', '-b']) this.declare('KStream', type, `${prefix}.get("${prefix}${suffix}")`);
+    for (const suffix of hasDefault ? ['1', '-b', '0'] : ['1', '-b'])
+      this.declare('KStream', type, `${prefix}.get("${prefix}${suffix}")`);
   }
 
   merge() {
@@ -136,7 +163,9 @@ class Generator {
   aggregateStream() {
     const stream = this.use('KStream');
     const options = this.options('Grouped', stream.type);
-    const grouped = this.chance(50) ? call(stream.name, 'groupByKey', options) : call(stream.name, 'groupBy', `(k, v) -> ${this.key()}`, options);
+    const grouped = this.chance(50)
+      ? call(stream.name, 'groupByKey', options)
+      : call(stream.name, 'groupBy', `(k, v) -> ${this.key()}`, options);
     const variable = this.name();
     this.lines.push(`KGroupedStream<String, ${stream.type}> ${variable} = ${grouped};`);
     do {
@@ -144,7 +173,10 @@ class Generator {
       const [store, windows] = this.pick([
         ['KeyValueStore'],
         ['WindowStore', `TimeWindows.ofSizeAndGrace(${this.duration([5, 10])}, ${grace})`],
-        ['WindowStore', `TimeWindows.ofSizeAndGrace(${this.duration([6, 10])}, ${grace}).advanceBy(${this.duration([4, 5])})`],
+        [
+          'WindowStore',
+          `TimeWindows.ofSizeAndGrace(${this.duration([6, 10])}, ${grace}).advanceBy(${this.duration([4, 5])})`,
+        ],
         ['SessionStore', `SessionWindows.ofInactivityGapAndGrace(${this.duration([1, 3, 8])}, ${grace})`],
       ]);
       const receiver = windows ? call(variable, 'windowedBy', windows) : variable;
@@ -160,7 +192,12 @@ class Generator {
   aggregateTable() {
     const table = this.use('KTable', { allowsWindows: true });
     const variable = this.name();
-    const grouped = call(table.name, 'groupBy', `(k, v) -> KeyValue.pair(${this.key()}, v)`, this.options('Grouped', table.type));
+    const grouped = call(
+      table.name,
+      'groupBy',
+      `(k, v) -> KeyValue.pair(${this.key()}, v)`,
+      this.options('Grouped', table.type),
+    );
     this.lines.push(`KGroupedTable<String, ${table.type}> ${variable} = ${grouped};`);
     do this.aggregate(variable, table.type, 'KeyValueStore', true);
     while (this.chance(15));
@@ -181,7 +218,12 @@ class Generator {
       ],
     }[method];
     const materialized = (method === 'aggregate' || this.chance(50)) && this.materialized(type, store);
-    return this.declare('KTable', type, call(receiver, method, ...lambdas, materialized && this.named(), materialized), store);
+    return this.declare(
+      'KTable',
+      type,
+      call(receiver, method, ...lambdas, materialized && this.named(), materialized),
+      store,
+    );
   }
 
   transformTable() {
@@ -215,7 +257,11 @@ class Generator {
     const options = this.options('StreamJoined', left.type, right.type);
     const store = options && this.chance(30) ? `.withStoreName("${this.name()}")` : '';
     const method = this.pick(['join', 'leftJoin', 'outerJoin']);
-    this.declare('KStream', type, call(left.name, method, right.name, this.joiner(type, true), windows, options + store));
+    this.declare(
+      'KStream',
+      type,
+      call(left.name, method, right.name, this.joiner(type, true), windows, options + store),
+    );
   }
 
   joinTable() {
@@ -223,7 +269,11 @@ class Generator {
     const table = this.use('KTable');
     const type = this.type();
     const options = this.options('Joined', stream.type, table.type);
-    this.declare('KStream', type, call(stream.name, this.pick(['join', 'leftJoin']), table.name, this.joiner(type, true), options));
+    this.declare(
+      'KStream',
+      type,
+      call(stream.name, this.pick(['join', 'leftJoin']), table.name, this.joiner(type, true), options),
+    );
   }
 
   joinGlobalTable() {
@@ -231,7 +281,11 @@ class Generator {
     const table = this.use('GlobalKTable');
     const type = this.type();
     const lambdas = [`(k, v) -> ${this.key()}`, this.joiner(type, true)];
-    this.declare('KStream', type, call(stream.name, this.pick(['join', 'leftJoin']), table.name, ...lambdas, this.named()));
+    this.declare(
+      'KStream',
+      type,
+      call(stream.name, this.pick(['join', 'leftJoin']), table.name, ...lambdas, this.named()),
+    );
   }
 
   joinTables() {
@@ -240,22 +294,34 @@ class Generator {
     const type = this.type();
     const method = this.pick(['join', 'leftJoin', 'outerJoin']);
     const materialized = this.chance(50) && this.materialized(type);
-    this.declare('KTable', type, call(left.name, method, right.name, this.joiner(type, false), this.named(), materialized));
+    this.declare(
+      'KTable',
+      type,
+      call(left.name, method, right.name, this.joiner(type, false), this.named(), materialized),
+    );
   }
 
   write({ name, kind, type, store, isWindowed }) {
     if (kind === 'GlobalKTable') return;
-    const keySerde = store === 'WindowStore' ? 'timeWindowedSerdeFrom(String.class, 10)' : 'sessionWindowedSerdeFrom(String.class)';
-    const produced = isWindowed ? `Produced.with(WindowedSerdes.${keySerde}, ${TYPES[type].serde})` : this.options('Produced', type);
-    this.lines.push(`${call(kind === 'KTable' ? `${name}.toStream()` : name, 'to', `"out${this.below(3)}"`, produced)};`);
+    const keySerde =
+      store === 'WindowStore' ? 'timeWindowedSerdeFrom(String.class, 10)' : 'sessionWindowedSerdeFrom(String.class)';
+    const produced = isWindowed
+      ? `Produced.with(WindowedSerdes.${keySerde}, ${TYPES[type].serde})`
+      : this.options('Produced', type);
+    this.lines.push(
+      `${call(kind === 'KTable' ? `${name}.toStream()` : name, 'to', `"out${this.below(3)}"`, produced)};`,
+    );
   }
 
   /** Picks a variable, and prefers one that is not used yet. */
   use(kind, { allowsWindows = false, besides } = {}) {
     const excluded = this.chance(85) ? besides : undefined;
-    const known = this.variables.filter((other) => other.kind === kind && other !== excluded && (allowsWindows || !other.isWindowed));
+    const known = this.variables.filter(
+      (other) => other.kind === kind && other !== excluded && (allowsWindows || !other.isWindowed),
+    );
     const unused = known.filter(({ isUsed }) => !isUsed);
-    const variable = (this.chance(80) && this.pick(unused)) || (this.chance(60) && this.pick(known)) || this.source(kind);
+    const variable =
+      (this.chance(80) && this.pick(unused)) || (this.chance(60) && this.pick(known)) || this.source(kind);
     variable.isUsed = true;
     return variable;
   }
@@ -263,7 +329,9 @@ class Generator {
   declare(kind, type, expression, store = 'KeyValueStore') {
     const variable = { name: `v${this.variables.length}`, kind, type, store, isWindowed: store !== 'KeyValueStore' };
     this.variables.push(variable);
-    this.lines.push(`${kind}<${variable.isWindowed ? 'Windowed<String>' : 'String'}, ${type}> ${variable.name} = ${expression};`);
+    this.lines.push(
+      `${kind}<${variable.isWindowed ? 'Windowed<String>' : 'String'}, ${type}> ${variable.name} = ${expression};`,
+    );
     return variable;
   }
 
@@ -277,13 +345,24 @@ class Generator {
 
   materialized(type, store = 'KeyValueStore') {
     if (type === 'String' && this.chance(40)) return '';
-    const start = this.chance(50) ? `as("${this.name()}").withValueSerde(${TYPES[type].serde})` : `with(Serdes.String(), ${TYPES[type].serde})`;
-    const extra = this.pick(['', '', '', '.withCachingDisabled()', '.withLoggingDisabled()', '.withRetention(Duration.ofMillis(40))']);
+    const start = this.chance(50)
+      ? `as("${this.name()}").withValueSerde(${TYPES[type].serde})`
+      : `with(Serdes.String(), ${TYPES[type].serde})`;
+    const extra = this.pick([
+      '',
+      '',
+      '',
+      '.withCachingDisabled()',
+      '.withLoggingDisabled()',
+      '.withRetention(Duration.ofMillis(40))',
+    ]);
     return `Materialized.<String, ${type}, ${store}<Bytes, byte[]>>${start}${extra}`;
   }
 
   joiner(type, allowsKey) {
-    return allowsKey && this.chance(20) ? `(k, a, b) -> ${this.value(type, '"" + a + k + b')}` : `(a, b) -> ${this.value(type, 'a + "&" + b')}`;
+    return allowsKey && this.chance(20)
+      ? `(k, a, b) -> ${this.value(type, '"" + a + k + b')}`
+      : `(a, b) -> ${this.value(type, 'a + "&" + b')}`;
   }
 
   /** An expression that is sometimes null, and sometimes throws. */

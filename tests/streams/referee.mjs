@@ -52,7 +52,11 @@ function judge(cases) {
   for (const [index, text] of cases.entries()) {
     const lines = text.match(/(?<=^\| ).*\n/gm);
     const isImport = (line) => line.startsWith('import ');
-    files[`Case${index}.java`] = fillTemplate(`Case${index}`, lines.filter((line) => !isImport(line)).join(''), lines.filter(isImport).join(''));
+    files[`Case${index}.java`] = fillTemplate(
+      `Case${index}`,
+      lines.filter((line) => !isImport(line)).join(''),
+      lines.filter(isImport).join(''),
+    );
   }
   return runJava(files, 'app.Referee', 'cases.txt', 'state');
 }
@@ -77,7 +81,9 @@ function evaluate(table) {
 
 function fillTemplate(name, statements, imports) {
   const fields = { statements, imports, builder: 'builder' };
-  return read(EXPORT, 'Pipeline.java').replace('Pipeline', name).replace(/{{(\w+)}}/g, (_, field) => fields[field]);
+  return read(EXPORT, 'Pipeline.java')
+    .replace('Pipeline', name)
+    .replace(/{{(\w+)}}/g, (_, field) => fields[field]);
 }
 
 function runJava(files, ...command) {

@@ -14,6 +14,32 @@ pub enum Figure {
     Sequence(SequenceFilter),
     /// The segment files of a topic's first partition.
     Segments(String),
+    /// The Flow view.
+    Flow(FlowFocus),
+}
+
+/// What the Flow view shows: the cluster, or the application with an id.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum FlowFocus {
+    /// All clients, topics and applications.
+    #[default]
+    Cluster,
+    /// Its operators, stores and internal topics.
+    Operators(String),
+    /// One of its windowed aggregations and stream-stream joins, counted from 0.
+    Time(String, usize),
+    /// Its instances and their tasks.
+    Tasks(String),
+}
+
+impl FlowFocus {
+    /// The id of the open application.
+    pub fn application(&self) -> Option<&str> {
+        match self {
+            Self::Cluster => None,
+            Self::Operators(id) | Self::Time(id, _) | Self::Tasks(id) => Some(id),
+        }
+    }
 }
 
 /// Selects the requests of a sequence diagram.
@@ -31,7 +57,8 @@ pub struct SequenceFilter {
 
 /// Whether a callout can name this part of a figure, as `figure:NAME`.
 pub(crate) fn is_part(name: &str) -> bool {
-    ["lost", "retry", "log", "response", "deleted", "oldest", "active"].contains(&name)
+    ["lost", "retry", "log", "response", "deleted", "oldest", "active", "stream-time", "arrival", "dropped"]
+        .contains(&name)
         || ApiKey::ALL.iter().any(|api| api.name() == name)
 }
 
@@ -41,11 +68,15 @@ impl Figure {
         let words: Vec<&str> = text.split_whitespace().collect();
         match words[..] {
             ["none"] => Ok(None),
+            ["flow"] => Ok(Some(Self::Flow(FlowFocus::Cluster))),
+            ["flow", id] => Ok(Some(Self::Flow(FlowFocus::Operators(id.to_owned())))),
+            ["flow", id, "time"] => Ok(Some(Self::Flow(FlowFocus::Time(id.to_owned(), 0)))),
+            ["flow", id, "tasks"] => Ok(Some(Self::Flow(FlowFocus::Tasks(id.to_owned())))),
             ["rebalances"] => Ok(Some(Self::Rebalances)),
             ["assignment", group] => Ok(Some(Self::Assignment(group.to_owned()))),
             ["segments", topic] => Ok(Some(Self::Segments(topic.to_owned()))),
             ["sequence", ref options @ ..] => Ok(Some(Self::Sequence(SequenceFilter::parse(options)?))),
-            _ => Err("write none, rebalances, \"assignment GROUP\", \"segments TOPIC\" or \
+            _ => Err("write none, flow, rebalances, \"assignment GROUP\", \"segments TOPIC\" or \
                       \"sequence from=shop api=Produce last=3\""
                 .to_owned()),
         }

@@ -138,6 +138,7 @@ const MAX_START: Duration = Duration::from_secs(3_600);
 impl Lesson {
     /// Reads the text of a lesson file, and stops at the first mistake.
     pub fn parse(file: &str) -> Result<Self, LessonError> {
+        let file = &crate::topologies::expand(file)?;
         let sections = sections(file);
         let text = LessonText { header: Header::read(&sections[0])?, ..LessonText::default() };
         let mut rest = sections[1..].iter().peekable();
@@ -161,6 +162,7 @@ impl Lesson {
         lesson.text.configs = configs.iter().map(ConfigNote::read).collect::<Result<_, _>>()?;
         lesson.text.advice = join(&advice);
         lesson.text.programs = rest.map(program).collect::<Result<_, _>>()?;
+        lesson.text.programs.extend(crate::topologies::files(&lesson.start));
         Ok(lesson)
     }
 
@@ -289,7 +291,7 @@ impl ConfigNote {
     pub(crate) fn read(directive: &Directive) -> Result<Self, LessonError> {
         let parts = directive.value.split_once(' ').and_then(|(owner, config)| Some((owner, config.split_once('=')?)));
         match parts {
-            Some((owner @ ("producer" | "consumer" | "topic" | "group" | "broker"), (name, default))) => {
+            Some((owner @ ("producer" | "consumer" | "topic" | "group" | "broker" | "streams"), (name, default))) => {
                 Ok(Self { owner: owner.to_owned(), name: name.to_owned(), default: default.to_owned() })
             }
             _ => Err(directive.error(

@@ -32,9 +32,10 @@ mod search;
 mod syntax;
 mod target;
 mod template;
+mod topologies;
 
 pub use course::{Chapter, Course, Entry, Question, Term};
-pub use figure::{Figure, SequenceFilter};
+pub use figure::{Figure, FlowFocus, SequenceFilter};
 pub use kind::Kind;
 pub use lesson::{ConfigNote, Header, Lesson, LessonText, StepText, TaskText};
 pub use play::{Page, Play, Progress, ProgressReport, Solver};

@@ -136,7 +136,16 @@ const BUTTONS: [&str; 22] = [
 type Exists = fn(&ClusterState, &str) -> bool;
 
 /// The kinds of targets. The page marks each element with `data-anchor="KIND:NAME"`.
-const KINDS: [(&str, Exists); 19] = [
+const KINDS: [(&str, Exists); 22] = [
+    ("application", |cluster, id| cluster.group(id).is_some()),
+    ("operator", |cluster, name| {
+        let (id, method) = name.split_once('/').unwrap_or_default();
+        cluster.instances(id).any(|instance| instance.topology.operators.iter().any(|it| it.method == method))
+    }),
+    ("store", |cluster, name| {
+        let (id, store) = name.split_once('/').unwrap_or_default();
+        cluster.instances(id).any(|instance| instance.topology.stores.iter().any(|it| it.name == store))
+    }),
     ("client", |cluster, name| cluster.has_client(name)),
     ("rate", |cluster, name| cluster.has_client(name)),
     ("group", |cluster, name| cluster.group(name).is_some()),

@@ -67,9 +67,7 @@ impl TestDriver {
         let record = ConsumedRecord { offset, timestamp, key, value, headers, batch_header: Bytes::new() };
         for (_, store) in self.globals.iter_mut().filter(|(id, _)| self.topology.stores[**id].changelog == Some(topic))
         {
-            store
-                .restore(&record, Origin { topic, partition: 0, offset }, Instant::ZERO)
-                .expect("a global store takes any key");
+            store.restore(&record, Origin { topic, partition: 0, offset }).expect("a global store takes any key");
         }
         self.task.inputs.add(&self.topology, topic, [record]);
     }

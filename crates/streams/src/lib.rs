@@ -15,10 +15,11 @@ mod serdes;
 pub mod task;
 pub mod topology;
 
-pub use config::{CONFIGS, Config};
+pub use config::{CONFIGS, Config, Values};
 pub use driver::TestDriver;
 pub use dsl::{CATALOG, compile};
 pub use export::maven_project;
 pub use instance::{Instance, Settings};
 pub use serdes::{Serde, Serdes};
+pub use shore_java::Value;
 pub use topology::Topology;

@@ -140,6 +140,20 @@ pub fn clock_in_seconds(micros: u64) -> String {
     time
 }
 
+/// A UTC time, without the seconds if they are 0: `09:30`, `09:30:05`.
+pub fn time_of_day(millis: i64) -> String {
+    let second = millis.rem_euclid(86_400_000) / 1_000;
+    let minutes = format!("{:02}:{:02}", second / 3_600, second / 60 % 60);
+    if millis % 60_000 == 0 { minutes } else { format!("{minutes}:{:02}", second % 60) }
+}
+
+/// A length of time in the largest unit that keeps it exact: `90 s`, `5 min`.
+pub fn time_span(millis: i64) -> String {
+    let units = [(86_400_000, "d"), (3_600_000, "h"), (60_000, "min"), (1_000, "s")];
+    let (size, unit) = units.into_iter().find(|(size, _)| millis >= *size && millis % size == 0).unwrap_or((1, "ms"));
+    format!("{} {unit}", format_number(millis / size))
+}
+
 /// Formats a rate that is given in thousandths of a record per second.
 pub fn rate(milli: u32) -> String {
     if milli.is_multiple_of(1_000) {

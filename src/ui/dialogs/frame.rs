@@ -40,7 +40,7 @@ pub struct Form(Element);
 
 impl Form {
     pub fn text(&self, name: &str) -> String {
-        let control = self.0.query_selector(&format!("[name={name}]")).ok().flatten();
+        let control = self.0.query_selector(&format!("[name='{name}']")).ok().flatten();
         control.map_or(String::new(), |control| {
             if let Some(input) = control.dyn_ref::<HtmlInputElement>() {
                 // Browsers accept `6.0` and `1e1` as whole numbers.
@@ -68,7 +68,7 @@ impl Form {
     }
 
     pub fn checked(&self, name: &str) -> bool {
-        let control = self.0.query_selector(&format!("[name={name}]")).ok().flatten();
+        let control = self.0.query_selector(&format!("[name='{name}']")).ok().flatten();
         control.and_then(|control| control.dyn_into::<HtmlInputElement>().ok()).is_some_and(|input| input.checked())
     }
 }

@@ -15,6 +15,7 @@ pub fn Help() -> Html {
         ("Tab", "Next control; Enter opens it"),
         ("←  →  ↑  ↓", "Move between partitions, brokers and their replicas; Enter opens one"),
         ("←  →", "In a leader's log: previous or next batch; Home and End for the first and last"),
+        ("V", "Switch between Brokers and Flow"),
         ("K", "Kill or start the focused broker"),
         ("A  R  X", "Accept, release or reject the record that a manual share consumer holds"),
         ("Esc", "Close the panel or dialog"),

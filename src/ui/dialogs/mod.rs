@@ -8,6 +8,7 @@ mod help;
 mod records;
 mod share;
 mod share_group;
+mod streams;
 mod topics;
 mod until;
 
@@ -118,6 +119,9 @@ pub fn dialogs(app: &App) -> Html {
         },
         Dialog::AssignRacks => {
             html! { <AssignRacks brokers={app.screen.brokers().map(|broker| broker.id).collect::<Vec<_>>()} /> }
+        }
+        Dialog::StreamsConfigs { application } => {
+            app.flow.application(application).map(|it| streams::configs(&it.id, &it.configs)).unwrap_or_default()
         }
         Dialog::RollingRestart => brokers::rolling_restart(),
         Dialog::RunUntil => html! { <RunUntil choices={until::choices(&app.screen)} /> },

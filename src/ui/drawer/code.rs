@@ -9,7 +9,8 @@ use serde::{Deserialize, Serialize};
 use shore_lesson::LessonText;
 use shore_lesson::challenge::{ChallengeText, ProgramLine, ProgramLineKind};
 use shore_sim::{Action, TerminalAction};
-use shore_view::state::{ChallengeMsg, Msg};
+use shore_view::message::StreamsCommand;
+use shore_view::state::{ChallengeMsg, FlowMsg, Msg};
 use wasm_bindgen::prelude::*;
 use web_sys::{Element, MessageEvent, Worker};
 use yew::prelude::*;
@@ -58,6 +59,9 @@ pub enum CodeOwner {
 enum CodeEvent {
     Started,
     Edited(String),
+    TopologyShown(Option<(Rc<str>, Rc<str>)>),
+    CaretMoved(u32),
+    Streams(Rc<str>, StreamsCommand),
     Row { kind: ProgramLineKind, text: String },
     TestEnded { file: String, passed: bool },
 }
@@ -94,7 +98,7 @@ fn set_programs(owner: &CodeOwner) {
             set_lesson(name, to_js(&samples.chain(own).collect::<Vec<_>>()), JsValue::UNDEFINED);
         }
         CodeOwner::Challenge(name, text) => {
-            let programs: Vec<_> = text.program.iter().map(|code| &code.program).collect();
+            let programs: Vec<_> = text.program.iter().map(|code| &code.program).chain(&text.topologies).collect();
             set_lesson(name, to_js(&programs), to_js(&text.program.as_ref().map(|code| &code.system)));
         }
     }
@@ -102,6 +106,12 @@ fn set_programs(owner: &CodeOwner) {
 
 fn handle_event(ui: &Ui, owner: &CodeOwner, event: CodeEvent) {
     let message = match (owner, event) {
+        (_, CodeEvent::TopologyShown(file)) => return ui.send(Msg::Flow(FlowMsg::SetEdited(file))),
+        (_, CodeEvent::CaretMoved(line)) => return ui.send(Msg::Flow(FlowMsg::SelectLine(line))),
+        (_, CodeEvent::Streams(id, command)) => {
+            ui.send(Msg::Flow(FlowMsg::Show(true)));
+            return super::topology::send_command(ui, id, command);
+        }
         (CodeOwner::Lesson(..), CodeEvent::TestEnded { file, passed }) => {
             return ui.command(Action::Terminal(TerminalAction::TestResult { file, passed }));
         }

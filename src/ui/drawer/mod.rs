@@ -7,6 +7,7 @@ mod metrics;
 mod records;
 mod requests;
 pub mod terminal;
+pub mod topology;
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -51,7 +52,7 @@ pub fn drawer(app: &App, lesson: Option<AttrValue>) -> Html {
     let counts = app.sent.as_ref().filter(|_| app.tab == Tab::Records).map(|page| page.counts).unwrap_or_default();
     let code_owner = match (lesson, &app.lesson, &app.challenge) {
         (Some(name), Some(text), _) => CodeOwner::Lesson(name, text.clone()),
-        (Some(name), _, Some(challenge)) if challenge.text.program.is_some() => {
+        (Some(name), _, Some(challenge)) if challenge.text.program.is_some() || app.teaches_streams() => {
             CodeOwner::Challenge(name, challenge.text.clone())
         }
         _ => CodeOwner::Sandbox,

@@ -42,6 +42,7 @@ pub fn figure_bar(ui: &Ui, app: &App) -> Html {
 
 pub fn figure(ui: &Ui, app: &App, figure: &Figure) -> Html {
     let drawing = match figure {
+        Figure::Flow(_) => return Html::default(),
         Figure::Rebalances => rebalances::timelines(&app.screen, &ui.guide),
         Figure::Assignment(group) => assignment::figure(&app.screen, group),
         Figure::Sequence(filter) => sequence_diagram(app, filter.clone(), false),

@@ -62,6 +62,12 @@ pub fn chapter_icon(chapter: &str) -> Html {
                 <path class="line" d="M66 0v44" />
             </>
         },
+        "Stream processing" => html! {
+            <>
+                { boxes(0..2, 4.0, 12.0, "") }{ boxes(0..2, 28.0, 12.0, "") }{ boxes(6..8, 16.0, 12.0, "") }
+                <path class="line" d="M23 10l14 8M23 34l14-8M52 22h12" /><circle class="on" cx="44" cy="22" r="8" />
+            </>
+        },
         "Designing with Kafka" => html! {
             <>
                 { boxes(0..3, 15.0, 14.0, "") }

@@ -3,14 +3,14 @@
 use std::rc::Rc;
 
 use shore_sim::{Acknowledgement, Action, ClientAction, ClientSpec, CommitTime, ConsumerSpec, GroupProtocol, OnError};
-use shore_view::message::{GroupType, Member};
-use shore_view::state::{App, Dialog};
+use shore_view::message::{FlowFocus, GroupType, Member};
+use shore_view::state::{App, Dialog, FlowMsg, Msg};
 use shore_view::text;
 use yew::prelude::*;
 
 use super::{Sheet, facts, partition_button};
 use crate::ui::context::{Ui, use_ui};
-use crate::ui::elements::{anchored_button, table_head};
+use crate::ui::elements::{anchored_button, slim_button, table_head};
 use crate::ui::stage::share_group::acknowledge_button;
 
 pub fn member(app: &App, group: &str, name: &str) -> Html {
@@ -32,11 +32,19 @@ struct MemberProps {
 fn MemberPanel(props: &MemberProps) -> Html {
     let ui = use_ui();
     let member = &props.member;
-    let subtitle = if member.processing.is_some() { "Processor" } else { "Consumer" };
+    let subtitle = match member.processing {
+        Some(_) => "Processor",
+        None if member.is_streams_instance() => "Instance of Kafka Streams",
+        None => "Consumer",
+    };
+    let open_application = ui.on_send(Msg::Flow(FlowMsg::Focus(FlowFocus::Operators(props.group.to_string()))));
     html! {
         <Sheet title={member.client_id.to_string()} {subtitle}>
             if let Some(actor) = &member.actor {
                 { actions(&ui, actor, member) }
+            }
+            if member.is_streams_instance() {
+                <div class="actions">{ slim_button("Show in the Flow view", open_application) }</div>
             }
             { facts(&fact_rows(props)) }
             <section>
@@ -68,7 +76,7 @@ fn MemberPanel(props: &MemberProps) -> Html {
 
 fn actions(ui: &Ui, actor: &Rc<str>, member: &Member) -> Html {
     // A consumer that a program has created is controlled only by that program.
-    let has_controls = member.processing.is_none() && !member.belongs_to_program();
+    let has_controls = member.processing.is_none() && !member.is_streams_instance() && !member.belongs_to_program();
     // This shortcut would do the work that lessons and challenges leave to the learner.
     let can_seek = has_controls && member.assignment.iter().any(|it| it.position.is_some()) && !ui.guide.is_limited;
     let act = |action| ui.on_command(Action::Client(actor.to_string(), action));

@@ -18,6 +18,8 @@ use shore_view::message::{Group, Producer, Screen, Transaction};
 use shore_view::state::{Dialog, Selection, Tapes};
 use yew::prelude::*;
 
+use super::flow::view_switch;
+
 use self::cluster::{ClusterMatrix, has_partition_rows};
 use self::groups::GroupCard;
 pub use self::producers::RateControl;
@@ -37,6 +39,7 @@ pub struct StageProps {
     pub running: bool,
     pub tapes: Tapes,
     pub jumps: u32,
+    pub has_view_switch: bool,
     pub below_producers: Html,
     pub is_incident: bool,
 }
@@ -85,6 +88,7 @@ pub fn Stage(props: &StageProps) -> Html {
     html! {
         <div {class} ref={stage}>
             <div class="column clients producers">
+                if props.has_view_switch { { view_switch(&ui, false) } }
                 <header>
                     <h2><TermButton term="Producer" label="Producers" /></h2>
                     { add_button(&ui, Control::AddProducer, Dialog::NewProducer, "Add producer", has_no_producers) }

@@ -17,6 +17,11 @@ impl Inner {
     pub(super) fn execute(&mut self, id: u32, command: Command) {
         let result = match command {
             Command::Act(text) => self.act(&text),
+            Command::Streams(application, command) => {
+                let result = self.execute_for_application(&application, &command);
+                self.handle_branch_change();
+                return self.respond(id, result);
+            }
             Command::Step => self.step().map(|()| None),
             Command::StepBack => self.seek(Timeline::step_back),
             Command::GoTo { micros } => self.seek(|timeline| timeline.go_to(Instant::from_micros(micros))),
@@ -55,7 +60,7 @@ impl Inner {
         }
     }
 
-    fn act(&mut self, text: &str) -> Result<Option<ActionId>, String> {
+    pub(super) fn act(&mut self, text: &str) -> Result<Option<ActionId>, String> {
         match text.parse().map_err(|error: ParseActionError| error.message)? {
             Action::Clock(ClockAction::Pause) => {
                 self.is_paused = true;

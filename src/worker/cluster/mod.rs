@@ -13,6 +13,7 @@ mod lesson;
 mod programs;
 mod replay;
 mod space;
+mod streams;
 mod watcher;
 
 use std::cell::{RefCell, RefMut};

@@ -11,6 +11,7 @@ use shore_client::TopicPartition;
 use super::BrokenInvariant;
 use super::modern_groups::is_modern;
 use super::topics::{OffsetKey, Topics};
+use crate::cluster::streams::APPLICATION;
 
 /// A group and a member id.
 type Member = (String, String);
@@ -246,7 +247,7 @@ impl GroupChecker {
             self.offsets.clear();
             return broken;
         }
-        for group in node.groups.iter().filter(|group| !is_modern(&group.group)) {
+        for group in node.groups.iter().filter(|group| !is_modern(&group.group) && *group.group != *APPLICATION) {
             for member in &group.members {
                 broken.extend(self.check_session(now, &group.group, member));
             }

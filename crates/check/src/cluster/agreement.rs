@@ -56,8 +56,8 @@ impl AgreementChecker {
                     let partition_name = format!("{}-{}", topic.name, partition.partition);
                     let key = (topic.id, partition.partition);
                     broken.extend(self.check_leader(&partition_name, key, partition));
-                    // The internal topics are compacted, which rewrites their batches.
-                    if let Some(log) = partition.log.as_ref().filter(|_| !topic.is_internal) {
+                    // Compaction rewrites batches.
+                    if let Some(log) = partition.log.as_ref().filter(|_| !super::is_compacted(topic)) {
                         broken.extend(self.check_committed(view.node_id, &partition_name, key, log));
                     }
                 }

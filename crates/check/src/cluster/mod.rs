@@ -341,8 +341,8 @@ fn find_unequal_replicas(views: &[NodeView]) -> Option<String> {
                 "{name} has leader {leader} and ISR {isr:?} of {replicas:?}, with the high watermarks and ends {ends:?}"
             ));
         }
-        // The view lists only cached batches, and compaction rewrites those of the internal topics.
-        for batch in logs.iter().filter(|_| !topic.is_internal).flat_map(|log| &log.batches) {
+        // The view lists only cached batches, and compaction rewrites them.
+        for batch in logs.iter().filter(|_| !is_compacted(topic)).flat_map(|log| &log.batches) {
             let first = logs[0].batches.iter().find(|first| first.base_offset == batch.base_offset);
             if first.is_some_and(|first| first != batch) {
                 return Some(format!("two replicas of {name} differ: {first:?} and {batch:?}"));
@@ -350,6 +350,10 @@ fn find_unequal_replicas(views: &[NodeView]) -> Option<String> {
         }
     }
     None
+}
+
+fn is_compacted(topic: &TopicView) -> bool {
+    topic.is_internal || topic.name.ends_with("-changelog")
 }
 
 /// The view of the first broker, with each partition's log as its leader has it.

@@ -3,7 +3,7 @@
 //! All clients stop during the script, as in a maintenance window. So a run tests the new set-up, and not the order in
 //! which the learner has made the changes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use shore_base::Duration;
 use shore_sim::{Action, AdminAction, ClientAction, ClientSpec, ClockAction, ScriptLine, TerminalAction};
@@ -27,7 +27,13 @@ pub(super) fn script(start: &Settings, target: &Settings) -> Vec<ScriptLine> {
     script.add(old_producers.into_iter().map(stop), PHASE_TIME);
     script.add(old_consumers.into_iter().map(stop), PHASE_TIME);
     let remaining = delete_shrunk_topics(start, target, &mut script);
-    for action in changes_between(&remaining, target).into_iter().filter_map(action_for) {
+    // A topology is tested from the first input record on.
+    let resets = applications(start).into_iter().map(|group| Change {
+        setting: Setting::DeletedOffsets { group },
+        from: None,
+        to: None,
+    });
+    for action in changes_between(&remaining, target).into_iter().chain(resets).filter_map(action_for) {
         let is_command = matches!(action, Action::Terminal(_));
         script.add([action], CHANGE_TIME);
         script
@@ -39,6 +45,12 @@ pub(super) fn script(start: &Settings, target: &Settings) -> Vec<ScriptLine> {
     // This action has no effect, but makes the script include the last wait.
     script.add([Action::Clock(ClockAction::Resume)], Duration::ZERO);
     script.lines
+}
+
+/// The ids of the Kafka Streams applications.
+pub(super) fn applications(settings: &Settings) -> BTreeSet<String> {
+    let instances = clients(settings).filter(|client| matches!(client, ClientSpec::Streams(_)));
+    instances.filter_map(|client| client.group().map(str::to_owned)).collect()
 }
 
 pub(super) fn clients(settings: &Settings) -> impl Iterator<Item = ClientSpec> {

@@ -162,7 +162,11 @@ pub(crate) fn client_differences(from: &str, to: &str) -> Vec<Difference> {
     let to = fields(to);
     let names: BTreeSet<&String> = from.keys().chain(to.keys()).collect();
     let changed = names.into_iter().filter(|name| from.get(*name) != to.get(*name));
-    changed.map(|name| Difference::new(&format!("{} ", config_name(name)), from.get(name), to.get(name))).collect()
+    let difference = |name: &String| match name.as_str() {
+        "source" => Difference { lead: "code ".to_owned(), value: "changed".to_owned() },
+        _ => Difference::new(&format!("{} ", config_name(name)), from.get(name), to.get(name)),
+    };
+    changed.map(difference).collect()
 }
 
 /// Kafka's name for a field of a client's action, where it has one.
@@ -184,7 +188,7 @@ fn config_name(field: &str) -> &str {
         "session-timeout" => "session.timeout.ms",
         "transaction-timeout" => "transaction.timeout.ms",
         "transactional-id" => "transactional.id",
-        other => other,
+        other => other.trim_start_matches("config."),
     }
 }
 

@@ -49,12 +49,12 @@ pub(super) enum Effect {
 
 impl Fault {
     /// Draws the effects for one run, each with its time since the start of the run.
-    pub fn draw(&self, mut random: Random, consumers: &[ConsumerSpec]) -> Result<Vec<(Duration, Effect)>, String> {
+    pub fn draw(&self, mut random: Random, clients: &[ClientSpec]) -> Result<Vec<(Duration, Effect)>, String> {
         let mut effects = Vec::new();
         if !random.percent(self.percent.into()) {
             return Ok(effects);
         }
-        let mut targets = self.targets.resolve(consumers);
+        let mut targets = self.targets.resolve(clients);
         let mut at = self.delay.draw(&mut random);
         while !targets.is_empty() {
             let variables = targets.swap_remove(random.below(targets.len() as u64) as usize);
@@ -112,13 +112,13 @@ impl Targets {
         read_choices(directive).map(Self::Listed)
     }
 
-    fn resolve(&self, consumers: &[ConsumerSpec]) -> Vec<Variables> {
+    fn resolve(&self, clients: &[ClientSpec]) -> Vec<Variables> {
         match self {
             Self::Listed(targets) => targets.clone(),
             Self::Members(group) => {
-                let members = consumers.iter().filter(|spec| spec.group == *group);
+                let members = clients.iter().filter(|spec| spec.group() == Some(group));
                 let successors = members.clone().cycle().skip(1);
-                members.zip(successors).map(|(spec, next)| member_variables(spec, &next.name)).collect()
+                members.zip(successors).map(|(spec, next)| member_variables(spec, next.name())).collect()
             }
         }
     }
@@ -127,7 +127,7 @@ impl Targets {
     fn examples(&self) -> Vec<Variables> {
         match self {
             Self::Listed(targets) => targets.clone(),
-            Self::Members(group) => vec![member_variables(&ConsumerSpec::new("member", group, "topic"), "next")],
+            Self::Members(group) => vec![member_variables(&ConsumerSpec::new("member", group, "topic").into(), "next")],
         }
     }
 }
@@ -140,9 +140,13 @@ pub(crate) fn read_choices(directive: &Directive) -> Result<Vec<Variables>, Less
     choices.ok_or_else(|| directive.error("write choices such as \"node=1 | node=2\""))
 }
 
-fn member_variables(spec: &ConsumerSpec, next: &str) -> Variables {
-    let start = Action::Add(ClientSpec::Consumer(spec.clone())).to_string();
-    vec![("$member".to_owned(), spec.name.clone()), ("$start".to_owned(), start), ("$next".to_owned(), next.to_owned())]
+fn member_variables(spec: &ClientSpec, next: &str) -> Variables {
+    let start = Action::Add(spec.clone()).to_string();
+    vec![
+        ("$member".to_owned(), spec.name().to_owned()),
+        ("$start".to_owned(), start),
+        ("$next".to_owned(), next.to_owned()),
+    ]
 }
 
 impl Wait {

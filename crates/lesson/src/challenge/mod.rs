@@ -71,6 +71,8 @@ pub struct ChallengeText {
     pub explanation: String,
     /// Set if the solution is a program instead of a set-up.
     pub program: Option<ProgramChallenge>,
+    /// The names and sources of the Java files with which the learner begins.
+    pub topologies: Vec<(String, String)>,
 }
 
 /// A plausible solution that the test must reject.
@@ -97,6 +99,7 @@ const MAX_SECONDS: u32 = 900;
 impl Challenge {
     /// Reads the text of a challenge file, and stops at the first mistake.
     pub fn parse(file: &str) -> Result<Self, LessonError> {
+        let file = &crate::topologies::expand(file)?;
         let sections = sections(file);
         let mut challenge = Self::default();
         // Reject the header directives that only lessons support.
@@ -110,6 +113,7 @@ impl Challenge {
         for section in &sections[1..] {
             challenge.read_section(section)?;
         }
+        challenge.text.topologies = crate::topologies::files(&challenge.start);
         Ok(challenge)
     }
 

@@ -78,6 +78,10 @@ impl<'a> Test<'a> {
             }
         })?;
         history.forget_actions();
+        history.reference = challenge.reference.iter().find_map(|line| match &line.action {
+            Action::Restart(ClientSpec::Streams(spec)) => Some(Rc::new(spec.clone())),
+            _ => None,
+        });
         Ok(Self { challenge, prepared, history })
     }
 
@@ -119,14 +123,10 @@ impl<'a> Test<'a> {
     }
 
     fn draw_effects(&self, number: u32) -> Result<VecDeque<(Duration, Effect)>, String> {
-        let consumers = self.prepared.world.actor_snapshots().filter_map(|actor| match actor.spec? {
-            ClientSpec::Consumer(spec) => Some(spec),
-            _ => None,
-        });
-        let consumers: Vec<_> = consumers.collect();
+        let clients: Vec<_> = self.prepared.world.actor_snapshots().filter_map(|actor| actor.spec).collect();
         let mut effects = Vec::new();
         for (index, fault) in self.challenge.faults.iter().enumerate() {
-            effects.extend(fault.draw(Random::stream(number.into(), &format!("fault {index}")), &consumers)?);
+            effects.extend(fault.draw(Random::stream(number.into(), &format!("fault {index}")), &clients)?);
         }
         effects.sort_by_key(|(at, _)| *at);
         Ok(effects.into())

@@ -179,6 +179,9 @@ impl Workbench {
                 Err(format!("{FIXED_LOAD}, so {} must keep its records per second and its keys", old.name))
             }
             (ClientSpec::Consumer(new), None) => permit_consumer(new, apply::clients(&self.start)),
+            (ClientSpec::Streams(new), None) if apply::applications(&self.start).contains(&new.application_id) => {
+                Ok(())
+            }
             (_, None) => Err(format!("{FIXED_LOAD}, so only consumers can be added")),
         }
     }
@@ -250,6 +253,9 @@ impl Workbench {
     }
 
     fn record_offset(&mut self, group: &str, topic: &str, partition: i32, offset: i64) {
+        if apply::applications(&self.start).contains(group) {
+            return;
+        }
         let setting = Setting::Offset { group: group.to_owned(), topic: topic.to_owned(), partition };
         self.observed.insert(setting, offset.to_string());
     }
@@ -294,7 +300,9 @@ impl Watcher for Workbench {
         let newer = views.filter(|(_, view)| view.is_ready && view.metadata_end > self.metadata_end);
         let Some((node, view)) = newer.max_by_key(|(_, view)| view.metadata_end) else { return };
         let mut settings = Settings::new();
-        for topic in view.topics.iter().filter(|topic| !topic.is_internal) {
+        // An application creates its internal topics in each test.
+        let is_of_application = |name: &str| name.ends_with("-changelog") || name.ends_with("-repartition");
+        for topic in view.topics.iter().filter(|topic| !topic.is_internal && !is_of_application(&topic.name)) {
             let name = || topic.name.to_string();
             settings.insert(Setting::Topic { topic: name() }, topic.partitions.len().to_string());
             for (config, value) in &topic.configs {

@@ -14,7 +14,7 @@ use shore_sim::snapshot::{ActorSnapshot, NodeState};
 use shore_wire::error::ErrorCode;
 
 use super::state::{Record, matches};
-use super::{ClusterState, Query, Value, delivery};
+use super::{ClusterState, Query, Value, delivery, streams};
 
 /// Something that can be measured, such as the number of records in a topic.
 pub struct Fact {
@@ -543,6 +543,102 @@ pub const FACTS: &[Fact] = &[
         options: &[],
         doc: "`archived(g)`: records that were rejected, or have reached the delivery limit",
         evaluate: |cluster, query| Value::count(cluster.ledger.group_counts(&query.argument).archived),
+    },
+    Fact {
+        name: "status",
+        argument: Argument::Group,
+        options: &[],
+        doc: "`status(a)`: the state of a Kafka Streams application, such as `running`, `failed` or `none`",
+        evaluate: streams::status,
+    },
+    Fact {
+        name: "operators",
+        argument: Argument::Group,
+        options: &["name"],
+        doc: "`operators(a, name=filter)`: how often its instances call this method",
+        evaluate: |cluster, query| {
+            let operators = cluster.instances(&query.argument).flat_map(|instance| &instance.topology.operators);
+            Value::count(operators.filter(|operator| query.option("name") == Some(&operator.method)).count())
+        },
+    },
+    Fact {
+        name: "calls",
+        argument: Argument::Group,
+        options: &["name"],
+        doc: "`calls(a, name=advanceBy)`: how many of its instances have this name in their code, outside of `//` comments",
+        evaluate: streams::calls,
+    },
+    Fact {
+        name: "results",
+        argument: Argument::Topic,
+        options: &["key", "value", "in"],
+        doc: "`results(t, key=k, value=v, in=u)`: the records of topic `u` that were computed from the newest such record",
+        evaluate: |cluster, query| {
+            let newest = filtered(cluster, query).pop();
+            let found = newest.and_then(|it| cluster.ledger.record_at(&query.argument, it.partition, it.offset));
+            let records = cluster.ledger.records();
+            let results = found.into_iter().flat_map(|(id, _)| cluster.ledger.descendants(id));
+            let topics = results.filter_map(|id| Some(&*records.stream_of(records.get(id)?).topic));
+            Value::count(topics.filter(|topic| query.option("in") == Some(topic)).count())
+        },
+    },
+    Fact {
+        name: "rows",
+        argument: Argument::Group,
+        options: &["key"],
+        doc: "`rows(a, key=k)`: how many rows the stores of its running tasks have",
+        evaluate: |cluster, query| Value::count(streams::rows(cluster, query).len()),
+    },
+    Fact {
+        name: "stored",
+        argument: Argument::Group,
+        options: &["key"],
+        doc: "`stored(a, key=k)`: the value of those rows; numbers are added up",
+        evaluate: streams::stored,
+    },
+    Fact {
+        name: "dropped",
+        argument: Argument::Group,
+        options: &[],
+        doc: "`dropped(a)`: records that its running tasks have dropped, such as those for closed windows",
+        evaluate: streams::dropped,
+    },
+    Fact {
+        name: "restored",
+        argument: Argument::Group,
+        options: &[],
+        doc: "`restored(a)`: changelog records for which the tasks of its current instances had to wait",
+        evaluate: |cluster, query| {
+            Value::count(cluster.instances(&query.argument).map(|instance| instance.counts.restored).sum::<u64>())
+        },
+    },
+    Fact {
+        name: "standbys",
+        argument: Argument::Group,
+        options: &[],
+        doc: "`standbys(a)`: its standby tasks that are up to date",
+        evaluate: streams::standbys,
+    },
+    Fact {
+        name: "promoted",
+        argument: Argument::Group,
+        options: &[],
+        doc: "`promoted(a)`: its running tasks that were standbys before",
+        evaluate: streams::promoted,
+    },
+    Fact {
+        name: "deviations",
+        argument: Argument::Topic,
+        options: &["extra"],
+        doc: "`deviations(t, extra)`: in a challenge, keys whose last value is not the reference solution's; with `extra`, keys that it does not write",
+        evaluate: |cluster, query| Value::count(streams::deviations(cluster, query).len()),
+    },
+    Fact {
+        name: "deviation",
+        argument: Argument::Topic,
+        options: &["extra"],
+        doc: "`deviation(t, extra)`: a sentence about the first of them",
+        evaluate: |cluster, query| Value::parse(streams::deviations(cluster, query).first()),
     },
     Fact {
         name: "crashes",

@@ -1,10 +1,11 @@
 //! What goals need to know about a cluster's history, beyond the world's ledger.
 
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
 use bytes::Bytes;
 use shore_base::{ConnId, Duration};
-use shore_sim::{Action, ActorEvent, ActorId, ClientAction, Event, EventKind, TerminalAction};
+use shore_sim::{Action, ActorEvent, ActorId, ClientAction, Event, EventKind, StreamsSpec, TerminalAction};
 use shore_wire::api::ApiKey;
 use shore_wire::frame::{decode_request_head, decode_response, response_correlation_id};
 use shore_wire::messages::ProduceResponse;
@@ -34,6 +35,8 @@ pub(crate) struct History {
     pub test_results: BTreeMap<String, bool>,
     /// How long the last finished task has taken.
     pub waited: Duration,
+    /// The application of a challenge's reference solution.
+    pub reference: Option<Rc<StreamsSpec>>,
 }
 
 impl History {

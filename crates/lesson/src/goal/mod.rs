@@ -12,6 +12,7 @@ mod facts;
 mod history;
 mod parse;
 mod state;
+mod streams;
 
 use std::cmp::Ordering;
 use std::fmt;

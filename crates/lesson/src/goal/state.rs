@@ -32,12 +32,19 @@ pub(crate) struct ClusterState<'a> {
 pub(crate) struct Record<'a> {
     pub partition: i32,
     pub offset: i64,
+    pub timestamp: i64,
     pub key: Option<Bytes>,
     pub value: Option<Bytes>,
     /// The record is at or above the last stable offset, so it is in or behind an open transaction.
     pub is_open: bool,
     /// `None` if the ledger does not track the record.
     pub entry: Option<&'a RecordEntry>,
+}
+
+impl Record<'_> {
+    pub fn is_committed(&self) -> bool {
+        !self.is_open && self.entry.is_none_or(|entry| entry.outcome() != shore_ledger::Outcome::Aborted)
+    }
 }
 
 impl<'a> ClusterState<'a> {
@@ -95,6 +102,7 @@ impl<'a> ClusterState<'a> {
                 records.extend(read.filter(|record| offsets.contains(&record.offset)).map(|record| Record {
                     partition,
                     offset: record.offset,
+                    timestamp: record.timestamp,
                     key: record.key.map(Bytes::copy_from_slice),
                     value: record.value.map(Bytes::copy_from_slice),
                     is_open: record.offset >= log.last_stable_offset(),
@@ -109,6 +117,11 @@ impl<'a> ClusterState<'a> {
 
     pub fn group(&self, name: &str) -> Option<&GroupView> {
         self.groups().filter(|group| &*group.group == name).max_by_key(|group| group.generation)
+    }
+
+    /// The instances of the Kafka Streams application with this id.
+    pub fn instances(&self, id: &str) -> impl Iterator<Item = &shore_sim::streams::Instance> {
+        self.world.streams_instances().filter(move |instance| instance.settings.application_id == id)
     }
 
     pub fn groups(&self) -> impl Iterator<Item = &GroupView> {

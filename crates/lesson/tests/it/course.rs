@@ -200,7 +200,7 @@ fn prose(entry: &Entry) -> String {
         "## ",
     ];
     let lines = entry.file.lines().skip_while(|line| *line != "## Step");
-    let lines = lines.take_while(|line| !line.starts_with("## Program "));
+    let lines = lines.take_while(|line| !line.starts_with("## Program ") && !line.starts_with("## Topology "));
     lines.filter(|line| !UNREAD.iter().any(|start| line.trim_start().starts_with(start))).collect::<Vec<_>>().join("\n")
 }
 
@@ -214,7 +214,9 @@ fn check_config_names(text: &str) -> Result<(), String> {
             && !name.starts_with('.')
     };
     let is_known = |name: &str| {
-        ["producer", "consumer", "topic", "group", "broker"].iter().any(|owner| default_of(owner, name).is_some())
+        ["producer", "consumer", "topic", "group", "broker", "streams"]
+            .iter()
+            .any(|owner| default_of(owner, name).is_some())
     };
     names
         .filter(is_config)
@@ -224,6 +226,7 @@ fn check_config_names(text: &str) -> Result<(), String> {
 
 fn default_of(owner: &str, name: &str) -> Option<&'static str> {
     match owner {
+        "streams" => shore_sim::streams::CONFIGS.iter().find(|(key, ..)| *key == name).map(|(_, default, _)| *default),
         "topic" => shore_broker::topic_config_default(name),
         "group" => shore_broker::group_config_default(name),
         "broker" => shore_broker::broker_config_default(name),

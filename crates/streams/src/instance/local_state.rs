@@ -72,9 +72,9 @@ impl Instance {
                 headers: Vec::new(),
                 batch_header: Bytes::new(),
             };
-            store.restore(&record, unknown, self.now).ok()?;
+            store.restore(&record, unknown).ok()?;
         }
-        store.changes.clear();
+        store.last_change = None;
         if let (Some(topic), Some((topic_id, position))) = (self.topology.stores[id].changelog, saved.checkpoint) {
             self.changelogs.insert((topic, saved.partition), Changelog::new(Some(task), id, topic_id, position));
         }

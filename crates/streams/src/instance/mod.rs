@@ -456,3 +456,17 @@ impl fmt::Display for TaskId {
         write!(f, "{}_{}", self.subtopology, self.partition)
     }
 }
+
+impl fmt::Display for Status {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Starting => "starting",
+            Self::Rebalancing => "rebalancing",
+            Self::Restoring => "restoring",
+            Self::Running => "running",
+            Self::Excluded => "idle, as the group runs other code",
+            Self::Stopping => "stopping",
+            Self::Failed => "failed",
+        })
+    }
+}

@@ -186,10 +186,9 @@ impl Instance {
         if self.role_of(&self.changelogs[&(topic, partition)]) == Some(Role::Restoring) {
             self.counts.restored += count;
         }
-        let now = self.now;
         let store = self.store_of((topic, partition));
         for record in records {
-            if let Err(exception) = store.restore(record, Origin { topic, partition, offset: record.offset }, now) {
+            if let Err(exception) = store.restore(record, Origin { topic, partition, offset: record.offset }) {
                 let hint = "The changelog may be from another topology. Run kafka-streams-application-reset.sh.";
                 return self.fail(crate::task::Failure {
                     exception: *exception,

@@ -169,18 +169,21 @@ impl Execution<'_> {
         let mut open_sides = [false; 2];
         // Kafka deletes an entry only after the next result, which shows if a joiner throws.
         let mut emitted = None;
-        for key in waiting.oldest_first() {
+        'entries: for key in waiting.oldest_first() {
             self.machine.charge(NODE_COST)?;
-            self.state(merge).oldest_unmatched = Some(key.time);
-            if open_sides == [true; 2] {
-                break;
-            }
             let side = if key.key[0] == 1 { Side::Left } else { Side::Right };
-            open_sides[side as usize] |= is_open(key.time, side);
-            let Some(entry) = waiting.get(key).filter(|_| !open_sides[side as usize]) else { continue };
+            let Some(entry) = waiting.get(key) else { continue };
             let serdes = &self.spec(join.buffers[side as usize]).serdes;
             let origins = Origins { cause: entry.origin, joined: None };
             for value in split_unmatched(&entry.value)? {
+                self.state(merge).oldest_unmatched = Some(key.time);
+                if open_sides == [true; 2] {
+                    break 'entries;
+                }
+                if is_open(key.time, side) {
+                    open_sides[side as usize] = true;
+                    continue;
+                }
                 let record = Record {
                     key: serdes.key.deserialize(Some(&key.key[1..]))?,
                     value: serdes.value.deserialize(Some(value))?,
@@ -189,11 +192,12 @@ impl Execution<'_> {
                     origins,
                 };
                 self.emit_unmatched(id, join, side, record, effects)?;
-                if let Some((key, origins)) = emitted.take() {
+                if let Some((key, origins)) =
+                    emitted.replace((key.clone(), origins)).filter(|(previous, _)| previous != key)
+                {
                     self.put(unmatched, key, None, trigger.timestamp, origins)?;
                 }
             }
-            emitted = Some((key.clone(), origins));
         }
         if let Some((key, origins)) = emitted {
             self.put(unmatched, key, None, trigger.timestamp, origins)?;

@@ -1,11 +1,9 @@
 //! A state store, and the format of its changelog. Clones share their memory.
 
-use std::collections::VecDeque;
 use std::ops::RangeInclusive;
 
 use bytes::Bytes;
 use rpds::{RedBlackTreeMap, RedBlackTreeSet};
-use shore_base::Instant;
 use shore_java::{Result, Value};
 
 use super::{MAX_TIMESTAMP, Origin, joins, suppression};
@@ -24,8 +22,7 @@ pub struct Store {
     sequence: i64,
     /// About how much memory the entries take.
     pub(crate) bytes: u64,
-    /// The last changes of different keys, oldest first.
-    pub changes: VecDeque<Change>,
+    pub last_change: Option<Change>,
 }
 
 /// | kind | `time` | `detail` |
@@ -55,7 +52,6 @@ pub struct Entry {
 pub struct Change {
     pub key: StoreKey,
     pub old: Option<Bytes>,
-    pub at: Instant,
 }
 
 /// An entry or a changelog record, for people.
@@ -110,7 +106,6 @@ impl StoreKey {
 
 impl Store {
     const ENTRY_OVERHEAD: u64 = 250;
-    const MAX_CHANGES: usize = 6;
 
     pub(crate) fn new(kind: StoreKind) -> Self {
         Self {
@@ -120,7 +115,7 @@ impl Store {
             newest: -1,
             sequence: 0,
             bytes: 0,
-            changes: VecDeque::new(),
+            last_change: None,
         }
     }
 
@@ -157,15 +152,14 @@ impl Store {
     }
 
     /// `None` deletes the key.
-    pub(crate) fn put(&mut self, key: StoreKey, entry: Option<Entry>, now: Instant) {
-        self.newest = self.newest.max(key.time);
+    pub(crate) fn put(&mut self, key: StoreKey, entry: Option<Entry>) {
+        // A join buffer cannot delete, so it ignores the time of a record without a value.
+        if entry.is_some() || !matches!(self.kind, StoreKind::JoinBuffer { .. }) {
+            self.newest = self.newest.max(key.time);
+        }
         self.sequence = self.sequence.max(key.detail);
         let old = self.replace(&key, entry);
-        self.changes.retain(|change| change.key != key);
-        if self.changes.len() == Self::MAX_CHANGES {
-            self.changes.pop_front();
-        }
-        self.changes.push_back(Change { key, old, at: now });
+        self.last_change = Some(Change { key, old });
         while let Some((_, expired)) = self.by_time.first().filter(|(time, _)| *time < self.oldest_retained()).cloned()
         {
             self.replace(&expired, None);
@@ -173,12 +167,7 @@ impl Store {
     }
 
     /// Applies a record of the changelog.
-    pub(crate) fn restore(
-        &mut self,
-        record: &shore_client::ConsumedRecord,
-        origin: Origin,
-        now: Instant,
-    ) -> Result<()> {
+    pub(crate) fn restore(&mut self, record: &shore_client::ConsumedRecord, origin: Origin) -> Result<()> {
         let Some(key) = &record.key else { return Ok(()) };
         let key = StoreKey::from_changelog(self.kind, key, record.value.as_deref())?;
         if self.kind == StoreKind::Suppression {
@@ -189,7 +178,7 @@ impl Store {
         let timestamp = record.timestamp.clamp(0, MAX_TIMESTAMP);
         let entry =
             record.value.as_deref().map(|value| Entry { value: Bytes::copy_from_slice(value), timestamp, origin });
-        self.put(key, entry, now);
+        self.put(key, entry);
         Ok(())
     }
 

@@ -161,7 +161,7 @@ impl<'a> Execution<'a> {
         }
         self.machine.charge(4 * NODE_COST + value.as_ref().map_or(0, Bytes::len) as u64)?;
         let entry = value.map(|value| Entry { value, timestamp, origin: origins.cause });
-        self.task.stores.get_mut(&store).expect("a node writes a store of its task").put(key, entry, self.shared.now);
+        self.task.stores.get_mut(&store).expect("a node writes a store of its task").put(key, entry);
         Ok(())
     }
 

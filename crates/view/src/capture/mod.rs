@@ -8,11 +8,13 @@
 //!
 //! [`share`] and [`restore`] capture the setup of a world as actions, with which another world can continue.
 
+mod applications;
 mod batch_state;
 mod decode;
 mod event;
 pub mod exchanges;
 mod fields;
+mod flow;
 pub mod history;
 pub mod key_hues;
 pub mod metrics;
@@ -32,6 +34,7 @@ mod share_groups;
 mod stored_batches;
 mod updates;
 
+pub use self::applications::Applications;
 pub use self::nodes::Nodes;
 pub use self::observer::{Observer, ledger};
 pub use self::updates::ScreenUpdates;

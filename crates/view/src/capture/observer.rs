@@ -9,6 +9,7 @@ use shore_history::timeline::{Input, Watcher};
 use shore_ledger::{Ledger, WithLedger};
 use shore_sim::{Action, ActorEvent, ActorId, Event, EventKind, TransactionStep, World};
 
+use super::applications::Applications;
 use super::event::{EventLog, Repeats, changes, describe, describe_action, describe_loss, describe_rule_hit};
 use super::exchanges::Exchanges;
 use super::rebalance::Rebalances;
@@ -25,6 +26,8 @@ pub struct Observer {
     pub exchanges: Exchanges,
     /// The recent events, with their causes.
     pub events: EventLog,
+    /// The applications of Kafka Streams, including stopped ones.
+    pub applications: Applications,
     /// Truncations wait for the next check, which finds the elections that have caused them.
     truncations: Vec<EventEntry>,
     /// The record count that the event of each loss shows, by loss id.
@@ -48,6 +51,9 @@ pub fn ledger(world: &World) -> &Ledger {
 
 impl Watcher for Observer {
     fn prepare(&mut self, world: &World, input: &Input) {
+        if let Input::Act(Action::Client(name, action)) = input {
+            self.applications.prepare(name, action, world);
+        }
         if matches!(input, Input::Act(Action::Node(..))) {
             // Save the node's view first, so that the page can show it while the node is down.
             self.nodes.update(&world.snapshot(), world, true);
@@ -67,6 +73,7 @@ impl Watcher for Observer {
             self.events.add(world.now(), change);
         }
         self.add_losses(world);
+        self.applications.check(world, &screen);
         self.repeats.report(world.now(), &screen.groups, &mut self.events);
         for entry in self.truncations.drain(..) {
             self.events.add(world.now(), entry);

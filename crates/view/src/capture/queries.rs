@@ -43,6 +43,10 @@ pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromWorker {
         Query::Sent(query) => Details::Sent(sent::page(query, ledger(world), &observer.nodes(world))),
         Query::History(record) => Details::History(record.clone(), history(record, world, observer)),
         Query::Tape(query) => Details::Tape(record_tape::read(query, world, &observer.nodes(world), recovered)),
+        Query::Flow(query) => {
+            let graph = query.as_ref().map(|query| super::flow::capture(query, world, observer, recovered));
+            Details::Flow(observer.applications.capture(world), graph)
+        }
         Query::Metrics(query) => Details::Metrics(charts(query, world, last_world, CHART_POINTS)),
         Query::MetricsFile(query) => {
             let name = format!("metrics-{}.csv", query.topic.as_deref().unwrap_or("all-topics"));

@@ -98,6 +98,11 @@ impl Member {
         self.actor.is_some() && self.settings.is_empty()
     }
 
+    /// Whether the member is an instance of Kafka Streams.
+    pub fn is_streams_instance(&self) -> bool {
+        self.settings.starts_with("add-streams-app ")
+    }
+
     /// The client's name, or the member id if the member has no client. Unlike the member id, the client's name stays
     /// the same when a removed member joins again.
     pub fn name(&self) -> &Rc<str> {

@@ -9,11 +9,13 @@
 //! A point in time that ends in `_micros` is virtual time since the start of the cluster. One that ends in `_millis` is
 //! Unix time. Both sides come from the same build, so the [encoding](encode) has no version.
 
+mod application;
 mod challenge;
 mod delta;
 mod event;
 mod exchange;
 mod figure;
+mod flow;
 pub mod format;
 mod group;
 mod history;
@@ -38,11 +40,16 @@ use shore_lesson::incident::{IncidentReport, IncidentText};
 use shore_lesson::{LessonText, ProgressReport};
 use shore_sim::Action;
 
+pub use self::application::{Application, Duty, Health, Operator, StreamsCommand, StreamsInstance, StreamsTask};
 pub use self::challenge::{ChallengeUpdate, Solution, TestUpdate};
 pub use self::delta::{Delta, ListDelta, PartitionChange, TopicChange};
 pub use self::event::{Cause, EventEntry, EventType, Subject};
 pub use self::exchange::{Exchange, NoResponse, Response};
 pub use self::figure::{Append, AppendedBatch, Arrow, SegmentFile, SegmentFiles, Sequence};
+pub use self::flow::{
+    ClientNode, Edge, EdgeKind, Flow, FlowFocus, FlowNode, FlowQuery, LaneRecord, Layers, MarkKind, NodeContent,
+    OperatorNode, StoreRow, StoreRows, TimeFigure, TimeMark, TimeRow, TopicNode, TracedRecord,
+};
 pub use self::group::{
     AssignedPartition, CommittedOffset, Group, GroupType, Member, NO_COORDINATOR, Ownership, ProcessorState, Silence,
 };
@@ -204,6 +211,8 @@ pub enum StartError {
 pub enum Command {
     /// Executes an action, given in its text form ([`Action`]).
     Act(Rc<str>),
+    /// Acts on the Kafka Streams application with this id.
+    Streams(Rc<str>, StreamsCommand),
     /// While the clock is paused: runs to the next visible event.
     Step,
     /// Runs as fast as possible until a condition holds. The condition has the syntax of lesson goals.

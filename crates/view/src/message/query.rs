@@ -6,6 +6,8 @@ use serde::{Deserialize, Serialize};
 use shore_lesson::SequenceFilter;
 use shore_sim::shell::Completion;
 
+use super::application::Application;
+use super::flow::{Flow, FlowQuery};
 use super::{
     Charts, Cleaning, MetricsQuery, Record, RecordHistory, RecordId, RecordPage, RecordQuery, RecordTape, SegmentFiles,
     SentPage, SentQuery, Sequence, TapeQuery,
@@ -53,6 +55,8 @@ pub enum Query {
     /// What has happened to one record.
     History(RecordRef),
     Tape(TapeQuery),
+    /// The applications of Kafka Streams, and optionally the graph of the Flow view.
+    Flow(Option<FlowQuery>),
     Sequence(SequenceFilter),
     /// The segment files of a topic's first partition.
     Segments(String),
@@ -84,6 +88,7 @@ pub enum Details {
     /// `None` if the history is unknown.
     History(RecordRef, Option<RecordHistory>),
     Tape(RecordTape),
+    Flow(Vec<Application>, Option<Flow>),
     Sequence(SequenceFilter, Sequence),
     Segments(SegmentFiles),
     Metrics(Charts),

@@ -42,6 +42,9 @@ pub enum Dialog {
     Send {
         topic: Option<Rc<str>>,
     },
+    StreamsConfigs {
+        application: Rc<str>,
+    },
     AssignRacks,
     RollingRestart,
     RunUntil,

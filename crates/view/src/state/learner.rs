@@ -1,11 +1,13 @@
 //! What the learner has chosen in a lesson, and what the page shows as a result.
 
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 use shore_lesson::{Control, Drawer, Figure, Header, Page, StepText, TaskText};
 use shore_sim::{Action, ClientSpec, ConsumerSpec};
 
+use super::flow::FlowMsg;
 use super::{App, Selection, Tab};
 use crate::message::OutcomeFilter;
 
@@ -76,9 +78,22 @@ impl App {
         self.lesson.as_ref()?.steps.get(self.page_index()?)
     }
 
-    /// The figure of the page that is shown, even if the learner has switched to the brokers.
+    /// The figure of the page that is shown, even if the learner has switched to the brokers. The Flow view
+    /// has its own state.
     pub fn figure(&self) -> Option<&Figure> {
-        self.lesson.as_ref()?.figures.get(self.page_index()?)?.as_ref()
+        self.lesson
+            .as_ref()?
+            .figures
+            .get(self.page_index()?)?
+            .as_ref()
+            .filter(|figure| !matches!(figure, Figure::Flow(_)))
+    }
+
+    /// Whether the lesson or the challenge is about a topology, and so uses the Flow view.
+    pub fn teaches_streams(&self) -> bool {
+        let mut figures = self.lesson.iter().flat_map(|lesson| &lesson.figures);
+        figures.any(|figure| matches!(figure, Some(Figure::Flow(_))))
+            || self.challenge.as_ref().is_some_and(|challenge| !challenge.text.topologies.is_empty())
     }
 
     /// The tasks could reveal the answer, so they are hidden until the learner has predicted it.
@@ -185,6 +200,12 @@ impl App {
         let drawer = &lesson.drawers[index];
         self.selection = None;
         self.hides_figure = false;
+        let flow = Rc::make_mut(&mut self.flow);
+        flow.update(FlowMsg::Trace(None));
+        flow.update(match &lesson.figures[index] {
+            Some(Figure::Flow(focus)) => FlowMsg::Focus(focus.clone()),
+            _ => FlowMsg::Show(false),
+        });
         self.filter.outcome = if *drawer == Drawer::LostRecords { OutcomeFilter::Lost } else { OutcomeFilter::All };
         match drawer {
             Drawer::Closed => self.is_drawer_closed = true,

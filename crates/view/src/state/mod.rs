@@ -7,6 +7,7 @@ mod challenge;
 pub mod command_line;
 mod dialog;
 mod filter;
+mod flow;
 mod incident;
 pub mod layout;
 mod learner;
@@ -25,6 +26,7 @@ use shore_lesson::{LessonText, SequenceFilter};
 pub use self::challenge::{ChallengeMsg, ChallengeState, TestState};
 pub use self::dialog::{Dialog, SentCommand};
 pub use self::filter::{EventCategory, Filter, RANGES};
+pub use self::flow::{FlowMsg, FlowState};
 pub use self::incident::IncidentState;
 pub use self::learner::{Guide, Notes};
 pub use self::record_list::RecordList;
@@ -53,6 +55,7 @@ pub struct App {
     pub is_drawer_closed: bool,
     pub filter: Filter,
     pub terminals: Rc<Terminals>,
+    pub flow: Rc<FlowState>,
     /// The event that a cause has linked to.
     pub linked_event: Option<u64>,
     /// The contents of the Records tab and of the Metrics tab.
@@ -172,6 +175,7 @@ pub enum Msg {
     ShowTab(Tab),
     CloseDrawer,
     Terminal(TerminalMsg),
+    Flow(FlowMsg),
     SetNotes(Notes),
     Challenge(ChallengeMsg),
     /// Switches between the controls of the lesson and all of them.
@@ -229,6 +233,12 @@ impl App {
                     next.close_dialog();
                 }
                 Rc::make_mut(&mut next.terminals).update(message, &self.screen.terminals);
+            }
+            Msg::Flow(message) => {
+                if matches!(message, FlowMsg::ShowCode(..)) {
+                    next.show_tab(Tab::Code);
+                }
+                Rc::make_mut(&mut next.flow).update(message);
             }
             Msg::SetNotes(notes) => next.notes = Rc::new(notes),
             Msg::Challenge(message) => {
@@ -313,10 +323,14 @@ impl App {
                 self.progress = Rc::default();
             }
             FromWorker::Challenge(update) => {
+                let is_first = self.challenge.as_ref().is_none_or(|challenge| challenge.text.topologies.is_empty());
                 let challenge = Rc::make_mut(self.challenge.get_or_insert_default());
                 challenge.apply(update);
                 if challenge.text.program.is_some() {
                     self.show_tab(Tab::Code);
+                } else if is_first && !challenge.text.topologies.is_empty() {
+                    self.show_tab(Tab::Code);
+                    Rc::make_mut(&mut self.flow).is_shown = true;
                 }
             }
             FromWorker::Incident(text) => {
@@ -330,6 +344,9 @@ impl App {
                     self.close_dialog();
                 }
                 self.progress = progress;
+            }
+            FromWorker::CommandResult { id, result } if self.flow.command == Some(id) => {
+                Rc::make_mut(&mut self.flow).result = Some(result);
             }
             FromWorker::CommandResult { id, result } => self.handle_command_result(id, result),
             FromWorker::Details { id, details } => self.apply_details(id, *details),
@@ -352,6 +369,11 @@ impl App {
             },
             Details::Sequence(filter, sequence) => {
                 self.sequences.insert(filter, Rc::new(sequence));
+            }
+            Details::Flow(applications, graph) => {
+                let flow = Rc::make_mut(&mut self.flow);
+                flow.applications = applications.into();
+                flow.graph = graph.map(Rc::new);
             }
             Details::Segments(files) => self.segments = Rc::new(files),
             Details::Share(share) => self.share = Some(Rc::new(share)),

@@ -2,6 +2,7 @@
 
 mod chart;
 pub mod columns;
+pub mod flow;
 pub mod overview;
 pub mod segment_bar;
 pub mod state_diagram;

@@ -1,0 +1,265 @@
+//! Groups the instances of Kafka Streams by application, and remembers those that have ended.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use shore_base::Instant;
+use shore_sim::streams::instance::{Progress, Role, Status, TaskId};
+use shore_sim::streams::task::{Sample, Task};
+use shore_sim::streams::topology::{NodeId, OperatorId, TopicKind};
+use shore_sim::streams::{Instance, Settings, Topology};
+use shore_sim::{Action, ClientAction, World};
+
+use super::flow::values::pair_text;
+use super::ledger;
+use crate::message::{Application, Duty, Health, Operator, Screen, StreamsCommand, StreamsInstance, StreamsTask};
+
+const MAX_LOG_LINES: usize = 50;
+const MAX_TASKS: usize = 64;
+
+/// What the world no longer knows: crashed instances, and the code of stopped applications.
+#[derive(Clone, Default)]
+pub struct Applications {
+    last_seen: BTreeMap<String, Rc<Deployment>>,
+    crashed: BTreeMap<String, Rc<Crash>>,
+}
+
+pub(super) struct Deployment {
+    pub settings: Rc<Settings>,
+    pub topology: Rc<Topology>,
+    tasks: Vec<TaskId>,
+}
+
+struct Crash {
+    application: String,
+    at: Instant,
+    active_tasks: BTreeSet<TaskId>,
+}
+
+/// An application at the point in time that is shown.
+pub(super) struct LiveApplication<'a> {
+    pub id: Rc<str>,
+    pub deployment: Rc<Deployment>,
+    instances: Vec<&'a Instance>,
+}
+
+impl Applications {
+    /// The actions that carry out a command.
+    pub fn actions(&self, id: &str, command: &StreamsCommand, world: &World) -> Vec<Action> {
+        let settings = self.settings(id, command, world);
+        let named = |name: &str| Settings { name: name.to_owned(), ..settings.clone() };
+        let instances = world.streams_instances().filter(|instance| instance.settings.application_id == id);
+        let names: Vec<&str> = instances.map(|instance| &*instance.settings.name).collect();
+        match command {
+            StreamsCommand::Stop => {
+                names.iter().map(|name| Action::Client((*name).to_owned(), ClientAction::Stop)).collect()
+            }
+            StreamsCommand::Start(name) if names.contains(&&**name) => vec![Action::Restart(named(name).into())],
+            StreamsCommand::Start(name) => vec![Action::add(named(name))],
+            StreamsCommand::Describe(_) | StreamsCommand::Export(_) => Vec::new(),
+            _ if names.is_empty() => vec![Action::add(settings)],
+            _ => names.iter().map(|name| Action::Restart(named(name).into())).collect(),
+        }
+    }
+
+    /// The settings of an application, with the code or the configs of a command.
+    pub fn settings(&self, id: &str, command: &StreamsCommand, world: &World) -> Settings {
+        // While the clock is paused, an earlier restart can still be pending.
+        let planned = world.client_actions().into_iter().rev().find_map(|action| match action {
+            Action::Add(shore_sim::ClientSpec::Streams(settings)) if settings.application_id == id => Some(settings),
+            _ => None,
+        });
+        let last_seen = self.last_seen.get(id).map(|deployment| Settings::clone(&deployment.settings));
+        let mut settings = Settings { application_id: id.to_owned(), ..planned.or(last_seen).unwrap_or_default() };
+        match command {
+            StreamsCommand::Run(source) | StreamsCommand::Describe(source) | StreamsCommand::Export(source) => {
+                settings.source = (**source).into();
+            }
+            StreamsCommand::Configure(configs) => settings.configs.clone_from(configs),
+            StreamsCommand::Start(_) | StreamsCommand::Stop => {}
+        }
+        settings
+    }
+
+    /// Call this before an action on a client.
+    pub(super) fn prepare(&mut self, name: &str, action: &ClientAction, world: &World) {
+        self.remember(world);
+        let instance = world.streams_instances().find(|instance| instance.settings.name == name);
+        let Some(instance) = instance.filter(|_| *action == ClientAction::Vanish) else { return };
+        let active = instance.tasks.iter().filter(|(_, task)| task.role != Role::Standby);
+        let crash = Crash {
+            application: instance.settings.application_id.clone(),
+            at: world.now(),
+            active_tasks: active.map(|(id, _)| *id).collect(),
+        };
+        self.crashed.insert(name.to_owned(), Rc::new(crash));
+    }
+
+    /// A stopped application is forgotten with its group.
+    pub(super) fn check(&mut self, world: &World, screen: &Screen) {
+        self.last_seen.retain(|id, _| !screen.is_ready() || screen.groups.iter().any(|group| *group.id == **id));
+        self.remember(world);
+        self.crashed.retain(|_, crash| self.last_seen.contains_key(&crash.application));
+    }
+
+    fn remember(&mut self, world: &World) {
+        for instance in world.streams_instances() {
+            let deployment = Deployment {
+                settings: instance.settings.clone(),
+                topology: instance.topology.clone(),
+                tasks: instance.all_tasks().take(MAX_TASKS).collect(),
+            };
+            self.last_seen.insert(instance.settings.application_id.clone(), Rc::new(deployment));
+            self.crashed.remove(&instance.settings.name);
+        }
+    }
+
+    pub(super) fn live<'a>(&self, world: &'a World) -> Vec<LiveApplication<'a>> {
+        let mut current = self.clone();
+        current.remember(world);
+        let live = |(id, deployment): (String, _)| LiveApplication {
+            instances: world.streams_instances().filter(|instance| instance.settings.application_id == id).collect(),
+            id: id.into(),
+            deployment,
+        };
+        current.last_seen.into_iter().map(live).collect()
+    }
+
+    pub(super) fn capture(&self, world: &World) -> Vec<Application> {
+        self.live(world).iter().map(|live| self.application(live, world)).collect()
+    }
+
+    fn application(&self, live: &LiveApplication<'_>, world: &World) -> Application {
+        let Deployment { settings, topology, tasks } = &*live.deployment;
+        let down = |name: &str, status, active: &BTreeSet<TaskId>| StreamsInstance {
+            name: name.into(),
+            health: Health::Down,
+            status,
+            failure: None,
+            duties: tasks.iter().map(|task| active.contains(task).then_some(Duty::WasActive)).collect(),
+        };
+        let mut instances: Vec<_> = live.instances.iter().map(|running| instance(running, tasks)).collect();
+        for (name, crash) in self.crashed.iter().filter(|(_, crash)| *crash.application == *live.id) {
+            let status = format!("down for {} s", world.now().since(crash.at).as_secs());
+            instances.push(down(name, status, &crash.active_tasks));
+        }
+        if instances.is_empty() {
+            instances.push(down(&settings.name, "stopped".to_owned(), &BTreeSet::new()));
+        }
+        instances.sort_by_key(|instance| instance.name.clone());
+        instances.dedup_by_key(|instance| instance.name.clone());
+
+        let lags = ledger(world).lags(world);
+        let task = |id: &TaskId| {
+            let part = &topology.subtopologies[id.subtopology];
+            let is_input = |name: &str| part.inputs.iter().any(|(topic, _)| *topology.topics[*topic].name == *name);
+            let own =
+                lags.iter().filter(|lag| lag.group == live.id && lag.partition == id.partition && is_input(&lag.topic));
+            let stores = part.stores.iter().map(|store| topology.stores[*store].name.clone()).collect();
+            StreamsTask { id: id.to_string(), stores, lag: own.map(|lag| lag.lag).sum() }
+        };
+        let mut log: Vec<_> = live.instances.iter().flat_map(|instance| &instance.log).collect();
+        log.sort_by_key(|(at, _)| *at);
+        let inputs = topology.nodes.iter().flat_map(|node| node.input_topics()).map(|topic| &topology.topics[*topic]);
+        Application {
+            id: live.id.clone(),
+            source: (*settings.source).into(),
+            configs: settings.configs.clone(),
+            input_topics: inputs
+                .filter(|topic| topic.kind == TopicKind::External)
+                .map(|topic| (*topic.name).into())
+                .collect(),
+            instances,
+            tasks: tasks.iter().map(task).collect(),
+            operators: (0..topology.operators.len()).map(|id| live.operator(id, world)).collect(),
+            log: log[log.len().saturating_sub(MAX_LOG_LINES)..].iter().map(|(_, line)| line.clone()).collect(),
+        }
+    }
+}
+
+impl<'a> LiveApplication<'a> {
+    pub fn topology(&self) -> &Topology {
+        &self.deployment.topology
+    }
+
+    /// The instances whose nodes and stores have the ids of [`Self::topology`].
+    pub fn current_instances(&self) -> impl Iterator<Item = &'a Instance> {
+        self.instances.iter().copied().filter(|instance| {
+            instance.settings.source == self.deployment.settings.source
+                && instance.topology.topics.len() == self.topology().topics.len()
+        })
+    }
+
+    pub fn active_tasks(&self) -> Vec<&'a Task> {
+        let all = self.current_instances().flat_map(|instance| &instance.tasks);
+        let active = all.filter(|(_, assigned)| assigned.role != Role::Standby);
+        active.map(|(id, assigned)| (id, &assigned.task)).collect::<BTreeMap<_, _>>().into_values().collect()
+    }
+
+    /// One node of each operator that has a figure of event time.
+    pub fn timed_nodes(&self) -> Vec<NodeId> {
+        let nodes = &self.topology().nodes;
+        let is_timed = |id: &NodeId| nodes[*id].windows().is_some() || nodes[*id].stream_join().is_some();
+        let mut timed: Vec<_> = (0..nodes.len()).filter(is_timed).collect();
+        timed.dedup_by_key(|id| nodes[*id].operator);
+        timed
+    }
+
+    fn operator(&self, id: OperatorId, world: &World) -> Operator {
+        let Topology { nodes, operators, .. } = self.topology();
+        let is_own = |node: &NodeId| nodes[*node].operator == Some(id);
+        let mut operator = Operator {
+            method: operators[id].method.clone(),
+            code: operators[id].code.clone(),
+            line: operators[id].position.line,
+            time_figure: self.timed_nodes().iter().position(is_own),
+            ..Operator::default()
+        };
+        let mut inputs = Vec::new();
+        let mut outputs = Vec::new();
+        for (node, state) in self.active_tasks().iter().flat_map(|task| &task.nodes).filter(|(node, _)| is_own(node)) {
+            if !nodes[*node].parents.iter().any(is_own) {
+                operator.received += state.received;
+                inputs.extend(&state.last_input);
+            }
+            if !nodes[*node].children.iter().any(is_own) {
+                operator.forwarded += state.forwarded;
+                outputs.extend(&state.last_output);
+            }
+            if state.dropped > 0 {
+                operator.dropped += state.dropped;
+                operator.drop_reason = state.drop_reason.to_owned();
+            }
+        }
+        let newest = |samples: Vec<&Sample>| {
+            let sample = samples.into_iter().max_by_key(|sample| sample.at)?;
+            Some(pair_text(&sample.key, &sample.value, self.topology(), ledger(world)))
+        };
+        Operator { last_input: newest(inputs), last_output: newest(outputs), ..operator }
+    }
+}
+
+fn instance(instance: &Instance, tasks: &[TaskId]) -> StreamsInstance {
+    let duty = |id: &TaskId| {
+        let assigned = instance.tasks.get(id)?;
+        let Progress { done, total } = instance.progress(*id);
+        Some(match assigned.role {
+            Role::Standby => Duty::Standby { done, total },
+            _ if instance.failure.is_some() => Duty::WasActive,
+            Role::Running => Duty::Active { was_standby: assigned.was_standby },
+            Role::Restoring => Duty::Restoring { done, total },
+            Role::Suspended => Duty::Suspended,
+        })
+    };
+    StreamsInstance {
+        name: instance.settings.name.as_str().into(),
+        health: match instance.status() {
+            Status::Running => Health::Running,
+            Status::Failed => Health::Failed,
+            _ => Health::Busy,
+        },
+        status: instance.status().to_string(),
+        failure: instance.failure.as_ref().map(|failure| failure.to_string().into()),
+        duties: tasks.iter().map(duty).collect(),
+    }
+}

@@ -1,0 +1,108 @@
+//! Kafka Streams applications: their instances, tasks and operators.
+#![expect(missing_docs, reason = "the names say it all")]
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use serde::{Deserialize, Serialize};
+
+use super::RecordText;
+
+/// All instances with one application id. The code and the configs are those of the newest one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Application {
+    pub id: Rc<str>,
+    pub source: Rc<str>,
+    pub configs: BTreeMap<String, String>,
+    pub input_topics: Vec<Rc<str>>,
+    pub instances: Vec<StreamsInstance>,
+    pub tasks: Vec<StreamsTask>,
+    pub operators: Vec<Operator>,
+    /// The last printed lines and warnings, oldest first.
+    pub log: Vec<Rc<str>>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StreamsInstance {
+    pub name: Rc<str>,
+    pub health: Health,
+    pub status: String,
+    pub failure: Option<Rc<str>>,
+    /// One for each task of the application.
+    pub duties: Vec<Option<Duty>>,
+}
+
+/// From the least to the most noteworthy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Health {
+    Down,
+    Running,
+    Busy,
+    Failed,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StreamsTask {
+    pub id: String,
+    pub stores: Vec<String>,
+    pub lag: i64,
+}
+
+/// What an instance does for a task. `done` and `total` count changelog records.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Duty {
+    Active { was_standby: bool },
+    Restoring { done: i64, total: i64 },
+    Standby { done: i64, total: i64 },
+    Suspended,
+    WasActive,
+}
+
+/// A call in the source. The counts are those of the current tasks.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Operator {
+    pub method: String,
+    pub code: String,
+    pub line: u32,
+    pub received: u64,
+    pub forwarded: u64,
+    pub dropped: u64,
+    pub drop_reason: String,
+    pub last_input: Option<RecordText>,
+    pub last_output: Option<RecordText>,
+    /// The number of its figure, for [`FlowFocus::Time`](super::FlowFocus::Time).
+    pub time_figure: Option<usize>,
+}
+
+/// What the page asks of an application. The texts are Java sources.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum StreamsCommand {
+    /// Restarts all instances, or starts the first one.
+    Run(Rc<str>),
+    /// Like `Run`, with other configs instead of other code.
+    Configure(BTreeMap<String, String>),
+    /// Starts the instance with this name. An empty name adds one.
+    Start(Rc<str>),
+    Stop,
+    Describe(Rc<str>),
+    Export(Rc<str>),
+}
+
+impl Application {
+    pub fn health(&self) -> Health {
+        self.instances.iter().map(|instance| instance.health).max().unwrap_or(Health::Down)
+    }
+
+    pub fn failure(&self) -> Option<&Rc<str>> {
+        self.instances.iter().find_map(|instance| instance.failure.as_ref())
+    }
+
+    /// `2 instances`, or what keeps the application from processing.
+    pub fn summary(&self) -> String {
+        let worst: Vec<_> = self.instances.iter().filter(|instance| instance.health == self.health()).collect();
+        match worst.first() {
+            Some(instance) if instance.health != Health::Running => instance.status.clone(),
+            _ => crate::text::count(worst.len(), "instance"),
+        }
+    }
+}

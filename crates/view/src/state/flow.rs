@@ -1,0 +1,84 @@
+//! The state of the Flow view, and of the topology in the Code tab.
+#![expect(missing_docs, reason = "the names say it all")]
+
+use std::rc::Rc;
+
+use crate::message::{Application, Flow, FlowFocus, FlowQuery, TracedRecord};
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct FlowState {
+    /// The stage shows the flow instead of the brokers.
+    pub is_shown: bool,
+    pub query: FlowQuery,
+    pub graph: Option<Rc<Flow>>,
+    pub applications: Rc<[Application]>,
+    /// The application id and the source of the Java file in the editor.
+    pub edited: Option<(Rc<str>, Rc<str>)>,
+    /// The application whose file the editor should show, and a number that changes with each such request.
+    pub revealed: (Rc<str>, u32),
+    /// The application id and the index of the selected operator.
+    pub operator: Option<(Rc<str>, usize)>,
+    /// The id of the Code tab's last command.
+    pub command: Option<u32>,
+    pub result: Option<Result<Rc<str>, Rc<str>>>,
+}
+
+#[derive(Clone, Debug)]
+pub enum FlowMsg {
+    Show(bool),
+    Focus(FlowFocus),
+    Trace(Option<TracedRecord>),
+    Search(Rc<str>),
+    Choose(Rc<str>),
+    /// Opens the Code tab with an application, and selects an operator.
+    ShowCode(Rc<str>, Option<usize>),
+    SetEdited(Option<(Rc<str>, Rc<str>)>),
+    /// The caret has moved to this line.
+    SelectLine(u32),
+    CommandSent(u32),
+}
+
+impl FlowState {
+    pub fn application(&self, id: &str) -> Option<&Application> {
+        self.applications.iter().find(|application| *application.id == *id)
+    }
+
+    /// The application in the editor, if it runs exactly that code. Only then do its line numbers apply.
+    pub fn unchanged_application(&self) -> Option<&Application> {
+        let (id, source) = self.edited.as_ref()?;
+        self.application(id).filter(|application| application.source == *source)
+    }
+
+    pub(super) fn update(&mut self, message: FlowMsg) {
+        match message {
+            FlowMsg::Show(is_shown) => self.is_shown = is_shown,
+            FlowMsg::Focus(focus) => {
+                self.is_shown = true;
+                self.query = FlowQuery { focus, traced: self.query.traced.take(), ..FlowQuery::default() };
+            }
+            FlowMsg::Trace(record) => self.query.traced = record,
+            FlowMsg::Search(text) => self.query.search = text,
+            FlowMsg::Choose(choice) => self.query.choice = Some(choice),
+            FlowMsg::ShowCode(id, operator) => {
+                self.operator = operator.map(|index| (id.clone(), index));
+                self.revealed = (id, self.revealed.1 + 1);
+            }
+            FlowMsg::SetEdited(edited) => {
+                let is_same_file = edited.as_ref().map(|(id, _)| id) == self.edited.as_ref().map(|(id, _)| id);
+                // An error stays while it is being corrected.
+                self.result.take_if(|result| !is_same_file || result.is_ok());
+                self.edited = edited;
+            }
+            FlowMsg::SelectLine(line) => {
+                self.operator = self.unchanged_application().and_then(|application| {
+                    Some((application.id.clone(), application.operators.iter().position(|it| it.line == line)?))
+                });
+            }
+            FlowMsg::CommandSent(id) => {
+                self.command = Some(id);
+                self.result = None;
+                self.operator = None;
+            }
+        }
+    }
+}

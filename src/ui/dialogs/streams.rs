@@ -1,0 +1,56 @@
+//! The configs of a Kafka Streams application.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use shore_sim::streams::{CONFIGS, Values};
+use shore_view::message::{Command, StreamsCommand};
+use yew::prelude::*;
+
+use super::frame::{Form, Frame, Input, OnSubmit, more_settings};
+use crate::ui::elements::name_option;
+
+const MAIN_CONFIGS: [&str; 5] = [
+    "processing.guarantee",
+    "num.standby.replicas",
+    "commit.interval.ms",
+    "deserialization.exception.handler",
+    "processing.exception.handler",
+];
+
+pub fn configs(application: &Rc<str>, current: &BTreeMap<String, String>) -> Html {
+    let field = |&(name, default, ref values): &(&'static str, &'static str, Values)| {
+        let value = current.get(name).map(String::as_str);
+        let control = match values {
+            Values::Words([_]) => return Html::default(),
+            Values::Words(choices) | Values::Classes(_, choices) => {
+                let option = |choice: &&str| name_option(&(*choice).into(), value.unwrap_or(default).ends_with(choice));
+                html! { <select {name}>{ for choices.iter().map(option) }</select> }
+            }
+            Values::From(_) | Values::Topic => {
+                let placeholder =
+                    if name == "commit.interval.ms" { "30000, or 100 with exactly-once" } else { default };
+                html! { <Input {name} value={value.unwrap_or_default().to_owned()} {placeholder} /> }
+            }
+        };
+        html! { <label class="field"><span>{ name }</span>{ control }</label> }
+    };
+    let fields = |is_main| {
+        CONFIGS.iter().filter(|(name, ..)| MAIN_CONFIGS.contains(name) == is_main).map(field).collect::<Html>()
+    };
+    let id = application.clone();
+    let onsubmit = OnSubmit::from(move |form: Form| {
+        let overrides = CONFIGS.iter().filter_map(|(name, default, values)| {
+            let value = form.trimmed(name);
+            let is_default = value.is_empty() || (value == *default && !matches!(values, Values::From(_)));
+            (!is_default).then(|| ((*name).to_owned(), value))
+        });
+        Some(Command::Streams(id.clone(), StreamsCommand::Configure(overrides.collect())))
+    });
+    html! {
+        <Frame title={format!("Configs of {application}")} action="Save and restart" {onsubmit}>
+            { fields(true) }
+            { more_settings(fields(false)) }
+        </Frame>
+    }
+}

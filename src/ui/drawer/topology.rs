@@ -1,0 +1,151 @@
+//! What the Code tab shows beside a Java file: the instances, the selected operator, errors and printed lines.
+
+use std::rc::Rc;
+
+use serde::Serialize;
+use shore_view::message::{Application, Command, Health, Operator, RecordText, StreamsCommand};
+use shore_view::state::{FlowMsg, FlowState, Msg, TerminalMsg};
+use shore_view::text;
+use wasm_bindgen::prelude::*;
+use web_sys::Element;
+use yew::prelude::*;
+
+use super::code::to_js;
+use crate::ui::context::{Ui, use_ui};
+use crate::ui::elements::slim_button;
+use crate::ui::flow::tasks::{application_buttons, instance};
+use crate::ui::record_text;
+
+#[wasm_bindgen]
+extern "C" {
+    /// The element that the Code tab puts beside a Java file.
+    #[wasm_bindgen(js_namespace = codeTab, js_name = topologyPane)]
+    fn topology_pane() -> Element;
+
+    #[wasm_bindgen(js_namespace = codeTab, js_name = setApplications)]
+    fn set_applications(applications: JsValue);
+
+    /// Shows the file of an application. A missing file gets the running code, and with `replaces` any file does.
+    #[wasm_bindgen(js_namespace = codeTab, js_name = showTopology)]
+    fn show_topology(id: &str, replaces: bool);
+
+    /// Marks the selected line and that of an error in the editor.
+    #[wasm_bindgen(js_namespace = codeTab, js_name = markLines)]
+    fn mark_lines(selected: Option<u32>, error: Option<u32>);
+}
+
+/// `ApplicationState` in `code/src/topology.ts`.
+#[derive(PartialEq, Serialize)]
+struct ApplicationState {
+    id: Rc<str>,
+    source: Rc<str>,
+    health: Health,
+}
+
+#[derive(PartialEq, Properties)]
+pub struct TopologyProps {
+    pub state: Rc<FlowState>,
+}
+
+#[component]
+pub fn TopologyPane(TopologyProps { state }: &TopologyProps) -> Html {
+    let ui = use_ui();
+    let unchanged = state.unchanged_application();
+    let selected =
+        state.operator.as_ref().and_then(|(id, index)| unchanged.filter(|it| it.id == *id)?.operators.get(*index));
+    let rejection = state.result.clone().and_then(Result::err);
+    let error_line = rejection.as_ref().or(unchanged.and_then(Application::failure)).and_then(|text| line_of(text));
+    let summarize =
+        |it: &Application| ApplicationState { id: it.id.clone(), source: it.source.clone(), health: it.health() };
+    use_effect_with(Vec::from_iter(state.applications.iter().map(summarize)), |all| set_applications(to_js(all)));
+    use_effect_with(state.revealed.clone(), |(id, number)| {
+        if *number > 0 {
+            show_topology(id, false);
+        }
+    });
+    use_effect_with((selected.map(|it| it.line), error_line), |&(selected, error)| mark_lines(selected, error));
+
+    let Some((id, source)) = &state.edited else { return Html::default() };
+    let application = state.application(id);
+    let on_command = |command: StreamsCommand| {
+        let ui = ui.clone();
+        let id = id.clone();
+        Callback::from(move |_| send_command(&ui, id.clone(), command.clone()))
+    };
+    let content = html! {
+        <>
+            <div class="group">
+                { application.map(|application| application_buttons(&ui, application)) }
+                { slim_button("Describe", on_command(StreamsCommand::Describe(source.clone()))) }
+                { slim_button("Export", on_command(StreamsCommand::Export(source.clone()))) }
+            </div>
+            if let Some(error) = rejection.as_ref().or(application.and_then(Application::failure)) {
+                <p class="form-error" role="alert">{ error.clone() }</p>
+            }
+            if let Some(Ok(text)) = &state.result { <pre>{ text.clone() }</pre> }
+            if let Some(application) = application {
+                { for application.instances.iter().map(|it| instance(&ui, application, it)) }
+                { advice(&ui, application, unchanged.is_none()) }
+                { selected.map(operator) }
+                <pre role="log" aria-label="Printed lines, newest first">{ printed_lines(application) }</pre>
+            } else {
+                <p class="muted">{ format!("Run starts this topology as the Kafka Streams application {id}.") }</p>
+            }
+        </>
+    };
+    create_portal(content, topology_pane())
+}
+
+/// The result appears in the pane instead of a toast.
+pub fn send_command(ui: &Ui, application: Rc<str>, command: StreamsCommand) {
+    ui.send(Msg::Flow(FlowMsg::CommandSent(ui.link.command(Command::Streams(application, command)))));
+}
+
+fn line_of(error: &str) -> Option<u32> {
+    error.split_once("line ")?.1.split_once(", column ")?.0.parse().ok()
+}
+
+fn printed_lines(application: &Application) -> String {
+    let is_failure = |line: &str| application.failure().is_some_and(|failure| line.ends_with(&**failure));
+    application.log.iter().rev().filter(|line| !is_failure(line)).map(|line| format!("{line}\n")).collect()
+}
+
+fn advice(ui: &Ui, application: &Application, is_edited: bool) -> Html {
+    let id = application.id.clone();
+    let reset = format!(
+        "kafka-streams-application-reset --bootstrap-server localhost:9092 --application-id {id} --input-topics {}",
+        application.input_topics.join(",")
+    );
+    html! {
+        if application.health() == Health::Down {
+            <p class="muted">
+                { "It will continue from its committed offsets. " }
+                { slim_button("Reset in the terminal", ui.on_send(Msg::Terminal(TerminalMsg::Type(reset.into())))) }
+            </p>
+        } else if is_edited {
+            <p class="muted">
+                { "This code is not applied yet. " }
+                { slim_button("Load the running code", Callback::from(move |_| show_topology(&id, true))) }
+            </p>
+        }
+    }
+}
+
+fn operator(operator: &Operator) -> Html {
+    let sample = |record: &Option<RecordText>| match record {
+        Some(record) => html! { <>{ record_text::key(record) }{ " " }{ record_text::value(record) }</> },
+        None => "none".into(),
+    };
+    html! {
+        <dl class="facts">
+            <dt><code><b>{ &operator.method }</b></code></dt>
+            <dd>{ format!("{} in, {} out", text::count(operator.received, "record"), operator.forwarded) }</dd>
+            <dt>{ "Last input" }</dt><dd>{ sample(&operator.last_input) }</dd>
+            <dt>{ "Last output" }</dt><dd>{ sample(&operator.last_output) }</dd>
+            if operator.dropped > 0 {
+                <dt>{ "Dropped" }</dt>
+                <dd>{ format!("{}, the last one because {}", operator.dropped, operator.drop_reason) }</dd>
+            }
+        </dl>
+    }
+}

@@ -1,0 +1,92 @@
+//! Draws the edges between the places that the browser has given to the nodes.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use gloo::timers::callback::Timeout;
+use gloo::utils::document;
+use shore_view::message::{Edge, EdgeKind};
+use shore_view::state::FlowState;
+use shore_view::state::layout::flow::{Area, back_edge_path, edge_path};
+use web_sys::Element;
+use yew::prelude::*;
+
+use crate::ui::browser::{self, query_all};
+use crate::ui::measure::use_size;
+
+/// As in flow.css.
+const TRAVEL_MILLIS: u32 = 520;
+
+#[hook]
+pub fn use_edges(board: &NodeRef, state: &Rc<FlowState>) -> Html {
+    let size = use_size(board);
+    let paths = use_state_eq(Vec::<String>::new);
+    let previous = use_mut_ref(Vec::<Edge>::new);
+    let dots = use_node_ref();
+    use_effect_with((state.clone(), size), {
+        let elements = [board.clone(), dots.clone()];
+        let paths = paths.setter();
+        move |(state, _)| {
+            let ([Some(board), Some(dots)], Some(flow)) = (elements.map(|it| it.cast::<Element>()), &state.graph)
+            else {
+                return;
+            };
+            let measured = measure(&board, &flow.edges);
+            let previous = previous.replace(flow.edges.clone());
+            let is_animated = !flow.is_busy && !browser::prefers_reduced_motion();
+            for (edge, path) in flow.edges.iter().zip(&measured).filter(|_| is_animated) {
+                if previous.iter().any(|old| old.path == edge.path && old.count < edge.count) {
+                    send_dot(&dots, path);
+                }
+            }
+            paths.set(measured);
+        }
+    });
+    html! {
+        <div class="edges" aria-hidden="true">
+            <svg>
+                <marker id="edge-end" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="6" markerHeight="6" orient="auto">
+                    <path d="M0 0L8 4L0 8z" />
+                </marker>
+                <g marker-end="url(#edge-end)">{ for paths.iter().map(|path| html! { <path d={path.clone()} /> }) }</g>
+            </svg>
+            <div ref={dots}></div>
+        </div>
+    }
+}
+
+fn measure(board: &Element, edges: &[Edge]) -> Vec<String> {
+    let origin = board.get_bounding_client_rect();
+    let anchors = query_all(board, "[data-anchor]:not(button.lane-record)");
+    let nodes: BTreeMap<_, _> = anchors.iter().filter_map(|it| Some((it.get_attribute("data-anchor")?, it))).collect();
+    let axis = usize::from(browser::is_narrow());
+    let area = |id: &str, kind| -> Option<Area> {
+        let node: &Element = nodes.get(id)?;
+        // From above, an edge to an operator would cross the others.
+        let owner = node.closest(".application").ok()?.filter(|_| axis == 1 && kind != EdgeKind::Inner);
+        let rect = owner.as_ref().unwrap_or(node).get_bounding_client_rect();
+        Some([
+            [rect.left(), rect.right()].map(|x| x - origin.left()),
+            [rect.top(), rect.bottom()].map(|y| y - origin.top()),
+        ])
+    };
+    let outside = [origin.height(), origin.width()][axis] - 6.0;
+    let path = |edge: &Edge| {
+        let areas: Vec<Area> = edge.path.iter().filter_map(|id| area(id, edge.kind)).collect();
+        match (edge.kind, &areas[..]) {
+            (EdgeKind::Back, [from, to]) => back_edge_path(*from, *to, axis, outside),
+            (EdgeKind::Inner, _) if edge.path[1].starts_with("store:") => edge_path(&areas, 0),
+            (EdgeKind::Inner, _) => edge_path(&areas, 1),
+            _ => edge_path(&areas, axis),
+        }
+    };
+    edges.iter().map(path).collect()
+}
+
+fn send_dot(parent: &Element, path: &str) -> Option<()> {
+    let dot = document().create_element("i").ok()?;
+    dot.set_attribute("style", &format!("offset-path: path('{path}')")).ok()?;
+    parent.append_child(&dot).ok()?;
+    Timeout::new(TRAVEL_MILLIS, move || dot.remove()).forget();
+    Some(())
+}

@@ -1,0 +1,86 @@
+//! The Flow view: the stage as a graph of clients, topics and applications.
+
+mod bar;
+mod edges;
+mod keys;
+mod nodes;
+pub mod tasks;
+mod time;
+mod topic;
+
+use std::rc::Rc;
+
+use shore_view::message::{FlowFocus, Query};
+use shore_view::state::{App, FlowState, Tab};
+use shore_view::text;
+use yew::prelude::*;
+
+pub use self::bar::view_switch;
+use self::time::TimeChart;
+use super::context::{Ui, use_ui};
+
+const REFRESH_MILLIS: u64 = 250;
+const BUSY_REFRESH_MILLIS: u64 = 1_000;
+
+#[derive(PartialEq, Properties)]
+pub struct FlowViewProps {
+    pub state: Rc<FlowState>,
+    pub is_running: bool,
+}
+
+#[component]
+pub fn FlowView(props: &FlowViewProps) -> Html {
+    let ui = use_ui();
+    let state = &props.state;
+    let flow = state.graph.clone().unwrap_or_default();
+    let board = use_node_ref();
+    let edges = edges::use_edges(&board, state);
+    let application = flow.focus.application().and_then(|id| state.application(id));
+    let has_figure = matches!(flow.focus, FlowFocus::Time(..) | FlowFocus::Tasks(_));
+    let class = classes!(
+        "flow",
+        has_figure.then_some("with-figure"),
+        matches!(flow.focus, FlowFocus::Operators(_)).then_some("opened"),
+        flow.lineage.map(|_| "tracing"),
+    );
+    let empty_text =
+        if props.is_running { "There are no topics yet. Create one with New topic." } else { "No broker is ready." };
+    html! {
+        <>
+            { bar::bar(&ui, state, &flow) }
+            <div {class} ref={board} onkeydown={keys::move_focus}>
+                if let Some(figure) = flow.time.clone() {
+                    <TimeChart {figure} />
+                } else if let Some(application) = application.filter(|_| has_figure) {
+                    { tasks::table(&ui, application) }
+                }
+                { application.filter(|_| has_figure).map(nodes::failure) }
+                { nodes::layers(&ui, state, &flow.layers) }
+                if flow.omitted_topics > 0 {
+                    <p class="muted">{ format!("The Topics screen has {}.", text::count(flow.omitted_topics, "more topic")) }</p>
+                } else if flow.layers.is_empty() && state.graph.is_some() {
+                    <p class="muted">{ empty_text }</p>
+                }
+                { edges }
+            </div>
+        </>
+    }
+}
+
+/// Keeps [`App::flow`] up to date while the Flow view or the Code tab needs it.
+#[hook]
+pub fn use_flow_updates(ui: &Ui, app: &App) {
+    let flow = &app.flow;
+    let is_needed = !app.screen.nodes.is_empty() && (flow.is_shown || (app.tab == Tab::Code && flow.edited.is_some()));
+    let query = is_needed.then(|| Query::Flow(flow.is_shown.then(|| flow.query.clone())));
+    let is_busy = flow.graph.as_ref().is_some_and(|graph| graph.is_busy);
+    let refresh = app.refresh_key(if is_busy { BUSY_REFRESH_MILLIS } else { REFRESH_MILLIS });
+    // Actions change the clients even while the clock is paused.
+    let clients = app.screen.clock.paused.then(|| (app.screen.groups.clone(), app.screen.producers.len()));
+    let link = ui.link.clone();
+    use_effect_with((query, refresh, clients), move |(query, ..)| {
+        if let Some(query) = query {
+            link.query(query.clone());
+        }
+    });
+}

@@ -1,0 +1,145 @@
+//! The cards of clients, applications, operators and stores.
+
+use std::rc::Rc;
+
+use shore_view::message::{
+    Application, ClientNode, FlowFocus, FlowNode, Layers, NodeContent, OperatorNode, StoreRow, StoreRows,
+};
+use shore_view::state::{FlowMsg, FlowState, Msg, Selection};
+use shore_view::text;
+use web_sys::HtmlInputElement;
+use yew::prelude::*;
+
+use super::tasks::health_dot;
+use super::topic::TopicCard;
+use crate::ui::context::Ui;
+use crate::ui::elements::{select_button, slim_button};
+use crate::ui::record_text;
+
+pub fn layers(ui: &Ui, state: &FlowState, layers: &Layers) -> Html {
+    let layer = |(index, nodes): (usize, &Vec<FlowNode>)| {
+        html! { <div key={index} class="layer">{ for nodes.iter().map(|it| node(ui, state, it)) }</div> }
+    };
+    html! { <div class="layers">{ for layers.iter().enumerate().map(layer) }</div> }
+}
+
+pub fn failure(application: &Application) -> Html {
+    html! { if let Some(text) = application.failure() { <p class="failure" title={text.clone()}>{ text.clone() }</p> } }
+}
+
+fn node(ui: &Ui, state: &FlowState, FlowNode { id, content }: &FlowNode) -> Html {
+    let card = match content {
+        NodeContent::Producer(it) => Some(client(ui, id, it, Selection::Producer { name: it.name.clone() })),
+        NodeContent::Group(it) => Some(client(ui, id, it, Selection::Group { id: it.name.clone() })),
+        NodeContent::Topic(topic) => {
+            let selected = state.query.traced.clone().filter(|record| record.topic == topic.name);
+            let is_focused = state.query.focus != FlowFocus::Cluster;
+            Some(html! { <TopicCard topic={topic.clone()} {selected} {is_focused} /> })
+        }
+        NodeContent::Application { id: name, layers, omitted_operators } => {
+            state.application(name).map(|it| application(ui, state, id, it, layers, *omitted_operators))
+        }
+        NodeContent::Operator(it) => operator(ui, state, id, it),
+        NodeContent::Waypoint => Some(html! { <i class="waypoint" data-anchor={id.clone()}></i> }),
+    };
+    html! { <key={&**id}>{ card }</> }
+}
+
+fn client(ui: &Ui, id: &Rc<str>, client: &ClientNode, selection: Selection) -> Html {
+    html! {
+        <div class="card flow-node" data-anchor={id.clone()}>
+            <header>
+                <i class={classes!("dot", if client.is_running { "on" } else { "off" })}></i>
+                { select_button(ui, client.name.clone(), selection) }
+                <small>{ client.kind.clone() }</small>
+            </header>
+            <p>{ &client.summary }</p>
+            if let Some(error) = &client.error { <p class="failure" title={error.clone()}>{ error.clone() }</p> }
+        </div>
+    }
+}
+
+fn application(
+    ui: &Ui,
+    state: &FlowState,
+    id: &Rc<str>,
+    application: &Application,
+    inside: &Layers,
+    omitted: usize,
+) -> Html {
+    let (label, focus) = match state.query.focus {
+        FlowFocus::Cluster => ("Open", FlowFocus::Operators(application.id.to_string())),
+        _ => ("Close", FlowFocus::Cluster),
+    };
+    let show_code = ui.on_send(Msg::Flow(FlowMsg::ShowCode(application.id.clone(), None)));
+    html! {
+        <div class="card flow-node application" data-anchor={id.clone()}>
+            <header>
+                { health_dot(application.health()) }
+                <button class="button plain slim" title="Show its code" onclick={show_code}>
+                    { application.id.clone() }
+                </button>
+                <small>{ format!("Kafka Streams, {}", application.summary()) }</small>
+                { slim_button(label, ui.on_send(Msg::Flow(FlowMsg::Focus(focus)))) }
+            </header>
+            { failure(application) }
+            { layers(ui, state, inside) }
+            if omitted > 0 { <p>{ format!("and {}", text::count(omitted, "more operator")) }</p> }
+        </div>
+    }
+}
+
+fn operator(ui: &Ui, state: &FlowState, id: &Rc<str>, node: &OperatorNode) -> Option<Html> {
+    let operator = state.application(&node.application)?.operators.get(node.index)?;
+    let is_selected = state.operator == Some((node.application.clone(), node.index));
+    let onclick = ui.on_send(Msg::Flow(FlowMsg::ShowCode(node.application.clone(), Some(node.index))));
+    let store = |(rows, changelog): &(StoreRows, Option<FlowNode>)| {
+        html! { <>{ store(ui, state, rows) }{ changelog.as_ref().map(|topic| self::node(ui, state, topic)) }</> }
+    };
+    let [received, forwarded] = [operator.received, operator.forwarded].map(|count| text::format_number(count as i64));
+    Some(html! {
+        <div class={classes!("operator-group", node.reads_input_topic.then_some("reads-input"))}>
+            <button class="operator" data-anchor={id.clone()} aria-pressed={is_selected.to_string()}
+                title={operator.code.clone()} {onclick}>
+                <b>{ &operator.method }</b>
+                <small>{ format!("{received} in, {forwarded} out") }</small>
+                if operator.dropped > 0 {
+                    <small class="dropped">{ format!("{} dropped", operator.dropped) }</small>
+                }
+            </button>
+            if !node.stores.is_empty() { <div class="stores">{ for node.stores.iter().map(store) }</div> }
+        </div>
+    })
+}
+
+fn store(ui: &Ui, state: &FlowState, store: &StoreRows) -> Html {
+    let ui = ui.clone();
+    let oninput = move |event: InputEvent| {
+        ui.send(Msg::Flow(FlowMsg::Search(event.target_unchecked_into::<HtmlInputElement>().value().into())));
+    };
+    let row = |row: &StoreRow| {
+        html! {
+            <li class={classes!(row.change.is_some().then_some("changed"), row.is_traced.then_some("traced"))}
+                title={record_text::tooltip(&row.text)}>
+                { record_text::key(&row.text) }{ record_text::value(&row.text) }<small>{ row.change.clone() }</small>
+            </li>
+        }
+    };
+    let partition = |(title, rows): &(String, Vec<StoreRow>)| {
+        html! { <div><small>{ title }</small><ul>{ for rows.iter().map(row) }</ul></div> }
+    };
+    let search = &state.query.search;
+    let has_no_match = !search.is_empty() && store.partitions.iter().all(|(_, rows)| rows.is_empty());
+    html! {
+        <div class="flow-node state-store" data-anchor={store.id.clone()}>
+            <header>
+                <b title={store.name.clone()}>{ &store.name }</b>
+                <small>{ format!("State store, {}", text::count(store.size, "row")) }</small>
+                <input type="search" placeholder="Find key" aria-label={format!("Find a key in {}", store.name)}
+                    value={search.to_string()} {oninput} />
+            </header>
+            <div>{ for store.partitions.iter().map(partition) }</div>
+            if has_no_match { <p>{ "No key begins with this text." }</p> }
+        </div>
+    }
+}
