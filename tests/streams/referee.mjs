@@ -1,6 +1,15 @@
 // Runs topologies and expressions on Java and Apache Kafka Streams. See README.md.
 import assert from 'node:assert/strict';
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -28,6 +37,7 @@ installOnce(join(TARGET, 'jars'), [join(EXPORT, 'pom.xml')], (directory) => {
   run(directory, 'mvn', ['-q', '-B', 'dependency:copy-dependencies', '-DoutputDirectory=lib']);
 });
 
+compileExamples();
 checkRecorded('expressions.txt', evaluate(read(HERE, 'expressions.txt')));
 const written = read(HERE, 'written.txt').split(/^(?==== )/m);
 checkRecorded('written.txt', judge(written.map((text) => text.split(/^---\n/m)[0])));
@@ -35,6 +45,21 @@ checkRecorded('random.txt', judge(seeds(1, RECORDED_SEEDS)));
 if (!values.update) {
   writeFileSync(join(TARGET, 'random.txt'), judge(seeds(Number(values.from), Number(values.count))));
   console.log(`Kafka Streams has run ${values.count} more topologies`);
+}
+
+/** What learners read must also be valid for javac, which checks more types than we do. */
+function compileExamples() {
+  const filesIn = (directory, suffix) =>
+    readdirSync(join(ROOT, directory))
+      .filter((name) => name.endsWith(suffix))
+      .map((name) => read(ROOT, join(directory, name)));
+  const topologies = filesIn('lessons/stream-processing', '.md')
+    .join('')
+    .match(/(?<=^## Topology .*\n```java\n)[^`]*/gm);
+  const files = { 'Main.java': 'class Main { public static void main(String[] args) {} }' };
+  for (const [index, source] of [...filesIn('code/samples', '.java'), ...topologies].entries())
+    files[`Example${index}.java`] = fillTemplate(`Example${index}`, source, '');
+  runJava(files, 'Main');
 }
 
 function seeds(from, count) {

@@ -12,6 +12,7 @@ import {
   open,
   pause,
   setSpeed,
+  sharedRoute,
   showTab,
   until,
   waitForNewRecords,
@@ -73,10 +74,43 @@ try {
     percentile(frames.flat(), 0.95),
     18,
   );
+  await measureFlow(page);
+  await page.close();
+  await measureLargeStore();
 } finally {
   await browser.close();
   await server.close();
   rmSync(profile, { recursive: true, force: true, maxRetries: 5 });
+}
+
+async function measureFlow(page) {
+  for (const name of ['Flow', 'Streams code', 'Run']) await page.getByRole('button', { name, exact: true }).click();
+  await page.waitForTimeout(10_000);
+  const frames = await page.evaluate(frameTimes, rounds * FRAMES);
+  row('frames of the Flow view with that load and an application: 95th percentile', percentile(frames, 0.95), 18);
+}
+
+/** Fills a store within 100 s, and then updates it for 200 s. */
+async function measureLargeStore() {
+  const source = 'builder.stream("in").groupByKey().count(Materialized.as("counts"));';
+  const route = sharedRoute(1, [
+    'create-topic name=in partitions=1',
+    `@1s add-streams-app name=large source=${JSON.stringify(source)}`,
+    'add-producer name=shop topic=in rate=1000 generator=addresses keys=100000 linger=100ms',
+  ]);
+  const page = await open(browser, server.url + route);
+  for (const name of ['Flow', 'Open']) await page.getByRole('button', { name, exact: true }).click();
+  const before = await memory(browser);
+  await setSpeed(page, 100);
+  await until(async () => seconds(await clock(page)) > 300, 300_000);
+  await pause(page);
+  await page.getByText('100,000 rows').waitFor();
+  console.log(
+    `| a store with 100,000 keys: growth of the tab | ${((await memory(browser)) - before).toFixed(0)} MB | | | |`,
+  );
+  const visits = [];
+  for (let visit = 1; visit <= VISITS; visit += 1) visits.push(await page.evaluate(goTo, (visit * 0.618) % 1));
+  row('a store with 100,000 keys: time until a point in its history is shown', median(visits), 1000);
 }
 
 function row(name, millis, goal) {

@@ -20,6 +20,7 @@ import { browserFailures } from './failures.mjs';
 import { features } from './features.mjs';
 import { lessons } from './lessons.mjs';
 import { npmPackage } from './package.mjs';
+import { flow } from './flow.mjs';
 import { groups } from './groups.mjs';
 import { panels } from './panels.mjs';
 import { serve } from './server.mjs';
@@ -46,6 +47,7 @@ const SLOW = [
   'a producer and two consumers',
   'a program keeps up with a fast cluster',
   'a reload keeps records, groups',
+  'a standby takes over',
   "a teacher's challenge",
   'all nodes and all records come back',
   'an isolated leader loses',
@@ -118,6 +120,7 @@ const all = Object.entries({
   ...features,
   ...panels,
   ...groups,
+  ...flow,
   ...accessibility,
   ...lessons,
   ...challenges,

@@ -2,7 +2,7 @@
 //! the same run, and prints a table. Each benchmark prints its rows, and its progress on stderr.
 
 use crate::runner::{Outcome, Profile, Run, target_directory};
-use crate::{package, page, setup};
+use crate::{native, package, page, setup};
 
 struct Bench {
     name: &'static str,
@@ -57,6 +57,7 @@ const BENCHES: &[Bench] = &[
         about: "Three brokers with up to 10,000 partitions: creating them, latency, idle CPU, stopping and starting",
         run: |options| setup::npm_packages("tests/clients/kafkajs").and_then(|()| brokers("scale", options)),
     },
+    Bench { name: "streams", about: "Word count in our engine and in Apache Kafka Streams", run: streams },
     Bench { name: "tools", about: "`shore topics` and others, compared with Kafka's tools in Java", run: tools },
     Bench {
         name: "wasm",
@@ -161,6 +162,14 @@ fn tools(options: &Options) -> Outcome<String> {
     Run::line("node bench/tools.mjs").args([target_directory().join("release/shore")]).args(&options.rounds).stdout()
 }
 
+fn streams(options: &Options) -> Outcome<String> {
+    Run::line("cargo build --locked --release -p shore").go()?;
+    native::script("bench/streams.mjs")?
+        .env("SHORE", target_directory().join("release/shore"))
+        .args(&options.rounds)
+        .stdout()
+}
+
 fn simulator(options: &Options) -> Outcome<String> {
     package::build(Profile::Release)?;
     Run::line("node js/test/bench-simulator.mjs").args(&options.rounds).stdout()
@@ -228,7 +237,7 @@ mod tests {
         for (line, expected) in [
             (
                 "tabs",
-                "there is no benchmark `tabs`; there are start, produce, consume, send, clients, java, share, cluster, scale, tools, wasm, growth, heartbeats, simulator, tab, page, wire",
+                "there is no benchmark `tabs`; there are start, produce, consume, send, clients, java, share, cluster, scale, streams, tools, wasm, growth, heartbeats, simulator, tab, page, wire",
             ),
             ("--rounds", "--rounds takes a number above 0"),
             ("--rounds 0 tab", "--rounds takes a number above 0"),

@@ -18,6 +18,7 @@ const DOCUMENTS: &[Document] = &[
     Document { path: "docs/apis.md", generator: "examples/apis" },
     Document { path: "docs/configs.md", generator: "examples/configs" },
     Document { path: "docs/goals.md", generator: "examples/goals" },
+    Document { path: "docs/streams-api.md", generator: "examples/streams-api" },
 ];
 
 pub fn run(arguments: &[String]) -> Outcome {

@@ -317,6 +317,7 @@ fn streams() -> Outcome {
     Run::line("cargo test --locked --quiet --test it random_topologies")
         .env("SHORE_TOPOLOGIES", "target/streams/random.txt")
         .go()?;
+    native::script("tests/streams/handover.mjs")?.go()?;
     native::simulator().args(["pipelines", "300"]).go()
 }
 

@@ -8,7 +8,8 @@ fn main() {
     println!("# The facts of lessons and of \"Run until\"\n");
     println!("Generated from the table in `crates/lesson/src/goal/facts.rs` by `cargo xtask docs`; do not edit.\n");
     println!(
-        "`t` is a topic, `p` a partition, `g` a group, `c` a client and `n` a node. `t-*` asks for the worst partition of a\n\
+        "`t` is a topic, `p` a partition, `g` a group, `a` a Kafka Streams application,\n\
+         `c` a client and `n` a node. `t-*` asks for the worst partition of a\n\
          topic. For clients and nodes, `name*` stands for all names with this prefix.\n"
     );
     println!(

@@ -88,12 +88,16 @@ export interface Actions {
   addConsumer(fields: { group: string; topics: string[]; name?: string; pace?: number; protocol?: string; remoteAssignor?: string; failPercent?: number; manual?: boolean; renew?: boolean; assignors?: string[]; reset?: string; isolation?: string; autoCommit?: number | 'off'; commit?: string; sessionTimeout?: number; instance?: string; failsOn?: string; onError?: string }): Promise<void>;
   /** Adds a simulated client that copies records to another topic, in transactions. */
   addProcessor(fields: { group: string; from: string; to: string; name?: string; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number; pace?: number; sessionTimeout?: number }): Promise<void>;
+  /** Starts an instance of a Kafka Streams application. `source` has the Java statements that build its topology (docs/STREAMS.md). Instances with the same `application-id` share the work; its default is the name. */
+  addStreamsApp(fields: { source: string; name?: string; applicationId?: string; config?: Readonly<Record<string, string | number | boolean>>; pace?: number; restorePace?: number }): Promise<void>;
   /** Stops the client with this name, and adds it again with these settings. */
   restartProducer(fields: { topic: string; name?: string; rate?: number; generator?: string; keys?: number; limit?: number; acks?: string; idempotence?: boolean; linger?: number; batch?: number; compression?: string; requestTimeout?: number; deliveryTimeout?: number; retries?: number; inFlight?: number; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number }): Promise<void>;
   /** Stops the client with this name, and adds it again with these settings. */
   restartConsumer(fields: { group: string; topics: string[]; name?: string; pace?: number; protocol?: string; remoteAssignor?: string; failPercent?: number; manual?: boolean; renew?: boolean; assignors?: string[]; reset?: string; isolation?: string; autoCommit?: number | 'off'; commit?: string; sessionTimeout?: number; instance?: string; failsOn?: string; onError?: string }): Promise<void>;
   /** Stops the client with this name, and adds it again with these settings. */
   restartProcessor(fields: { group: string; from: string; to: string; name?: string; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number; pace?: number; sessionTimeout?: number }): Promise<void>;
+  /** Stops the client with this name, and adds it again with these settings. */
+  restartStreamsApp(fields: { source: string; name?: string; applicationId?: string; config?: Readonly<Record<string, string | number | boolean>>; pace?: number; restorePace?: number }): Promise<void>;
   /** Limits the versions of an API that clients of this name use, as in older clients. Applies only to clients that are added later. */
   limitVersion(fields: { api: ApiName; newest: number; actor: string }): Promise<void>;
   /** Changes the rate of a producer. */
@@ -181,9 +185,11 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   addProducer: { topic: 'text', name: 'text', rate: 'number', generator: 'text', keys: 'number', limit: 'number', acks: 'text', idempotence: 'boolean', linger: 'duration', batch: 'number', compression: 'text', requestTimeout: 'duration', deliveryTimeout: 'duration', retries: 'number', inFlight: 'number', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration' },
   addConsumer: { group: 'text', topics: 'text list', name: 'text', pace: 'number', protocol: 'text', remoteAssignor: 'text', failPercent: 'number', manual: 'boolean', renew: 'boolean', assignors: 'text list', reset: 'text', isolation: 'text', autoCommit: 'interval', commit: 'text', sessionTimeout: 'duration', instance: 'text', failsOn: 'text', onError: 'text' },
   addProcessor: { group: 'text', from: 'text', to: 'text', name: 'text', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration', pace: 'number', sessionTimeout: 'duration' },
+  addStreamsApp: { source: 'text', name: 'text', applicationId: 'text', config: 'map', pace: 'number', restorePace: 'number' },
   restartProducer: { topic: 'text', name: 'text', rate: 'number', generator: 'text', keys: 'number', limit: 'number', acks: 'text', idempotence: 'boolean', linger: 'duration', batch: 'number', compression: 'text', requestTimeout: 'duration', deliveryTimeout: 'duration', retries: 'number', inFlight: 'number', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration' },
   restartConsumer: { group: 'text', topics: 'text list', name: 'text', pace: 'number', protocol: 'text', remoteAssignor: 'text', failPercent: 'number', manual: 'boolean', renew: 'boolean', assignors: 'text list', reset: 'text', isolation: 'text', autoCommit: 'interval', commit: 'text', sessionTimeout: 'duration', instance: 'text', failsOn: 'text', onError: 'text' },
   restartProcessor: { group: 'text', from: 'text', to: 'text', name: 'text', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration', pace: 'number', sessionTimeout: 'duration' },
+  restartStreamsApp: { source: 'text', name: 'text', applicationId: 'text', config: 'map', pace: 'number', restorePace: 'number' },
   limitVersion: { api: 'api', newest: 'number', actor: 'text' },
   setRate: { rate: 'number', actor: 'text' },
   setPace: { pace: 'number', actor: 'text' },

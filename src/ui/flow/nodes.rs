@@ -97,11 +97,17 @@ fn operator(ui: &Ui, state: &FlowState, id: &Rc<str>, node: &OperatorNode) -> Op
         html! { <>{ store(ui, state, rows) }{ changelog.as_ref().map(|topic| self::node(ui, state, topic)) }</> }
     };
     let [received, forwarded] = [operator.received, operator.forwarded].map(|count| text::format_number(count as i64));
+    let class = classes!(
+        "operator-group",
+        node.reads_input_topic.then_some("reads-input"),
+        node.writes_output_topic.then_some("writes-output")
+    );
     Some(html! {
-        <div class={classes!("operator-group", node.reads_input_topic.then_some("reads-input"))}>
+        <div {class}>
             <button class="operator" data-anchor={id.clone()} aria-pressed={is_selected.to_string()}
                 title={operator.code.clone()} {onclick}>
                 <b>{ &operator.method }</b>
+                if !operator.code.is_empty() { <code>{ &operator.code }</code> }
                 <small>{ format!("{received} in, {forwarded} out") }</small>
                 if operator.dropped > 0 {
                     <small class="dropped">{ format!("{} dropped", operator.dropped) }</small>

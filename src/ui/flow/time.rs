@@ -11,7 +11,7 @@ use crate::ui::context::use_ui;
 use crate::ui::elements::name_option;
 use crate::ui::measure::use_size;
 
-const TICK_PIXELS: f64 = 80.0;
+const TICK_PIXELS: f64 = 66.0;
 const RECORD_PIXELS: f64 = 66.0;
 
 #[derive(PartialEq, Properties)]

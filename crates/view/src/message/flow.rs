@@ -123,8 +123,9 @@ pub struct OperatorNode {
     pub index: usize,
     /// Empty in a closed application.
     pub stores: Vec<(StoreRows, Option<FlowNode>)>,
-    /// Its stores must leave room for the edge from that topic.
+    /// Its stores must leave room for the edges from and to these topics.
     pub reads_input_topic: bool,
+    pub writes_output_topic: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

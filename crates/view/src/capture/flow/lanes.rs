@@ -21,7 +21,7 @@ impl Capture<'_> {
         let user = users.max_by_key(is_written);
         let special_kind = user.and_then(|(topology, id)| match topology.topics[id].kind {
             TopicKind::Repartition { .. } => Some("Repartition topic"),
-            TopicKind::Changelog(_) => Some("Changelog topic"),
+            TopicKind::Changelog(_) => Some("Changelog"),
             TopicKind::External => (topology.dead_letter_topic == Some(id)).then_some("Dead letters"),
         });
         let partitions = self.screen.topic(name).map_or(0, |topic| topic.partitions.len());

@@ -1,4 +1,7 @@
 //! Builds the graph of the Flow view.
+//!
+//! The page repeats a query while the view is shown. The response has the nodes in *layers*, and the newest records of
+//! each partition as a *lane*. `src/ui/flow` lets the browser place the nodes, and then draws the edges between them.
 
 mod lanes;
 mod layout;
@@ -116,7 +119,10 @@ impl<'a> Capture<'a> {
         if matches!(self.flow.focus, FlowFocus::Operators(_)) {
             return self.add_application(application, true);
         }
-        for topic in application.topology().topics.iter().filter(|topic| topic.kind == TopicKind::External) {
+        let shows_changelogs = matches!(self.flow.focus, FlowFocus::Tasks(_));
+        let is_shown =
+            |kind| kind == TopicKind::External || (shows_changelogs && matches!(kind, TopicKind::Changelog(_)));
+        for topic in application.topology().topics.iter().filter(|topic| is_shown(topic.kind)) {
             self.add_topic(&topic.name);
         }
     }

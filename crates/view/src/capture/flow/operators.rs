@@ -31,11 +31,14 @@ impl Capture<'_> {
         for index in 0..shown {
             let is_from_input =
                 |(from, to, _): &(_, _, _)| matches!(from, Vertex::External(_)) && *to == Vertex::Operator(index);
+            let is_to_output =
+                |(from, to, _): &(_, _, _)| *from == Vertex::Operator(index) && matches!(to, Vertex::External(_));
             let node = OperatorNode {
                 application: application.id.clone(),
                 index,
                 stores: if is_open { self.stores_of(application, index) } else { Vec::new() },
                 reads_input_topic: links.iter().any(is_from_input),
+                writes_output_topic: links.iter().any(is_to_output),
             };
             inner.add(operator_id(application, index), NodeContent::Operator(node));
         }

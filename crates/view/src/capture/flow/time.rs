@@ -79,7 +79,7 @@ impl Capture<'_> {
             if side != newest.side {
                 let from = newest.timestamp - windows.reach(side);
                 let to = newest.timestamp + windows.reach(newest.side);
-                row.marks.push(mark(MarkKind::Reach, from, to, "Window of the newest record".to_owned()));
+                row.marks.push(mark(MarkKind::Reach, from, to, "Join window".to_owned()));
             }
             for (index, arrival) in arrivals.iter().enumerate().filter(|(_, arrival)| arrival.side == side) {
                 let mut record = self.record_mark(topology, &arrival.sample.key, arrival.timestamp);

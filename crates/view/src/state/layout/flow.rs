@@ -56,27 +56,34 @@ pub struct TimeAxis {
 }
 
 impl TimeAxis {
-    /// The axis begins and ends at round times.
+    /// The empty beginning of a buffer gets no room.
     pub fn new(figure: &TimeFigure, max_ticks: i64) -> Self {
         const SECONDS: [i64; 15] = [1, 2, 5, 10, 30, 60, 120, 300, 600, 1_800, 3_600, 7_200, 21_600, 43_200, 86_400];
-        let times = || figure.rows.iter().flat_map(|row| &row.marks).flat_map(|mark| [mark.from, mark.to]);
+        let times = || {
+            figure
+                .rows
+                .iter()
+                .flat_map(|row| &row.marks)
+                .filter(|mark| mark.kind != MarkKind::Buffer)
+                .flat_map(|mark| [mark.from, mark.to])
+        };
         let first = times().fold(figure.stream_time, i64::min);
         let last = times().fold(figure.stream_time, i64::max);
         let needed = last.saturating_sub(first) / max_ticks;
-        let mut steps = [1, 10, 100].into_iter().chain(SECONDS.map(|seconds| seconds * 1_000));
+        let mut steps = SECONDS.into_iter().map(|seconds| seconds * 1_000);
         let step = steps.find(|step| *step >= needed).unwrap_or(needed);
-        let start = first - first.rem_euclid(step);
-        Self { start, end: last.saturating_add((-last).rem_euclid(step)).max(start + step), step }
+        Self { start: first, end: last.max(first + step), step }
     }
 
     /// The times that get a label.
     pub fn ticks(&self) -> impl Iterator<Item = i64> {
-        std::iter::successors(Some(self.start), |time| time.checked_add(self.step).filter(|next| *next <= self.end))
+        let first = self.start + (-self.start).rem_euclid(self.step);
+        std::iter::successors(Some(first), |time| time.checked_add(self.step)).take_while(|time| *time <= self.end)
     }
 
     /// The position of a time.
     pub fn percent(&self, time: i64) -> f64 {
-        100.0 * (time as f64 - self.start as f64) / (self.end as f64 - self.start as f64)
+        100.0 * (time.max(self.start) as f64 - self.start as f64) / (self.end as f64 - self.start as f64)
     }
 
     /// The line of each mark within its row. A record moves down if it would cover another one.

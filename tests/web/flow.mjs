@@ -1,0 +1,112 @@
+// The Flow view, and Kafka Streams in the Code tab.
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { assertAccessible } from './accessibility.mjs';
+import {
+  dialog,
+  download,
+  fill,
+  open,
+  setSpeed,
+  sharedRoute,
+  untilEqual,
+  waitForDialogClose,
+  waitForDialogError,
+} from './page.mjs';
+
+const SOURCE = readFileSync(new URL('../../code/samples/wordcount.java', import.meta.url), 'utf8');
+const WORD_COUNT = sharedRoute(1, [
+  'create-topic name=lines partitions=2',
+  `@1s add-streams-app name=words-1 application-id=words source=${JSON.stringify(SOURCE)}`,
+  'send topic=lines value="hello kafka"',
+]);
+
+const button = (within, name) => within.getByRole('button', { name, exact: true });
+const node = (page, id) => page.locator(`.flow [data-anchor="${id}"]`);
+const texts = async (locator) => (await locator.allInnerTexts()).map((text) => text.replace(/\s+/g, ' ').trim()).sort();
+
+export const flow = {
+  'a record is followed through a topology, whose code is then changed': async ({ browser, url, watch, shots }) => {
+    const page = watch(await open(browser, url + WORD_COUNT));
+    await button(page, 'Flow').click();
+    await button(page, 'Open').click();
+    const store = node(page, 'store:words/counts');
+    await store.getByText('2 rows').waitFor();
+    await sendLine(page, 'kafka streams');
+    await untilEqual(() => node(page, 'topic:word-counts').locator('.lane-record').count(), 4);
+    await button(page, 'no key kafka streams').click();
+    await page.getByText('Led to 6 records').waitFor();
+    assert.deepEqual(await texts(node(page, 'topic:word-counts').locator('.traced')), ['kafka 2', 'streams 1']);
+    assert.deepEqual(await texts(store.locator('.traced .record-key')), ['kafka', 'streams']);
+    await store.getByRole('searchbox').fill('he');
+    await untilEqual(() => texts(store.locator('.record-key')), ['hello']);
+
+    await node(page, 'operator:words/count').click();
+    await page.locator('.cm-line.is-selected', { hasText: '.count(' }).waitFor();
+    await page.locator('.cm-line', { hasText: '.flatMapValues' }).click();
+    await page.getByText('2 records in, 4 out').waitFor();
+    await assertAccessible(page, 'an open application');
+    await page.screenshot({ path: join(shots, 'flow.png') });
+
+    await applyCode(page, SOURCE.replace('groupBy', 'gruopBy'));
+    await page
+      .getByRole('alert')
+      .getByText(/line 5.*groupBy/)
+      .waitFor();
+    await page.locator('.cm-line.has-error', { hasText: 'gruopBy' }).waitFor();
+    await applyCode(page, SOURCE.replace('-> word)', '-> "hello")'));
+    await page.getByText('This code is not applied yet').waitFor({ state: 'hidden' });
+    await sendLine(page, 'a b');
+    await button(node(page, 'topic:word-counts'), 'hello 3').waitFor();
+    const archive = await download(page, button(page, 'Export'));
+    assert.match(`${execFileSync('tar', ['-xOf', archive, 'words/src/main/java/app/Pipeline.java'])}`, /-> "hello"/);
+  },
+
+  'a standby takes over from a crashed instance': async ({ browser, url, watch }) => {
+    const page = watch(await open(browser, url + WORD_COUNT));
+    for (const name of ['Flow', 'Open', 'Instances', 'Configs']) await button(page, name).click();
+    await fill(page, { 'num.standby.replicas': 'many' }, 'Save and restart');
+    await waitForDialogError(page, /cannot be "many"/);
+    await dialog(page).getByLabel('num.standby.replicas').fill('1');
+    await button(page, 'Save and restart').click();
+    await waitForDialogClose(page);
+    await setSpeed(page, 10);
+    await button(page, 'Add instance').click();
+    await untilEqual(() => page.getByText('up to date').count(), 2);
+    await button(node(page, 'client:words-1'), 'Crash').click();
+    await untilEqual(() => page.getByText('active', { exact: true }).count(), 4);
+    await page.getByText('was active here').first().waitFor();
+    await page.getByText('was the standby').first().waitFor();
+    await assertAccessible(page, 'instances and tasks');
+  },
+
+  'a phone begins with the flow of the Sandbox': async ({ browser, url, watch }) => {
+    const page = watch(await browser.newPage());
+    await page.setViewportSize({ width: 390, height: 800 });
+    await page.goto(url);
+    await node(page, 'topic:orders').locator('.lane-record').first().waitFor();
+    const tops = [];
+    for (const id of ['client:shop', 'topic:orders', 'group:billing'])
+      tops.push((await node(page, id).boundingBox()).y);
+    assert.ok(tops[0] < tops[1] && tops[1] < tops[2], `${tops}`);
+    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
+    await button(page, 'shop').press('ArrowDown');
+    await node(page, 'topic:orders').locator(':focus').waitFor();
+    await page.keyboard.press('v');
+    await page.getByText('3 of 3 running').waitFor();
+  },
+};
+
+async function sendLine(page, line) {
+  const value = page.getByRole('form', { name: 'Send to lines' }).getByLabel('Value');
+  await value.fill(line);
+  await value.press('Enter');
+}
+
+async function applyCode(page, source) {
+  await page.getByLabel('Code of words.java').press('ControlOrMeta+a');
+  await page.keyboard.insertText(source);
+  await button(page, 'Apply and restart').click();
+}
