@@ -4,7 +4,8 @@ export type CodeEvent =
   | { Edited: string }
   | { TopologyShown: [id: string, source: string] | null }
   | { CaretMoved: number }
-  | { Streams: [id: string, command: 'Stop' | { Run: string }] }
+  | { RunTopology: [id: string, source: string] }
+  | { StopTopology: string }
   | { Row: { kind: 'row' | 'problem'; text: string } }
   | { TestEnded: { file: string; passed: boolean } };
 

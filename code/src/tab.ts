@@ -225,8 +225,8 @@ class Tab {
   }
 
   #remove(program: CodeFile): void {
-    // An application belongs to the cluster, and outlives its file.
-    if (program instanceof Program) program.stop();
+    // A lesson's application belongs to its cluster, and outlives Restore.
+    if (program instanceof Program || !this.#isLesson) program.stop();
     program.editor.destroy();
     this.#programs.get(program)?.remove();
     this.#programs.delete(program);

@@ -39,11 +39,12 @@ export class Topology {
   }
 
   run(): void {
-    tellPage({ Streams: [this.id, { Run: this.editor.source }] });
+    this.editor.replace(withoutMainClass(this.editor.source));
+    tellPage({ RunTopology: [this.id, this.editor.source] });
   }
 
   stop(): void {
-    tellPage({ Streams: [this.id, 'Stop'] });
+    tellPage({ StopTopology: this.id });
   }
 
   /** If the editor `follows`, it takes over changes of the running code, such as a lesson's solution. */
@@ -56,4 +57,21 @@ export class Topology {
   loadRunningCode(): void {
     if (this.#application) this.editor.replace(this.#application.source);
   }
+}
+
+/** Tutorials show whole programs. This turns the lines around their topology into comments. */
+function withoutMainClass(source: string): string {
+  const lines = source.split('\n');
+  const begin = lines.findIndex((line) => /^[^/]*new StreamsBuilder\(/.test(line));
+  const end = lines.findIndex((line) => /^[^/]*new KafkaStreams\(/.test(line));
+  if (begin < 0 || end < begin) return source;
+  const isDeclaration = (line: string) =>
+    /^\s*(import static |record .*\}\s*$|(final )?(Serde<.*>|String) \w+ = .*;\s*$)/.test(line);
+  const convert = (line: string, index: number) => {
+    const isKept = index < begin ? isDeclaration(line) : index < end;
+    return isKept || !line.trim() ? line : `// ${line}`;
+  };
+  const note =
+    '// Only the topology runs here. The file name is the application id. Set other properties with Configs.';
+  return [note, ...lines.map(convert)].join('\n');
 }

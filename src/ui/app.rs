@@ -17,7 +17,7 @@ use super::dialogs::dialogs;
 use super::drawer::drawer;
 use super::drawer::topology::TopologyPane;
 use super::figure::{figure, figure_bar};
-use super::flow::{FlowView, use_flow_updates};
+use super::flow::{self, FlowView, use_flow_updates};
 use super::header::Header;
 use super::keys::listen_for_shortcuts;
 use super::learn::challenge::{Changes, replay_banner, replayed_output, system_card};
@@ -65,7 +65,7 @@ pub struct PageProps {
 pub fn Page(props: &PageProps) -> Html {
     let state = use_reducer(|| {
         let notes = props.lesson.as_deref().map(saved::notes).unwrap_or_default();
-        let flow = FlowState { is_shown: props.start == Start::Stored && browser::is_narrow(), ..FlowState::default() };
+        let flow = FlowState { is_shown: props.start == Start::Stored && flow::is_preferred(), ..FlowState::default() };
         PageState(App {
             flow: Rc::new(flow),
             notes: Rc::new(notes),
@@ -108,7 +108,7 @@ pub fn Page(props: &PageProps) -> Html {
     }
 
     use_selection_in_url(&ui, &state.0);
-    use_flow_updates(&ui, &state.0);
+    use_flow_updates(&ui, &state.0, props.start == Start::Stored);
 
     let app = &state.0;
     let open_run = app.challenge.as_ref().and_then(|challenge| challenge.open_run);
@@ -150,7 +150,7 @@ pub fn Page(props: &PageProps) -> Html {
                 }
             </div>
             { dialogs(app) }
-            <TopologyPane state={app.flow.clone()} />
+            <TopologyPane state={app.flow.clone()} is_stored={!is_temporary} />
             <Toast notice={app.notice.clone()} />
             <Announcer events={announced} />
         </ContextProvider<Ui>>

@@ -56,7 +56,13 @@ export const flow = {
       .getByText(/line 5.*groupBy/)
       .waitFor();
     await page.locator('.cm-line.has-error', { hasText: 'gruopBy' }).waitFor();
-    await applyCode(page, SOURCE.replace('-> word)', '-> "hello")'));
+    const program = [
+      'public class App { public static void main(String[] args) {',
+      'StreamsBuilder builder = new StreamsBuilder();',
+      SOURCE.replace('-> word)', '-> "hello")'),
+      'new KafkaStreams(builder.build(), props).start(); } }',
+    ];
+    await applyCode(page, program.join('\n'));
     await page.getByText('This code is not applied yet').waitFor({ state: 'hidden' });
     await sendLine(page, 'a b');
     await button(node(page, 'topic:word-counts'), 'hello 3').waitFor();

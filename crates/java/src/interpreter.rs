@@ -269,7 +269,8 @@ impl Interpreter<'_> {
             self.machine.has_changed_argument |= slot < frame.parameters;
             return Ok(Value::Boolean(!added.is_empty()));
         }
-        let message = "changing a list that is also used elsewhere is not supported; change a copy: var copy = new ArrayList<>(list)";
+        let message = "changing a list that is also used elsewhere is not supported; change \
+                       a copy: var copy = new ArrayList<>(list)";
         Err(Exception::invalid(message))
     }
 

@@ -120,9 +120,7 @@ pub fn dialogs(app: &App) -> Html {
         Dialog::AssignRacks => {
             html! { <AssignRacks brokers={app.screen.brokers().map(|broker| broker.id).collect::<Vec<_>>()} /> }
         }
-        Dialog::StreamsConfigs { application } => {
-            app.flow.application(application).map(|it| streams::configs(&it.id, &it.configs)).unwrap_or_default()
-        }
+        Dialog::StreamsConfigs { application } => streams::configs(application, &app.flow),
         Dialog::RollingRestart => brokers::rolling_restart(),
         Dialog::RunUntil => html! { <RunUntil choices={until::choices(&app.screen)} /> },
         Dialog::SaveToSandbox => html! {

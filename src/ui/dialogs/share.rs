@@ -41,8 +41,9 @@ pub fn ShareDialog(props: &ShareProps) -> Html {
                 } }
                 <h3>{ "A new cluster like this one" }</h3>
                 <p>
-                    { "It has the same topics, simulated clients and node faults. It lacks your programs and commands, \
-                       records, history, broker configs, quotas, clock drift, and client or request faults. " }
+                    { "It has the same topics, simulated clients, node faults and running Kafka Streams code. \
+                       It lacks your programs and commands, records, history, broker configs, quotas, \
+                       clock drift, and client or request faults. " }
                     { "Its replicas may be on other brokers, so a fault may have a different effect." }
                 </p>
                 { link("Link to a new cluster", &Route::shared(share.brokers, &share.script)) }

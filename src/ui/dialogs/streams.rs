@@ -1,13 +1,14 @@
 //! The configs of a Kafka Streams application.
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use shore_sim::streams::{CONFIGS, Values};
 use shore_view::message::{Command, StreamsCommand};
+use shore_view::state::FlowState;
 use yew::prelude::*;
 
 use super::frame::{Form, Frame, Input, OnSubmit, more_settings};
+use crate::ui::drawer::topology::saved_configs;
 use crate::ui::elements::name_option;
 
 const MAIN_CONFIGS: [&str; 5] = [
@@ -18,7 +19,11 @@ const MAIN_CONFIGS: [&str; 5] = [
     "processing.exception.handler",
 ];
 
-pub fn configs(application: &Rc<str>, current: &BTreeMap<String, String>) -> Html {
+pub fn configs(application: &Rc<str>, state: &FlowState) -> Html {
+    let known = state.application(application);
+    let current = known.map_or_else(|| saved_configs(application), |known| known.configs.clone());
+    let new_source = state.edited.clone().filter(|_| known.is_none()).map(|(_, source)| source);
+    let action = if known.is_some() { "Save and restart" } else { "Save and run" };
     let field = |&(name, default, ref values): &(&'static str, &'static str, Values)| {
         let value = current.get(name).map(String::as_str);
         let control = match values {
@@ -45,10 +50,14 @@ pub fn configs(application: &Rc<str>, current: &BTreeMap<String, String>) -> Htm
             let is_default = value.is_empty() || (value == *default && !matches!(values, Values::From(_)));
             (!is_default).then(|| ((*name).to_owned(), value))
         });
-        Some(Command::Streams(id.clone(), StreamsCommand::Configure(overrides.collect())))
+        let command = match new_source.clone() {
+            Some(source) => StreamsCommand::Run(source, overrides.collect()),
+            None => StreamsCommand::Configure(overrides.collect()),
+        };
+        Some(Command::Streams(id.clone(), command))
     });
     html! {
-        <Frame title={format!("Configs of {application}")} action="Save and restart" {onsubmit}>
+        <Frame title={format!("Configs of {application}")} {action} {onsubmit}>
             { fields(true) }
             { more_settings(fields(false)) }
         </Frame>

@@ -15,6 +15,8 @@ use wasm_bindgen::prelude::*;
 use web_sys::{Element, MessageEvent, Worker};
 use yew::prelude::*;
 
+use super::topology::{saved_configs, send_command};
+
 use crate::ui::context::{Ui, use_ui};
 
 #[wasm_bindgen]
@@ -61,7 +63,8 @@ enum CodeEvent {
     Edited(String),
     TopologyShown(Option<(Rc<str>, Rc<str>)>),
     CaretMoved(u32),
-    Streams(Rc<str>, StreamsCommand),
+    RunTopology(Rc<str>, Rc<str>),
+    StopTopology(Rc<str>),
     Row { kind: ProgramLineKind, text: String },
     TestEnded { file: String, passed: bool },
 }
@@ -108,9 +111,11 @@ fn handle_event(ui: &Ui, owner: &CodeOwner, event: CodeEvent) {
     let message = match (owner, event) {
         (_, CodeEvent::TopologyShown(file)) => return ui.send(Msg::Flow(FlowMsg::SetEdited(file))),
         (_, CodeEvent::CaretMoved(line)) => return ui.send(Msg::Flow(FlowMsg::SelectLine(line))),
-        (_, CodeEvent::Streams(id, command)) => {
+        (_, CodeEvent::StopTopology(id)) => return send_command(ui, id, StreamsCommand::Stop),
+        (_, CodeEvent::RunTopology(id, source)) => {
+            let command = StreamsCommand::Run(source, saved_configs(&id));
             ui.send(Msg::Flow(FlowMsg::Show(true)));
-            return super::topology::send_command(ui, id, command);
+            return send_command(ui, id, command);
         }
         (CodeOwner::Lesson(..), CodeEvent::TestEnded { file, passed }) => {
             return ui.command(Action::Terminal(TerminalAction::TestResult { file, passed }));

@@ -1,9 +1,10 @@
 //! What the Code tab shows beside a Java file: the instances, the selected operator, errors and printed lines.
 
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use serde::Serialize;
-use shore_view::message::{Application, Command, Health, Operator, RecordText, StreamsCommand};
+use shore_view::message::{Application, Command, Health, Operator, RecordText, StreamsCommand, decode, encode};
 use shore_view::state::{FlowMsg, FlowState, Msg, TerminalMsg};
 use shore_view::text;
 use wasm_bindgen::prelude::*;
@@ -14,7 +15,7 @@ use super::code::to_js;
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::elements::slim_button;
 use crate::ui::flow::tasks::{application_buttons, instance};
-use crate::ui::record_text;
+use crate::ui::{browser, record_text};
 
 #[wasm_bindgen]
 extern "C" {
@@ -45,10 +46,12 @@ struct ApplicationState {
 #[derive(PartialEq, Properties)]
 pub struct TopologyProps {
     pub state: Rc<FlowState>,
+    /// The cluster is the visitor's own Sandbox.
+    pub is_stored: bool,
 }
 
 #[component]
-pub fn TopologyPane(TopologyProps { state }: &TopologyProps) -> Html {
+pub fn TopologyPane(TopologyProps { state, is_stored }: &TopologyProps) -> Html {
     let ui = use_ui();
     let unchanged = state.unchanged_application();
     let selected =
@@ -65,6 +68,13 @@ pub fn TopologyPane(TopologyProps { state }: &TopologyProps) -> Html {
     });
     use_effect_with((selected.map(|it| it.line), error_line), |&(selected, error)| mark_lines(selected, error));
 
+    let saved = state.applications.iter().filter(|_| *is_stored).map(|it| (it.id.clone(), it.configs.clone()));
+    use_effect_with(Vec::from_iter(saved), |all| {
+        for (id, configs) in all {
+            browser::store(&configs_key(id), Some(&browser::to_base64(&encode(configs))));
+        }
+    });
+
     let Some((id, source)) = &state.edited else { return Html::default() };
     let application = state.application(id);
     let on_command = |command: StreamsCommand| {
@@ -75,7 +85,7 @@ pub fn TopologyPane(TopologyProps { state }: &TopologyProps) -> Html {
     let content = html! {
         <>
             <div class="group">
-                { application.map(|application| application_buttons(&ui, application)) }
+                { application_buttons(&ui, id, application.is_some()) }
                 { slim_button("Describe", on_command(StreamsCommand::Describe(source.clone()))) }
                 { slim_button("Export", on_command(StreamsCommand::Export(source.clone()))) }
             </div>
@@ -87,7 +97,7 @@ pub fn TopologyPane(TopologyProps { state }: &TopologyProps) -> Html {
                 { for application.instances.iter().map(|it| instance(&ui, application, it)) }
                 { advice(&ui, application, unchanged.is_none()) }
                 { selected.map(operator) }
-                <pre role="log" aria-label="Printed lines, newest first">{ printed_lines(application) }</pre>
+                <pre role="log" aria-label="Printed lines" tabindex="0">{ printed_lines(application) }</pre>
             } else {
                 <p class="muted">{ format!("Run starts this topology as the Kafka Streams application {id}.") }</p>
             }
@@ -101,19 +111,29 @@ pub fn send_command(ui: &Ui, application: Rc<str>, command: StreamsCommand) {
     ui.send(Msg::Flow(FlowMsg::CommandSent(ui.link.command(Command::Streams(application, command)))));
 }
 
+/// A reload restores only running instances. The configs of a stopped application stay in the browser, like its code.
+pub fn saved_configs(id: &str) -> BTreeMap<String, String> {
+    browser::load(&configs_key(id)).and_then(|text| decode(&browser::from_base64(&text))).unwrap_or_default()
+}
+
+fn configs_key(id: &str) -> String {
+    format!("kafka-shore configs {id}")
+}
+
 fn line_of(error: &str) -> Option<u32> {
     error.split_once("line ")?.1.split_once(", column ")?.0.parse().ok()
 }
 
 fn printed_lines(application: &Application) -> String {
     let is_failure = |line: &str| application.failure().is_some_and(|failure| line.ends_with(&**failure));
-    application.log.iter().rev().filter(|line| !is_failure(line)).map(|line| format!("{line}\n")).collect()
+    application.log.iter().filter(|line| !is_failure(line)).map(|line| format!("{line}\n")).collect()
 }
 
 fn advice(ui: &Ui, application: &Application, is_edited: bool) -> Html {
     let id = application.id.clone();
     let reset = format!(
-        "kafka-streams-application-reset --bootstrap-server localhost:9092 --application-id {id} --input-topics {}",
+        "kafka-streams-application-reset --bootstrap-server localhost:9092 --force \
+         --application-id {id} --input-topics {}",
         application.input_topics.join(",")
     );
     html! {

@@ -9,8 +9,11 @@ use yew::prelude::*;
 use crate::ui::context::Ui;
 use crate::ui::elements::{hideable_button, slim_button};
 
+const HINT: &str = "Each lane is a partition, newest on the right. Click a record to follow it.";
+
 pub fn bar(ui: &Ui, state: &FlowState, flow: &Flow) -> Html {
     let application = flow.focus.application().and_then(|id| state.application(id));
+    let show_code = ui.on_send(Msg::Flow(FlowMsg::ShowCode(first_application(state), None)));
     html! {
         <div class="figure-bar flow-bar">
             { view_switch(ui, true) }
@@ -19,7 +22,7 @@ pub fn bar(ui: &Ui, state: &FlowState, flow: &Flow) -> Html {
                 { lineage(ui, record, flow) }
             } else {
                 <p class="small muted">
-                    { application.is_none().then_some("Each lane is a partition, newest on the right. Click a record to follow it.") }
+                    { application.is_none().then_some(HINT) }
                 </p>
                 { hideable_button(ui, Control::SendDialog, Dialog::Send { topic: None }, "Send a record", None) }
                 if application.is_none() {
@@ -28,7 +31,7 @@ pub fn bar(ui: &Ui, state: &FlowState, flow: &Flow) -> Html {
                     { hideable_button(ui, Control::AddConsumer, Dialog::NewConsumer, "Add consumer", None) }
                 }
                 if application.is_none() && !ui.guide.is_lesson {
-                    { slim_button("Streams code", ui.on_send(Msg::Flow(FlowMsg::ShowCode(first_application(state), None)))) }
+                    { slim_button("Streams code", show_code) }
                 }
             }
         </div>

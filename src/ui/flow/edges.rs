@@ -45,7 +45,8 @@ pub fn use_edges(board: &NodeRef, state: &Rc<FlowState>) -> Html {
     html! {
         <div class="edges" aria-hidden="true">
             <svg>
-                <marker id="edge-end" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="6" markerHeight="6" orient="auto">
+                <marker id="edge-end" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="6" markerHeight="6"
+                    orient="auto">
                     <path d="M0 0L8 4L0 8z" />
                 </marker>
                 <g marker-end="url(#edge-end)">{ for paths.iter().map(|path| html! { <path d={path.clone()} /> }) }</g>

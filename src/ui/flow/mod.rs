@@ -17,8 +17,10 @@ use yew::prelude::*;
 
 pub use self::bar::view_switch;
 use self::time::TimeChart;
+use super::browser;
 use super::context::{Ui, use_ui};
 
+const VIEW_KEY: &str = "kafka-shore view";
 const REFRESH_MILLIS: u64 = 250;
 const BUSY_REFRESH_MILLIS: u64 = 1_000;
 
@@ -57,7 +59,9 @@ pub fn FlowView(props: &FlowViewProps) -> Html {
                 { application.filter(|_| has_figure).map(nodes::failure) }
                 { nodes::layers(&ui, state, &flow.layers) }
                 if flow.omitted_topics > 0 {
-                    <p class="muted">{ format!("The Topics screen has {}.", text::count(flow.omitted_topics, "more topic")) }</p>
+                    <p class="muted">
+                        { format!("The Topics screen has {}.", text::count(flow.omitted_topics, "more topic")) }
+                    </p>
                 } else if flow.layers.is_empty() && state.graph.is_some() {
                     <p class="muted">{ empty_text }</p>
                 }
@@ -67,10 +71,20 @@ pub fn FlowView(props: &FlowViewProps) -> Html {
     }
 }
 
+/// Whether the Sandbox begins with this view.
+pub fn is_preferred() -> bool {
+    browser::load(VIEW_KEY).map_or_else(browser::is_narrow, |view| view == "flow")
+}
+
 /// Keeps [`App::flow`] up to date while the Flow view or the Code tab needs it.
 #[hook]
-pub fn use_flow_updates(ui: &Ui, app: &App) {
+pub fn use_flow_updates(ui: &Ui, app: &App, saves_view: bool) {
     let flow = &app.flow;
+    use_effect_with(flow.is_shown, move |&is_shown| {
+        if saves_view && is_shown != is_preferred() {
+            browser::store(VIEW_KEY, Some(if is_shown { "flow" } else { "brokers" }));
+        }
+    });
     let is_needed = !app.screen.nodes.is_empty() && (flow.is_shown || (app.tab == Tab::Code && flow.edited.is_some()));
     let query = is_needed.then(|| Query::Flow(flow.is_shown.then(|| flow.query.clone())));
     let is_busy = flow.graph.as_ref().is_some_and(|graph| graph.is_busy);

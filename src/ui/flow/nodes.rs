@@ -108,7 +108,9 @@ fn operator(ui: &Ui, state: &FlowState, id: &Rc<str>, node: &OperatorNode) -> Op
                 title={operator.code.clone()} {onclick}>
                 <b>{ &operator.method }</b>
                 if !operator.code.is_empty() { <code>{ &operator.code }</code> }
-                <small>{ format!("{received} in, {forwarded} out") }</small>
+                <small title="Since the current tasks have started">
+                    { if operator.received > 0 { format!("{received} in, {forwarded} out") } else { "–".to_owned() } }
+                </small>
                 if operator.dropped > 0 {
                     <small class="dropped">{ format!("{} dropped", operator.dropped) }</small>
                 }

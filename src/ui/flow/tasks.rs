@@ -1,5 +1,7 @@
 //! The instances of an application, and their tasks.
 
+use std::rc::Rc;
+
 use shore_sim::{Action, ClientAction};
 use shore_view::message::{Application, Command, Duty, Health, StreamsCommand, StreamsInstance, StreamsTask};
 use shore_view::state::Dialog;
@@ -30,17 +32,17 @@ pub fn table(ui: &Ui, application: &Application) -> Html {
                 <tbody>{ for application.instances.iter().map(row) }</tbody>
                 <tfoot><tr><th>{ "Input lag" }</th>{ for application.tasks.iter().map(lag) }</tr></tfoot>
             </table>
-            <div class="group">{ application_buttons(ui, application) }</div>
+            <div class="group">{ application_buttons(ui, &application.id, true) }</div>
         </div>
     }
 }
 
-pub fn application_buttons(ui: &Ui, application: &Application) -> Html {
-    let add = Command::Streams(application.id.clone(), StreamsCommand::Start("".into()));
+pub fn application_buttons(ui: &Ui, id: &Rc<str>, has_started: bool) -> Html {
+    let add = Command::Streams(id.clone(), StreamsCommand::Start("".into()));
     html! {
         <>
-            { slim_button("Add instance", ui.on_command(add)) }
-            { slim_button("Configs", ui.on_open(Dialog::StreamsConfigs { application: application.id.clone() })) }
+            if has_started { { slim_button("Add instance", ui.on_command(add)) } }
+            { slim_button("Configs", ui.on_open(Dialog::StreamsConfigs { application: id.clone() })) }
         </>
     }
 }

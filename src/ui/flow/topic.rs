@@ -29,6 +29,7 @@ pub fn TopicCard(props: &TopicProps) -> Html {
     let topic = &props.topic;
     let has_form = topic.is_input && ui.guide.shows(Control::SendForm) && (props.is_focused || ui.guide.is_lesson);
     let is_merged = topic.partitions > topic.lanes.len();
+    let kind = if is_merged { text::count(topic.partitions, "partition").into() } else { topic.kind.clone() };
     let lane = |(index, records): (usize, &Vec<LaneRecord>)| {
         let lane_end = records.last().map_or(0, |record| record.offset);
         html! {
@@ -42,11 +43,14 @@ pub fn TopicCard(props: &TopicProps) -> Html {
         <div class="card flow-node flow-topic" data-anchor={format!("topic:{}", topic.name)}>
             <header title={topic.name.clone()}>
                 { select_button(&ui, topic.name.clone(), Selection::Topic { name: topic.name.clone() }) }
-                <small>{ if is_merged { text::count(topic.partitions, "partition").into() } else { topic.kind.clone() } }</small>
+                <small>{ kind }</small>
             </header>
             <ol>{ for topic.lanes.iter().enumerate().map(lane) }</ol>
             if topic.partitions == 0 {
-                <p>{ "Does not exist yet " }{ topic.is_input.then(|| slim_button("Create", on_create(&ui, &topic.name))) }</p>
+                <p>
+                    { "Does not exist yet " }
+                    if topic.is_input { { slim_button("Create", on_create(&ui, &topic.name)) } }
+                </p>
             } else if has_form {
                 { send_form(&ui, &topic.name, fields) }
             }
@@ -74,7 +78,8 @@ fn record(ui: &Ui, props: &TopicProps, record: &LaneRecord, lane_end: i64) -> Ht
     let title = text::join_non_empty([&record_text::tooltip(text), &format!("offset {offset}"), state]);
     let class = classes!("lane-record", record_text::hue(text), state, record.is_traced.then_some("traced"));
     html! {
-        <button key={anchor.clone()} {class} {title} data-anchor={anchor.clone()} tabindex={tabindex(offset == lane_end)}
+        <button key={anchor.clone()} {class} {title} data-anchor={anchor.clone()}
+            tabindex={tabindex(offset == lane_end)}
             aria-pressed={is_selected.to_string()} onclick={ui.on_send(Msg::Flow(FlowMsg::Trace(traced)))}>
             if let Some(key) = &text.key { <b>{ key.clone() }</b> } else { <i>{ "no key" }</i> }
             if let Some(value) = &text.value { <span>{ value.clone() }</span> } else { <i>{ "null" }</i> }
@@ -106,7 +111,7 @@ fn send_form(ui: &Ui, topic: &str, fields: [NodeRef; 2]) -> Html {
         <form aria-label={label} data-anchor="control:send-form" {onsubmit}>
             <input type="text" ref={key} aria-label="Key" placeholder="key" autocomplete="off" autocapitalize="off" />
             <input type="text" ref={value} aria-label="Value" placeholder="value" autocomplete="off"
-                autocapitalize="off" required=true />
+                autocapitalize="off"  />
             <button class="button slim">{ "Send" }</button>
         </form>
     }

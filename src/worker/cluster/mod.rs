@@ -133,7 +133,9 @@ impl Cluster {
         if is_restored {
             let notice =
                 "Restored the cluster, but not its history, request faults, running commands or rolling restart.";
-            cluster.0.borrow_mut().respond(0, Ok(notice.to_owned()));
+            let may_repeat = cluster.world().streams_instances().any(|instance| !instance.config.is_exactly_once);
+            let warning = " For Kafka Streams, this was a crash: without exactly-once, recent records count again.";
+            cluster.0.borrow_mut().respond(0, Ok(notice.to_owned() + if may_repeat { warning } else { "" }));
         }
         // Starting has taken more virtual time than real time.
         let _ = cluster.0.borrow_mut().timeline.input(Input::SetWall(start::wall_time_now()));

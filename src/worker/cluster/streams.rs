@@ -18,7 +18,8 @@ impl Inner {
                 let files: Vec<_> = files.into_iter().map(|(path, text)| (format!("{id}/{path}"), text)).collect();
                 let bytes = shore_web::archive::pack(files.iter().map(|(path, text)| (path.as_str(), text.as_bytes())));
                 self.messages.push(FromWorker::Exported { name: format!("{id}.tar").into(), bytes });
-                return Ok(format!("Unpack {id}.tar, and run it with: mvn -q compile exec:exec"));
+                let caveat = "Declared types are not checked here, so javac may still find errors.";
+                return Ok(format!("Unpack {id}.tar, and run: mvn -q compile exec:exec\n{caveat}"));
             }
             StreamsCommand::Stop => {}
             _ => {

@@ -167,6 +167,10 @@ impl World {
         });
         let mut actions: Vec<Action> = limits.collect();
         for (_, actor) in self.actors.iter().filter(|(_, actor)| actor.name != CONSOLE) {
+            // A command ends with its terminal.
+            if actor.running().is_some_and(|running| running.process.is_some()) {
+                continue;
+            }
             if let Some(running) = actor.running().filter(|running| running.is_stopping) {
                 actions.extend(running.successor.clone().map(Action::Add));
                 continue;

@@ -140,7 +140,8 @@ pub const CATALOG: Catalog = Catalog {
         ("KafkaStreams CountDownLatch Runtime", "remove these lines, because the instance starts the topology itself"),
         (
             "class package public private static void",
-            "keep only the statements that build the topology, from builder.stream(…) to .to(…), and use records for data",
+            "keep only the statements that build the topology, from builder.stream(…) to \
+             .to(…), and use records for data",
         ),
         (
             "process processValues transform transformValues addStateStore addSource addProcessor addSink StoreBuilder",

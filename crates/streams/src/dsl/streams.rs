@@ -72,7 +72,8 @@ impl Builder<'_> {
         let mut known = self.topology.nodes.iter().flat_map(|node| node.input_topics());
         if let Some(topic) = known.find(|topic| topics.contains(topic)) {
             return Err(invalid_topology(format!(
-                "Topic {} has already been registered by another source. Read it once, and use toTable() or toStream().",
+                "Topic {} has already been registered by another source. Read it once, and \
+                 use toTable() or toStream().",
                 self.topology.topics[*topic].name
             )));
         }

@@ -134,7 +134,8 @@ impl Builder<'_> {
         let ancestors = reachable(&[table], |id| if windows(id).is_some() { Vec::new() } else { self.upstream(id) });
         if ancestors.iter().any(|id| self.upstream(*id).is_empty()) {
             return Err(invalid_topology(
-                "Window close time is only defined for windowed computations. Add windowedBy(…), or use untilTimeLimit.",
+                "Window close time is only defined for windowed computations. Add \
+                 windowedBy(…), or use untilTimeLimit.",
             ));
         }
         Ok(ancestors.into_iter().filter_map(windows).map(|windows| windows.closing_delay()).max().unwrap_or(0))

@@ -19,7 +19,7 @@ pub(super) struct Commits {
     step: Step,
     /// The next offset of each partition with records that are processed but not committed.
     offsets: BTreeMap<Partition, i64>,
-    /// The membership under which the records were read. The coordinator rejects it once another instance has the tasks.
+    /// The membership under which the records were read. The coordinator rejects it once the tasks have moved.
     pub membership: Option<GroupMetadata>,
     interval: Duration,
     due: Instant,

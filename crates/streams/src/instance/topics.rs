@@ -107,7 +107,8 @@ impl Instance {
         for (id, topic) in topology.topics.iter().enumerate().filter(|(id, _)| existing[*id] != wanted[*id]) {
             if existing[id] > 0 {
                 return self.fail_with(format!(
-                    "Existing internal topic {} has invalid partitions: expected: {}; actual: {}. Stop all instances, and \
+                    "Existing internal topic {} has invalid partitions: expected: {}; \
+                     actual: {}. Stop all instances, and \
                      run kafka-streams-application-reset.sh.",
                     topic.name, wanted[id], existing[id]
                 ));

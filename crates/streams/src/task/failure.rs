@@ -34,7 +34,8 @@ const SERDE_HINT: &str = "Check the serdes: without Consumed.with(…), keys and
 
 impl Execution<'_> {
     pub fn handle_unreadable(&mut self, source: NodeId, exception: Box<Exception>) -> Outcome {
-        let hint = "Check the serdes. To skip such records, set deserialization.exception.handler to LogAndContinueExceptionHandler.";
+        let hint = "Check the serdes. To skip such records, set \
+                    deserialization.exception.handler to LogAndContinueExceptionHandler.";
         self.handle(source, exception, self.input.timestamp, self.shared.config.skips_unreadable_records, hint)
     }
 
@@ -51,7 +52,8 @@ impl Execution<'_> {
                 Err(streams_exception(message).at(exception.position.unwrap_or(node.position)).into())
             }
             Some(class) => {
-                let skip = "To skip such records, set processing.exception.handler to LogAndContinueProcessingExceptionHandler.";
+                let skip = "To skip such records, set processing.exception.handler to \
+                            LogAndContinueProcessingExceptionHandler.";
                 let hint = if class == STREAMS_EXCEPTION { "" } else { skip };
                 self.handle(node, exception, timestamp, self.shared.config.skips_failed_records, hint)
             }
@@ -134,7 +136,8 @@ pub(super) fn wrong_serde(activity: &str, part: &str, serde: &Serde, actual: &Va
     let fitting = Serde::suggest(actual);
     let serdes = if part == "key" { format!("{fitting}, …") } else { format!("…, {fitting}") };
     streams_exception(format!(
-        "ClassCastException while {activity}. The {part} serializer {} is not compatible to the actual {part} type: {}. \
+        "ClassCastException while {activity}. The {part} serializer {} is not compatible to \
+         the actual {part} type: {}. \
          State the serde with {class}.with({serdes}).",
         serde.serializer_class(),
         actual.class()

@@ -76,7 +76,8 @@ fn remove_members(args: &Args, script: &mut Script, id: &str) -> Result<(), Stop
     if !args.has("force") {
         let message = format!(
             "Consumer group '{id}' is still active and has following members: [{}]. Make sure to stop all running \
-             application instances before running the reset tool. You can use option '--force' to remove active members \
+             application instances before running the reset tool. You can use option \
+             '--force' to remove active members \
              from the group.",
             join(members.iter().map(|member| member.client_id.as_str()), ", ")
         );
@@ -135,7 +136,8 @@ fn delete_internal_topics(args: &Args, script: &mut Script, id: &str, existing: 
     inferred.retain(|topic| !list(args, "input-topics").contains(topic));
     let specified = list(args, "internal-topics");
     if specified.iter().any(|topic| !inferred.contains(topic)) {
-        let message = "Invalid topic specified in the --internal-topics option. Ensure that the topics specified are all \
+        let message = "Invalid topic specified in the --internal-topics option. Ensure that \
+                       the topics specified are all \
             internal topics. Do a dry run without the --internal-topics option to see the list of all internal topics \
             that can be deleted.";
         return Err(Failure::illegal_argument(message).into());

@@ -27,7 +27,7 @@ pub struct Applications {
 pub(super) struct Deployment {
     pub settings: Rc<Settings>,
     pub topology: Rc<Topology>,
-    tasks: Vec<TaskId>,
+    pub tasks: Vec<TaskId>,
 }
 
 struct Crash {
@@ -72,7 +72,13 @@ impl Applications {
         let last_seen = self.last_seen.get(id).map(|deployment| Settings::clone(&deployment.settings));
         let mut settings = Settings { application_id: id.to_owned(), ..planned.or(last_seen).unwrap_or_default() };
         match command {
-            StreamsCommand::Run(source) | StreamsCommand::Describe(source) | StreamsCommand::Export(source) => {
+            StreamsCommand::Describe(source) | StreamsCommand::Export(source) => {
+                settings.source = (**source).into();
+            }
+            StreamsCommand::Run(source, configs) => {
+                if settings.source.is_empty() {
+                    settings.configs.clone_from(configs);
+                }
                 settings.source = (**source).into();
             }
             StreamsCommand::Configure(configs) => settings.configs.clone_from(configs),

@@ -78,7 +78,8 @@ pub struct Operator {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum StreamsCommand {
     /// Restarts all instances, or starts the first one.
-    Run(Rc<str>),
+    /// The configs apply only if the cluster does not know the application.
+    Run(Rc<str>, BTreeMap<String, String>),
     /// Like `Run`, with other configs instead of other code.
     Configure(BTreeMap<String, String>),
     /// Starts the instance with this name. An empty name adds one.

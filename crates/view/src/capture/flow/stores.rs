@@ -29,6 +29,13 @@ impl Capture<'_> {
                 partitions.push((partition.map_or("All partitions".to_owned(), |it| format!("Partition {it}")), rows));
             }
         }
+        let owners = application
+            .deployment
+            .tasks
+            .iter()
+            .filter(|task| application.topology().subtopologies[task.subtopology].stores.contains(&id));
+        let unassigned = owners.filter(|task| stores.iter().all(|(partition, _)| *partition != Some(task.partition)));
+        partitions.extend(unassigned.map(|task| (format!("Partition {}: on no instance", task.partition), Vec::new())));
         if partitions.len() > MAX_PARTITIONS {
             partitions.sort_by_key(|(_, rows)| !rows.iter().any(|row| row.is_traced));
             partitions.truncate(MAX_PARTITIONS);
