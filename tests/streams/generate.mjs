@@ -338,7 +338,8 @@ class Generator {
   /** Serdes are sometimes left out where the default does not fit. Then they are inherited, or the record fails. */
   options(className, ...types) {
     const hasDefaults = types.every((type) => type === 'String');
-    if (this.chance(hasDefaults ? 50 : className === 'Consumed' ? 0 : 6)) return '';
+    const mistakePercent = className === 'Consumed' ? 0 : 6;
+    if (this.chance(hasDefaults ? 50 : mistakePercent)) return '';
     const serdes = ['String', ...types].map((type) => TYPES[type].serde);
     return `${className}.<String, ${types.join(', ')}>with(${serdes.join(', ')})${this.withName()}`;
   }

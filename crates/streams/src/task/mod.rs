@@ -1,6 +1,6 @@
 //! A task: one sub-topology for one partition, with its input queues and state stores.
 //!
-//! A task knows no clients. Its owner adds fetched records, calls [`Task::process_next`], and sends the output.
+//! A task knows no clients. Its owner adds fetched records, calls `process_next`, and sends the output.
 
 mod aggregations;
 mod execution;
