@@ -33,11 +33,11 @@ pub const GATE: &[Part] = &[
     },
     Part {
         name: "seeds",
-        about: "Simulated runs with faults: 100 with one broker, 16 with several and 4 with Kafka Streams",
+        about: "Simulated runs with faults: 100 with one broker, 20 with several and 4 with Kafka Streams",
         needs: &[],
         run: || {
             native::program("shore-check")?.args(["seeds", "100"]).go()?;
-            native::program("shore-check")?.args(["clusters", "16"]).go()?;
+            native::program("shore-check")?.args(["clusters", "20"]).go()?;
             native::program("shore-check")?.args(["pipelines", "4"]).go()
         },
     },

@@ -75,7 +75,7 @@ pub struct Config {
     pub(crate) linger: Duration,
     pub(crate) transaction_timeout: Duration,
     pub(crate) purge_interval: Duration,
-    /// What Apache Kafka Streams needs to behave in the same way.
+    /// The configs of an exported application: the overrides, and our defaults that differ from Kafka's.
     pub(crate) properties: BTreeMap<&'static str, String>,
 }
 
@@ -152,7 +152,7 @@ fn normalize(key: &str, value: &str) -> Result<(&'static str, String), String> {
         let similar = CONFIGS.iter().find(|(known, ..)| key.ends_with(known) || strsim::osa_distance(key, known) <= 3);
         return Err(match similar {
             Some((known, ..)) => format!("the config {key} is not supported; did you mean {known}?"),
-            None => format!("the config {key} is not supported; remove it, or see the list in docs/STREAMS.md"),
+            None => format!("the config {key} is not supported; remove it, or see the list in docs/streams-api.md"),
         });
     };
     let normalized = match values {

@@ -26,7 +26,7 @@ extern "C" {
     #[wasm_bindgen(js_namespace = codeTab, js_name = setApplications)]
     fn set_applications(applications: JsValue);
 
-    /// Shows the file of an application. A missing file gets the running code, and with `replaces` any file does.
+    /// Shows the file of an application. The running code fills a new file, or overwrites it if `replaces` is set.
     #[wasm_bindgen(js_namespace = codeTab, js_name = showTopology)]
     fn show_topology(id: &str, replaces: bool);
 

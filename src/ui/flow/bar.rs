@@ -47,7 +47,7 @@ pub fn view_switch(ui: &Ui, shows_flow: bool) -> Html {
     }
 }
 
-/// Without an application, the Code tab opens the sample of this name.
+/// Without an application, the Code tab opens the sample `sales.java`.
 fn first_application(state: &FlowState) -> std::rc::Rc<str> {
     state.applications.first().map_or("sales".into(), |application| application.id.clone())
 }

@@ -78,8 +78,6 @@ pub fn health_dot(health: Health) -> Html {
 }
 
 fn duty(duty: Duty) -> Html {
-    /// A standby is always a little behind a busy task.
-    const MAX_STANDBY_LAG: i64 = 10;
     let note = |text: &'static str| html! { <small>{ text }</small> };
     let progress = |done: i64, total: i64| {
         html! {
@@ -92,10 +90,8 @@ fn duty(duty: Duty) -> Html {
     let (class, title, details) = match duty {
         Duty::Active { was_standby } => ("", "active", note(if was_standby { "was the standby" } else { "" })),
         Duty::Restoring { done, total } => ("is-restoring", "restoring", progress(done, total)),
-        Duty::Standby { done, total } if total - done > MAX_STANDBY_LAG => {
-            ("is-standby", "standby, catching up", progress(done, total))
-        }
-        Duty::Standby { .. } => ("is-standby", "standby", note("up to date")),
+        Duty::CatchingUp { done, total } => ("is-standby", "standby, catching up", progress(done, total)),
+        Duty::Standby => ("is-standby", "standby", note("up to date")),
         Duty::Suspended => ("is-inactive", "suspended", note("during the rebalance")),
         Duty::WasActive => ("is-inactive", "was active here", note("")),
     };

@@ -111,7 +111,7 @@ fn send_form(ui: &Ui, topic: &str, fields: [NodeRef; 2]) -> Html {
         <form aria-label={label} data-anchor="control:send-form" {onsubmit}>
             <input type="text" ref={key} aria-label="Key" placeholder="key" autocomplete="off" autocapitalize="off" />
             <input type="text" ref={value} aria-label="Value" placeholder="value" autocomplete="off"
-                autocapitalize="off"  />
+                autocapitalize="off" />
             <button class="button slim">{ "Send" }</button>
         </form>
     }

@@ -10,6 +10,7 @@ use shore_broker::group::GroupEvent;
 use shore_history::recording::Setup;
 use shore_history::timeline::{Input, Timeline, Watcher};
 use shore_sim::snapshot::ActorState;
+use shore_sim::streams::topology::has_internal_suffix;
 use shore_sim::{
     Acks, Action, ActorEvent, ClientAction, ClientSpec, ConsumerSpec, Event, EventKind, NodeAction, ProducerSpec,
     RestartAction, ScriptLine, World,
@@ -301,8 +302,7 @@ impl Watcher for Workbench {
         let Some((node, view)) = newer.max_by_key(|(_, view)| view.metadata_end) else { return };
         let mut settings = Settings::new();
         // An application creates its internal topics in each test.
-        let is_of_application = |name: &str| name.ends_with("-changelog") || name.ends_with("-repartition");
-        for topic in view.topics.iter().filter(|topic| !topic.is_internal && !is_of_application(&topic.name)) {
+        for topic in view.topics.iter().filter(|topic| !topic.is_internal && !has_internal_suffix(&topic.name)) {
             let name = || topic.name.to_string();
             settings.insert(Setting::Topic { topic: name() }, topic.partitions.len().to_string());
             for (config, value) in &topic.configs {

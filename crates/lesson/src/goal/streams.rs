@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use shore_sim::streams::instance::{Role, Status};
 use shore_sim::streams::task::{Row, Task};
-use shore_sim::streams::topology::TopicKind;
 use shore_sim::streams::{Instance, TestDriver};
 
 use super::state::{ClusterState, Record};
@@ -49,10 +48,9 @@ pub(super) fn dropped(cluster: &ClusterState, query: &Query) -> Value {
 }
 
 pub(super) fn standbys(cluster: &ClusterState, query: &Query) -> Value {
-    const MAX_LAG: i64 = 10;
     let ready = cluster.instances(&query.argument).flat_map(|instance| {
         let standbys = instance.tasks.iter().filter(|(_, assigned)| assigned.role == Role::Standby);
-        standbys.map(|(id, _)| instance.progress(*id)).filter(|progress| progress.total - progress.done <= MAX_LAG)
+        standbys.map(|(id, _)| instance.progress(*id)).filter(|progress| progress.is_caught_up())
     });
     Value::count(ready.count())
 }
@@ -96,10 +94,8 @@ fn reference_output(cluster: &ClusterState, topic: &str) -> Option<Vec<shore_cli
     let (topology, config) = reference.compile().ok()?;
     let mut driver = TestDriver::new(&reference.source, config).ok()?;
     let mut inputs = Vec::new();
-    for &id in topology.nodes.iter().flat_map(|node| node.input_topics()) {
-        if topology.topics[id].kind == TopicKind::External {
-            inputs.extend(cluster.records(&topology.topics[id].name).into_iter().map(|record| (id, record)));
-        }
+    for id in topology.external_inputs() {
+        inputs.extend(cluster.records(&topology.topics[id].name).into_iter().map(|record| (id, record)));
     }
     inputs.sort_by_key(|(_, record)| record.timestamp);
     for (id, Record { key, value, timestamp, .. }) in inputs {

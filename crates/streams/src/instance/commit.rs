@@ -111,7 +111,7 @@ impl Instance {
             |((topic, _), _): &(Partition, i64)| self.topology.topics[*topic].kind != TopicKind::External;
         commits.purgeable.extend(std::mem::take(&mut commits.offsets).into_iter().filter(is_repartition));
         commits.step = Step::Processing;
-        self.counts.commits += 1;
+
         if commits.purge_due <= self.now {
             commits.purge_due = self.now + self.config.purge_interval;
             // The next purge makes up for one that fails.

@@ -3,7 +3,7 @@
 //! - `topics` checks the inputs and creates the internal topics, before each rebalance
 //! - `group` joins the group and takes the tasks that `assignor` has given to this instance
 //! - `restoration` reads changelogs into the stores of new tasks, standbys and global tables
-//! - `processing` runs the tasks and sends their output, and `commit` makes it count
+//! - `processing` runs the tasks and sends their output, and `commit` commits the offsets of their input
 //! - `local_state` keeps the stores over a clean restart
 //!
 //! There is one way to recover from anything that makes a commit impossible: the instance discards its running tasks,
@@ -83,7 +83,7 @@ pub struct Instance {
     now: Instant,
 }
 
-/// What an instance is started with.
+/// The name, the source and the configs of an instance.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Settings {
     /// The `client.id`, by which actions find the instance.
@@ -105,7 +105,6 @@ pub struct Counts {
     pub skipped: u64,
     /// The changelog records for which tasks had to wait.
     pub restored: u64,
-    pub commits: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

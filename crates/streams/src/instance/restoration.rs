@@ -38,6 +38,14 @@ pub struct Progress {
     pub total: i64,
 }
 
+impl Progress {
+    /// A standby is always a few records behind a busy task, so a small lag counts as caught up.
+    pub fn is_caught_up(self) -> bool {
+        const MAX_LAG: i64 = 10;
+        self.total - self.done <= MAX_LAG
+    }
+}
+
 impl Changelog {
     pub fn new(task: Option<TaskId>, store: StoreId, topic_id: [u8; 16], position: i64) -> Self {
         Self { task, store, topic_id, position, start: position, end: End::Unknown }

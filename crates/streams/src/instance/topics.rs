@@ -10,7 +10,6 @@ use shore_wire::messages::MetadataResponse;
 
 use super::Instance;
 use crate::Topology;
-use crate::topology::{TopicId, TopicKind};
 
 const RETRY_DELAY: Duration = Duration::from_millis(200);
 /// A broker can be a little behind, so a topic counts as missing only after several responses.
@@ -89,12 +88,8 @@ impl Instance {
                 self.topics.ids[topic] = *found.topic_id.as_bytes();
             }
         }
-        let is_external = |topic: TopicId| topology.topics[topic].kind == TopicKind::External;
-        let inputs = topology.nodes.iter().flat_map(|node| node.input_topics());
-        let missing: Vec<&str> = inputs
-            .filter(|topic| is_external(**topic) && existing[**topic] == 0)
-            .map(|topic| &*topology.topics[*topic].name)
-            .collect();
+        let missing = topology.external_inputs().filter(|topic| existing[*topic] == 0);
+        let missing: Vec<&str> = missing.map(|topic| &*topology.topics[topic].name).collect();
         if !missing.is_empty() {
             return self.handle_missing_inputs(&missing);
         }

@@ -215,11 +215,7 @@ impl Execution<'_> {
     ) -> Outcome {
         let missing = self.spec(join.buffers[side.other() as usize]).serdes.value.null();
         record.value = self.call_joiner(&join.joiner, &record.key, side.order(record.value, missing))?;
-        effects.push(Effect::Unmatched {
-            key: excerpt(&record.key),
-            timestamp: record.timestamp,
-            origin: record.origins.cause,
-        });
+        effects.push(Effect::Unmatched { key: excerpt(&record.key), timestamp: record.timestamp });
         self.forward(id, record)
     }
 

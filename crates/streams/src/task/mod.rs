@@ -42,13 +42,13 @@ pub struct Task {
 
 pub type Stores = BTreeMap<StoreId, Store>;
 
-/// What all tasks of an instance share.
+/// The state that all tasks of an instance read.
 #[derive(Clone, Copy)]
 pub(crate) struct Shared<'a> {
     pub topology: &'a Topology,
     pub config: &'a Config,
     pub globals: &'a Stores,
-    /// Orders the changes of all tasks and instances, for observers.
+    /// Orders the samples of all tasks and instances, for observers.
     pub now: shore_base::Instant,
 }
 

@@ -54,7 +54,7 @@ pub struct Change {
     pub old: Option<Bytes>,
 }
 
-/// An entry or a changelog record, for people.
+/// A decoded entry or changelog record.
 pub struct Row {
     pub key: Value,
     pub window: Option<Window>,

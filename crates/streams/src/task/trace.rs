@@ -59,7 +59,6 @@ pub enum Effect {
     Unmatched {
         key: Value,
         timestamp: i64,
-        origin: Origin,
     },
 }
 

@@ -138,6 +138,12 @@ impl Topology {
         with_tasks.flat_map(|subtopology| &subtopology.inputs).map(|(topic, _)| *topic)
     }
 
+    /// The input topics that the user has to create, including those of global tables.
+    pub fn external_inputs(&self) -> impl Iterator<Item = TopicId> {
+        let inputs = self.nodes.iter().flat_map(Node::input_topics).copied();
+        inputs.filter(|topic| self.topics[*topic].kind == TopicKind::External)
+    }
+
     pub(crate) fn global_stores(&self) -> impl Iterator<Item = StoreId> {
         (0..self.stores.len()).filter(|store| self.stores[*store].kind == StoreKind::Global)
     }
@@ -166,6 +172,11 @@ impl Topology {
         configs.extend(store.changelog_configs.clone());
         configs
     }
+}
+
+/// Whether a topic is named like a changelog or a repartition topic.
+pub fn has_internal_suffix(topic: &str) -> bool {
+    topic.ends_with("-changelog") || topic.ends_with("-repartition")
 }
 
 impl Node {

@@ -1,4 +1,4 @@
-//! What a node does with a record. All times are in milliseconds.
+//! The operations of nodes, and their parameters. All times are in milliseconds.
 
 use std::rc::Rc;
 

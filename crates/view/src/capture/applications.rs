@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use shore_base::Instant;
+use shore_ledger::Lag;
 use shore_sim::streams::instance::{Progress, Role, Status, TaskId};
 use shore_sim::streams::task::{Sample, Task};
-use shore_sim::streams::topology::{NodeId, OperatorId, TopicKind};
+use shore_sim::streams::topology::{NodeId, OperatorId};
 use shore_sim::streams::{Instance, Settings, Topology};
 use shore_sim::{Action, ClientAction, World};
 
@@ -132,10 +133,11 @@ impl Applications {
     }
 
     pub(super) fn capture(&self, world: &World) -> Vec<Application> {
-        self.live(world).iter().map(|live| self.application(live, world)).collect()
+        let lags = ledger(world).lags(world);
+        self.live(world).iter().map(|live| self.application(live, &lags, world)).collect()
     }
 
-    fn application(&self, live: &LiveApplication<'_>, world: &World) -> Application {
+    fn application(&self, live: &LiveApplication<'_>, lags: &[Lag], world: &World) -> Application {
         let Deployment { settings, topology, tasks } = &*live.deployment;
         let down = |name: &str, status, active: &BTreeSet<TaskId>| StreamsInstance {
             name: name.into(),
@@ -155,7 +157,6 @@ impl Applications {
         instances.sort_by_key(|instance| instance.name.clone());
         instances.dedup_by_key(|instance| instance.name.clone());
 
-        let lags = ledger(world).lags(world);
         let task = |id: &TaskId| {
             let part = &topology.subtopologies[id.subtopology];
             let is_input = |name: &str| part.inputs.iter().any(|(topic, _)| *topology.topics[*topic].name == *name);
@@ -166,15 +167,12 @@ impl Applications {
         };
         let mut log: Vec<_> = live.instances.iter().flat_map(|instance| &instance.log).collect();
         log.sort_by_key(|(at, _)| *at);
-        let inputs = topology.nodes.iter().flat_map(|node| node.input_topics()).map(|topic| &topology.topics[*topic]);
+
         Application {
             id: live.id.clone(),
             source: (*settings.source).into(),
             configs: settings.configs.clone(),
-            input_topics: inputs
-                .filter(|topic| topic.kind == TopicKind::External)
-                .map(|topic| (*topic.name).into())
-                .collect(),
+            input_topics: topology.external_inputs().map(|topic| (*topology.topics[topic].name).into()).collect(),
             instances,
             tasks: tasks.iter().map(task).collect(),
             operators: (0..topology.operators.len()).map(|id| live.operator(id, world)).collect(),
@@ -248,9 +246,10 @@ impl<'a> LiveApplication<'a> {
 fn instance(instance: &Instance, tasks: &[TaskId]) -> StreamsInstance {
     let duty = |id: &TaskId| {
         let assigned = instance.tasks.get(id)?;
-        let Progress { done, total } = instance.progress(*id);
+        let progress @ Progress { done, total } = instance.progress(*id);
         Some(match assigned.role {
-            Role::Standby => Duty::Standby { done, total },
+            Role::Standby if progress.is_caught_up() => Duty::Standby,
+            Role::Standby => Duty::CatchingUp { done, total },
             _ if instance.failure.is_some() => Duty::WasActive,
             Role::Running => Duty::Active { was_standby: assigned.was_standby },
             Role::Restoring => Duty::Restoring { done, total },

@@ -48,12 +48,22 @@ pub struct StreamsTask {
     pub lag: i64,
 }
 
-/// What an instance does for a task. `done` and `total` count changelog records.
+/// The state of a task on one instance. `done` and `total` count changelog records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Duty {
-    Active { was_standby: bool },
-    Restoring { done: i64, total: i64 },
-    Standby { done: i64, total: i64 },
+    Active {
+        was_standby: bool,
+    },
+    Restoring {
+        done: i64,
+        total: i64,
+    },
+    Standby,
+    /// A standby that is not up to date yet.
+    CatchingUp {
+        done: i64,
+        total: i64,
+    },
     Suspended,
     WasActive,
 }
@@ -74,7 +84,7 @@ pub struct Operator {
     pub time_figure: Option<usize>,
 }
 
-/// What the page asks of an application. The texts are Java sources.
+/// A command for an application. `Run`, `Describe` and `Export` take its Java source.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum StreamsCommand {
     /// Restarts all instances, or starts the first one.

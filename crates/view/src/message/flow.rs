@@ -11,14 +11,14 @@ use super::{BatchState, RecordText};
 /// The graph, with its nodes in the order in which they are drawn.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Flow {
-    /// The whole cluster, if what the query asks for does not exist.
+    /// Differs from the query if its application or figure does not exist.
     pub focus: FlowFocus,
     pub layers: Layers,
     pub edges: Vec<Edge>,
     pub time: Option<TimeFigure>,
     /// The topics that do not fit.
     pub omitted_topics: usize,
-    /// The numbers of records from which the traced one came, and that came from it. `None` if it is too old.
+    /// How many ancestors and descendants the traced record has. `None` if it is too old.
     pub lineage: Option<(usize, usize)>,
     /// Records arrive too quickly to follow each one.
     pub is_busy: bool,

@@ -13,8 +13,8 @@ pub(super) mod values;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use shore_ledger::{Ledger, RecordEntry};
-use shore_sim::streams::topology::TopicKind;
+use shore_ledger::{Lag, Ledger, RecordEntry};
+use shore_sim::streams::topology::{TopicKind, has_internal_suffix};
 use shore_sim::{ClientSpec, World};
 
 use self::layout::Graph;
@@ -95,12 +95,12 @@ impl<'a> Capture<'a> {
             self.add_application(application, false);
         }
         let applications = self.applications;
+        let lags = self.ledger.lags(self.world);
         for group in self.screen.groups.iter().filter(|group| applications.iter().all(|it| it.id != group.id)) {
-            self.add_group(group);
+            self.add_group(group, &lags);
         }
         let is_of_application = |name: &str| {
-            let has_suffix = name.ends_with("-changelog") || name.ends_with("-repartition");
-            has_suffix && applications.iter().any(|application| name.starts_with(&*application.id))
+            has_internal_suffix(name) && applications.iter().any(|application| name.starts_with(&*application.id))
         };
         for topic in self.screen.topics.iter().filter(|topic| !topic.internal && !is_of_application(&topic.name)) {
             let id = self.add_topic(&topic.name);
@@ -167,11 +167,10 @@ impl<'a> Capture<'a> {
         }
     }
 
-    fn add_group(&mut self, group: &Group) {
+    fn add_group(&mut self, group: &Group, all_lags: &[Lag]) {
         let id: Rc<str> = format!("group:{}", group.id).into();
-        let mut lags = self.ledger.lags(self.world);
-        lags.retain(|lag| lag.group == group.id);
-        let lag = text::format_number(lags.iter().map(|lag| lag.lag).sum());
+        let lags = all_lags.iter().filter(|lag| lag.group == group.id);
+        let lag = text::format_number(lags.clone().map(|lag| lag.lag).sum());
         let kind = match group.kind {
             GroupType::Share => "Share group",
             _ if group.members.iter().any(|member| member.processing.is_some()) => "Processor",
@@ -185,7 +184,7 @@ impl<'a> Capture<'a> {
             error: group.members.iter().find_map(|member| member.last_error.clone()),
         };
         self.graph.add(id.clone(), NodeContent::Group(node));
-        let mut inputs: Vec<_> = lags.into_iter().map(|lag| (lag.topic, lag.position)).collect();
+        let mut inputs: Vec<_> = lags.map(|lag| (lag.topic.clone(), lag.position)).collect();
         for member in &group.members {
             // The subscription keeps the edge in place during a rebalance.
             if let Some(ClientSpec::Consumer(spec)) = self.screen.client(member.name()).as_deref() {

@@ -22,9 +22,10 @@ impl Capture<'_> {
         let mut stores: Vec<_> =
             tasks.iter().filter_map(|task| Some((Some(task.partition), task.stores.get(&id)?))).collect();
         stores.extend(application.current_instances().find_map(|instance| Some((None, instance.globals.get(&id)?))));
+        let traced = self.traced_keys(application.topology(), spec);
         let mut partitions = Vec::new();
         for (partition, store) in &stores {
-            let rows = self.rows(application.topology(), spec, store);
+            let rows = self.rows(application.topology(), spec, store, &traced);
             if stores.len() <= MAX_PARTITIONS || !rows.is_empty() {
                 partitions.push((partition.map_or("All partitions".to_owned(), |it| format!("Partition {it}")), rows));
             }
@@ -49,10 +50,9 @@ impl Capture<'_> {
     }
 
     /// The matches of the search. Without one: the last change, the traced rows, and then the first ones.
-    fn rows(&self, topology: &Topology, spec: &StoreSpec, store: &Store) -> Vec<StoreRow> {
-        let traced = self.traced_keys(topology, spec);
+    fn rows(&self, topology: &Topology, spec: &StoreSpec, store: &Store, traced: &BTreeSet<StoreKey>) -> Vec<StoreRow> {
         let last_change = store.last_change.as_ref();
-        let preferred = last_change.iter().map(|change| &change.key).chain(&traced);
+        let preferred = last_change.iter().map(|change| &change.key).chain(traced);
         let preferred = preferred.filter(|key| self.query.search.is_empty() && store.get(key).is_some());
         let matches = store.with_prefix(key_prefix(&self.query.search, &spec.serdes.key)).map(|(key, _)| key);
         let mut keys = BTreeSet::new();

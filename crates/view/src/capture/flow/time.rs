@@ -111,7 +111,7 @@ impl Capture<'_> {
                 Effect::Matched { timestamp, .. } => {
                     (&arrival.sample.key, arrival.timestamp.max(*timestamp), "has the later of the two timestamps.")
                 }
-                Effect::Unmatched { key, timestamp, .. } => (key, *timestamp, "was emitted without a match."),
+                Effect::Unmatched { key, timestamp } => (key, *timestamp, "was emitted without a match."),
                 Effect::Aggregated { .. } | Effect::Rejected(_) => continue,
             };
             let mut record = self.record_mark(topology, key, time);
@@ -187,10 +187,12 @@ fn window_rows(arrivals: &[&Arrival], windows: Windows, stream_time: i64) -> Vec
         let closing = end + windows.closing_delay();
         // The end of a session is inclusive.
         let is_closed = stream_time >= closing + i64::from(is_session);
-        let (verdict, note) = match () {
-            () if is_closed => ("Closed", "since"),
-            () if stream_time >= end && !is_session => ("In its grace period", "until"),
-            () => ("Open", "until"),
+        let (verdict, note) = if is_closed {
+            ("Closed", "since")
+        } else if stream_time >= end && !is_session {
+            ("In its grace period", "until")
+        } else {
+            ("Open", "until")
         };
         let kind = if is_closed { MarkKind::ClosedWindow } else { MarkKind::Window };
         let mut marks = vec![mark(kind, start, end, value.to_string())];
