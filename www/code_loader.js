@@ -24,6 +24,7 @@
     setLesson(name, programs, system) {
       lesson = [name, programs, system];
       current = undefined;
+      applications = [];
     },
     topologyPane: () => pane,
     setApplications(all) {

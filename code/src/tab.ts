@@ -52,7 +52,7 @@ export function tabOf(lesson: string, programs: InitialProgram[], system?: Sourc
   const isLesson = programs.length > 0;
   const tab = tabs.get(lesson) ?? new Tab(storageKey, isLesson ? programs : FIRST_PROGRAMS, isLesson, system);
   tabs.set(lesson, tab);
-  tab.reportSource();
+  tab.activate();
   return tab;
 }
 
@@ -108,15 +108,26 @@ class Tab {
     if (system) this.#addSystem(system);
   }
 
+  /** All Java files share one output element, so the tab of another lesson may have taken it. */
+  activate(): void {
+    if (this.body.contains(this.#shown.output)) this.#reportSource();
+    else this.#show(this.#shown);
+  }
+
   /** Tells the page which solution of a challenge it would test, or which topology is shown. */
-  reportSource(): void {
+  #reportSource(): void {
     const shown = this.#shown;
     if (this.#system) tellPage({ Edited: shown.editor.source });
     else tellPage({ TopologyShown: shown instanceof Topology ? [shown.id, shown.editor.source] : null });
   }
 
   setApplications(applications: ApplicationState[]): void {
+    // A link or a terminal can start an application that has no file yet.
+    const added = applications.filter(({ id }) => this.#applications.every((known) => known.id !== id));
     this.#applications = applications;
+    for (const { id, health } of added) {
+      if (health !== 'Down' && !this.#isLesson) this.#fileOf(id);
+    }
     for (const file of this.#programs.keys()) {
       if (file instanceof Topology) file.update(applications, this.#isLesson);
     }
@@ -124,9 +135,7 @@ class Tab {
   }
 
   showTopology(id: string, replaces: boolean): void {
-    const name = `${id}.java`;
-    const running = this.#applications.find((application) => application.id === id);
-    const file = [...this.#programs.keys()].find((other) => other.name === name) ?? this.#add(name, running?.source);
+    const file = this.#fileOf(id);
     if (file !== this.#shown) this.#show(file);
     if (replaces && file instanceof Topology) file.loadRunningCode();
   }
@@ -154,6 +163,12 @@ class Tab {
     const names = programs.map(({ name }) => name).join(', ');
     onOutput(`The Code tab has no file for "${file}". It has ${names}. Add a file there with New and Rename.`, true, 1);
     return undefined;
+  }
+
+  #fileOf(applicationId: string): CodeFile {
+    const name = `${applicationId}.java`;
+    const running = this.#applications.find(({ id }) => id === applicationId);
+    return [...this.#programs.keys()].find((file) => file.name === name) ?? this.#add(name, running?.source);
   }
 
   #addSystem([name, source]: SourceFile): void {
@@ -247,7 +262,7 @@ class Tab {
     const outputs = element('div', { className: 'outputs' }, program.output, ...lastEntries);
     this.body.replaceChildren(program.editor.element, outputs);
     this.#update();
-    this.reportSource();
+    this.#reportSource();
   }
 
   #update(): void {
@@ -278,7 +293,7 @@ class Tab {
   }
 
   #save(): void {
-    this.reportSource();
+    this.#reportSource();
     if (IS_EMBEDDED) return;
     const sources = Object.fromEntries([...this.#programs.keys()].map(({ name, editor }) => [name, editor.source]));
     try {

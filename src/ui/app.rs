@@ -108,7 +108,7 @@ pub fn Page(props: &PageProps) -> Html {
     }
 
     use_selection_in_url(&ui, &state.0);
-    use_flow_updates(&ui, &state.0, props.start == Start::Stored);
+    use_flow_updates(&ui, &state.0, &props.start);
 
     let app = &state.0;
     let open_run = app.challenge.as_ref().and_then(|challenge| challenge.open_run);

@@ -99,7 +99,7 @@ async function measureLargeStore() {
     'add-producer name=shop topic=in rate=1000 generator=addresses keys=100000 linger=100ms',
   ]);
   const page = await open(browser, server.url + route);
-  for (const name of ['Flow', 'Open']) await page.getByRole('button', { name, exact: true }).click();
+  await page.getByRole('button', { name: 'Open', exact: true }).click();
   const before = await memory(browser);
   await setSpeed(page, 100);
   await until(async () => seconds(await clock(page)) > 300, 300_000);

@@ -11,7 +11,9 @@ import {
   open,
   setSpeed,
   sharedRoute,
+  showTab,
   untilEqual,
+  waitForClock,
   waitForDialogClose,
   waitForDialogError,
 } from './page.mjs';
@@ -23,6 +25,10 @@ const WORD_COUNT = sharedRoute(1, [
   'send topic=lines value="hello kafka"',
 ]);
 
+const DEMO =
+  'kafka-topics --bootstrap-server localhost:9092 --create --topic streams-plaintext-input && ' +
+  'kafka-run-class org.apache.kafka.streams.examples.wordcount.WordCountDemo';
+
 const button = (within, name) => within.getByRole('button', { name, exact: true });
 const node = (page, id) => page.locator(`.flow [data-anchor="${id}"]`);
 const texts = async (locator) => (await locator.allInnerTexts()).map((text) => text.replace(/\s+/g, ' ').trim()).sort();
@@ -30,7 +36,6 @@ const texts = async (locator) => (await locator.allInnerTexts()).map((text) => t
 export const flow = {
   'a record is followed through a topology, whose code is then changed': async ({ browser, url, watch, shots }) => {
     const page = watch(await open(browser, url + WORD_COUNT));
-    await button(page, 'Flow').click();
     await button(page, 'Open').click();
     const store = node(page, 'store:words/counts');
     await store.getByText('2 rows').waitFor();
@@ -72,7 +77,7 @@ export const flow = {
 
   'a standby takes over from a crashed instance': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url + WORD_COUNT));
-    for (const name of ['Flow', 'Open', 'Instances', 'Configs']) await button(page, name).click();
+    for (const name of ['Open', 'Instances', 'Configs']) await button(page, name).click();
     await fill(page, { 'num.standby.replicas': 'many' }, 'Save and restart');
     await waitForDialogError(page, /cannot be "many"/);
     await dialog(page).getByLabel('num.standby.replicas').fill('1');
@@ -86,6 +91,55 @@ export const flow = {
     await page.getByText('was active here').first().waitFor();
     await page.getByText('was the standby').first().waitFor();
     await assertAccessible(page, 'instances and tasks');
+  },
+
+  'a lesson shows its application again after another lesson': async ({ browser, url, watch }) => {
+    const page = watch(await browser.newPage());
+    for (const [lesson, instance] of [
+      ['filter-and-transform', 'audit-1'],
+      ['repartitioning', 'sales-1'],
+      ['filter-and-transform', 'audit-1'],
+    ]) {
+      await page.goto(`${url}#/learn/${lesson}`);
+      await page.locator('.topology-pane').getByText(instance, { exact: true }).waitFor();
+    }
+  },
+
+  'a reload keeps the configs of a stopped application, and ends a demo': async ({ browser, url, watch }) => {
+    const page = watch(await open(browser, url));
+    for (const name of ['Flow', 'Streams code', 'Configs']) await button(page, name).click();
+    await fill(page, { 'commit.interval.ms': '1234' }, 'Save and run');
+    await node(page, 'topic:items-sold').locator('.lane-record').first().waitFor();
+    await button(page, 'Stop').click();
+    await page.getByText('It will continue from its committed offsets').waitFor();
+    await showTab(page, 'Terminal');
+    const terminal = page.getByRole('textbox', { name: /in terminal 1$/ });
+    await terminal.fill(DEMO);
+    await terminal.press('Enter');
+    await node(page, 'application:streams-wordcount').getByText('1 instance').waitFor();
+    await waitForClock(page, 3);
+
+    await page.reload();
+    await node(page, 'topic:streams-plaintext-input').waitFor();
+    await node(page, 'client:shop').waitFor();
+    assert.equal(await page.locator('.flow .application').count(), 0);
+    for (const name of ['Streams code', 'Configs']) await button(page, name).click();
+    assert.equal(await dialog(page).getByLabel('commit.interval.ms').inputValue(), '1234');
+  },
+
+  'a topic in the column of an application is readable': async ({ browser, url, watch }) => {
+    const source = JSON.stringify('builder.stream("b").to("c");');
+    const actions = [
+      'create-topic name=a partitions=1',
+      'create-topic name=b partitions=1',
+      '@1s add-producer name=shop topic=a rate=1',
+      `add-streams-app name=copy source=${source}`,
+    ];
+    const page = watch(await open(browser, url + sharedRoute(1, actions)));
+    const application = await node(page, 'application:copy').boundingBox();
+    const topic = await node(page, 'topic:a').boundingBox();
+    assert.equal(topic.x, application.x);
+    assert.ok(topic.width >= 250, `${topic.width}`);
   },
 
   'a phone begins with the flow of the Sandbox': async ({ browser, url, watch }) => {

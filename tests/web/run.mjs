@@ -47,6 +47,7 @@ const SLOW = [
   'a producer and two consumers',
   'a program keeps up with a fast cluster',
   'a reload keeps records, groups',
+  'a reload keeps the configs',
   'a standby takes over',
   "a teacher's challenge",
   'all nodes and all records come back',

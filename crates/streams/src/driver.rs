@@ -9,13 +9,12 @@ use crate::task::{Failure, Origin, Output, Shared, Stores, Task, global_stores};
 use crate::topology::{Subtopology, TopicId};
 use crate::{Config, Topology, compile};
 
-/// The limit for the work that one input causes. A topology can write to its own input.
-const MAX_WORK: u64 = 200_000_000;
-
 pub struct TestDriver {
     pub topology: Topology,
     /// All records that the topology has written, by topic.
     pub outputs: Vec<Vec<Record>>,
+    /// The limit for the work that one input causes. A topology can write to its own input.
+    pub max_work: u64,
     config: Config,
     task: Task,
     globals: Stores,
@@ -34,6 +33,7 @@ impl TestDriver {
             task: Task::new(&topology, &all, 0),
             globals: global_stores(&topology),
             outputs: vec![Vec::new(); topology.topics.len()],
+            max_work: 200_000_000,
             end_offsets: vec![0; topology.topics.len()],
             topology,
             config,
@@ -44,7 +44,7 @@ impl TestDriver {
     pub fn pipe(&mut self, topic: TopicId, record: Record) -> Result<(), Box<Failure>> {
         self.deliver(topic, record);
         let mut output = Output::default();
-        while output.spent < MAX_WORK {
+        while output.spent < self.max_work {
             let shared =
                 Shared { topology: &self.topology, config: &self.config, globals: &self.globals, now: Instant::ZERO };
             if self.task.process_next(shared, &mut output)?.is_none() {

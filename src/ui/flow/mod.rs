@@ -10,8 +10,8 @@ mod topic;
 
 use std::rc::Rc;
 
-use shore_view::message::{FlowFocus, Query};
-use shore_view::state::{App, FlowState, Tab};
+use shore_view::message::{FlowFocus, Query, Screen, Start};
+use shore_view::state::{App, FlowMsg, FlowState, Msg, Tab};
 use shore_view::text;
 use yew::prelude::*;
 
@@ -56,7 +56,7 @@ pub fn FlowView(props: &FlowViewProps) -> Html {
                 } else if let Some(application) = application.filter(|_| has_figure) {
                     { tasks::table(&ui, application) }
                 }
-                { application.filter(|_| has_figure).map(nodes::failure) }
+                { application.filter(|_| has_figure).map(|application| nodes::failure(&ui, application)) }
                 { nodes::layers(&ui, state, &flow.layers) }
                 if flow.omitted_topics > 0 {
                     <p class="muted">
@@ -78,8 +78,20 @@ pub fn is_preferred() -> bool {
 
 /// Keeps [`App::flow`] up to date while the Flow view or the Code tab needs it.
 #[hook]
-pub fn use_flow_updates(ui: &Ui, app: &App, saves_view: bool) {
+pub fn use_flow_updates(ui: &Ui, app: &App, start: &Start) {
     let flow = &app.flow;
+    // The brokers would show nothing of a shared topology.
+    let is_link = matches!(start, Start::Shared { .. } | Start::Recorded(_));
+    let has_switched = use_mut_ref(|| false);
+    use_effect_with(is_link && has_application(&app.screen), {
+        let ui = ui.clone();
+        move |&shares_topology| {
+            if shares_topology && !has_switched.replace(true) {
+                ui.send(Msg::Flow(FlowMsg::Show(true)));
+            }
+        }
+    });
+    let saves_view = *start == Start::Stored;
     use_effect_with(flow.is_shown, move |&is_shown| {
         if saves_view && is_shown != is_preferred() {
             browser::store(VIEW_KEY, Some(if is_shown { "flow" } else { "brokers" }));
@@ -97,4 +109,9 @@ pub fn use_flow_updates(ui: &Ui, app: &App, saves_view: bool) {
             link.query(query.clone());
         }
     });
+}
+
+fn has_application(screen: &Screen) -> bool {
+    let mut members = screen.groups.iter().flat_map(|group| &group.members);
+    members.any(|member| member.settings.starts_with("add-streams-app"))
 }

@@ -23,8 +23,12 @@ pub fn layers(ui: &Ui, state: &FlowState, layers: &Layers) -> Html {
     html! { <div class="layers">{ for layers.iter().enumerate().map(layer) }</div> }
 }
 
-pub fn failure(application: &Application) -> Html {
-    html! { if let Some(text) = application.failure() { <p class="failure" title={text.clone()}>{ text.clone() }</p> } }
+pub fn failure(ui: &Ui, application: &Application) -> Html {
+    let show_code = ui.on_send(Msg::Flow(FlowMsg::ShowCode(application.id.clone(), None)));
+    html! {
+    if let Some(text) = application.failure() {
+        <p class="failure">{ text.clone() }</p>
+        <p>{ slim_button("Show the whole error", show_code) }</p> } }
 }
 
 fn node(ui: &Ui, state: &FlowState, FlowNode { id, content }: &FlowNode) -> Html {
@@ -82,7 +86,7 @@ fn application(
                 <small>{ format!("Kafka Streams, {}", application.summary()) }</small>
                 { slim_button(label, ui.on_send(Msg::Flow(FlowMsg::Focus(focus)))) }
             </header>
-            { failure(application) }
+            { failure(ui, application) }
             { layers(ui, state, inside) }
             if omitted > 0 { <p>{ format!("and {}", text::count(omitted, "more operator")) }</p> }
         </div>

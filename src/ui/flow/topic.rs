@@ -3,16 +3,16 @@
 use std::rc::Rc;
 
 use shore_lesson::Control;
-use shore_sim::{Action, AdminAction, RecordSpec};
+use shore_sim::{Action, AdminAction};
 use shore_view::message::{BatchState, LaneRecord, TopicNode, TracedRecord};
 use shore_view::state::{FlowMsg, Msg, Selection};
 use shore_view::text;
-use web_sys::HtmlInputElement;
 use yew::prelude::*;
 
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::elements::{select_button, slim_button, tabindex};
 use crate::ui::record_text;
+use crate::ui::stage::send_form::send_fields;
 
 #[derive(PartialEq, Properties)]
 pub struct TopicProps {
@@ -94,18 +94,9 @@ fn send_form(ui: &Ui, topic: &str, fields: [NodeRef; 2]) -> Html {
     let topic = topic.to_owned();
     let onsubmit = move |event: SubmitEvent| {
         event.prevent_default();
-        let [Some(key), Some(value)] = fields.each_ref().map(NodeRef::cast::<HtmlInputElement>) else { return };
         // The lanes of a traced record would hide the new one.
         ui.send(Msg::Flow(FlowMsg::Trace(None)));
-        ui.command(Action::Send(RecordSpec {
-            topic: topic.clone(),
-            by: None,
-            partition: None,
-            key: Some(key.value()).filter(|key| !key.is_empty()),
-            value: Some(value.value()),
-            headers: Default::default(),
-        }));
-        value.set_value("");
+        send_fields(&ui, topic.clone(), &fields);
     };
     html! {
         <form aria-label={label} data-anchor="control:send-form" {onsubmit}>

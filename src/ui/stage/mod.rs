@@ -8,7 +8,7 @@ mod producers;
 pub mod rack;
 pub mod rebalance;
 mod replica;
-mod send_form;
+pub mod send_form;
 pub mod share_group;
 
 use std::rc::Rc;

@@ -8,7 +8,7 @@ use shore_view::text;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 
-use crate::ui::context::use_ui;
+use crate::ui::context::{Ui, use_ui};
 use crate::ui::record_text;
 
 #[derive(PartialEq, Properties)]
@@ -27,26 +27,12 @@ pub fn SendForm(props: &SendFormProps) -> Html {
     let value = use_node_ref();
     let onsubmit = {
         let topic = topic.clone();
-        let key = key.clone();
-        let value = value.clone();
+        let fields = [key.clone(), value.clone()];
         let first_topic = props.topics[0].0.clone();
         Callback::from(move |event: SubmitEvent| {
             event.prevent_default();
-            let Some(key) = key.cast::<HtmlInputElement>() else {
-                return;
-            };
-            let Some(value) = value.cast::<HtmlInputElement>() else {
-                return;
-            };
-            ui.command(Action::Send(RecordSpec {
-                topic: topic.cast::<HtmlSelectElement>().map_or(first_topic.to_string(), |select| select.value()),
-                by: None,
-                partition: None,
-                key: Some(key.value()).filter(|key| !key.is_empty()),
-                value: Some(value.value()),
-                headers: Default::default(),
-            }));
-            value.set_value("");
+            let topic = topic.cast::<HtmlSelectElement>().map_or(first_topic.to_string(), |select| select.value());
+            send_fields(&ui, topic, &fields);
         })
     };
     html! {
@@ -73,6 +59,20 @@ pub fn SendForm(props: &SendFormProps) -> Html {
             }
         </form>
     }
+}
+
+/// Sends the contents of a key field and a value field, and clears the latter.
+pub fn send_fields(ui: &Ui, topic: String, fields: &[NodeRef; 2]) {
+    let [Some(key), Some(value)] = fields.each_ref().map(NodeRef::cast::<HtmlInputElement>) else { return };
+    ui.command(Action::Send(RecordSpec {
+        topic,
+        by: None,
+        partition: None,
+        key: Some(key.value()).filter(|key| !key.is_empty()),
+        value: Some(value.value()),
+        headers: Default::default(),
+    }));
+    value.set_value("");
 }
 
 fn receipt(record: &SentRecord, hash: Option<i32>, topics: &[(Rc<str>, usize)]) -> Html {

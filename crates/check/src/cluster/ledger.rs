@@ -8,6 +8,7 @@ use shore_ledger::{Ledger, Outcome, Preview, RecordId};
 use shore_sim::World;
 use shore_wire::compress::MAX_DECOMPRESSED;
 
+use super::streams::APPLICATION;
 use crate::counts::Counts;
 
 /// Returns the first difference.
@@ -22,7 +23,8 @@ pub(super) fn compare(world: &World, topics: &[&str], checker: &Counts) -> Resul
             }
         }
     }
-    let all = ledger.records().counts(|_| true);
+    // The checker does not count the records of Kafka Streams.
+    let all = ledger.records().counts(|stream| !stream.producer.starts_with(APPLICATION));
     let in_topics = ledger.records().counts(|stream| topics.contains(&&*stream.topic));
     let is_duplicated = |copies: &&u32| **copies > 1;
     let figures = [

@@ -114,7 +114,8 @@ impl Scenario for Cluster {
             run.wait_for_clients(|run, view| modern_groups::is_share_group_done(&run.world, view))?;
         }
         run.audit()?;
-        if run.scenario.streams_auditor.is_some() { run.check_streams() } else { run.check_ledger() }
+        run.check_streams()?;
+        run.check_ledger()
     }
 
     fn on_event(run: &mut Run<Self>, event: &Event) -> Outcome {

@@ -1,5 +1,6 @@
 //! Follows the set-up of the cluster on which the learner works.
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
@@ -10,7 +11,7 @@ use shore_broker::group::GroupEvent;
 use shore_history::recording::Setup;
 use shore_history::timeline::{Input, Timeline, Watcher};
 use shore_sim::snapshot::ActorState;
-use shore_sim::streams::topology::has_internal_suffix;
+use shore_sim::streams::topology::is_internal_topic;
 use shore_sim::{
     Acks, Action, ActorEvent, ClientAction, ClientSpec, ConsumerSpec, Event, EventKind, NodeAction, ProducerSpec,
     RestartAction, ScriptLine, World,
@@ -32,6 +33,8 @@ pub struct Workbench {
     metadata_end: i64,
     /// The settings that only events reveal: broker configs, resets of offsets, and clients that have crashed.
     observed: Settings,
+    /// The ids of all Kafka Streams applications that have run.
+    applications: BTreeSet<String>,
 }
 
 /// The cluster of a challenge, with some changes applied.
@@ -297,12 +300,14 @@ impl Watcher for Workbench {
     }
 
     fn check(&mut self, world: &World) {
+        self.applications.extend(world.streams_instances().map(|instance| instance.settings.application_id.clone()));
         let views = world.running_nodes().map(|node| (node, node.view_with(false)));
         let newer = views.filter(|(_, view)| view.is_ready && view.metadata_end > self.metadata_end);
         let Some((node, view)) = newer.max_by_key(|(_, view)| view.metadata_end) else { return };
         let mut settings = Settings::new();
         // An application creates its internal topics in each test.
-        for topic in view.topics.iter().filter(|topic| !topic.is_internal && !has_internal_suffix(&topic.name)) {
+        let is_of_application = |topic| self.applications.iter().any(|id| is_internal_topic(topic, id));
+        for topic in view.topics.iter().filter(|topic| !topic.is_internal && !is_of_application(&topic.name)) {
             let name = || topic.name.to_string();
             settings.insert(Setting::Topic { topic: name() }, topic.partitions.len().to_string());
             for (config, value) in &topic.configs {

@@ -562,11 +562,11 @@ pub const FACTS: &[Fact] = &[
         },
     },
     Fact {
-        name: "calls",
+        name: "outputs",
         argument: Argument::Group,
-        options: &["name"],
-        doc: "`calls(a, name=advanceBy)`: how many of its instances have this name in their code, outside of `//` comments",
-        evaluate: streams::calls,
+        options: &["values"],
+        doc: "`outputs(a, values=3+4)`: what its code emits for these values of one key, outside of the cluster, such as `3 then 7`",
+        evaluate: streams::outputs,
     },
     Fact {
         name: "results",

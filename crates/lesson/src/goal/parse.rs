@@ -145,8 +145,13 @@ impl<'a> Parser<'a> {
         Ok(Query { fact, argument, options })
     }
 
-    /// A number, or a string such as `none`, `2+1` or `1,2,3`.
+    /// A number, or a string such as `none`, `2+1`, `1,2,3` or `"5 EUR"`.
     fn value(&mut self) -> Result<Value, SyntaxError> {
+        if self.take("\"") {
+            let text = self.take_while(|ch| ch != '"');
+            self.expect_token("\"")?;
+            return Ok(Value::parse(Some(text)));
+        }
         let mut text = String::new();
         loop {
             text += self.take_while(|ch| ch.is_alphanumeric() || matches!(ch, '+' | '-' | '.' | '_'));

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use shore_sim::streams::instance::{Role, Status};
-use shore_sim::streams::task::{Row, Task};
-use shore_sim::streams::{Instance, TestDriver};
+use shore_sim::streams::task::{Failure, Row, Task};
+use shore_sim::streams::topology::TopicKind;
+use shore_sim::streams::{Config, Instance, Settings, TestDriver};
 
 use super::state::{ClusterState, Record};
 use super::{Query, Value};
@@ -15,10 +16,39 @@ pub(super) fn status(cluster: &ClusterState, query: &Query) -> Value {
     Value::parse(cluster.instances(&query.argument).map(Instance::status).max_by_key(|it| *it != Status::Running))
 }
 
-pub(super) fn calls(cluster: &ClusterState, query: &Query) -> Value {
-    let name = query.option("name").unwrap_or_default();
-    let has_name = |line: &str| line.split("//").next().is_some_and(|code| code.contains(name));
-    Value::count(cluster.instances(&query.argument).filter(|it| it.settings.source.lines().any(has_name)).count())
+/// Lets a task check what the learner's code does, however it is written.
+pub(super) fn outputs(cluster: &ClusterState, query: &Query) -> Value {
+    let values = query.option("values").unwrap_or_default().split('+');
+    let instance = cluster.instances(&query.argument).last();
+    let text = match instance.map(|instance| run_examples(&instance.settings, values)) {
+        Some(Ok(outputs)) if !outputs.is_empty() => outputs.join(" then "),
+        Some(Err(failure)) => match failure.exception.position {
+            Some(position) => format!("an error in line {}", position.line),
+            None => "an error".to_owned(),
+        },
+        _ => "nothing".to_owned(),
+    };
+    Value::parse(Some(text))
+}
+
+fn run_examples<'a>(settings: &Settings, values: impl Iterator<Item = &'a str>) -> Result<Vec<String>, Box<Failure>> {
+    const MAX_OUTPUTS: usize = 10;
+    // The application's exception handlers could hide a mistake.
+    let config = Config::new(&settings.application_id, &BTreeMap::new()).expect("an instance has this id");
+    let mut driver = TestDriver::new(&settings.source, config).map_err(Failure::from)?;
+    // Facts are evaluated many times per second.
+    driver.max_work = 100_000;
+    let Some(input) = driver.topology.external_inputs().next() else { return Ok(Vec::new()) };
+    for value in values {
+        let value = Some(value.to_owned().into());
+        driver.pipe(input, shore_client::Record { key: Some("alice".into()), value, ..Default::default() })?;
+    }
+    let topics = driver.topology.topics.iter().zip(&driver.outputs);
+    let external = topics.filter(|(topic, _)| topic.kind == TopicKind::External);
+    let outputs = external.flat_map(|(topic, records)| {
+        records.iter().flat_map(|record| topic.serdes.value.deserialize(record.value.as_deref()))
+    });
+    Ok(outputs.take(MAX_OUTPUTS).map(|value| value.to_string()).collect())
 }
 
 /// Numbers are added up. Of other values, the last one counts.
@@ -70,17 +100,24 @@ pub(super) fn deviations(cluster: &ClusterState, query: &Query) -> Vec<String> {
     let text =
         |bytes: &Option<Bytes>| bytes.as_ref().map_or("null".to_owned(), |bytes| bytes.escape_ascii().to_string());
     let mut values: BTreeMap<String, [Option<String>; 2]> = BTreeMap::new();
-    for record in reference_output(cluster, &query.argument).unwrap_or_default() {
+    let Some(reference) = reference_output(cluster, &query.argument) else {
+        return vec![format!("the reference solution fails, or does not write to `{}`", query.argument)];
+    };
+    for record in reference {
         values.entry(text(&record.key)).or_default()[0] = Some(text(&record.value));
     }
     for record in cluster.records(&query.argument).iter().filter(|record| record.is_committed()) {
         values.entry(text(&record.key)).or_default()[1] = Some(text(&record.value));
     }
+    let is_binary = |escaped: &str| escaped.contains("\\x00");
     let wants_extra = query.option("extra").is_some();
     let describe = |(key, values): (String, [Option<String>; 2])| match values {
         [None, _] if wants_extra => Some(format!("`{key}` should have no result")),
         _ if wants_extra => None,
         [Some(_), None] => Some(format!("`{key}` has no result")),
+        [Some(expected), Some(actual)] if is_binary(&actual) && !is_binary(&expected) => {
+            Some(format!("`{key}` has a binary value instead of the text `{expected}`"))
+        }
         [Some(expected), Some(actual)] if expected != actual => {
             Some(format!("`{key}` has `{actual}` instead of `{expected}`"))
         }

@@ -45,6 +45,23 @@ fn play(entry: &Entry) -> Result<(), String> {
 }
 
 #[test]
+fn code_that_only_fits_the_sent_records_does_not_finish_a_lesson() {
+    let course = course();
+    for (name, right, wrong) in [
+        ("filter-and-transform", "amount >= 100", "amount == 100"),
+        ("aggregation-and-state-stores", "old + price", "old + 20"),
+        ("repartitioning", "-> item)", "-> \"tea\")"),
+        ("windows-and-event-time", "ofMinutes(5)", "ofMinutes(4)"),
+        ("late-records-and-grace", "ofMinutes(5)", "ofMinutes(4)"),
+    ] {
+        let file = course.lesson(name).unwrap().file.replace(right, wrong);
+        let lesson = Rc::new(Lesson::parse(&file).unwrap());
+        let result = solve(start(&lesson, 1).unwrap(), Duration::ZERO, drop);
+        assert!(!result.is_ok_and(|report| report.step == lesson.text.steps.len()), "{name}");
+    }
+}
+
+#[test]
 fn the_example_of_the_editor_can_be_finished() {
     let lesson = Rc::new(Lesson::parse(&course().example).expect("a valid lesson"));
     let report = solve(start(&lesson, 1).expect("a valid start"), Duration::ZERO, drop).expect("a solution");
@@ -172,12 +189,18 @@ fn former_names_lead_to_lessons_and_are_not_used_again() {
     }
 }
 
+/// `SHORE_LESSONS` selects lessons by their names.
+#[expect(clippy::disallowed_methods, reason = "reads that variable")]
 pub fn check_all(check: impl Fn(usize, &Entry) -> Result<(), String>) {
     let course = course();
+    let selection = std::env::var("SHORE_LESSONS").ok();
+    let is_selected = |(_, entry): &(usize, &Entry)| {
+        selection.as_ref().is_none_or(|names| names.split(' ').any(|name| name == entry.name))
+    };
     let check = |(index, entry): (usize, &Entry)| {
         check(index, entry).err().map(|error| format!("lessons/{}: {error}", entry.path))
     };
-    let errors: Vec<String> = course.lessons().enumerate().filter_map(check).collect();
+    let errors: Vec<String> = course.lessons().enumerate().filter(is_selected).filter_map(check).collect();
     assert!(errors.is_empty(), "\n{}", errors.join("\n"));
 }
 

@@ -1,9 +1,9 @@
 //! Plays each lesson as a learner who also presses other visible controls, does tasks in another order, and waits.
 //!
 //! Whatever that learner does, only the right action ticks a task, the texts make sense, and the lesson either can be
-//! finished or says why not. `SHORE_LEARNERS` sets the number of learners, and `SHORE_LESSONS` selects lessons.
+//! finished or says why not. `SHORE_LEARNERS` sets the number of learners.
 
-#![allow(clippy::disallowed_methods)] // Reads these variables.
+#![allow(clippy::disallowed_methods)] // Reads this variable.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -22,11 +22,7 @@ const MAX_DETOURS: u64 = 3;
 #[test]
 fn random_learners_find_no_defect() {
     let count = std::env::var("SHORE_LEARNERS").map_or(1, |count| count.parse().expect("a number"));
-    let selection = std::env::var("SHORE_LESSONS").ok();
-    check_all(|_, entry| {
-        let is_selected = selection.as_ref().is_none_or(|names| names.split(' ').any(|name| name == entry.name));
-        if is_selected { play_all(entry, count) } else { Ok(()) }
-    });
+    check_all(|_, entry| play_all(entry, count));
 }
 
 /// Reports each defect once, with the shortest run that shows it.

@@ -54,12 +54,10 @@ impl<'a> Execution<'a> {
 
     fn forward_to(&mut self, id: NodeId, children: &[NodeId], record: Record) -> Outcome {
         self.machine.charge(NODE_COST)?;
-        if self.node(id).operator.is_some() {
-            let sample = self.sample(&record);
-            let state = self.state(id);
-            state.forwarded += 1;
-            state.last_output = Some(sample);
-        }
+        let sample = self.node(id).operator.map(|_| self.sample(&record));
+        let state = self.state(id);
+        state.forwarded += 1;
+        state.last_output = sample;
         let Some((last, others)) = children.split_last() else { return Ok(()) };
         for child in others {
             self.receive(*child, record.clone())?;

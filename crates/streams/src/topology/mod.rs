@@ -174,9 +174,10 @@ impl Topology {
     }
 }
 
-/// Whether a topic is named like a changelog or a repartition topic.
-pub fn has_internal_suffix(topic: &str) -> bool {
-    topic.ends_with("-changelog") || topic.ends_with("-repartition")
+/// Whether a topic is named like a changelog or a repartition topic of this application.
+pub fn is_internal_topic(topic: &str, application_id: &str) -> bool {
+    let name = topic.strip_prefix(application_id).and_then(|rest| rest.strip_prefix('-'));
+    name.is_some_and(|name| name.ends_with("-changelog") || name.ends_with("-repartition"))
 }
 
 impl Node {

@@ -221,9 +221,11 @@ fn seq(arguments: &[&str]) -> Result<String, String> {
 
 fn help() -> String {
     let tools = join(TOOLS.iter().map(|tool| format!("  kafka-{:27}{}", tool.name, tool.about)), "\n");
+    let run_class = format!("  kafka-{:27}Run WordCountDemo of the Kafka Streams quickstart.", "run-class");
     let commands = join(COMMANDS.iter().map(|(name, about)| format!("  {name:7}{about}")), "\n");
     format!(
-        "Kafka's tools, each with --help. Broker 1 is at localhost:9092, broker 2 at 9093, and so on.\n{tools}\n\nOther commands:\n{commands}\n\n\
+        "Kafka's tools, each with --help. Broker 1 is at localhost:9092, broker 2 at 9093, and so on.\n\
+         {tools}\n{run_class}\n\nOther commands:\n{commands}\n\n\
          The shell knows quotes, variables, $(...), $((...)), *, for loops, | < > >> << && and ;\n\
          Tab completes, Ctrl+C stops a command, and Ctrl+D ends its input.\n"
     )

@@ -74,7 +74,7 @@ impl Watcher for Observer {
         }
         self.add_losses(world);
         self.applications.check(world, &screen);
-        self.repeats.report(world.now(), &screen.groups, &mut self.events);
+        self.repeats.report(world, &screen.groups, &mut self.events);
         for entry in self.truncations.drain(..) {
             self.events.add(world.now(), entry);
         }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use shore_base::{Duration, Instant};
+use shore_sim::World;
 
 use super::EventLog;
 use crate::message::{EventEntry, EventType, Group, Subject};
@@ -29,7 +30,8 @@ struct Burst {
 }
 
 impl Repeats {
-    pub fn report(&mut self, now: Instant, groups: &[Rc<Group>], events: &mut EventLog) {
+    pub fn report(&mut self, world: &World, groups: &[Rc<Group>], events: &mut EventLog) {
+        let now = world.now();
         for group in groups {
             let last = self.bursts.get(&group.id).copied();
             let known = last.map_or(0, |burst| burst.total);
@@ -45,7 +47,11 @@ impl Repeats {
                 }
             };
             self.bursts.insert(group.id.clone(), burst);
-            let text = format!("Handled {} twice", text::count(total - burst.before, "record"));
+            let mut text = format!("Handled {} twice", text::count(total - burst.before, "record"));
+            let mut instances = world.streams_instances().filter(|it| *it.settings.application_id == *group.id);
+            if instances.any(|instance| instance.config.is_exactly_once) {
+                text += ". Results of aborted transactions do not count";
+            }
             let kind = EventType::HandledTwice { burst: burst.id };
             events.add_or_update(now, EventEntry::new(kind, Subject::Group(group.id.clone()), text));
         }

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use shore_ledger::{Lag, Ledger, RecordEntry};
-use shore_sim::streams::topology::{TopicKind, has_internal_suffix};
+use shore_sim::streams::topology::{TopicKind, is_internal_topic};
 use shore_sim::{ClientSpec, World};
 
 use self::layout::Graph;
@@ -99,9 +99,8 @@ impl<'a> Capture<'a> {
         for group in self.screen.groups.iter().filter(|group| applications.iter().all(|it| it.id != group.id)) {
             self.add_group(group, &lags);
         }
-        let is_of_application = |name: &str| {
-            has_internal_suffix(name) && applications.iter().any(|application| name.starts_with(&*application.id))
-        };
+        let is_of_application =
+            |name: &str| applications.iter().any(|application| is_internal_topic(name, &application.id));
         for topic in self.screen.topics.iter().filter(|topic| !topic.internal && !is_of_application(&topic.name)) {
             let id = self.add_topic(&topic.name);
             self.flow.omitted_topics += usize::from(self.graph.find(&id).is_none());

@@ -146,15 +146,14 @@ fn arrival_rows(arrivals: &[&Arrival], hue: Option<u8>) -> Vec<TimeRow> {
     let mut rows = Vec::new();
     let mut previous = arrivals[0].stream_time;
     for &Arrival { timestamp, stream_time, effects, origin, .. } in arrivals {
-        let accepted = effects.iter().rfind(|effect| matches!(effect, Effect::Aggregated { .. }));
-        let (verdict, note) = match accepted.or(effects.last()) {
-            Some(Effect::Aggregated { window, aggregate }) => {
-                let verdict = if timestamp < stream_time { "Late, but accepted:" } else { "" };
-                let value = value_text(aggregate).unwrap_or("null".into());
-                (verdict, format!("window {} has {value}", time_of_day(window.start)))
+        let updates: Vec<String> = effects.iter().filter_map(update_text).collect();
+        let is_accepted = !updates.is_empty();
+        let (verdict, note) = match effects.last() {
+            Some(Effect::Rejected(window)) if !is_accepted => {
+                ("Dropped:", format!("window {} was closed", time_of_day(window.start)))
             }
-            Some(Effect::Rejected(window)) => ("Dropped:", format!("window {} was closed", time_of_day(window.start))),
-            _ => ("", String::new()),
+            _ if is_accepted && timestamp < stream_time => ("Late, but accepted:", updates.join(", ")),
+            _ => ("", updates.join(", ")),
         };
         let mut marks = vec![mark(MarkKind::StreamTime, previous, *stream_time, String::new())];
         if timestamp < stream_time {
@@ -165,12 +164,18 @@ fn arrival_rows(arrivals: &[&Arrival], hue: Option<u8>) -> Vec<TimeRow> {
                 format!("{} late", time_span(stream_time - timestamp)),
             ));
         }
-        let kind = if accepted.is_some() { MarkKind::Timestamp } else { MarkKind::Dropped };
+        let kind = if is_accepted { MarkKind::Timestamp } else { MarkKind::Dropped };
         marks.push(TimeMark { hue, ..mark(kind, *timestamp, *timestamp, time_of_day(*timestamp)) });
         rows.push(TimeRow { label: format!("Offset {}", origin.offset), marks, verdict: verdict.to_owned(), note });
         previous = *stream_time;
     }
     rows
+}
+
+fn update_text(effect: &Effect) -> Option<String> {
+    let Effect::Aggregated { window, aggregate } = effect else { return None };
+    let value = value_text(aggregate).unwrap_or("null".into());
+    Some(format!("window {} has {value}", time_of_day(window.start)))
 }
 
 fn window_rows(arrivals: &[&Arrival], windows: Windows, stream_time: i64) -> Vec<TimeRow> {
