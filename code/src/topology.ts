@@ -1,12 +1,13 @@
 import { element } from './dom.js';
 import { Editor } from './editor.js';
+import { withoutMainClass } from './main-class.js';
 import { tellPage } from './page-events.js';
 
 /** What the page reports about an application. src/ui/drawer/topology.rs has the same fields. */
 export interface ApplicationState {
   id: string;
   source: string;
-  health: 'Down' | 'Running' | 'Busy' | 'Failed';
+  health: 'Down' | 'Idle' | 'Running' | 'Busy' | 'Failed';
 }
 
 declare const codeTab: { topologyPane(): HTMLElement };
@@ -57,21 +58,4 @@ export class Topology {
   loadRunningCode(): void {
     if (this.#application) this.editor.replace(this.#application.source);
   }
-}
-
-/** Tutorials show whole programs. This turns the lines around their topology into comments. */
-function withoutMainClass(source: string): string {
-  const lines = source.split('\n');
-  const begin = lines.findIndex((line) => /^[^/]*new StreamsBuilder\(/.test(line));
-  const end = lines.findIndex((line) => /^[^/]*new KafkaStreams\(/.test(line));
-  if (begin < 0 || end < begin) return source;
-  const isDeclaration = (line: string) =>
-    /^\s*(import static |record .*\}\s*$|(final )?(Serde<.*>|String) \w+ = .*;\s*$)/.test(line);
-  const convert = (line: string, index: number) => {
-    const isKept = index < begin ? isDeclaration(line) : index < end;
-    return isKept || !line.trim() ? line : `// ${line}`;
-  };
-  const note =
-    '// Only the topology runs here. The file name is the application id. Set other properties with Configs.';
-  return [note, ...lines.map(convert)].join('\n');
 }

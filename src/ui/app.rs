@@ -150,7 +150,7 @@ pub fn Page(props: &PageProps) -> Html {
                 }
             </div>
             { dialogs(app) }
-            <TopologyPane state={app.flow.clone()} is_stored={!is_temporary} />
+            <TopologyPane state={app.flow.clone()} is_stored={!is_temporary} is_paused={app.screen.clock.paused} />
             <Toast notice={app.notice.clone()} />
             <Announcer events={announced} />
         </ContextProvider<Ui>>

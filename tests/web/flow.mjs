@@ -62,17 +62,28 @@ export const flow = {
       .waitFor();
     await page.locator('.cm-line.has-error', { hasText: 'gruopBy' }).waitFor();
     const program = [
-      'public class App { public static void main(String[] args) {',
-      'StreamsBuilder builder = new StreamsBuilder();',
-      SOURCE.replace('-> word)', '-> "hello")'),
-      'new KafkaStreams(builder.build(), props).start(); } }',
+      'public class App {',
+      '  public static final String KEY = "hello";',
+      '  static void count(final StreamsBuilder streams) {',
+      SOURCE.replace('-> word)', '-> KEY)').replace('builder.', 'streams.'),
+      '  }',
+      '  public static void main(String[] args) {',
+      '    StreamsBuilder builder = new StreamsBuilder();',
+      '    count(builder);',
+      '    props.put("linger.ms", "5");',
+      '    new KafkaStreams(builder.build(), props).start();',
+      '  }',
+      '}',
     ];
     await applyCode(page, program.join('\n'));
     await page.getByText('This code is not applied yet').waitFor({ state: 'hidden' });
     await sendLine(page, 'a b');
     await button(node(page, 'topic:word-counts'), 'hello 3').waitFor();
     const archive = await download(page, button(page, 'Export'));
-    assert.match(`${execFileSync('tar', ['-xOf', archive, 'words/src/main/java/app/Pipeline.java'])}`, /-> "hello"/);
+    assert.match(
+      `${execFileSync('tar', ['-xOf', archive, 'words/src/main/java/app/Pipeline.java'])}`,
+      /Not applied: linger.ms.*-> KEY.*builder\.build/s,
+    );
   },
 
   'a standby takes over from a crashed instance': async ({ browser, url, watch }) => {

@@ -9,8 +9,8 @@ use crate::{Position, RecordType, Scalar, Type, Value};
 
 pub struct Program {
     pub(crate) body: Vec<Statement>,
-    /// The names of the variables outside of lambdas, by slot.
-    pub variables: Vec<String>,
+    /// The names of the variables outside of lambdas, by slot. `None` if its block has ended.
+    pub variables: Vec<Option<String>>,
     /// Where the `import` declarations are in the source.
     pub imports: Vec<Range<usize>>,
 }

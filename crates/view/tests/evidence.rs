@@ -8,9 +8,13 @@ use shore_sim::layout::{Layout, base_config, fixed_node_configs, on_localhost};
 use shore_sim::shell::LineKind;
 use shore_sim::{Action, Disk, DiskModel, TerminalAction, World};
 use shore_view::capture::exchanges::SentExchanges;
+use shore_view::capture::queries::{Sources, respond};
 use shore_view::capture::records::RecoveredLogs;
 use shore_view::capture::{Observer, key_hues, ledger, metrics, record_history, record_tape, restore, sent, share};
-use shore_view::message::{NO_COORDINATOR, NodeState, OutcomeFilter, Screen, SentQuery, TapeCell, TapeQuery};
+use shore_view::message::{
+    Details, FlowQuery, FromWorker, NO_COORDINATOR, NodeState, OutcomeFilter, Query, Screen, SentQuery, TapeCell,
+    TapeQuery,
+};
 use shore_view::state::command_line;
 use shore_view::state::summary::{outcomes, racks, replica};
 
@@ -49,6 +53,30 @@ fn the_sequence_diagram_tells_a_duplicate_from_an_idempotent_retry() {
         assert_eq!(batches.collect::<Vec<_>>().join(", "), log);
         assert_eq!(append.is_new, !idempotence);
     }
+}
+
+#[test]
+fn the_flow_has_the_code_that_runs_and_counts_records_on_all_edges() {
+    let add = |output| {
+        format!(r#"add-streams-app name={output} application-id=app source="builder.stream(\"t\").to(\"{output}\");""#)
+    };
+    let script = [
+        ("create-topic name=t partitions=1", 1),
+        (&*add("first"), 5),
+        (&*add("second"), 10),
+        ("send topic=t value=tea", 2),
+    ];
+    let cluster = Cluster::run(1, &script);
+    let world = cluster.0.world();
+    let recovered = &mut RecoveredLogs::default();
+    let sources = Sources { world, last_world: world, observer: cluster.0.watcher(), recovered, record: &|| None };
+    let FromWorker::Details { details, .. } = respond(0, &Query::Flow(Some(FlowQuery::default())), sources) else {
+        panic!()
+    };
+    let Details::Flow(applications, Some(flow)) = *details else { panic!() };
+    assert_eq!(applications[0].summary(), "1 instance");
+    let edges: Vec<_> = flow.edges.iter().map(|edge| format!("{}: {}", edge.path.join(" to "), edge.count)).collect();
+    assert_eq!(edges, ["application:app to topic:first: 1", "topic:t to application:app: 1"]);
 }
 
 #[test]

@@ -48,10 +48,11 @@ pub struct TopologyProps {
     pub state: Rc<FlowState>,
     /// The cluster is the visitor's own Sandbox.
     pub is_stored: bool,
+    pub is_paused: bool,
 }
 
 #[component]
-pub fn TopologyPane(TopologyProps { state, is_stored }: &TopologyProps) -> Html {
+pub fn TopologyPane(TopologyProps { state, is_stored, is_paused }: &TopologyProps) -> Html {
     let ui = use_ui();
     let unchanged = state.unchanged_application();
     let selected =
@@ -95,6 +96,9 @@ pub fn TopologyPane(TopologyProps { state, is_stored }: &TopologyProps) -> Html 
             if let Some(Ok(text)) = &state.result { <pre>{ text.clone() }</pre> }
             if let Some(application) = application {
                 { for application.instances.iter().map(|it| instance(&ui, application, it)) }
+                if *is_paused && application.health() == Health::Busy {
+                    <p class="muted">{ "The clock is paused. Press Play to continue." }</p>
+                }
                 { advice(&ui, application, unchanged.is_none()) }
                 { selected.map(operator) }
                 <pre role="log" aria-label="Printed lines" tabindex="0">{ printed_lines(application) }</pre>
@@ -131,6 +135,8 @@ fn printed_lines(application: &Application) -> String {
 
 fn advice(ui: &Ui, application: &Application, is_edited: bool) -> Html {
     let id = application.id.clone();
+    let most_received = application.operators.iter().map(|operator| operator.received).max();
+    let has_no_input = application.health() == Health::Running && most_received == Some(0);
     let reset = format!(
         "kafka-streams-application-reset --bootstrap-server localhost:9092 --force \
          --application-id {id} --input-topics {}",
@@ -147,6 +153,8 @@ fn advice(ui: &Ui, application: &Application, is_edited: bool) -> Html {
                 { "This code is not applied yet. " }
                 { slim_button("Load the running code", Callback::from(move |_| show_topology(&id, true))) }
             </p>
+        } else if has_no_input && !ui.guide.is_lesson {
+            <p class="muted">{ "No new input yet. To read old records again, stop the application and reset it." }</p>
         }
     }
 }

@@ -24,7 +24,7 @@ pub fn table(ui: &Ui, application: &Application) -> Html {
             </tr>
         }
     };
-    let lag = |task: &StreamsTask| html! { <td>{ format_number(task.lag) }</td> };
+    let lag = |task: &StreamsTask| html! { <td>{ task.lag.map_or("unknown".to_owned(), format_number) }</td> };
     html! {
         <div class="task-table">
             <table aria-label="Instances and tasks">
@@ -54,7 +54,7 @@ pub fn instance(ui: &Ui, application: &Application, instance: &StreamsInstance) 
     let buttons = match instance.health {
         Health::Down => vec![("Start", start)],
         Health::Failed => vec![("Remove", act(ClientAction::Stop)), ("Start", start)],
-        Health::Running | Health::Busy => {
+        Health::Idle | Health::Running | Health::Busy => {
             vec![("Remove", act(ClientAction::Stop)), ("Crash", act(ClientAction::Vanish))]
         }
     };
@@ -71,7 +71,7 @@ pub fn health_dot(health: Health) -> Html {
     let class = match health {
         Health::Down => "off",
         Health::Running => "on",
-        Health::Busy => "busy",
+        Health::Idle | Health::Busy => "busy",
         Health::Failed => "dot-error",
     };
     html! { <i class={classes!("dot", class)}></i> }

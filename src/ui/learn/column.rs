@@ -52,6 +52,7 @@ pub fn LessonColumn(props: &ColumnProps) -> Html {
     if let (Some(state), Start::Lesson { file, .. }) = (app.challenge.clone(), &props.start) {
         return html! {
             <ChallengeColumn name={props.name.clone()} file={file.clone()} {state} notes={app.notes.clone()}
+                has_unapplied_code={app.flow.has_unapplied_code()}
                 is_pinned={app.selection.is_some()} is_restarting={app.worker_state != WorkerState::Running} />
         };
     }

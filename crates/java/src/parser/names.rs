@@ -40,8 +40,8 @@ impl<'a> Scope<'a> {
         self.locals.len()
     }
 
-    pub fn names(&self) -> Vec<String> {
-        self.locals.iter().map(|local| local.name.to_owned()).collect()
+    pub fn names(&self) -> Vec<Option<String>> {
+        self.locals.iter().map(|local| local.is_visible.then(|| local.name.to_owned())).collect()
     }
 
     pub fn hide_from(&mut self, slot: usize) {

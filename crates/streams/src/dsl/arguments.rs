@@ -84,6 +84,10 @@ impl<'a> Arguments<'a> {
     /// A duration. The limit is millions of years, and keeps sums from overflowing.
     pub fn millis(&mut self) -> Result<i64> {
         const LIMIT: i64 = 1 << 58;
+        if let [number @ (Value::Int(_) | Value::Long(_)), ..] = self.rest {
+            let message = format!("{} needs a Duration, such as Duration.ofMinutes({number})", self.method);
+            return Err(Exception::invalid(message));
+        }
         self.required(|value| value.millis().ok()).map(|millis| millis.clamp(-LIMIT, LIMIT))
     }
 

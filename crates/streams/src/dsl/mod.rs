@@ -29,8 +29,9 @@ pub fn compile(source: &str, config: &Config) -> Result<Topology> {
     let mut builder = Builder::new(config);
     let mut machine = Machine::default();
     let variables = Interpreter { machine: &mut machine, host: &mut builder }.run(&program, &[BUILDER])?;
-    let slot = variables.iter().rposition(|value| value.class() == BUILDER.class()).unwrap_or(0);
-    Ok(Topology { printed: machine.printed, builder_variable: program.variables[slot].clone(), ..builder.finish()? })
+    let builders = variables.iter().zip(&program.variables).filter(|(value, _)| value.class() == BUILDER.class());
+    let builder_variable = builders.rev().find_map(|(_, name)| name.clone()).unwrap_or_else(|| "builder".to_owned());
+    Ok(Topology { printed: machine.printed, builder_variable, ..builder.finish()? })
 }
 
 /// The serdes that the source has stated. The others are the defaults of the config.

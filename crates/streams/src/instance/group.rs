@@ -124,7 +124,7 @@ impl Instance {
         self.phase = if assignment.is_some() { Phase::Assigned } else { Phase::Excluded };
         if assignment.is_none() {
             self.warn(
-                "it gets no tasks while other instances run a different topology; restart them with the same code"
+                "this instance gets no tasks while others run a different topology; restart them with the same code"
                     .to_owned(),
             );
         }

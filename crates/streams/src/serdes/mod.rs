@@ -10,6 +10,7 @@ use shore_java::{CollectionKind, Exception, Native, RecordType, Result, Scalar, 
 use shore_wire::codec::{DecodeError, Reader, Writer};
 
 use crate::classes::Window;
+use crate::topology::{Node, Topology, Windows};
 
 #[derive(Clone, Debug)]
 pub enum Serde {
@@ -146,17 +147,24 @@ impl Serde {
     }
 
     /// The Java expression for a serde that fits a value, for a hint.
-    pub(crate) fn suggest(value: &Value) -> String {
+    pub(crate) fn suggest(value: &Value, topology: &Topology) -> String {
         let simple_name = |value: &Value| value.class().rsplit('.').next().unwrap_or_default().to_owned();
         if let Ok((key, window)) = Window::split(value) {
             let size = window.end.saturating_sub(window.start);
-            return format!("WindowedSerdes.timeWindowedSerdeFrom({}.class, {size})", simple_name(key));
+            let class = simple_name(key);
+            // A key does not say which kind of window it has.
+            let has_size = |windows| matches!(windows, Windows::Time { size: own, .. } if own == size);
+            return if topology.nodes.iter().filter_map(Node::windows).any(has_size) {
+                format!("WindowedSerdes.timeWindowedSerdeFrom({class}.class, {size})")
+            } else {
+                format!("WindowedSerdes.sessionWindowedSerdeFrom({class}.class)")
+            };
         }
         match value {
             Value::Record(_) => format!("JsonSerde.of({}.class)", simple_name(value)),
             Value::Collection(list) => format!(
                 "Serdes.ListSerde(ArrayList.class, {})",
-                Self::suggest(list.items.first().unwrap_or(&Value::NULL))
+                Self::suggest(list.items.first().unwrap_or(&Value::NULL), topology)
             ),
             Value::Bytes(_) => "Serdes.ByteArray()".to_owned(),
             _ => format!("Serdes.{}()", Self::named(&simple_name(value)).unwrap_or(Self::String).name()),

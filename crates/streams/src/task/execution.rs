@@ -6,7 +6,7 @@ use bytes::Bytes;
 use shore_client::{ConsumedRecord, key_hash};
 use shore_java::{Function, Interpreter, Machine, Result, Value};
 
-use super::failure::{Interruption, Outcome, wrong_serde};
+use super::failure::{Interruption, Outcome};
 use super::inputs::Decoded;
 use super::trace::excerpt;
 use super::{Arrival, Effect, Failure, NodeState, Origin, Outgoing, Output, Record, Sample, Shared, Task};
@@ -149,7 +149,8 @@ impl<'a> Execution<'a> {
     fn write(&mut self, id: NodeId, topic: TopicId, serdes: &Serdes, record: &Record) -> Result<()> {
         let spec = &self.shared.topology.topics[topic];
         let wrong = |part, serde, actual| {
-            wrong_serde(&format!("producing data to topic {}", spec.name), part, serde, actual, self.serde_class(id))
+            let activity = format!("producing data to topic {}", spec.name);
+            self.wrong_serde(&activity, part, serde, actual, self.serde_class(id))
         };
         let key = serdes.key.serialize(&record.key).map_err(|_| wrong("key", &serdes.key, &record.key))?;
         let value = match spec.kind {

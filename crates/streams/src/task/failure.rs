@@ -30,7 +30,7 @@ pub(super) enum Interruption {
 
 pub(super) type Outcome = Result<(), Interruption>;
 
-const SERDE_HINT: &str = "Check the serdes: without Consumed.with(…), keys and values are strings.";
+const SERDE_HINT: &str = "Check which types arrive here. Without Consumed.with(…), a topic has strings.";
 
 impl Execution<'_> {
     pub fn handle_unreadable(&mut self, source: NodeId, exception: Box<Exception>) -> Outcome {
@@ -110,6 +110,26 @@ impl Execution<'_> {
         self.fail(source, exception, hint)
     }
 
+    /// `part` is "key" or "value". `class` is the one whose `with` method states the serde.
+    pub fn wrong_serde(
+        &self,
+        activity: &str,
+        part: &str,
+        serde: &Serde,
+        actual: &Value,
+        class: &str,
+    ) -> Box<Exception> {
+        let fitting = Serde::suggest(actual, self.shared.topology);
+        let serdes = if part == "key" { format!("{fitting}, …") } else { format!("…, {fitting}") };
+        streams_exception(format!(
+            "ClassCastException while {activity}. The {part} serializer {} is not compatible to \
+             the actual {part} type: {}. \
+             State the serde with {class}.with({serdes}).",
+            serde.serializer_class(),
+            actual.class()
+        ))
+    }
+
     fn fail(&self, node: NodeId, exception: Box<Exception>, hint: &'static str) -> Interruption {
         Interruption::Fatal(self.failure(node, exception, hint))
     }
@@ -129,19 +149,6 @@ const STREAMS_EXCEPTION: &str = "org.apache.kafka.streams.errors.StreamsExceptio
 
 pub(crate) fn streams_exception(message: impl Into<String>) -> Box<Exception> {
     Exception::new(STREAMS_EXCEPTION, message)
-}
-
-/// `part` is "key" or "value". `class` is the one whose `with` method states the serde.
-pub(super) fn wrong_serde(activity: &str, part: &str, serde: &Serde, actual: &Value, class: &str) -> Box<Exception> {
-    let fitting = Serde::suggest(actual);
-    let serdes = if part == "key" { format!("{fitting}, …") } else { format!("…, {fitting}") };
-    streams_exception(format!(
-        "ClassCastException while {activity}. The {part} serializer {} is not compatible to \
-         the actual {part} type: {}. \
-         State the serde with {class}.with({serdes}).",
-        serde.serializer_class(),
-        actual.class()
-    ))
 }
 
 impl From<Box<Exception>> for Interruption {

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use shore_java::{Exception, Function, Result, Value};
 
 use super::execution::{Execution, NODE_COST};
-use super::failure::{Outcome, streams_exception, wrong_serde};
+use super::failure::{Outcome, streams_exception};
 use super::{Entry, Origin, Origins, Outgoing, Record, Store, StoreKey};
 use crate::classes::split_pair;
 use crate::topology::{NodeId, Operation, StoreId, StoreKind, StoreSpec, Window};
@@ -177,13 +177,13 @@ impl<'a> Execution<'a> {
     pub fn serialize_key(&mut self, store: StoreId, key: &Value) -> Result<Bytes> {
         self.machine.charge(key.weight())?;
         let spec = self.spec(store);
-        let bytes = spec.serdes.key.serialize(key).map_err(|_| wrong_store_serde(spec, "key", key))?;
+        let bytes = spec.serdes.key.serialize(key).map_err(|_| self.wrong_store_serde(spec, "key", key))?;
         bytes.ok_or_else(|| streams_exception(format!("Record key for the store {} should not be null.", spec.name)))
     }
 
     pub fn serialize_value(&self, store: StoreId, value: &Value) -> Result<Option<Bytes>> {
         let spec = self.spec(store);
-        spec.serdes.value.serialize(value).map_err(|_| wrong_store_serde(spec, "value", value))
+        spec.serdes.value.serialize(value).map_err(|_| self.wrong_store_serde(spec, "value", value))
     }
 
     pub fn store(&self, id: StoreId) -> &Store {
@@ -197,21 +197,21 @@ impl<'a> Execution<'a> {
     pub fn spec(&self, store: StoreId) -> &'a StoreSpec {
         &self.shared.topology.stores[store]
     }
-}
 
-fn wrong_store_serde(spec: &StoreSpec, part: &str, actual: &Value) -> Box<Exception> {
-    let serde = if part == "key" { &spec.serdes.key } else { &spec.serdes.value };
-    if spec.kind == StoreKind::Suppression
-        && let Ok((key, _)) = Window::split(actual)
-    {
-        return streams_exception(format!(
-            "ClassCastException: class {} cannot be serialized by {}. suppress needs a stated key serde, so pass \
-             Grouped.with({}, …) to groupBy or groupByKey.",
-            actual.class(),
-            serde.serializer_class(),
-            crate::Serde::suggest(key)
-        ));
+    fn wrong_store_serde(&self, spec: &StoreSpec, part: &str, actual: &Value) -> Box<Exception> {
+        let serde = if part == "key" { &spec.serdes.key } else { &spec.serdes.value };
+        if spec.kind == StoreKind::Suppression
+            && let Ok((key, _)) = Window::split(actual)
+        {
+            return streams_exception(format!(
+                "ClassCastException: class {} cannot be serialized by {}. suppress needs a stated key serde, so pass \
+                 Grouped.with({}, …) to groupBy or groupByKey.",
+                actual.class(),
+                serde.serializer_class(),
+                crate::Serde::suggest(key, self.shared.topology)
+            ));
+        }
+        let class = if matches!(spec.kind, StoreKind::JoinBuffer { .. }) { "StreamJoined" } else { "Materialized" };
+        self.wrong_serde(&format!("using the store {}", spec.name), part, serde, actual, class)
     }
-    let class = if matches!(spec.kind, StoreKind::JoinBuffer { .. }) { "StreamJoined" } else { "Materialized" };
-    wrong_serde(&format!("using the store {}", spec.name), part, serde, actual, class)
 }

@@ -110,7 +110,10 @@ impl Applications {
     }
 
     fn remember(&mut self, world: &World) {
-        for instance in world.streams_instances() {
+        let mut instances: Vec<_> = world.streams_instances().collect();
+        // The last instance of an application defines its code.
+        instances.sort_by_key(|instance| instance.status() != Status::Excluded);
+        for instance in instances {
             let deployment = Deployment {
                 settings: instance.settings.clone(),
                 topology: instance.topology.clone(),
@@ -163,7 +166,7 @@ impl Applications {
             let own =
                 lags.iter().filter(|lag| lag.group == live.id && lag.partition == id.partition && is_input(&lag.topic));
             let stores = part.stores.iter().map(|store| topology.stores[*store].name.clone()).collect();
-            StreamsTask { id: id.to_string(), stores, lag: own.map(|lag| lag.lag).sum() }
+            StreamsTask { id: id.to_string(), stores, lag: own.map(|lag| lag.lag).reduce(i64::saturating_add) }
         };
         let mut log: Vec<_> = live.instances.iter().flat_map(|instance| &instance.log).collect();
         log.sort_by_key(|(at, _)| *at);
@@ -261,6 +264,7 @@ fn instance(instance: &Instance, tasks: &[TaskId]) -> StreamsInstance {
         health: match instance.status() {
             Status::Running => Health::Running,
             Status::Failed => Health::Failed,
+            Status::Excluded => Health::Idle,
             _ => Health::Busy,
         },
         status: instance.status().to_string(),

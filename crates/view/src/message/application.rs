@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::RecordText;
 
-/// All instances with one application id. The code and the configs are those of the newest one.
+/// All instances with one application id. The code and the configs are those of the newest one that is not idle.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Application {
     pub id: Rc<str>,
@@ -36,6 +36,8 @@ pub struct StreamsInstance {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Health {
     Down,
+    /// The other instances run different code.
+    Idle,
     Running,
     Busy,
     Failed,
@@ -45,7 +47,8 @@ pub enum Health {
 pub struct StreamsTask {
     pub id: String,
     pub stores: Vec<String>,
-    pub lag: i64,
+    /// Unknown if the task has neither an instance nor committed offsets.
+    pub lag: Option<i64>,
 }
 
 /// The state of a task on one instance. `done` and `total` count changelog records.

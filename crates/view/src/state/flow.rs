@@ -49,6 +49,10 @@ impl FlowState {
         self.application(id).filter(|application| application.source == *source)
     }
 
+    pub fn has_unapplied_code(&self) -> bool {
+        self.edited.as_ref().is_some_and(|(id, source)| self.application(id).is_some_and(|it| it.source != *source))
+    }
+
     pub(super) fn update(&mut self, message: FlowMsg) {
         match message {
             FlowMsg::Show(is_shown) => self.is_shown = is_shown,

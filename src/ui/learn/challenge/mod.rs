@@ -37,6 +37,7 @@ pub struct Props {
     pub is_pinned: bool,
     /// Disables testing while the cluster restarts.
     pub is_restarting: bool,
+    pub has_unapplied_code: bool,
 }
 
 #[component]
@@ -97,6 +98,9 @@ pub fn ChallengeColumn(props: &Props) -> Html {
                     { solved::explanation(state) }
                 } else {
                     { problem(&ui, state) }
+                    if props.has_unapplied_code {
+                        <p class="hint">{ "Your last edit is not applied yet. A test takes the running code." }</p>
+                    }
                     <div aria-live="polite">
                         { for hints.iter().map(|hint| html! { <p class="hint">{ inline(hint) }</p> }) }
                     </div>

@@ -1,0 +1,73 @@
+// Tutorials show whole Java programs, but only the statements of a topology run here.
+
+const NEW_BUILDER = /^[^/]*new StreamsBuilder\(/;
+const END_OF_TOPOLOGY = /^[^/]*(new KafkaStreams\(|return \w+\.build\()/;
+const METHOD_WITH_BUILDER = /^[^/=]*? (\w+)\([^)]*StreamsBuilder (\w+)[^;]*\{\s*$/;
+const MODIFIERS = /(?<=^\s*)((public|protected|private|static) )+/;
+const DECLARATION = /^\s*(import static |record .*\}\s*$)/;
+const CONSTANT = /^\s*(?:final )?(?:Serde<.*>|String|int|long|double|Duration|Pattern) (\w+) = .*;/;
+const PROPERTY = /^\s*\w+\.(?:put|putIfAbsent|setProperty)\((?:\w+\.)?"?([\w.]+)/;
+const UNNEEDED_PROPERTY = /application.id|bootstrap.servers/i;
+
+/** Turns the lines around a topology into comments. */
+export function withoutMainClass(source: string): string {
+  const lines = source.split('\n');
+  const kept = findTopology(lines);
+  if (kept.size === 0) return source;
+  keepDeclarations(lines, kept);
+  const converted = lines.map((line, index) => kept.get(index) ?? (line.trim() && `// ${line}`));
+  const properties = lines.flatMap((line) => PROPERTY.exec(line)?.[1] ?? []);
+  const ignored = properties.filter((name) => !UNNEEDED_PROPERTY.test(name));
+  return [
+    '// Only the topology runs here. The file name is the application id.',
+    ...ignored.map((name) => `// Not applied: ${name}. The button Configs has the supported properties.`),
+    ...converted,
+  ].join('\n');
+}
+
+/** The new text of the lines that stay code, by their index. */
+type KeptLines = Map<number, string>;
+
+function findTopology(lines: string[]): KeptLines {
+  const kept: KeptLines = new Map();
+  const methods = keepMethodBodies(lines, kept);
+  const begin = lines.findIndex((line) => NEW_BUILDER.test(line));
+  const end = lines.findIndex((line, index) => index > begin && END_OF_TOPOLOGY.test(line));
+  if (begin < 0) return kept;
+  // The methods use the builder that every source gets.
+  for (let index = methods.length > 0 ? begin + 1 : begin; index < end; index += 1) {
+    const line = lines[index]!;
+    const isCall = methods.some((method) => line.includes(`${method}(`));
+    const isConfig = PROPERTY.test(line) || /\bProperties \w+ =/.test(line);
+    if (!isCall && !isConfig) kept.set(index, line);
+  }
+  return kept;
+}
+
+/** Turns the methods that take a builder into blocks, and returns their names. */
+function keepMethodBodies(lines: string[], kept: KeptLines): string[] {
+  const names: string[] = [];
+  for (const [begin, head] of lines.entries()) {
+    const [, name, parameter] = METHOD_WITH_BUILDER.exec(head) ?? [];
+    if (!name) continue;
+    const indentation = head.slice(0, head.search(/\S/));
+    const end = lines.findIndex((line, index) => index > begin && line.trimEnd() === `${indentation}}`);
+    if (end < 0) continue;
+    names.push(name);
+    const alias = parameter === 'builder' ? '' : ` var ${parameter} = builder;`;
+    kept.set(begin, `${indentation}{${alias} // ${head.trim()}`);
+    for (let index = begin + 1; index <= end; index += 1) kept.set(index, lines[index]!);
+    if (/^\s*return [\w.()]+;/.test(lines[end - 1]!)) kept.delete(end - 1);
+  }
+  return names;
+}
+
+/** An unused constant may need things that do not exist here, such as `args`. */
+function keepDeclarations(lines: string[], kept: KeptLines): void {
+  const isUsed = (name: string) => [...kept.values()].some((line) => line.split(/\W+/).includes(name));
+  for (let index = Math.min(...kept.keys()) - 1; index >= 0; index -= 1) {
+    const line = lines[index]!.replace(MODIFIERS, '');
+    const constant = CONSTANT.exec(line)?.[1];
+    if (constant ? isUsed(constant) : DECLARATION.test(line)) kept.set(index, line);
+  }
+}
