@@ -224,6 +224,12 @@ class Tab {
     const path = await askForText(`Rename ${program.name}`, 'File name', program.name, 'Rename');
     const name = path?.trim().split('/').at(-1);
     if (!name || name === program.name) return;
+    if (program instanceof Topology) {
+      const warning =
+        `The file name is the application id. This stops ${program.id} if it runs. ` +
+        'The new application does not get its configs, offsets or stores.';
+      if (!(await askToConfirm(`Rename ${program.name}?`, warning, 'Rename'))) return;
+    }
     const source = program.editor.source;
     this.#remove(program);
     this.#show(this.#add(name, source));

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use bytes::Bytes;
-use shore_base::NodeId;
+use shore_base::{NodeId, WallTime};
 use shore_broker::node_directory;
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{FileEntry, ReadRange, StoreCall, StoreError, StoreOp, StoreReply, Token};
@@ -13,15 +13,20 @@ use shore_view::capture::restore;
 use shore_view::message::{decode, encode};
 use shore_web::store::Store;
 
+use super::start::wall_time_now;
+
 /// The actions that set the racks and the faults and add the clients, one per line. Kept beside the cluster's files.
 const CLIENTS: &str = "clients";
 const SHELL_FILES: &str = "shell files";
+const WALL_CLOCK: &str = "wall clock";
 
 type ShellFiles = BTreeMap<String, Bytes>;
 
 pub struct Mirror {
     store: Rc<Store>,
     stored: Content,
+    /// [`Content::ahead_until_millis`] when the store was read.
+    resumed_at_millis: i64,
 }
 
 /// The files of all nodes, the clients, and the files of the terminals.
@@ -30,6 +35,8 @@ struct Content {
     disks: BTreeMap<NodeId, MemoryStore>,
     clients: String,
     shell_files: ShellFiles,
+    /// The next full second of the cluster's wall clock, if a high speed has moved it ahead of the real one. Else 0.
+    ahead_until_millis: i64,
 }
 
 /// The changes that have not been written to the store yet.
@@ -38,6 +45,7 @@ pub struct Changes {
     content: Content,
     has_new_clients: bool,
     has_new_shell_files: bool,
+    has_new_wall_clock: bool,
 }
 
 impl Mirror {
@@ -64,7 +72,14 @@ impl Mirror {
         let shell_files: Vec<(String, &[u8])> = decode(&shell_files).unwrap_or_default();
         stored.shell_files =
             shell_files.into_iter().map(|(path, bytes)| (path, Bytes::copy_from_slice(bytes))).collect();
-        Ok(Self { store, stored })
+        let wall_clock = store.get_note(WALL_CLOCK).await?.unwrap_or_default();
+        stored.ahead_until_millis = decode(&wall_clock).unwrap_or_default();
+        Ok(Self { store, resumed_at_millis: stored.ahead_until_millis, stored })
+    }
+
+    /// The time at which the stored cluster continues. If it went back, windows would drop all new records as late.
+    pub fn resumed_wall_time(&self) -> WallTime {
+        wall_time_now().max(WallTime::from_millis(self.resumed_at_millis))
     }
 
     pub fn store(&self) -> &Rc<Store> {
@@ -100,8 +115,12 @@ impl Mirror {
         let has_new_clients = clients != self.stored.clients;
         let shell_files = world.shell().files().clone();
         let has_new_shell_files = !identities(&shell_files).eq(identities(&self.stored.shell_files));
-        let content = Content { disks, clients, shell_files };
-        let changes = Changes { ops, content, has_new_clients, has_new_shell_files };
+        let seconds = world.wall().as_millis() / 1_000;
+        let is_ahead = seconds * 1_000 > wall_time_now().as_millis();
+        let ahead_until_millis = if is_ahead { (seconds + 1) * 1_000 } else { 0 };
+        let has_new_wall_clock = ahead_until_millis != self.stored.ahead_until_millis;
+        let content = Content { disks, clients, shell_files, ahead_until_millis };
+        let changes = Changes { ops, content, has_new_clients, has_new_shell_files, has_new_wall_clock };
         (has_new_clients || has_new_shell_files || !changes.ops.is_empty()).then_some(changes)
     }
 
@@ -123,6 +142,9 @@ impl Changes {
         if self.has_new_shell_files {
             let files: Vec<_> = self.content.shell_files.iter().map(|(path, bytes)| (path, &bytes[..])).collect();
             store.put_note(SHELL_FILES, &encode(&files)).await?;
+        }
+        if self.has_new_wall_clock {
+            store.put_note(WALL_CLOCK, &encode(&self.content.ahead_until_millis)).await?;
         }
         if self.ops.is_empty() {
             return Ok(());

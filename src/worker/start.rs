@@ -133,7 +133,7 @@ pub fn start_setup(setup: Setup) -> Result<Started, String> {
 fn start_stored(Opened { mirror, layout, .. }: &Opened, is_full: bool) -> Result<Started, String> {
     let mut world = World::new(entropy());
     world.keep_ledger();
-    world.set_wall(wall_time_now());
+    world.set_wall(mirror.resumed_wall_time());
     let actions = mirror.actions();
     for mut config in configs(layout, mirror.store()) {
         // Put the rack into the config, so that the restored `SetRack` action does not restart the broker.

@@ -138,6 +138,38 @@ export const flow = {
     assert.equal(await dialog(page).getByLabel('commit.interval.ms').inputValue(), '1234');
   },
 
+  'windows accept new records after a fast run and a reload': async ({ browser, url, watch }) => {
+    const page = watch(await open(browser, url));
+    for (const name of ['Flow', 'Streams code']) await button(page, name).click();
+    await setSpeed(page, 100);
+    await waitForClock(page, 180);
+    await setSpeed(page, 1);
+    await page.getByLabel('Code of sales.java').press('ControlOrMeta+a');
+    await page.keyboard.insertText(
+      'builder.stream("orders").groupByKey().windowedBy(TimeWindows.ofSizeWithNoGrace(Duration.ofSeconds(10))).count();',
+    );
+    await button(page, 'Run').click();
+    const count = node(page, 'operator:sales/count');
+    await count.getByText(/\d{3} in/).waitFor();
+    await page.reload();
+    await count.getByText(/\d{3} in/).waitFor();
+    await waitForClock(page, 4);
+    assert.doesNotMatch(await count.innerText(), /dropped/);
+  },
+
+  'an application does not hide a consumer group with its name': async ({ browser, url, watch }) => {
+    const source = JSON.stringify('builder.stream("a").to("b");');
+    const actions = [
+      'create-topic name=a partitions=1',
+      '@1s add-consumer group=billing topics=a',
+      `@6s add-streams-app name=app application-id=billing source=${source}`,
+    ];
+    const page = watch(await open(browser, url + sharedRoute(1, actions)));
+    await button(page, 'Flow').click();
+    await node(page, 'application:billing').getByText('members of another kind').waitFor();
+    await node(page, 'group:billing').waitFor();
+  },
+
   'a topic in the column of an application is readable': async ({ browser, url, watch }) => {
     const source = JSON.stringify('builder.stream("b").to("c");');
     const actions = [

@@ -65,6 +65,7 @@ const SLOW = [
   'the npm package and the page open',
   'the Upstash samples run',
   'topics have URLs',
+  'windows accept new records',
 ];
 
 const here = fileURLToPath(new URL('.', import.meta.url));

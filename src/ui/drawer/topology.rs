@@ -99,7 +99,7 @@ pub fn TopologyPane(TopologyProps { state, is_stored, is_paused }: &TopologyProp
                 if *is_paused && application.health() == Health::Busy {
                     <p class="muted">{ "The clock is paused. Press Play to continue." }</p>
                 }
-                { advice(&ui, application, unchanged.is_none()) }
+                { advice(&ui, application, state.has_unapplied_code()) }
                 { selected.map(operator) }
                 <pre role="log" aria-label="Printed lines" tabindex="0">{ printed_lines(application) }</pre>
             } else {
@@ -145,7 +145,7 @@ fn advice(ui: &Ui, application: &Application, is_edited: bool) -> Html {
     html! {
         if application.health() == Health::Down {
             <p class="muted">
-                { "It will continue from its committed offsets. " }
+                { "It will continue from its committed offsets. Deleting its group removes it from the view. " }
                 { slim_button("Reset in the terminal", ui.on_send(Msg::Terminal(TerminalMsg::Type(reset.into())))) }
             </p>
         } else if is_edited {

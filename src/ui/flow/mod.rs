@@ -113,5 +113,5 @@ pub fn use_flow_updates(ui: &Ui, app: &App, start: &Start) {
 
 fn has_application(screen: &Screen) -> bool {
     let mut members = screen.groups.iter().flat_map(|group| &group.members);
-    members.any(|member| member.settings.starts_with("add-streams-app"))
+    members.any(|member| member.is_streams)
 }

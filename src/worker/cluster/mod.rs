@@ -128,6 +128,7 @@ impl Cluster {
                 }
             }
         }
+        let wall = if started.setup.is_none() { opened.mirror.resumed_wall_time() } else { start::wall_time_now() };
         let is_restored = started.setup.is_none() && write_error.is_none();
         let cluster = Self::new(opened, started);
         if is_restored {
@@ -138,7 +139,7 @@ impl Cluster {
             cluster.0.borrow_mut().respond(0, Ok(notice.to_owned() + if may_repeat { warning } else { "" }));
         }
         // Starting has taken more virtual time than real time.
-        let _ = cluster.0.borrow_mut().timeline.input(Input::SetWall(start::wall_time_now()));
+        let _ = cluster.0.borrow_mut().timeline.input(Input::SetWall(wall));
         if let Some(error) = &write_error {
             cluster.0.borrow_mut().mark_store_full(error);
         }

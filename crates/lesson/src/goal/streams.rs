@@ -119,7 +119,7 @@ pub(super) fn deviations(cluster: &ClusterState, query: &Query) -> Vec<String> {
             Some(format!("`{key}` has a binary value instead of the text `{expected}`"))
         }
         [Some(expected), Some(actual)] if expected != actual => {
-            Some(format!("`{key}` has `{actual}` instead of `{expected}`"))
+            Some(format!("`{key}` has the value `{actual}` instead of `{expected}`"))
         }
         _ => None,
     };

@@ -35,6 +35,11 @@ pub struct Group {
 }
 
 impl Group {
+    /// Whether it has running members that are not Kafka Streams instances.
+    pub fn has_plain_consumers(&self) -> bool {
+        self.members.iter().any(|member| member.running && !member.is_streams)
+    }
+
     /// `None` unless this is a share group that has fetched from the partition.
     pub fn share_partition(&self, topic: &str, partition: i32) -> Option<&SharePartition> {
         self.share_partitions.iter().find(|it| *it.topic == *topic && it.partition == partition)
@@ -90,6 +95,8 @@ pub struct Member {
     pub held: Vec<HeldRecord>,
     /// The member waits for the user to acknowledge each record.
     pub is_manual: bool,
+    /// It is an instance of our Kafka Streams engine.
+    pub is_streams: bool,
 }
 
 impl Member {

@@ -3,7 +3,7 @@
 
 use std::rc::Rc;
 
-use crate::message::{Application, Flow, FlowFocus, FlowQuery, TracedRecord};
+use crate::message::{Application, Flow, FlowFocus, FlowQuery, Health, TracedRecord};
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct FlowState {
@@ -50,7 +50,9 @@ impl FlowState {
     }
 
     pub fn has_unapplied_code(&self) -> bool {
-        self.edited.as_ref().is_some_and(|(id, source)| self.application(id).is_some_and(|it| it.source != *source))
+        let Some((id, source)) = &self.edited else { return false };
+        // A busy application may be restarting with that code.
+        self.application(id).is_some_and(|it| it.source != *source && it.health() != Health::Busy)
     }
 
     pub(super) fn update(&mut self, message: FlowMsg) {

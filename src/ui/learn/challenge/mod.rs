@@ -117,7 +117,7 @@ fn problem(ui: &Ui, state: &ChallengeState) -> Html {
         Some(_) => "a new cluster. Only your program counts, and not the cluster on this page.",
         None => {
             "the start state and your changes. Faults that you cause, records that you send or delete, and \
-                 running programs do not count as changes."
+                 kafkajs programs do not count as changes."
         }
     };
     let description = html! {

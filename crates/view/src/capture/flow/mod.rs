@@ -96,7 +96,9 @@ impl<'a> Capture<'a> {
         }
         let applications = self.applications;
         let lags = self.ledger.lags(self.world);
-        for group in self.screen.groups.iter().filter(|group| applications.iter().all(|it| it.id != group.id)) {
+        let is_application =
+            |group: &Group| !group.has_plain_consumers() && applications.iter().any(|it| it.id == group.id);
+        for group in self.screen.groups.iter().filter(|group| !is_application(group)) {
             self.add_group(group, &lags);
         }
         let is_of_application =

@@ -108,9 +108,11 @@ impl Capture<'_> {
             arrivals.iter().flat_map(|arrival| arrival.effects.iter().map(move |effect| (arrival, effect))).collect();
         for (arrival, effect) in &effects[effects.len().saturating_sub(MAX_RECORDS)..] {
             let (key, time, note) = match effect {
-                Effect::Matched { timestamp, .. } => {
-                    (&arrival.sample.key, arrival.timestamp.max(*timestamp), "has the later of the two timestamps.")
-                }
+                Effect::Matched { timestamp, .. } => (
+                    &arrival.sample.key,
+                    arrival.timestamp.max(*timestamp),
+                    "was joined, and got the later of the two timestamps.",
+                ),
                 Effect::Unmatched { key, timestamp } => (key, *timestamp, "was emitted without a match."),
                 Effect::Aggregated { .. } | Effect::Rejected(_) => continue,
             };

@@ -272,6 +272,7 @@ fn simulated_member(actor: &ActorSnapshot) -> Member {
             (state, member_id, partitions)
         }
         ActorState::Streams { state, member_id, processed, partitions, .. } => {
+            member.is_streams = true;
             member.running = true;
             member.read = *processed;
             (state, member_id, partitions)
