@@ -50,7 +50,13 @@
       return async () => (await started)?.();
     },
     reset(name) {
-      tab?.reset(name);
+      // Saved programs must be reset even if their tab has not been opened since the last reload.
+      if (name === lesson[0] && lesson[1].length > 0) {
+        load().then(
+          (shown) => shown.reset(),
+          () => {},
+        );
+      }
     },
     async show(container) {
       const showMessage = (textContent) =>

@@ -56,10 +56,6 @@ export function tabOf(lesson: string, programs: InitialProgram[], system?: Sourc
   return tab;
 }
 
-export function reset(lesson: string): void {
-  tabs.get(lesson)?.reset();
-}
-
 class Tab {
   readonly tools: HTMLElement;
   readonly body = element('div', { className: 'code-body' });

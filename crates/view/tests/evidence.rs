@@ -12,8 +12,8 @@ use shore_view::capture::queries::{Sources, respond};
 use shore_view::capture::records::RecoveredLogs;
 use shore_view::capture::{Observer, key_hues, ledger, metrics, record_history, record_tape, restore, sent, share};
 use shore_view::message::{
-    Details, FlowQuery, FromWorker, NO_COORDINATOR, NodeState, OutcomeFilter, Query, Screen, SentQuery, TapeCell,
-    TapeQuery,
+    Application, Details, Flow, FlowQuery, FromWorker, NO_COORDINATOR, NodeState, OutcomeFilter, Query, Screen,
+    SentQuery, TapeCell, TapeQuery,
 };
 use shore_view::state::command_line;
 use shore_view::state::summary::{outcomes, racks, replica};
@@ -66,17 +66,23 @@ fn the_flow_has_the_code_that_runs_and_counts_records_on_all_edges() {
         (&*add("second"), 10),
         ("send topic=t value=tea", 2),
     ];
-    let cluster = Cluster::run(1, &script);
-    let world = cluster.0.world();
-    let recovered = &mut RecoveredLogs::default();
-    let sources = Sources { world, last_world: world, observer: cluster.0.watcher(), recovered, record: &|| None };
-    let FromWorker::Details { details, .. } = respond(0, &Query::Flow(Some(FlowQuery::default())), sources) else {
-        panic!()
-    };
-    let Details::Flow(applications, Some(flow)) = *details else { panic!() };
+    let (applications, flow) = Cluster::run(1, &script).flow();
     assert_eq!(applications[0].summary(), "1 instance");
     let edges: Vec<_> = flow.edges.iter().map(|edge| format!("{}: {}", edge.path.join(" to "), edge.count)).collect();
     assert_eq!(edges, ["application:app to topic:first: 1", "topic:t to application:app: 1"]);
+}
+
+#[test]
+fn a_global_table_shows_its_rows() {
+    let add = r#"add-streams-app name=a source="builder.globalTable(\"g\"); builder.stream(\"t\");""#;
+    let script = [
+        ("create-topic name=t partitions=1", 1),
+        ("create-topic name=g partitions=1", 1),
+        (add, 5),
+        ("send topic=g key=k value=v", 2),
+    ];
+    let (applications, _) = Cluster::run(1, &script).flow();
+    assert_eq!(applications[0].operators[0].global_rows, Some(1));
 }
 
 #[test]
@@ -504,6 +510,16 @@ impl Cluster {
         assert_eq!(errors, [""; 0]);
         assert_eq!(restore::actions(&world), restore::actions(old));
         Self(Timeline::new(world, observer, u64::MAX, || 0))
+    }
+
+    fn flow(&self) -> (Vec<Application>, Flow) {
+        let world = self.0.world();
+        let recovered = &mut RecoveredLogs::default();
+        let sources = Sources { world, last_world: world, observer: self.0.watcher(), recovered, record: &|| None };
+        let response = respond(0, &Query::Flow(Some(FlowQuery::default())), sources);
+        let FromWorker::Details { details, .. } = response else { panic!() };
+        let Details::Flow(applications, Some(flow)) = *details else { panic!() };
+        (applications, flow)
     }
 
     fn screen(&self) -> Screen {

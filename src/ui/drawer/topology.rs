@@ -154,12 +154,15 @@ fn advice(ui: &Ui, application: &Application, is_edited: bool) -> Html {
                 { slim_button("Load the running code", Callback::from(move |_| show_topology(&id, true))) }
             </p>
         } else if has_no_input && !ui.guide.is_lesson {
-            <p class="muted">{ "No new input yet. To read old records again, stop the application and reset it." }</p>
+            <p class="muted">{ "No new input yet. To read any old records again, stop the application and reset it." }</p>
         }
     }
 }
 
 fn operator(operator: &Operator) -> Html {
+    if let Some(rows) = operator.global_rows {
+        return html! { <p>{ format!("This global table has {}.", text::count(rows, "row")) }</p> };
+    }
     let sample = |record: &Option<RecordText>| match record {
         Some(record) => html! { <>{ record_text::key(record) }{ " " }{ record_text::value(record) }</> },
         None => "none".into(),

@@ -101,6 +101,11 @@ fn operator(ui: &Ui, state: &FlowState, id: &Rc<str>, node: &OperatorNode) -> Op
         html! { <>{ store(ui, state, rows) }{ changelog.as_ref().map(|topic| self::node(ui, state, topic)) }</> }
     };
     let [received, forwarded] = [operator.received, operator.forwarded].map(|count| text::format_number(count as i64));
+    let counts = match operator.global_rows {
+        Some(rows) => text::count(rows, "row"),
+        None if operator.received > 0 => format!("{received} in, {forwarded} out"),
+        None => "–".to_owned(),
+    };
     let class = classes!(
         "operator-group",
         node.reads_input_topic.then_some("reads-input"),
@@ -112,9 +117,7 @@ fn operator(ui: &Ui, state: &FlowState, id: &Rc<str>, node: &OperatorNode) -> Op
                 title={operator.code.clone()} {onclick}>
                 <b>{ &operator.method }</b>
                 if !operator.code.is_empty() { <code>{ &operator.code }</code> }
-                <small title="Since the current tasks have started">
-                    { if operator.received > 0 { format!("{received} in, {forwarded} out") } else { "–".to_owned() } }
-                </small>
+                <small title="Since the current tasks have started">{ counts }</small>
                 if operator.dropped > 0 {
                     <small class="dropped">{ format!("{} dropped", operator.dropped) }</small>
                 }

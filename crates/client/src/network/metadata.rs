@@ -24,6 +24,8 @@ pub(super) struct Metadata {
     pub not_before: Instant,
     /// When the metadata is too old (`metadata.max.age.ms`).
     pub refresh_at: Option<Instant>,
+    /// How often it has been too old.
+    pub expirations: usize,
 }
 
 impl<T> Network<T> {
@@ -54,7 +56,8 @@ impl<T> Network<T> {
         {
             return;
         }
-        let Some(target) = self.any_ready_target(now) else { return };
+        let preferred = if is_expired { self.next_metadata_source() } else { None };
+        let Some(target) = preferred.or_else(|| self.any_ready_target(now)) else { return };
         if self.config.connects_to_controllers {
             let request = message!(DescribeClusterRequest { endpoint_type: CONTROLLER_ENDPOINT });
             return self.request_metadata(now, target, |_| request);
@@ -71,6 +74,15 @@ impl<T> Network<T> {
             request.allow_auto_topic_creation = allows_creation || version < 4;
             request
         });
+    }
+
+    /// The connected brokers take turns. An isolated leader reports no error to a consumer, and its metadata never
+    /// names its successor.
+    fn next_metadata_source(&mut self) -> Option<Target> {
+        let ready = self.conns.values().filter(|connection| connection.is_ready()).map(|connection| connection.target);
+        let brokers: Vec<Target> = ready.filter(|target| matches!(target, Target::Broker(_))).collect();
+        self.metadata.expirations += 1;
+        Some(brokers[self.metadata.expirations.checked_rem(brokers.len())?])
     }
 
     fn request_metadata<M: KafkaRequest>(&mut self, now: Instant, target: Target, request: impl FnOnce(i16) -> M) {

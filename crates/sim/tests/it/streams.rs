@@ -3,10 +3,12 @@
 //! In a transcript, `|` lines are the source for the following instances. `$` is an action, after which two seconds
 //! pass. `?` shows the instances, or the committed records of a topic.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use shore_broker::{CONTROLLERS, Durability};
 use shore_sim::streams::Instance;
+use shore_sim::streams::instance::Status;
 use shore_sim::testing::cluster_config;
 use shore_sim::{ActorEvent, Disk, DiskModel, EventKind, World};
 
@@ -22,6 +24,52 @@ fn transcripts() {
     for (actual, expected) in actual.iter().zip(expected.trim_end().split("\n\n")) {
         assert!(actual == expected, "{actual}");
     }
+}
+
+#[test]
+fn an_application_continues_while_a_broker_stays_isolated() {
+    let source = r#"builder.stream("in").groupBy((key, value) -> "all").count().toStream().to("out");"#;
+    let mut stalled = Vec::new();
+    let mut has_reached_deadline = false;
+    for guarantee in ["at_least_once", "exactly_once_v2"] {
+        for broker in 1..=3 {
+            let mut world = World::new(7);
+            for config in cluster_config(7, Durability::Written, 3, &CONTROLLERS[..1]) {
+                world.boot(config, Disk::Model(DiskModel::default()));
+            }
+            let settings = format!("application-id=app source={source:?} config.processing.guarantee={guarantee}");
+            for action in [
+                "create-topic name=in partitions=3 replication=3",
+                "create-topic name=out partitions=1 replication=3",
+                "add-producer name=shop topic=in rate=2 limit=40 keys=6",
+                &format!("add-streams-app name=a {settings}"),
+                &format!("add-streams-app name=b {settings}"),
+                &format!("isolate of={broker}"),
+            ] {
+                wait(&mut world, 4);
+                world.act(action.parse().unwrap()).unwrap();
+            }
+            // A consumer may need two periods of `metadata.max.age.ms`.
+            wait(&mut world, 900);
+            let is_done = |instance: &Instance| instance.status() == Status::Running && instance.is_flushed();
+            let processed: u64 = world.streams_instances().map(|instance| instance.counts.processed).sum();
+            let mut logs = world.streams_instances().flat_map(|instance| &instance.log);
+            has_reached_deadline |= logs.any(|(_, line)| line.contains("max.block.ms"));
+            // The producer of the input may have given up on some records.
+            let mut healed = world.clone();
+            healed.act(format!("reconnect of={broker}").parse().unwrap()).unwrap();
+            wait(&mut healed, 15);
+            let inputs = BTreeSet::from_iter(read(healed, "in")).len() as u64;
+            // Each record is processed before and after the repartition topic.
+            if inputs < 30 || processed < 2 * inputs || !world.streams_instances().all(is_done) {
+                let logs: Vec<_> =
+                    world.streams_instances().map(|instance| (describe(instance), &instance.log)).collect();
+                stalled.push(format!("{guarantee}, broker {broker}: {inputs} inputs, {processed} processed, {logs:?}"));
+            }
+        }
+    }
+    assert!(stalled.is_empty(), "{stalled:#?}");
+    assert!(has_reached_deadline, "no instance has waited for an isolated coordinator");
 }
 
 fn play(transcript: &str) -> String {

@@ -147,6 +147,7 @@ pub const CATALOG: Catalog = Catalog {
             "process processValues transform transformValues addStateStore addSource addProcessor addSink StoreBuilder",
             "there is no Processor API, so keep state with groupByKey().aggregate(…)",
         ),
+        ("Serializer Deserializer JsonNode", "there are no custom serdes, so use a record with JsonSerde.of(…)"),
         ("Stores withStoreType", "use Materialized.as(\"name\")"),
         ("cogroup CogroupedKStream", "merge the streams, and aggregate the result"),
         ("SlidingWindows", "use hopping windows: TimeWindows.ofSizeWithNoGrace(size).advanceBy(step)"),

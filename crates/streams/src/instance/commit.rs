@@ -6,13 +6,16 @@ use shore_app::{ClientId, producer_event};
 use shore_base::{Duration, Instant};
 use shore_client::{
     CallOptions, ClientConfig, ClientError, Commit, GroupMetadata, Producer, ProducerConfig, ProducerEvent,
-    TransactionCall, calls,
+    TransactionCall, TransactionState, calls,
 };
 use shore_wire::error::ErrorCode;
 
 use super::{Instance, Partition, Phase, next_event};
 use crate::Config;
 use crate::topology::TopicKind;
+
+/// Kafka's `max.block.ms`.
+const MAX_BLOCK: Duration = Duration::from_secs(60);
 
 #[derive(Clone)]
 pub(super) struct Commits {
@@ -26,6 +29,8 @@ pub(super) struct Commits {
     /// The committed offsets of repartition topics, before which nothing is needed any more.
     purgeable: BTreeMap<Partition, i64>,
     purge_due: Instant,
+    /// When the instance stops waiting for the current call of its transactional producer.
+    pub call_deadline: Option<Instant>,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -45,6 +50,7 @@ impl Commits {
             due: now,
             purgeable: BTreeMap::new(),
             purge_due: now + config.purge_interval,
+            call_deadline: None,
         }
     }
 
@@ -105,6 +111,15 @@ impl Instance {
         }
     }
 
+    /// An isolated broker still acts as a coordinator, and asks for retries for ever.
+    pub(super) fn check_call_deadline(&mut self) {
+        let Some(state) = self.producer.transaction_state() else { return };
+        let is_waiting = *state == TransactionState::Initializing || self.commits.is_in_flight();
+        if is_waiting && *self.commits.call_deadline.get_or_insert(self.now + MAX_BLOCK) <= self.now {
+            self.recover("the transaction coordinator has not completed a request within max.block.ms");
+        }
+    }
+
     pub(super) fn finish_commit(&mut self) {
         let commits = &mut self.commits;
         let is_repartition =
@@ -149,6 +164,7 @@ impl Instance {
     }
 
     fn handle_transaction_result(&mut self, call: TransactionCall, result: &Result<(), ClientError>) {
+        self.commits.call_deadline = None;
         match (call, result) {
             _ if matches!(self.phase, Phase::Closing) => {}
             (TransactionCall::Init, Err(error)) => {
@@ -167,6 +183,10 @@ impl Instance {
 
     /// The new producer fences the old one, and the coordinator aborts its transaction.
     pub(super) fn replace_producer(&mut self) {
+        // The first bootstrap server may be an isolated broker with stale metadata.
+        if !self.client.bootstrap.is_empty() {
+            self.client.bootstrap.rotate_left(1);
+        }
         let mut last_outputs =
             std::mem::replace(&mut self.producer, new_producer(&self.client, &self.config, self.now)).abandon();
         while let Some(event) = next_event(&mut self.outputs, self.producer_id, || last_outputs.next()) {
@@ -174,6 +194,7 @@ impl Instance {
         }
         self.producer_id = ClientId(self.producer_id.0 + 1);
         self.lineage.clear();
+        self.commits.call_deadline = None;
     }
 
     fn report(&mut self, event: ProducerEvent) {

@@ -254,6 +254,7 @@ impl Instance {
         }
         self.send_output();
         self.commit_if_due();
+        self.check_call_deadline();
         if self.stop_by.is_some() {
             if self.commits.is_clean() {
                 self.save_local_state(files);
@@ -384,6 +385,7 @@ impl Application for Instance {
                 "max.task.idle.ms",
             ),
             (self.commits.next_due(), "commit.interval.ms"),
+            (self.commits.call_deadline, "max.block.ms"),
             (self.topics.next_due(), "check the topics"),
             (self.stop_by, "close timeout"),
         ];

@@ -215,7 +215,9 @@ impl<'a> LiveApplication<'a> {
     fn operator(&self, id: OperatorId, world: &World) -> Operator {
         let Topology { nodes, operators, .. } = self.topology();
         let is_own = |node: &NodeId| nodes[*node].operator == Some(id);
+        let store = nodes.iter().filter(|node| node.operator == Some(id)).find_map(|node| node.store);
         let mut operator = Operator {
+            global_rows: self.current_instances().find_map(|instance| Some(instance.globals.get(&store?)?.size())),
             method: operators[id].method.clone(),
             code: operators[id].code.clone(),
             line: operators[id].position.line,

@@ -79,6 +79,8 @@ pub struct Operator {
     pub line: u32,
     pub received: u64,
     pub forwarded: u64,
+    /// The size of a global table, which no task processes.
+    pub global_rows: Option<usize>,
     pub dropped: u64,
     pub drop_reason: String,
     pub last_input: Option<RecordText>,
