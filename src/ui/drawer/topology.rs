@@ -154,7 +154,7 @@ fn advice(ui: &Ui, application: &Application, is_edited: bool) -> Html {
                 { slim_button("Load the running code", Callback::from(move |_| show_topology(&id, true))) }
             </p>
         } else if has_no_input && !ui.guide.is_lesson {
-            <p class="muted">{ "No new input yet. To read any old records again, stop the application and reset it." }</p>
+            <p class="muted">{ "No new input yet. To read older records, stop the application and reset it." }</p>
         }
     }
 }
