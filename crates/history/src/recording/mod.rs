@@ -15,7 +15,7 @@ use crate::timeline::{Input, Position, Timeline, Watcher};
 use shore_sim::{Action, Disk, DiskModel, Event, ScriptLine, World};
 
 /// Increases whenever the same inputs give a different run. A test with the hash of a fixed run enforces that.
-pub const VERSION: u32 = 6;
+pub const VERSION: u32 = 7;
 
 /// A run that can be replayed.
 #[derive(Clone, Debug)]
