@@ -9,7 +9,7 @@ use crate::{Position, RecordType, Scalar, Type, Value};
 
 pub struct Program {
     pub(crate) body: Vec<Statement>,
-    /// The names of the variables outside of lambdas, by slot. `None` if its block has ended.
+    /// The names of the variables outside of lambdas, by slot. `None` for a variable of an inner block.
     pub variables: Vec<Option<String>>,
     /// Where the `import` declarations are in the source.
     pub imports: Vec<Range<usize>>,

@@ -80,7 +80,7 @@ pub fn is_preferred() -> bool {
 #[hook]
 pub fn use_flow_updates(ui: &Ui, app: &App, start: &Start) {
     let flow = &app.flow;
-    // The brokers would show nothing of a shared topology.
+    // A link with an application opens this view, because the Brokers view does not show topologies.
     let is_link = matches!(start, Start::Shared { .. } | Start::Recorded(_));
     let has_switched = use_mut_ref(|| false);
     use_effect_with(is_link && has_application(&app.screen), {

@@ -28,7 +28,9 @@ pub fn failure(ui: &Ui, application: &Application) -> Html {
     html! {
     if let Some(text) = application.failure() {
         <p class="failure">{ text.clone() }</p>
-        <p>{ slim_button("Show the whole error", show_code) }</p> } }
+        <p>{ slim_button("Show the whole error", show_code) }</p>
+        }
+    }
 }
 
 fn node(ui: &Ui, state: &FlowState, FlowNode { id, content }: &FlowNode) -> Html {

@@ -24,7 +24,7 @@ pub(super) struct Metadata {
     pub not_before: Instant,
     /// When the metadata is too old (`metadata.max.age.ms`).
     pub refresh_at: Option<Instant>,
-    /// How often it has been too old.
+    /// Counts the periodic refreshes, to choose the broker for the next one.
     pub expirations: usize,
 }
 

@@ -111,7 +111,7 @@ impl Applications {
 
     fn remember(&mut self, world: &World) {
         let mut instances: Vec<_> = world.streams_instances().collect();
-        // The last instance of an application defines its code.
+        // The last instance of an application defines its code, so idle instances come first.
         instances.sort_by_key(|instance| instance.status() != Status::Excluded);
         for instance in instances {
             let deployment = Deployment {
