@@ -26,6 +26,7 @@
       current = undefined;
       applications = [];
     },
+    discardTemporary: () => tab?.discardTemporary(),
     topologyPane: () => pane,
     setApplications(all) {
       applications = all;

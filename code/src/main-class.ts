@@ -49,7 +49,7 @@ function keepMethodBodies(lines: string[], kept: KeptLines): string[] {
   const names: string[] = [];
   for (const [begin, head] of lines.entries()) {
     const [, name, parameter] = METHOD_WITH_BUILDER.exec(head) ?? [];
-    if (!name) continue;
+    if (!name || isUnused(name, lines)) continue;
     const indentation = head.slice(0, head.search(/\S/));
     const end = lines.findIndex((line, index) => index > begin && line.trimEnd() === `${indentation}}`);
     if (end < 0) continue;
@@ -60,6 +60,13 @@ function keepMethodBodies(lines: string[], kept: KeptLines): string[] {
     if (/^\s*return [\w.()]+;/.test(lines[end - 1]!)) kept.delete(end - 1);
   }
   return names;
+}
+
+/** A text that creates no builder may be an excerpt, whose methods are called elsewhere. */
+function isUnused(method: string, lines: string[]): boolean {
+  const mention = new RegExp(`^[^/]*\\b${method}\\(`);
+  const isWholeProgram = lines.some((line) => NEW_BUILDER.test(line));
+  return isWholeProgram && lines.filter((line) => mention.test(line)).length === 1;
 }
 
 /** An unused constant may need things that do not exist here, such as `args`. */

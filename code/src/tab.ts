@@ -6,8 +6,8 @@ import { Editor } from './editor.js';
 import { tellPage } from './page-events.js';
 import { Program } from './program.js';
 import type { Run } from './run.js';
+import { SavedFiles } from './saved-files.js';
 import { findFile, runInTerminal, type OnOutput } from './terminal.js';
-
 import { type ApplicationState, Topology } from './topology.js';
 
 export { startTest } from './challenge/start.js';
@@ -38,28 +38,30 @@ type InitialProgram = [name: string, source?: string];
 type CodeFile = Program | Topology;
 
 const FIRST_PROGRAMS: InitialProgram[] = [['producer.ts'], ['consumer.ts']];
-/** An embedded page must not touch the visitor's storage. */
-const IS_EMBEDDED = document.documentElement.classList.contains('embedded');
 
-const tabs = new Map<string, Tab>();
+const tabs = new Map<string | undefined, Tab>();
 
 /**
- * Each lesson has its own programs, initially `programs`. Both arguments are empty outside of lessons. Only a challenge
- * has an outside `system`.
+ * Each lesson has its own programs, initially `programs`. Both arguments are empty in the Sandbox. A temporary
+ * cluster, such as that of a link, has no `lesson`. Only a challenge has an outside `system`.
  */
-export function tabOf(lesson: string, programs: InitialProgram[], system?: SourceFile): Tab {
-  const storageKey = `kafka-shore programs ${lesson}`.trim();
+export function tabOf(lesson: string | undefined, programs: InitialProgram[], system?: SourceFile): Tab {
+  const saved = lesson === undefined ? undefined : new SavedFiles(lesson);
   const isLesson = programs.length > 0;
-  const tab = tabs.get(lesson) ?? new Tab(storageKey, isLesson ? programs : FIRST_PROGRAMS, isLesson, system);
+  const tab = tabs.get(lesson) ?? new Tab(saved, isLesson ? programs : FIRST_PROGRAMS, isLesson, system);
   tabs.set(lesson, tab);
   tab.activate();
   return tab;
 }
 
+export function discardTemporary(): void {
+  tabs.delete(undefined);
+}
+
 class Tab {
   readonly tools: HTMLElement;
   readonly body = element('div', { className: 'code-body' });
-  readonly #storageKey: string;
+  readonly #saved: SavedFiles | undefined;
   readonly #initial: InitialProgram[];
   /** The programs, and the buttons that show them. */
   readonly #programs = new Map<CodeFile, HTMLButtonElement>();
@@ -88,9 +90,14 @@ class Tab {
     'Stop',
   );
 
-  constructor(storageKey: string, initial: InitialProgram[], isLesson: boolean, system: SourceFile | undefined) {
+  constructor(
+    saved: SavedFiles | undefined,
+    initial: InitialProgram[],
+    isLesson: boolean,
+    system: SourceFile | undefined,
+  ) {
     this.#system = system;
-    this.#storageKey = storageKey;
+    this.#saved = saved;
     this.#initial = initial;
     this.#isLesson = isLesson;
     const remove = plainButton('Delete', () => this.#deleteShown());
@@ -99,8 +106,10 @@ class Tab {
     const files = isLesson ? [restore] : [this.#menu(), rename, remove];
     const actions = element('div', { className: 'program-actions' }, ...files, this.#stop, this.#run);
     this.tools = element('div', { className: 'code-tools' }, this.#chips, this.#unsaved, actions);
-    for (const [name, source] of this.#load()) this.#add(name, source);
+    for (const [name, source] of saved?.load() ?? sandboxPrograms()) this.#add(name, source);
     this.#showFirst();
+    saved?.markUnchanged(this.#sources());
+    if (!saved) this.#unsaved.replaceWith(element('span', { className: 'small muted' }, 'Not saved'));
     if (system) this.#addSystem(system);
   }
 
@@ -130,10 +139,12 @@ class Tab {
     this.#update();
   }
 
-  showTopology(id: string, replaces: boolean): void {
+  async showTopology(id: string, replaces: boolean): Promise<void> {
     const file = this.#fileOf(id);
     if (file !== this.#shown) this.#show(file);
-    if (replaces && file instanceof Topology) file.loadRunningCode();
+    if (!replaces || !(file instanceof Topology)) return;
+    const warning = `This replaces your text in ${file.name}.`;
+    if (await askToConfirm('Load the running code?', warning, 'Replace')) file.loadRunningCode();
   }
 
   markLines(selected: number | undefined, error: number | undefined): void {
@@ -284,27 +295,19 @@ class Tab {
     this.#run.lastChild!.textContent = restarts ? 'Apply and restart' : 'Run';
   }
 
-  #load(): [name: string, source: string][] {
-    if (IS_EMBEDDED) return [];
-    try {
-      const sources = JSON.parse(localStorage.getItem(this.#storageKey) ?? '{}');
-      return Object.entries(sources).map(([name, source]) => [name, String(source)]);
-    } catch {
-      return [];
-    }
+  #sources(): Map<string, string> {
+    return new Map([...this.#programs.keys()].map(({ name, editor }) => [name, editor.source]));
   }
 
   #save(): void {
     this.#reportSource();
-    if (IS_EMBEDDED) return;
-    const sources = Object.fromEntries([...this.#programs.keys()].map(({ name, editor }) => [name, editor.source]));
-    try {
-      localStorage.setItem(this.#storageKey, JSON.stringify(sources));
-      this.#unsaved.hidden = true;
-    } catch {
-      this.#unsaved.hidden = false;
-    }
+    if (this.#saved) this.#unsaved.hidden = this.#saved.save(this.#sources());
   }
+}
+
+/** A temporary cluster gets copies. Java files are left out, because they could hide its own applications. */
+function sandboxPrograms(): InitialProgram[] {
+  return [...new SavedFiles('').load()].filter(([name]) => !name.endsWith('.java'));
 }
 
 function plainButton(label: string, onclick: () => void): HTMLButtonElement {

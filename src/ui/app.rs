@@ -14,6 +14,7 @@ use super::browser;
 use super::clicks::defer_during_clicks;
 use super::context::{PageState, Ui};
 use super::dialogs::dialogs;
+use super::drawer::code::discard_temporary_programs;
 use super::drawer::drawer;
 use super::drawer::topology::TopologyPane;
 use super::figure::{figure, figure_bar};
@@ -65,7 +66,8 @@ pub struct PageProps {
 pub fn Page(props: &PageProps) -> Html {
     let state = use_reducer(|| {
         let notes = props.lesson.as_deref().map(saved::notes).unwrap_or_default();
-        let flow = FlowState { is_shown: props.start == Start::Stored && flow::is_preferred(), ..FlowState::default() };
+        let is_stored = props.start == Start::Stored;
+        let flow = FlowState { is_stored, is_shown: is_stored && flow::is_preferred(), ..FlowState::default() };
         PageState(App {
             flow: Rc::new(flow),
             notes: Rc::new(notes),
@@ -89,7 +91,10 @@ pub fn Page(props: &PageProps) -> Html {
         use_effect_with(props.start.clone(), move |start| {
             let link = ui.link.clone();
             start_worker(ui, motion, start.clone(), navigator, lesson);
-            move || link.leave()
+            move || {
+                link.leave();
+                discard_temporary_programs();
+            }
         });
     }
     {
@@ -150,7 +155,7 @@ pub fn Page(props: &PageProps) -> Html {
                 }
             </div>
             { dialogs(app) }
-            <TopologyPane state={app.flow.clone()} is_stored={!is_temporary} is_paused={app.screen.clock.paused} />
+            <TopologyPane state={app.flow.clone()} is_paused={app.screen.clock.paused} />
             <Toast notice={app.notice.clone()} />
             <Announcer events={announced} />
         </ContextProvider<Ui>>

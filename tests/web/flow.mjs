@@ -50,6 +50,7 @@ export const flow = {
 
     await node(page, 'operator:words/count').click();
     await page.locator('.cm-line.is-selected', { hasText: '.count(' }).waitFor();
+    await untilEqual(() => texts(page.locator('.topology-pane dd > div')), ['hello 1', 'kafka 2', 'streams 1']);
     await page.locator('.cm-line', { hasText: '.flatMapValues' }).click();
     await page.getByText('2 records in, 4 out').waitFor();
     await assertAccessible(page, 'an open application');
@@ -66,6 +67,9 @@ export const flow = {
       '  public static final String KEY = "hello";',
       '  static void count(final StreamsBuilder streams) {',
       SOURCE.replace('-> word)', '-> KEY)').replace('builder.', 'streams.'),
+      '  }',
+      '  static void unused(StreamsBuilder builder) {',
+      '    builder.stream("missing").to("word-counts");',
       '  }',
       '  public static void main(String[] args) {',
       '    StreamsBuilder builder = new StreamsBuilder();',
@@ -86,6 +90,42 @@ export const flow = {
     );
   },
 
+  'a link and another browser tab leave the saved code alone': async ({ browser, url, watch }) => {
+    const key = 'kafka-shore programs';
+    const page = watch(await open(browser, url + WORD_COUNT));
+    const save = (files) => page.evaluate((item) => localStorage.setItem(...item), [key, JSON.stringify(files)]);
+    const saved = () => page.evaluate((key) => JSON.parse(localStorage.getItem(key)), key);
+    await save({ 'words.java': '// mine' });
+    await button(page, 'words').click();
+    const editor = page.getByLabel('Code of words.java');
+    await editor.getByText('flatMapValues').waitFor();
+    await applyCode(page, `${SOURCE}// edited`);
+    assert.deepEqual(await saved(), { 'words.java': '// mine' });
+
+    await page.goto(`${url}#/`);
+    await page.getByText('3 of 3 running').waitFor();
+    await showTab(page, 'Code');
+    await editor.getByText('// mine').waitFor();
+    await save({ 'words.java': '// mine', 'other.ts': '// from another tab' });
+    await editor.press('End');
+    await page.keyboard.insertText('!');
+    await untilEqual(saved, { 'words.java': '// mine!', 'other.ts': '// from another tab' });
+  },
+
+  'no edge passes behind an operator of another branch': async ({ browser, url, watch, shots }) => {
+    const branch = (name) => `all.groupByKey().count(Materialized.as("${name}")).toStream().to("${name}");`;
+    const source = JSON.stringify(`var all = builder.stream("a"); ${branch('b')} ${branch('c')}`);
+    const actions = ['create-topic name=a partitions=1', `@1s add-streams-app name=app source=${source}`];
+    const page = watch(await open(browser, url + sharedRoute(1, actions)));
+    await untilEqual(() => page.locator('.edges g path').count(), 4);
+    await untilEqual(() => page.evaluate(countCoveredEdges), 0);
+    await page.screenshot({ path: join(shots, 'flow-branches.png') });
+    await button(page, 'Open').click();
+    await node(page, 'store:app/b').waitFor();
+    await untilEqual(() => page.evaluate(countCoveredEdges), 0);
+    await page.screenshot({ path: join(shots, 'flow-branches-open.png') });
+  },
+
   'a standby takes over from a crashed instance': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url + WORD_COUNT));
     for (const name of ['Open', 'Instances', 'Configs']) await button(page, name).click();
@@ -102,6 +142,9 @@ export const flow = {
     await page.getByText('was active here').first().waitFor();
     await page.getByText('was the standby').first().waitFor();
     await assertAccessible(page, 'instances and tasks');
+    await button(node(page, 'client:words-2'), 'Remove').click();
+    await button(page, 'Overview').click();
+    await page.getByText('Kafka Streams, not running').waitFor();
   },
 
   'a lesson shows its application again after another lesson': async ({ browser, url, watch }) => {
@@ -195,12 +238,25 @@ export const flow = {
       tops.push((await node(page, id).boundingBox()).y);
     assert.ok(tops[0] < tops[1] && tops[1] < tops[2], `${tops}`);
     assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
+    await node(page, 'topic:orders').locator('[data-full]').first().waitFor();
     await button(page, 'shop').press('ArrowDown');
     await node(page, 'topic:orders').locator(':focus').waitFor();
     await page.keyboard.press('v');
     await page.getByText('3 of 3 running').waitFor();
   },
 };
+
+/** Runs in the page. */
+function countCoveredEdges() {
+  const isCovered = (path) => {
+    for (let length = 3; length < path.getTotalLength() - 3; length += 3) {
+      const { x, y } = path.getPointAtLength(length).matrixTransform(path.getScreenCTM());
+      if (document.elementFromPoint(x, y)?.closest('.operator, .state-store')) return true;
+    }
+    return false;
+  };
+  return [...document.querySelectorAll('.edges g path')].filter(isCovered).length;
+}
 
 async function sendLine(page, line) {
   const value = page.getByRole('form', { name: 'Send to lines' }).getByLabel('Value');

@@ -97,6 +97,14 @@ const everyLesson = NAMES.map((name) => [
 export const lessons = {
   ...Object.fromEntries(everyLesson),
 
+  'Start over resets the code of a lesson after a reload': async ({ browser, url, watch }) => {
+    const page = watch(await browser.newPage());
+    await play(page, url, 'repartitioning', () => {});
+    await page.reload();
+    await button(page, 'Start over').click();
+    await page.getByLabel('Code of sales.java').getByText('by-customer').waitFor();
+  },
+
   'a lesson leads from the index to its advice': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
     await waitForNewRecords(page);

@@ -54,6 +54,8 @@ const SLOW = [
   'an isolated leader loses',
   'an unclean election loses records',
   'compaction and retention can be watched',
+  'no edge passes behind',
+  'Start over resets the code',
   'disks and links fail',
   'every lesson can be played',
   'everything works by keyboard',

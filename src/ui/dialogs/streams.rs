@@ -21,7 +21,11 @@ const MAIN_CONFIGS: [&str; 5] = [
 
 pub fn configs(application: &Rc<str>, state: &FlowState) -> Html {
     let known = state.application(application);
-    let current = known.map_or_else(|| saved_configs(application), |known| known.configs.clone());
+    let current = match known {
+        Some(known) => known.configs.clone(),
+        None if state.is_stored => saved_configs(application),
+        None => Default::default(),
+    };
     let new_source = state.edited.clone().filter(|_| known.is_none()).map(|(_, source)| source);
     let action = if known.is_some() { "Save and restart" } else { "Save and run" };
     let field = |&(name, default, ref values): &(&'static str, &'static str, Values)| {

@@ -25,7 +25,10 @@ extern "C" {
     fn show(container: Option<Element>);
 
     #[wasm_bindgen(js_namespace = codeTab, js_name = setLesson)]
-    fn set_lesson(lesson: &str, programs: JsValue, system: JsValue);
+    fn set_lesson(lesson: Option<&str>, programs: JsValue, system: JsValue);
+
+    #[wasm_bindgen(js_namespace = codeTab, js_name = discardTemporary)]
+    pub fn discard_temporary_programs();
 
     /// `on_update` gets the report of each run, or a string with the reason why the test has ended. Returns a function
     /// that stops the test.
@@ -52,6 +55,8 @@ extern "C" {
 #[derive(Clone, PartialEq)]
 pub enum CodeOwner {
     Sandbox,
+    /// A cluster in memory, such as that of a link. Its programs are not saved.
+    Temporary,
     Lesson(AttrValue, Rc<LessonText>),
     Challenge(AttrValue, Rc<ChallengeText>),
 }
@@ -94,15 +99,16 @@ pub fn use_code_tab(is_shown: bool, owner: CodeOwner) -> NodeRef {
 
 fn set_programs(owner: &CodeOwner) {
     match owner {
-        CodeOwner::Sandbox => set_lesson("", js_sys::Array::new().into(), JsValue::UNDEFINED),
+        CodeOwner::Sandbox => set_lesson(Some(""), js_sys::Array::new().into(), JsValue::UNDEFINED),
+        CodeOwner::Temporary => set_lesson(None, js_sys::Array::new().into(), JsValue::UNDEFINED),
         CodeOwner::Lesson(name, text) => {
             let samples = text.header.samples.iter().map(|name| (name, None));
             let own = text.programs.iter().map(|(name, source)| (name, Some(source)));
-            set_lesson(name, to_js(&samples.chain(own).collect::<Vec<_>>()), JsValue::UNDEFINED);
+            set_lesson(Some(name.as_str()), to_js(&samples.chain(own).collect::<Vec<_>>()), JsValue::UNDEFINED);
         }
         CodeOwner::Challenge(name, text) => {
             let programs: Vec<_> = text.program.iter().map(|code| &code.program).chain(&text.topologies).collect();
-            set_lesson(name, to_js(&programs), to_js(&text.program.as_ref().map(|code| &code.system)));
+            set_lesson(Some(name.as_str()), to_js(&programs), to_js(&text.program.as_ref().map(|code| &code.system)));
         }
     }
 }
@@ -113,7 +119,8 @@ fn handle_event(ui: &Ui, owner: &CodeOwner, event: CodeEvent) {
         (_, CodeEvent::CaretMoved(line)) => return ui.send(Msg::Flow(FlowMsg::SelectLine(line))),
         (_, CodeEvent::StopTopology(id)) => return send_command(ui, id, StreamsCommand::Stop),
         (_, CodeEvent::RunTopology(id, source)) => {
-            let command = StreamsCommand::Run(source, saved_configs(&id));
+            let configs = if *owner == CodeOwner::Sandbox { saved_configs(&id) } else { Default::default() };
+            let command = StreamsCommand::Run(source, configs);
             ui.send(Msg::Flow(FlowMsg::Show(true)));
             return send_command(ui, id, command);
         }

@@ -55,7 +55,8 @@ pub fn drawer(app: &App, lesson: Option<AttrValue>) -> Html {
         (Some(name), _, Some(challenge)) if challenge.text.program.is_some() || app.teaches_streams() => {
             CodeOwner::Challenge(name, challenge.text.clone())
         }
-        _ => CodeOwner::Sandbox,
+        _ if app.flow.is_stored => CodeOwner::Sandbox,
+        _ => CodeOwner::Temporary,
     };
     let shows_code = app.tab == Tab::Code && !app.is_drawer_closed;
     let class = classes!("drawer", shows_code.then_some("with-code"));

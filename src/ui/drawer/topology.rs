@@ -46,13 +46,11 @@ struct ApplicationState {
 #[derive(PartialEq, Properties)]
 pub struct TopologyProps {
     pub state: Rc<FlowState>,
-    /// The cluster is the visitor's own Sandbox.
-    pub is_stored: bool,
     pub is_paused: bool,
 }
 
 #[component]
-pub fn TopologyPane(TopologyProps { state, is_stored, is_paused }: &TopologyProps) -> Html {
+pub fn TopologyPane(TopologyProps { state, is_paused }: &TopologyProps) -> Html {
     let ui = use_ui();
     let unchanged = state.unchanged_application();
     let selected =
@@ -69,7 +67,7 @@ pub fn TopologyPane(TopologyProps { state, is_stored, is_paused }: &TopologyProp
     });
     use_effect_with((selected.map(|it| it.line), error_line), |&(selected, error)| mark_lines(selected, error));
 
-    let saved = state.applications.iter().filter(|_| *is_stored).map(|it| (it.id.clone(), it.configs.clone()));
+    let saved = state.applications.iter().filter(|_| state.is_stored).map(|it| (it.id.clone(), it.configs.clone()));
     use_effect_with(Vec::from_iter(saved), |all| {
         for (id, configs) in all {
             browser::store(&configs_key(id), Some(&browser::to_base64(&encode(configs))));
@@ -163,16 +161,22 @@ fn operator(operator: &Operator) -> Html {
     if let Some(rows) = operator.global_rows {
         return html! { <p>{ format!("This global table has {}.", text::count(rows, "row")) }</p> };
     }
-    let sample = |record: &Option<RecordText>| match record {
-        Some(record) => html! { <>{ record_text::key(record) }{ " " }{ record_text::value(record) }</> },
-        None => "none".into(),
-    };
+    let pair = |record: &RecordText| html! { <>{ record_text::key(record) }{ " " }{ record_text::value(record) }</> };
+    let sample = |record: &Option<RecordText>| record.as_ref().map_or("none".into(), pair);
+    let omitted_rows = operator.store_size.saturating_sub(operator.store_rows.len());
     html! {
         <dl class="facts">
             <dt><code><b>{ &operator.method }</b></code></dt>
             <dd>{ format!("{} in, {} out", text::count(operator.received, "record"), operator.forwarded) }</dd>
             <dt>{ "Last input" }</dt><dd>{ sample(&operator.last_input) }</dd>
             <dt>{ "Last output" }</dt><dd>{ sample(&operator.last_output) }</dd>
+            if operator.store_size > 0 {
+                <dt>{ "Store" }</dt>
+                <dd>
+                    { for operator.store_rows.iter().map(|row| html! { <div>{ pair(row) }</div> }) }
+                    if omitted_rows > 0 { { format!("and {}", text::count(omitted_rows, "more row")) } }
+                </dd>
+            }
             if operator.dropped > 0 {
                 <dt>{ "Dropped" }</dt>
                 <dd>{ format!("{}, the last one because {}", operator.dropped, operator.drop_reason) }</dd>

@@ -7,10 +7,11 @@ use gloo::timers::callback::Timeout;
 use gloo::utils::document;
 use shore_view::message::{Edge, EdgeKind};
 use shore_view::state::FlowState;
-use shore_view::state::layout::flow::{Area, back_edge_path, edge_path};
+use shore_view::state::layout::flow::{Area, back_edge_path, edge_path, edge_path_around};
 use web_sys::Element;
 use yew::prelude::*;
 
+use super::topic::mark_full_lanes;
 use crate::ui::browser::{self, query_all};
 use crate::ui::measure::use_size;
 
@@ -32,6 +33,7 @@ pub fn use_edges(board: &NodeRef, state: &Rc<FlowState>) -> Html {
                 return;
             };
             let measured = measure(&board, &flow.edges);
+            mark_full_lanes(&board);
             let previous = previous.replace(flow.edges.clone());
             let is_animated = !flow.is_busy && !browser::prefers_reduced_motion();
             for (edge, path) in flow.edges.iter().zip(&measured).filter(|_| is_animated) {
@@ -61,15 +63,17 @@ fn measure(board: &Element, edges: &[Edge]) -> Vec<String> {
     let anchors = query_all(board, "[data-anchor]:not(button.lane-record)");
     let nodes: BTreeMap<_, _> = anchors.iter().filter_map(|it| Some((it.get_attribute("data-anchor")?, it))).collect();
     let axis = usize::from(browser::is_narrow());
+    let bounds = |node: &Element| -> Area {
+        let rect = node.get_bounding_client_rect();
+        [[rect.left(), rect.right()].map(|x| x - origin.left()), [rect.top(), rect.bottom()].map(|y| y - origin.top())]
+    };
+    let inner_nodes: Vec<Area> =
+        query_all(board, ".application :is(.operator, .flow-node)").iter().map(|node| bounds(node)).collect();
     let area = |id: &str, kind| -> Option<Area> {
         let node: &Element = nodes.get(id)?;
         // From above, an edge to an operator would cross the others.
         let owner = node.closest(".application").ok()?.filter(|_| axis == 1 && kind != EdgeKind::Inner);
-        let rect = owner.as_ref().unwrap_or(node).get_bounding_client_rect();
-        Some([
-            [rect.left(), rect.right()].map(|x| x - origin.left()),
-            [rect.top(), rect.bottom()].map(|y| y - origin.top()),
-        ])
+        Some(bounds(owner.as_ref().unwrap_or(node)))
     };
     let outside = [origin.height(), origin.width()][axis] - 6.0;
     let path = |edge: &Edge| {
@@ -78,6 +82,7 @@ fn measure(board: &Element, edges: &[Edge]) -> Vec<String> {
             (EdgeKind::Back, [from, to]) => back_edge_path(*from, *to, axis, outside),
             (EdgeKind::Inner, _) if edge.path[1].starts_with("store:") => edge_path(&areas, 0),
             (EdgeKind::Inner, _) => edge_path(&areas, 1),
+            _ if axis == 0 => edge_path_around(&areas, &inner_nodes),
             _ => edge_path(&areas, axis),
         }
     };

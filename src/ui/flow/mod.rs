@@ -91,7 +91,7 @@ pub fn use_flow_updates(ui: &Ui, app: &App, start: &Start) {
             }
         }
     });
-    let saves_view = *start == Start::Stored;
+    let saves_view = flow.is_stored;
     use_effect_with(flow.is_shown, move |&is_shown| {
         if saves_view && is_shown != is_preferred() {
             browser::store(VIEW_KEY, Some(if is_shown { "flow" } else { "brokers" }));

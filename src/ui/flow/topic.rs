@@ -7,8 +7,10 @@ use shore_sim::{Action, AdminAction};
 use shore_view::message::{BatchState, LaneRecord, TopicNode, TracedRecord};
 use shore_view::state::{FlowMsg, Msg, Selection};
 use shore_view::text;
+use web_sys::{Element, HtmlElement};
 use yew::prelude::*;
 
+use crate::ui::browser::query_all;
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::elements::{select_button, slim_button, tabindex};
 use crate::ui::record_text;
@@ -55,6 +57,20 @@ pub fn TopicCard(props: &TopicProps) -> Html {
                 { send_form(&ui, &topic.name, fields) }
             }
         </div>
+    }
+}
+
+/// Marks the lanes that have no room for their older records. Only the browser knows how many fit.
+pub fn mark_full_lanes(board: &Element) {
+    let is_full = |lane: &HtmlElement| {
+        // The records that do not fit have wrapped out of view, or have no box.
+        let oldest = lane.last_element_child().map(|record| record.get_bounding_client_rect());
+        oldest.is_some_and(|oldest| oldest.width() == 0.0 || oldest.top() > lane.get_bounding_client_rect().bottom())
+    };
+    let lanes = query_all(board, ".flow-topic li > div");
+    let marks: Vec<bool> = lanes.iter().map(is_full).collect();
+    for (lane, is_full) in lanes.iter().zip(marks) {
+        let _ = lane.toggle_attribute_with_force("data-full", is_full);
     }
 }
 

@@ -25,9 +25,7 @@ pub fn Legend() -> Html {
     ];
     html! {
         <>
-            <p class="small">
-                { "New to Kafka? " }<Link<Route> to={Route::Learn}>{ "Start with a lesson" }</Link<Route>>
-            </p>
+            { lesson_link() }
             <section>
                 <h3>{ "Partitions" }</h3>
                 <ul class="legend">
@@ -88,5 +86,46 @@ pub fn Legend() -> Html {
                 </p>
             </section>
         </>
+    }
+}
+
+#[component]
+pub fn FlowLegend() -> Html {
+    let records = [
+        ("", "A record, with its key above its value. Each lane is a partition, newest on the right"),
+        ("uncommitted", "In an open transaction"),
+        ("aborted", "In an aborted transaction"),
+        ("traced", "The selected record, what it came from, and what came from it"),
+    ];
+    let entry = |(class, meaning): (&'static str, &str)| {
+        html! {
+            <li>
+                <span class={classes!("lane-record", class)}><b>{ "key" }</b><span>{ "42" }</span></span>
+                <span>{ meaning }</span>
+            </li>
+        }
+    };
+    html! {
+        <>
+            { lesson_link() }
+            <section>
+                <h3>{ "Topics" }</h3>
+                <ul class="legend">{ for records.map(entry) }</ul>
+                <p class="small muted">{ "Three dots mean that older records do not fit into the lane." }</p>
+            </section>
+            <section>
+                <h3>{ "Kafka Streams" }</h3>
+                <p class="muted">
+                    { "Open an application to see its internal topics, state stores, windows and instances. " }
+                    { "Click an operator to see its code." }
+                </p>
+            </section>
+        </>
+    }
+}
+
+fn lesson_link() -> Html {
+    html! {
+        <p class="small">{ "New to Kafka? " }<Link<Route> to={Route::Learn}>{ "Start with a lesson" }</Link<Route>></p>
     }
 }

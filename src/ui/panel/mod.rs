@@ -57,7 +57,7 @@ pub fn Panel(props: &PanelProps) -> Html {
                         <p class="small muted">{ "Click anything on the page for details" }</p>
                     </div>
                 </header>
-                <Legend />
+                if app.flow.is_shown { <legend::FlowLegend /> } else { <Legend /> }
             </div>
         },
         Some(Selection::Quorum) => quorum::quorum(app),

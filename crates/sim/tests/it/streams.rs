@@ -3,7 +3,6 @@
 //! In a transcript, `|` lines are the source for the following instances. `$` is an action, after which two seconds
 //! pass. `?` shows the instances, or the committed records of a topic.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use shore_broker::{CONTROLLERS, Durability};
@@ -28,7 +27,8 @@ fn transcripts() {
 
 #[test]
 fn an_application_continues_while_a_broker_stays_isolated() {
-    let source = r#"builder.stream("in").groupBy((key, value) -> "all").count().toStream().to("out");"#;
+    let source = r#"builder.stream("in").groupBy((key, value) -> "all").count()
+        .toStream().mapValues(count -> "" + count).to("out");"#;
     let mut stalled = Vec::new();
     let mut has_reached_deadline = false;
     for guarantee in ["at_least_once", "exactly_once_v2"] {
@@ -59,7 +59,13 @@ fn an_application_continues_while_a_broker_stays_isolated() {
             let mut healed = world.clone();
             healed.act(format!("reconnect of={broker}").parse().unwrap()).unwrap();
             wait(&mut healed, 15);
-            let inputs = BTreeSet::from_iter(read(healed, "in")).len() as u64;
+            let inputs = read(healed.clone(), "in").len() as u64;
+            let counts: Vec<u64> = read(healed, "out").iter().map(|count| count.parse().unwrap()).collect();
+            if guarantee == "exactly_once_v2" {
+                assert_eq!(counts, Vec::from_iter(1..=inputs), "broker {broker}");
+            } else {
+                assert!(counts.iter().any(|count| *count >= inputs), "broker {broker}: {inputs} inputs, {counts:?}");
+            }
             // Each record is processed before and after the repartition topic.
             if inputs < 30 || processed < 2 * inputs || !world.streams_instances().all(is_done) {
                 let logs: Vec<_> =

@@ -3,20 +3,24 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
+use bytes::Bytes;
 use shore_base::Instant;
 use shore_ledger::Lag;
 use shore_sim::streams::instance::{Progress, Role, Status, TaskId};
 use shore_sim::streams::task::{Sample, Task};
-use shore_sim::streams::topology::{NodeId, OperatorId};
+use shore_sim::streams::topology::{NodeId, OperatorId, StoreId};
 use shore_sim::streams::{Instance, Settings, Topology};
 use shore_sim::{Action, ClientAction, World};
 
-use super::flow::values::pair_text;
+use super::flow::values::{pair_text, row_text};
 use super::ledger;
-use crate::message::{Application, Duty, Health, Operator, Screen, StreamsCommand, StreamsInstance, StreamsTask};
+use crate::message::{
+    Application, Duty, Health, Operator, RecordText, Screen, StreamsCommand, StreamsInstance, StreamsTask,
+};
 
 const MAX_LOG_LINES: usize = 50;
 const MAX_TASKS: usize = 64;
+const MAX_PREVIEW_ROWS: usize = 3;
 
 /// What the world no longer knows: crashed instances, and the code of stopped applications.
 #[derive(Clone, Default)]
@@ -244,7 +248,18 @@ impl<'a> LiveApplication<'a> {
             let sample = samples.into_iter().max_by_key(|sample| sample.at)?;
             Some(pair_text(&sample.key, &sample.value, self.topology(), ledger(world)))
         };
-        Operator { last_input: newest(inputs), last_output: newest(outputs), ..operator }
+        let (store_rows, store_size) = store.map(|store| self.store_preview(store, world)).unwrap_or_default();
+        Operator { last_input: newest(inputs), last_output: newest(outputs), store_rows, store_size, ..operator }
+    }
+
+    /// The first rows of a store, and the number of all rows.
+    fn store_preview(&self, id: StoreId, world: &World) -> (Vec<RecordText>, usize) {
+        let topology = self.topology();
+        let partitions: Vec<_> = self.active_tasks().into_iter().filter_map(|task| task.stores.get(&id)).collect();
+        let entries = partitions.iter().flat_map(|store| store.with_prefix(Bytes::new())).take(MAX_PREVIEW_ROWS);
+        let rows = entries.filter_map(|(key, entry)| topology.stores[id].decode(key, Some(&entry.value)).ok());
+        let texts = rows.map(|row| row_text(&row, topology, ledger(world))).collect();
+        (texts, partitions.iter().map(|store| store.size()).sum())
     }
 }
 

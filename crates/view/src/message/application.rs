@@ -85,6 +85,9 @@ pub struct Operator {
     pub drop_reason: String,
     pub last_input: Option<RecordText>,
     pub last_output: Option<RecordText>,
+    /// The first rows of its store.
+    pub store_rows: Vec<RecordText>,
+    pub store_size: usize,
     /// The number of its figure, for [`FlowFocus::Time`](super::FlowFocus::Time).
     pub time_figure: Option<usize>,
 }
@@ -117,6 +120,8 @@ impl Application {
     pub fn summary(&self) -> String {
         let worst: Vec<_> = self.instances.iter().filter(|instance| instance.health == self.health()).collect();
         match worst.first() {
+            // Another instance may have run since this one crashed.
+            Some(instance) if instance.health == Health::Down => "not running".to_owned(),
             Some(instance) if instance.health != Health::Running => instance.status.clone(),
             _ => crate::text::count(worst.len(), "instance"),
         }

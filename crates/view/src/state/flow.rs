@@ -9,6 +9,8 @@ use crate::message::{Application, Flow, FlowFocus, FlowQuery, Health, TracedReco
 pub struct FlowState {
     /// The stage shows the flow instead of the brokers.
     pub is_shown: bool,
+    /// The cluster is the visitor's own Sandbox. No other cluster may use or change its saved code and configs.
+    pub is_stored: bool,
     pub query: FlowQuery,
     pub graph: Option<Rc<Flow>>,
     pub applications: Rc<[Application]>,

@@ -26,6 +26,39 @@ pub fn edge_path(areas: &[Area], preferred_axis: usize) -> String {
     path
 }
 
+/// Like [`edge_path`] from left to right, but within an application it goes around the other `inner_nodes`. An edge
+/// that passed behind one would seem to start there.
+pub fn edge_path_around(areas: &[Area], inner_nodes: &[Area]) -> String {
+    const MARGIN: f64 = 4.0;
+    let &[from, .., to] = areas else { return String::new() };
+    let mut areas = areas.to_vec();
+    let last = areas.len() - 1;
+    // Different heights keep an edge that leaves one node apart from an edge that enters its neighbour.
+    let start_y = (from[1][1] - 2.0 * MARGIN).round();
+    let end_y = (to[1][0] + 2.0 * MARGIN).round();
+    let after_start = bounds_on_line(inner_nodes, [from[0][1], areas[1][0][0]], start_y);
+    let before_end = bounds_on_line(inner_nodes, [areas[last - 1][0][1], to[0][0]], end_y);
+
+    let mut head = "M".to_owned();
+    if let Some([[left, right], [_, bottom]]) = after_start.filter(|_| inner_nodes.contains(&from)) {
+        head = format!("M{:.0} {start_y}H{:.0}V{:.0}L", from[0][1], left - 2.0 * MARGIN, bottom + MARGIN);
+        areas[0] = [[left, right], [bottom + MARGIN; 2]];
+    }
+    let mut tail = String::new();
+    if let Some([[left, right], [top, _]]) = before_end.filter(|_| inner_nodes.contains(&to)) {
+        tail = format!("H{:.0}V{end_y}H{:.0}", right + MARGIN, to[0][0]);
+        areas[last] = [[left, right], [top - MARGIN; 2]];
+    }
+    edge_path(&areas, 0).replacen('M', &head, 1) + &tail
+}
+
+/// The bounding box of the areas that a horizontal line passes through.
+fn bounds_on_line(areas: &[Area], [start, end]: [f64; 2], y: f64) -> Option<Area> {
+    let is_on_line = |&[[left, right], [top, bottom]]: &Area| start <= left && right <= end && top < y && y < bottom;
+    let union = |a: Area, b: Area| [0, 1].map(|axis| [a[axis][0].min(b[axis][0]), a[axis][1].max(b[axis][1])]);
+    areas.iter().copied().filter(is_on_line).reduce(union)
+}
+
 /// An edge is straight if the larger node faces the centre of the smaller one.
 fn ports(from: [f64; 2], to: [f64; 2]) -> [f64; 2] {
     const CORNER: f64 = 12.0;
