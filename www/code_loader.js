@@ -27,6 +27,7 @@
       applications = [];
     },
     discardTemporary: () => tab?.discardTemporary(),
+    keepTemporary: () => tab?.keepTemporary(),
     topologyPane: () => pane,
     setApplications(all) {
       applications = all;

@@ -58,6 +58,21 @@ export function discardTemporary(): void {
   tabs.delete(undefined);
 }
 
+/** Adds the temporary files to those of the Sandbox. */
+export function keepTemporary(): void {
+  const temporary = tabs.get(undefined);
+  if (!temporary) return;
+  const saved = new SavedFiles('');
+  const files = saved.load();
+  for (const [name, source] of temporary.sources()) {
+    // The new file keeps the name, because that of a Java file is its application id.
+    const existing = files.get(name) ?? source;
+    if (existing !== source) files.set(unusedName(name, [...files.keys(), ...temporary.sources().keys()]), existing);
+    files.set(name, source);
+  }
+  if (saved.save(files)) tabs.delete('');
+}
+
 class Tab {
   readonly tools: HTMLElement;
   readonly body = element('div', { className: 'code-body' });
@@ -108,7 +123,7 @@ class Tab {
     this.tools = element('div', { className: 'code-tools' }, this.#chips, this.#unsaved, actions);
     for (const [name, source] of saved?.load() ?? sandboxPrograms()) this.#add(name, source);
     this.#showFirst();
-    saved?.markUnchanged(this.#sources());
+    saved?.markUnchanged(this.sources());
     if (!saved) this.#unsaved.replaceWith(element('span', { className: 'small muted' }, 'Not saved'));
     if (system) this.#addSystem(system);
   }
@@ -207,10 +222,7 @@ class Tab {
   }
 
   #add(baseName: string, source = SAMPLE_SOURCES[baseName] ?? ''): CodeFile {
-    const usedNames = [...this.#programs.keys()].map(({ name }) => name);
-    let name = baseName;
-    for (let number = 2; usedNames.includes(name); number += 1)
-      name = baseName.replace(/(\.ts|\.java)?$/, (suffix) => `-${number}${suffix || '.ts'}`);
+    const name = unusedName(baseName, [...this.sources().keys()]);
     const on = { edit: () => this.#save(), state: () => this.#update() };
     const program = name.endsWith('.java')
       ? new Topology(name, source, on.edit)
@@ -295,19 +307,26 @@ class Tab {
     this.#run.lastChild!.textContent = restarts ? 'Apply and restart' : 'Run';
   }
 
-  #sources(): Map<string, string> {
+  sources(): Map<string, string> {
     return new Map([...this.#programs.keys()].map(({ name, editor }) => [name, editor.source]));
   }
 
   #save(): void {
     this.#reportSource();
-    if (this.#saved) this.#unsaved.hidden = this.#saved.save(this.#sources());
+    if (this.#saved) this.#unsaved.hidden = this.#saved.save(this.sources());
   }
 }
 
 /** A temporary cluster gets copies. Java files are left out, because they could hide its own applications. */
 function sandboxPrograms(): InitialProgram[] {
   return [...new SavedFiles('').load()].filter(([name]) => !name.endsWith('.java'));
+}
+
+function unusedName(baseName: string, usedNames: string[]): string {
+  let name = baseName;
+  for (let number = 2; usedNames.includes(name); number += 1)
+    name = baseName.replace(/(\.test\.ts|\.ts|\.java)?$/, (suffix) => `-${number}${suffix || '.ts'}`);
+  return name;
 }
 
 function plainButton(label: string, onclick: () => void): HTMLButtonElement {

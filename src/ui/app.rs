@@ -14,7 +14,7 @@ use super::browser;
 use super::clicks::defer_during_clicks;
 use super::context::{PageState, Ui};
 use super::dialogs::dialogs;
-use super::drawer::code::discard_temporary_programs;
+use super::drawer::code::{discard_temporary_programs, keep_temporary_programs};
 use super::drawer::drawer;
 use super::drawer::topology::TopologyPane;
 use super::figure::{figure, figure_bar};
@@ -289,6 +289,7 @@ fn start_worker(ui: Ui, motion: Motion, start: Start, navigator: Navigator, less
                     true
                 }
                 Msg::FromWorker(FromWorker::SavedToSandbox) => {
+                    keep_temporary_programs();
                     navigator.push(&Route::Sandbox);
                     false
                 }

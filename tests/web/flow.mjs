@@ -112,6 +112,21 @@ export const flow = {
     await untilEqual(saved, { 'words.java': '// mine!', 'other.ts': '// from another tab' });
   },
 
+  'Open in the sandbox keeps the code of both clusters': async ({ browser, url, watch }) => {
+    const page = watch(await open(browser, url + WORD_COUNT));
+    await page.evaluate(() => localStorage.setItem('kafka-shore programs', '{"words.java":"// mine"}'));
+    await button(page, 'words').click();
+    await page.getByLabel('Code of words.java').press('ControlOrMeta+a');
+    await page.keyboard.insertText('// not applied');
+    await button(page, 'Open in the sandbox').click();
+    await fill(page, {}, 'Replace');
+    await button(page, 'Open in the sandbox').waitFor({ state: 'detached' });
+    await showTab(page, 'Code');
+    await page.getByLabel('Code of words.java').getByText('// not applied').waitFor();
+    await button(page, 'words-2.java').click();
+    await page.getByLabel('Code of words-2.java').getByText('// mine').waitFor();
+  },
+
   'no edge passes behind an operator of another branch': async ({ browser, url, watch, shots }) => {
     const branch = (name) => `all.groupByKey().count(Materialized.as("${name}")).toStream().to("${name}");`;
     const source = JSON.stringify(`var all = builder.stream("a"); ${branch('b')} ${branch('c')}`);
@@ -145,6 +160,24 @@ export const flow = {
     await button(node(page, 'client:words-2'), 'Remove').click();
     await button(page, 'Overview').click();
     await page.getByText('Kafka Streams, not running').waitFor();
+  },
+
+  'a reload of a lesson keeps the effects of the last action': async ({ browser, url, watch }) => {
+    const page = watch(await open(browser, `${url}#/learn/filter-and-transform`));
+    await sendLine(page, '7', 'payments');
+    const result = node(page, 'topic:alerts').getByText('7 EUR');
+    await result.waitFor();
+    await waitForClock(page, 2);
+    await page.reload();
+    await result.waitFor();
+  },
+
+  'a failed task shows no figures, which would become stale': async ({ browser, url, watch }) => {
+    const page = watch(await open(browser, `${url}#/learn/aggregation-and-state-stores`));
+    await page.getByText('The count is 1').waitFor();
+    await applyCode(page, 'builder.stream("orders").to("results");', 'spending.java');
+    await page.getByText('The code was changed too early').waitFor();
+    assert.equal(await page.getByText('The count is').count(), 0);
   },
 
   'a lesson shows its application again after another lesson': async ({ browser, url, watch }) => {
@@ -258,14 +291,14 @@ function countCoveredEdges() {
   return [...document.querySelectorAll('.edges g path')].filter(isCovered).length;
 }
 
-async function sendLine(page, line) {
-  const value = page.getByRole('form', { name: 'Send to lines' }).getByLabel('Value');
+async function sendLine(page, line, topic = 'lines') {
+  const value = page.getByRole('form', { name: `Send to ${topic}` }).getByLabel('Value');
   await value.fill(line);
   await value.press('Enter');
 }
 
-async function applyCode(page, source) {
-  await page.getByLabel('Code of words.java').press('ControlOrMeta+a');
+async function applyCode(page, source, file = 'words.java') {
+  await page.getByLabel(`Code of ${file}`).press('ControlOrMeta+a');
   await page.keyboard.insertText(source);
   await button(page, 'Apply and restart').click();
 }

@@ -230,7 +230,8 @@ impl Progress {
 
     fn update_status(&mut self, cluster: &ClusterState) {
         let Some(task) = self.lesson.tasks.get(self.report.step).map(|tasks| &tasks[self.report.task]) else { return };
-        let status = task.status.as_ref().map(|status| status.fill(cluster));
+        // A failed task is not checked again, so its figures would become stale.
+        let status = task.status.as_ref().filter(|_| self.report.failure.is_none()).map(|status| status.fill(cluster));
         let is_stalled = self.report.failure.is_none() && self.is_stalled(cluster.world.now());
         let feedback = self.near_miss.clone().or(is_stalled.then(|| STALL_NOTICE.to_owned()));
         self.report.status = Vec::from_iter(status.into_iter().chain(feedback)).join(" ");

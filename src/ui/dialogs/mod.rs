@@ -125,7 +125,8 @@ pub fn dialogs(app: &App) -> Html {
         Dialog::RunUntil => html! { <RunUntil choices={until::choices(&app.screen)} /> },
         Dialog::SaveToSandbox => html! {
             <Confirm title="Open this cluster in the sandbox?"
-                text="This cluster and its records replace the cluster in your sandbox, which cannot be restored."
+                text="This cluster and its records replace the cluster in your sandbox, which cannot be restored. \
+                    Your code is kept: if a new file needs the name of one of yours, yours gets a number."
                 action="Replace" command={Command::SaveToSandbox} />
         },
         Dialog::Share => html! { <ShareDialog share={app.share.clone()} /> },

@@ -30,6 +30,10 @@ extern "C" {
     #[wasm_bindgen(js_namespace = codeTab, js_name = discardTemporary)]
     pub fn discard_temporary_programs();
 
+    /// Adds them to the programs of the Sandbox.
+    #[wasm_bindgen(js_namespace = codeTab, js_name = keepTemporary)]
+    pub fn keep_temporary_programs();
+
     /// `on_update` gets the report of each run, or a string with the reason why the test has ended. Returns a function
     /// that stops the test.
     #[wasm_bindgen(js_namespace = codeTab, js_name = startTest)]

@@ -141,7 +141,7 @@ fn advice(ui: &Ui, application: &Application, is_edited: bool) -> Html {
         application.input_topics.join(",")
     );
     html! {
-        if application.health() == Health::Down {
+        if application.health() == Health::Down && !ui.guide.is_lesson {
             <p class="muted">
                 { "It will continue from its committed offsets. Deleting its group removes it from the view. " }
                 { slim_button("Reset in the terminal", ui.on_send(Msg::Terminal(TerminalMsg::Type(reset.into())))) }
@@ -152,7 +152,7 @@ fn advice(ui: &Ui, application: &Application, is_edited: bool) -> Html {
                 { slim_button("Load the running code", Callback::from(move |_| show_topology(&id, true))) }
             </p>
         } else if has_no_input && !ui.guide.is_lesson {
-            <p class="muted">{ "No new input yet. To read older records, stop the application and reset it." }</p>
+            <p class="muted">{ "No new input yet. To process records again, stop the application and reset it." }</p>
         }
     }
 }

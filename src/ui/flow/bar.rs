@@ -79,8 +79,8 @@ fn lineage(ui: &Ui, record: &TracedRecord, flow: &Flow) -> Html {
     let summary = match flow.lineage {
         None => "The lineage of this record is not known at this time".to_owned(),
         Some((0, results)) => format!("Led to {}", text::count(results, "record")),
-        Some((sources, 0)) => format!("Triggered by {}", text::count(sources, "record")),
-        Some((sources, results)) => format!("Triggered by {}, led to {results}", text::count(sources, "record")),
+        Some((sources, 0)) => format!("Came from {}", text::count(sources, "record")),
+        Some((sources, results)) => format!("Came from {}, led to {results}", text::count(sources, "record")),
     };
     let selection =
         Selection::Record { topic: record.topic.clone(), partition: record.partition, offset: record.offset };

@@ -78,9 +78,10 @@ fn measure(board: &Element, edges: &[Edge]) -> Vec<String> {
     let outside = [origin.height(), origin.width()][axis] - 6.0;
     let path = |edge: &Edge| {
         let areas: Vec<Area> = edge.path.iter().filter_map(|id| area(id, edge.kind)).collect();
+        let enters_from_side = ["store:", "result "].iter().any(|kind| edge.path[1].starts_with(kind));
         match (edge.kind, &areas[..]) {
             (EdgeKind::Back, [from, to]) => back_edge_path(*from, *to, axis, outside),
-            (EdgeKind::Inner, _) if edge.path[1].starts_with("store:") => edge_path(&areas, 0),
+            (EdgeKind::Inner, _) if enters_from_side => edge_path(&areas, 0),
             (EdgeKind::Inner, _) => edge_path(&areas, 1),
             _ if axis == 0 => edge_path_around(&areas, &inner_nodes),
             _ => edge_path(&areas, axis),

@@ -97,7 +97,8 @@ pub fn use_flow_updates(ui: &Ui, app: &App, start: &Start) {
             browser::store(VIEW_KEY, Some(if is_shown { "flow" } else { "brokers" }));
         }
     });
-    let is_needed = !app.screen.nodes.is_empty() && (flow.is_shown || (app.tab == Tab::Code && flow.edited.is_some()));
+    let shows_code = app.tab == Tab::Code && (flow.edited.is_some() || has_application(&app.screen));
+    let is_needed = !app.screen.nodes.is_empty() && (flow.is_shown || shows_code);
     let query = is_needed.then(|| Query::Flow(flow.is_shown.then(|| flow.query.clone())));
     let is_busy = flow.graph.as_ref().is_some_and(|graph| graph.is_busy);
     let refresh = app.refresh_key(if is_busy { BUSY_REFRESH_MILLIS } else { REFRESH_MILLIS });

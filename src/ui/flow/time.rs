@@ -81,7 +81,7 @@ fn mark(figure: &TimeFigure, axis: &TimeAxis, mark: &TimeMark, line: usize) -> H
         MarkKind::Grace => ("time-window is-grace", None),
         MarkKind::Buffer => ("time-buffer", None),
         MarkKind::Reach => ("time-reach", None),
-        MarkKind::Record => ("lane-record", None),
+        MarkKind::Record | MarkKind::Unmatched => ("lane-record", None),
         MarkKind::Expired => ("lane-record is-expired", None),
     };
     // A callout points at the newest mark of its kind.
@@ -95,6 +95,7 @@ fn mark(figure: &TimeFigure, axis: &TimeAxis, mark: &TimeMark, line: usize) -> H
             <b>{ &mark.text }</b>
             if mark.kind == MarkKind::Record { <span>{ time_of_day(mark.from) }</span> }
             if mark.kind == MarkKind::Expired { <span>{ "expired" }</span> }
+            if mark.kind == MarkKind::Unmatched { <i>{ "no match" }</i> }
         </div>
     }
 }

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_base::Duration;
+use shore_base::{Duration, Instant};
 use shore_history::recording::{Recording, VERSION};
 use shore_history::timeline::Input;
 use shore_lesson::{Lesson, Play, Solver};
@@ -22,6 +22,8 @@ pub(super) struct LessonRun {
     pub is_pausing: bool,
     solver: Option<Solver>,
     pub has_unsaved_changes: bool,
+    acted_at: Option<Instant>,
+    saved_at: Instant,
     sent: Option<Rc<LessonProgress>>,
 }
 
@@ -30,6 +32,9 @@ const SOLUTION_DELAY: Duration = Duration::from_secs(2);
 const ONE_MICROSECOND: Duration = Duration::from_micros(1);
 /// Programs can make a run too large for local storage. A reload then continues from an earlier point.
 const MAX_SAVED_BYTES: usize = 100_000;
+/// How long after an action the run is saved, so that a reload also shows its effects. Idle time would slow the reload.
+const EFFECT_TIME: Duration = Duration::from_secs(30);
+const SAVE_INTERVAL: Duration = Duration::from_millis(500);
 
 impl Cluster {
     /// Runs the cluster of a lesson in memory. Ignores a saved run with another version or another start script.
@@ -86,6 +91,7 @@ impl Inner {
 
     /// The learner has acted, so a clock that the lesson has paused must run again.
     pub(super) fn resume_lesson(&mut self) {
+        self.lesson.acted_at = Some(self.timeline.world().now());
         self.lesson.has_unsaved_changes = true;
         if std::mem::take(&mut self.lesson.is_pausing) {
             self.is_paused = false;
@@ -127,12 +133,17 @@ impl Inner {
         if run.sent.replace(progress.clone()).as_ref() != Some(&progress) {
             self.messages.push(FromWorker::Progress(progress));
         }
+        let now = self.timeline.world().now();
+        let expects_effects = self.timeline.is_live() && run.acted_at.is_some_and(|at| now < at + EFFECT_TIME);
+        let is_due = now >= run.saved_at + SAVE_INTERVAL || (self.is_paused && now > run.saved_at);
+        run.has_unsaved_changes |= expects_effects && is_due;
         self.save_run();
     }
 
     /// Sends the page a recording from which a reload continues.
     pub(super) fn save_run(&mut self) {
         if let Some(setup) = self.setup.as_ref().filter(|_| std::mem::take(&mut self.lesson.has_unsaved_changes)) {
+            self.lesson.saved_at = self.timeline.world().now();
             let bytes = Recording::new(setup.clone(), &self.timeline).encode().ok();
             self.messages.extend(bytes.filter(|bytes| bytes.len() <= MAX_SAVED_BYTES).map(FromWorker::LessonRun));
         }

@@ -172,8 +172,6 @@ impl Applications {
             let stores = part.stores.iter().map(|store| topology.stores[*store].name.clone()).collect();
             StreamsTask { id: id.to_string(), stores, lag: own.map(|lag| lag.lag).reduce(i64::saturating_add) }
         };
-        let mut log: Vec<_> = live.instances.iter().flat_map(|instance| &instance.log).collect();
-        log.sort_by_key(|(at, _)| *at);
 
         Application {
             id: live.id.clone(),
@@ -183,7 +181,7 @@ impl Applications {
             instances,
             tasks: tasks.iter().map(task).collect(),
             operators: (0..topology.operators.len()).map(|id| live.operator(id, world)).collect(),
-            log: log[log.len().saturating_sub(MAX_LOG_LINES)..].iter().map(|(_, line)| line.clone()).collect(),
+            log: live.log(),
         }
     }
 }
@@ -214,6 +212,19 @@ impl<'a> LiveApplication<'a> {
         let mut timed: Vec<_> = (0..nodes.len()).filter(is_timed).collect();
         timed.dedup_by_key(|id| nodes[*id].operator);
         timed
+    }
+
+    fn log(&self) -> Vec<Rc<str>> {
+        let mut lines = Vec::new();
+        for instance in &self.instances {
+            lines.extend(instance.log.iter().map(|(at, line)| (at, &instance.settings.name, line)));
+        }
+        lines.sort_by_key(|(at, ..)| **at);
+        let newest = lines[lines.len().saturating_sub(MAX_LOG_LINES)..].iter();
+        let needs_names = self.instances.len() > 1;
+        newest
+            .map(|&(_, name, line)| if needs_names { format!("{name}: {line}").into() } else { line.clone() })
+            .collect()
     }
 
     fn operator(&self, id: OperatorId, world: &World) -> Operator {

@@ -193,4 +193,6 @@ pub enum MarkKind {
     Reach,
     Record,
     Expired,
+    /// A result of a left or outer join that lacks one side.
+    Unmatched,
 }

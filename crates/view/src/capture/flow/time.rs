@@ -117,6 +117,9 @@ impl Capture<'_> {
                 Effect::Aggregated { .. } | Effect::Rejected(_) => continue,
             };
             let mut record = self.record_mark(topology, key, time);
+            if matches!(effect, Effect::Unmatched { .. }) {
+                record.kind = MarkKind::Unmatched;
+            }
             if arrivals.last().is_some_and(|newest| newest.origin == arrival.origin) {
                 record.id = Some(self.point_at(format!("result {}", row.marks.len())));
             }

@@ -124,7 +124,7 @@ impl TimeAxis {
         let mut taken: Vec<(usize, f64)> = Vec::new();
         let mut lines = vec![0; row.marks.len()];
         for (line, mark) in lines.iter_mut().zip(&row.marks) {
-            if matches!(mark.kind, MarkKind::Record | MarkKind::Expired) {
+            if matches!(mark.kind, MarkKind::Record | MarkKind::Expired | MarkKind::Unmatched) {
                 let at = self.percent(mark.from);
                 while taken.iter().any(|(used, other)| used == line && (other - at).abs() < record_percent) {
                     *line += 1;
