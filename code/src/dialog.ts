@@ -22,6 +22,8 @@ function showDialog(title: string, content: HTMLElement, submit: HTMLButtonEleme
   const dialog = element('dialog', { ariaLabel: title }, form);
   document.body.append(dialog);
   dialog.showModal();
+  // The question is about a file of the page that is left.
+  addEventListener('popstate', () => dialog.close(), { once: true });
   return new Promise((resolve) => {
     const finish = (isSubmitted: boolean) => {
       dialog.close();

@@ -62,6 +62,9 @@ export const flow = {
       .getByText(/line 5.*groupBy/)
       .waitFor();
     await page.locator('.cm-line.has-error', { hasText: 'gruopBy' }).waitFor();
+    await page.getByLabel('Code of words.java').press('ControlOrMeta+a');
+    await page.keyboard.insertText(SOURCE);
+    await page.locator('.topology-pane').getByRole('alert').waitFor({ state: 'hidden' });
     const program = [
       'public class App {',
       '  public static final String KEY = "hello";',

@@ -126,7 +126,8 @@ pub fn dialogs(app: &App) -> Html {
         Dialog::SaveToSandbox => html! {
             <Confirm title="Open this cluster in the sandbox?"
                 text="This cluster and its records replace the cluster in your sandbox, which cannot be restored. \
-                    Your code is kept: if a new file needs the name of one of yours, yours gets a number."
+                    Clients restart as after a crash, so they may repeat records. \
+                    Your code is kept. If a new file needs its name, it gets a number and the default configs."
                 action="Replace" command={Command::SaveToSandbox} />
         },
         Dialog::Share => html! { <ShareDialog share={app.share.clone()} /> },

@@ -42,7 +42,8 @@ pub fn configs(application: &Rc<str>, state: &FlowState) -> Html {
                 html! { <Input {name} value={value.unwrap_or_default().to_owned()} {placeholder} /> }
             }
         };
-        html! { <label class="field"><span>{ name }</span>{ control }</label> }
+        let note = (name == "isolation.level").then_some(", without exactly-once");
+        html! { <label class="field"><span>{ name }{ note }</span>{ control }</label> }
     };
     let fields = |is_main| {
         CONFIGS.iter().filter(|(name, ..)| MAIN_CONFIGS.contains(name) == is_main).map(field).collect::<Html>()

@@ -55,7 +55,7 @@ pub fn TopologyPane(TopologyProps { state, is_paused }: &TopologyProps) -> Html 
     let unchanged = state.unchanged_application();
     let selected =
         state.operator.as_ref().and_then(|(id, index)| unchanged.filter(|it| it.id == *id)?.operators.get(*index));
-    let rejection = state.result.clone().and_then(Result::err);
+    let rejection = state.rejection();
     let error_line = rejection.as_ref().or(unchanged.and_then(Application::failure)).and_then(|text| line_of(text));
     let summarize =
         |it: &Application| ApplicationState { id: it.id.clone(), source: it.source.clone(), health: it.health() };

@@ -90,7 +90,7 @@ fn application(
             </header>
             { failure(ui, application) }
             { layers(ui, state, inside) }
-            if application.instances.len() > 1 { <p>{ "Counts restart when a task moves." }</p> }
+            if application.instances.len() > 1 { <p>{ "In and out: since each task started" }</p> }
             if omitted > 0 { <p>{ format!("and {}", text::count(omitted, "more operator")) }</p> }
         </div>
     }

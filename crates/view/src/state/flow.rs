@@ -23,6 +23,7 @@ pub struct FlowState {
     /// The id of the Code tab's last command.
     pub command: Option<u32>,
     pub result: Option<Result<Rc<str>, Rc<str>>>,
+    pub is_edited_since_command: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -51,6 +52,15 @@ impl FlowState {
         self.application(id).filter(|application| application.source == *source)
     }
 
+    /// Why the last command has failed, unless corrected code runs by now.
+    pub fn rejection(&self) -> Option<Rc<str>> {
+        let error = self.result.clone()?.err()?;
+        if !self.is_edited_since_command {
+            return Some(error);
+        }
+        self.unchanged_application().is_none().then(|| format!("Before your edit: {error}").into())
+    }
+
     pub fn has_unapplied_code(&self) -> bool {
         let Some((id, source)) = &self.edited else { return false };
         // A busy application may be restarting with that code.
@@ -75,6 +85,7 @@ impl FlowState {
                 let is_same_file = edited.as_ref().map(|(id, _)| id) == self.edited.as_ref().map(|(id, _)| id);
                 // An error stays while it is being corrected.
                 self.result.take_if(|result| !is_same_file || result.is_ok());
+                self.is_edited_since_command |= self.edited != edited;
                 self.edited = edited;
             }
             FlowMsg::SelectLine(line) => {
@@ -85,6 +96,7 @@ impl FlowState {
             FlowMsg::CommandSent(id) => {
                 self.command = Some(id);
                 self.result = None;
+                self.is_edited_since_command = false;
                 self.operator = None;
             }
         }
