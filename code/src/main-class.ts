@@ -20,7 +20,7 @@ export function withoutMainClass(source: string): string {
   const ignored = properties.filter((name) => !UNNEEDED_PROPERTY.test(name));
   return [
     '// Only the topology runs here. The file name is the application id.',
-    ...ignored.map((name) => `// Not applied: ${name}. The button Configs has the supported properties.`),
+    ...ignored.map((name) => `// Not applied: ${name}. Set properties with the button Configs instead.`),
     ...converted,
   ].join('\n');
 }

@@ -65,6 +65,7 @@ pub fn configs(application: &Rc<str>, state: &FlowState) -> Html {
         <Frame title={format!("Configs of {application}")} {action} {onsubmit}>
             { fields(true) }
             { more_settings(fields(false)) }
+            <p class="small muted">{ "The record cache is off, so each update of a store is sent." }</p>
         </Frame>
     }
 }

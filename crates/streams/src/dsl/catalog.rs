@@ -135,7 +135,7 @@ pub const CATALOG: Catalog = Catalog {
     alternatives: &[
         (
             "Properties StreamsConfig ConsumerConfig ProducerConfig",
-            "remove these lines, and give the configs to the instance when you start it",
+            "remove these lines, and use the button Configs, or config.KEY=VALUE in an action",
         ),
         ("KafkaStreams CountDownLatch Runtime", "remove these lines, because the instance starts the topology itself"),
         (

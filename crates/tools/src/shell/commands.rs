@@ -225,7 +225,7 @@ fn help() -> String {
     let commands = join(COMMANDS.iter().map(|(name, about)| format!("  {name:7}{about}")), "\n");
     format!(
         "Kafka's tools, each with --help. Broker 1 is at localhost:9092, broker 2 at 9093, and so on.\n\
-         {tools}\n{run_class}\n\nOther commands:\n{commands}\n\n\
+         {tools}\n\nKafka Streams:\n{run_class}\n\nOther commands:\n{commands}\n\n\
          The shell knows quotes, variables, $(...), $((...)), *, for loops, | < > >> << && and ;\n\
          Tab completes, Ctrl+C stops a command, and Ctrl+D ends its input.\n"
     )

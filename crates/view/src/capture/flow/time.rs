@@ -113,7 +113,9 @@ impl Capture<'_> {
                     arrival.timestamp.max(*timestamp),
                     "was joined, and got the later of the two timestamps.",
                 ),
-                Effect::Unmatched { key, timestamp } => (key, *timestamp, "was emitted without a match."),
+                Effect::Unmatched { key, timestamp } => {
+                    (key, *timestamp, "was emitted without a match, because stream time had passed its window.")
+                }
                 Effect::Aggregated { .. } | Effect::Rejected(_) => continue,
             };
             let mut record = self.record_mark(topology, key, time);
@@ -225,7 +227,7 @@ fn join_note(arrival: &Arrival, kind: JoinKind, windows: JoinWindows) -> String 
     let deadline = arrival.timestamp + windows.reach(arrival.side) + windows.grace;
     match arrival.effects.iter().filter(|effect| matches!(effect, Effect::Matched { .. })).count() {
         0 if kind.keeps(arrival.side) => {
-            format!("had no match on arrival. Its window closes after {}.", time_of_day(deadline))
+            format!("had no match on arrival. Window and grace end at {}.", time_of_day(deadline))
         }
         0 => "had no match on arrival.".to_owned(),
         count => format!("matched {} in the other buffer.", text::count(count, "record")),
