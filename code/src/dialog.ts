@@ -22,7 +22,7 @@ function showDialog(title: string, content: HTMLElement, submit: HTMLButtonEleme
   const dialog = element('dialog', { ariaLabel: title }, form);
   document.body.append(dialog);
   dialog.showModal();
-  // The question is about a file of the page that is left.
+  // After a navigation, the dialog would refer to a file of the previous page.
   addEventListener('popstate', () => dialog.close(), { once: true });
   return new Promise((resolve) => {
     const finish = (isSubmitted: boolean) => {

@@ -7,7 +7,7 @@ type Sources = Map<string, string>;
 /** The files of the Sandbox or of a lesson, in `localStorage`. */
 export class SavedFiles {
   readonly #key: string;
-  /** What this browser tab has last loaded or saved. */
+  /** The files as this browser tab has last seen them. */
   #known: Sources = new Map();
 
   /** The Sandbox has an empty `lesson`. */

@@ -65,7 +65,7 @@ export function keepTemporary(): void {
   const saved = new SavedFiles('');
   const files = saved.load();
   for (const [name, source] of temporary.sources()) {
-    // The new file keeps the name, because that of a Java file is its application id.
+    // The new file keeps the name, because a Java file's name is its application id.
     const existing = files.get(name) ?? source;
     if (existing !== source) files.set(unusedName(name, [...files.keys(), ...temporary.sources().keys()]), existing);
     files.set(name, source);

@@ -127,7 +127,7 @@ pub fn dialogs(app: &App) -> Html {
             <Confirm title="Open this cluster in the sandbox?"
                 text="This cluster and its records replace the cluster in your sandbox, which cannot be restored. \
                     Clients restart as after a crash, so they may repeat records. \
-                    Your code is kept. If a new file needs its name, it gets a number and the default configs."
+                    Your code is kept. If two files have the same name, yours is renamed and loses its configs."
                 action="Replace" command={Command::SaveToSandbox} />
         },
         Dialog::Share => html! { <ShareDialog share={app.share.clone()} /> },

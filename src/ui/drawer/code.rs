@@ -30,7 +30,7 @@ extern "C" {
     #[wasm_bindgen(js_namespace = codeTab, js_name = discardTemporary)]
     pub fn discard_temporary_programs();
 
-    /// Adds them to the programs of the Sandbox.
+    /// Adds the temporary programs to those of the Sandbox.
     #[wasm_bindgen(js_namespace = codeTab, js_name = keepTemporary)]
     pub fn keep_temporary_programs();
 

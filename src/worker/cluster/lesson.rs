@@ -32,7 +32,8 @@ const SOLUTION_DELAY: Duration = Duration::from_secs(2);
 const ONE_MICROSECOND: Duration = Duration::from_micros(1);
 /// Programs can make a run too large for local storage. A reload then continues from an earlier point.
 const MAX_SAVED_BYTES: usize = 100_000;
-/// How long after an action the run is saved, so that a reload also shows its effects. Idle time would slow the reload.
+/// Saving continues for this long after an action, so that a reload shows its effects.
+/// It then stops, because a reload has to replay all the saved time.
 const EFFECT_TIME: Duration = Duration::from_secs(30);
 const SAVE_INTERVAL: Duration = Duration::from_millis(500);
 
