@@ -9,13 +9,28 @@ export class SavedFiles {
   readonly #key: string;
   /** The files as this browser tab has last seen them. */
   #known: Sources = new Map();
+  /** Changes that the storage has rejected. A deleted file has no source. */
+  readonly #unsaved = new Map<string, string | undefined>();
 
   /** The Sandbox has an empty `lesson`. */
   constructor(lesson: string) {
     this.#key = `kafka-shore programs ${lesson}`.trim();
   }
 
+  get isSaved(): boolean {
+    return this.#unsaved.size === 0;
+  }
+
   load(): Sources {
+    const files = this.#read();
+    for (const [name, source] of this.#unsaved) {
+      if (source === undefined) files.delete(name);
+      else files.set(name, source);
+    }
+    return files;
+  }
+
+  #read(): Sources {
     if (IS_EMBEDDED) return new Map();
     try {
       const stored = JSON.parse(localStorage.getItem(this.#key) ?? '{}');
@@ -30,22 +45,22 @@ export class SavedFiles {
     this.#known = sources;
   }
 
-  /** Writes only the changes, because another browser tab may have saved other files. Returns false on failure. */
-  save(sources: Sources): boolean {
-    if (IS_EMBEDDED) return true;
-    const stored = this.load();
+  /** Writes only the changes, because another browser tab may have saved other files. */
+  save(sources: Sources): void {
+    if (IS_EMBEDDED) return;
+    const stored = this.#read();
     for (const name of this.#known.keys()) {
-      if (!sources.has(name)) stored.delete(name);
+      if (!sources.has(name)) this.#unsaved.set(name, undefined);
     }
     for (const [name, source] of sources) {
-      if (source !== this.#known.get(name) || !stored.has(name)) stored.set(name, source);
-    }
-    try {
-      localStorage.setItem(this.#key, JSON.stringify(Object.fromEntries(stored)));
-    } catch {
-      return false;
+      if (source !== this.#known.get(name) || !stored.has(name)) this.#unsaved.set(name, source);
     }
     this.markUnchanged(sources);
-    return true;
+    try {
+      localStorage.setItem(this.#key, JSON.stringify(Object.fromEntries(this.load())));
+      this.#unsaved.clear();
+    } catch {
+      // The storage is full or disabled. The next save tries again.
+    }
   }
 }

@@ -39,38 +39,47 @@ type CodeFile = Program | Topology;
 
 const FIRST_PROGRAMS: InitialProgram[] = [['producer.ts'], ['consumer.ts']];
 
+const SANDBOX = '';
+const TEMPORARY = undefined;
+
 const tabs = new Map<string | undefined, Tab>();
+const sandboxFiles = new SavedFiles(SANDBOX);
 
 /**
  * Each lesson has its own programs, initially `programs`. Both arguments are empty in the Sandbox. A temporary
  * cluster, such as that of a link, has no `lesson`. Only a challenge has an outside `system`.
  */
 export function tabOf(lesson: string | undefined, programs: InitialProgram[], system?: SourceFile): Tab {
-  const saved = lesson === undefined ? undefined : new SavedFiles(lesson);
   const isLesson = programs.length > 0;
-  const tab = tabs.get(lesson) ?? new Tab(saved, isLesson ? programs : FIRST_PROGRAMS, isLesson, system);
+  const tab = tabs.get(lesson) ?? new Tab(savedFilesOf(lesson), isLesson ? programs : FIRST_PROGRAMS, isLesson, system);
   tabs.set(lesson, tab);
   tab.activate();
   return tab;
 }
 
+function savedFilesOf(lesson: string | undefined): SavedFiles | undefined {
+  if (lesson === TEMPORARY) return undefined;
+  return lesson === SANDBOX ? sandboxFiles : new SavedFiles(lesson);
+}
+
 export function discardTemporary(): void {
-  tabs.delete(undefined);
+  tabs.delete(TEMPORARY);
 }
 
 /** Adds the temporary files to those of the Sandbox. */
 export function keepTemporary(): void {
-  const temporary = tabs.get(undefined);
+  const temporary = tabs.get(TEMPORARY);
   if (!temporary) return;
-  const saved = new SavedFiles('');
-  const files = saved.load();
+  const files = sandboxFiles.load();
+  sandboxFiles.markUnchanged(new Map(files));
   for (const [name, source] of temporary.sources()) {
     // The new file keeps the name, because a Java file's name is its application id.
     const existing = files.get(name) ?? source;
     if (existing !== source) files.set(unusedName(name, [...files.keys(), ...temporary.sources().keys()]), existing);
     files.set(name, source);
   }
-  if (saved.save(files)) tabs.delete('');
+  sandboxFiles.save(files);
+  tabs.delete(SANDBOX);
 }
 
 class Tab {
@@ -124,7 +133,8 @@ class Tab {
     for (const [name, source] of saved?.load() ?? sandboxPrograms()) this.#add(name, source);
     this.#showFirst();
     saved?.markUnchanged(this.sources());
-    if (!saved) this.#unsaved.replaceWith(element('span', { className: 'small muted' }, 'Not saved'));
+    if (saved) this.#unsaved.hidden = saved.isSaved;
+    else this.#unsaved.replaceWith(element('span', { className: 'small muted' }, 'Not saved'));
     if (system) this.#addSystem(system);
   }
 
@@ -313,13 +323,15 @@ class Tab {
 
   #save(): void {
     this.#reportSource();
-    if (this.#saved) this.#unsaved.hidden = this.#saved.save(this.sources());
+    if (!this.#saved) return;
+    this.#saved.save(this.sources());
+    this.#unsaved.hidden = this.#saved.isSaved;
   }
 }
 
 /** A temporary cluster gets copies. Java files are left out, because they could hide its own applications. */
 function sandboxPrograms(): InitialProgram[] {
-  return [...new SavedFiles('').load()].filter(([name]) => !name.endsWith('.java'));
+  return [...sandboxFiles.load()].filter(([name]) => !name.endsWith('.java'));
 }
 
 function unusedName(baseName: string, usedNames: string[]): string {

@@ -130,6 +130,37 @@ export const flow = {
     await page.getByLabel('Code of words-2.java').getByText('// mine').waitFor();
   },
 
+  'Open in the sandbox keeps the code while localStorage is full': async ({ browser, url, watch }) => {
+    const page = watch(await open(browser, url + WORD_COUNT));
+    await button(page, 'words').click();
+    const editor = page.getByLabel('Code of words.java');
+    await editor.press('ControlOrMeta+a');
+    await page.keyboard.insertText('// not applied');
+    await page.evaluate(() => {
+      for (let size = 2 ** 23; size >= 1; size /= 2) {
+        try {
+          localStorage.setItem('filler', (localStorage.getItem('filler') ?? '') + 'x'.repeat(size));
+        } catch {
+          // Half of it may still fit.
+        }
+      }
+    });
+    await button(page, 'Open in the sandbox').click();
+    await fill(page, {}, 'Replace');
+    await button(page, 'Open in the sandbox').waitFor({ state: 'detached' });
+    await showTab(page, 'Code');
+    const warning = page.getByText('This browser does not save your programs');
+    await warning.waitFor();
+    await button(page, 'words.java').click();
+    await editor.getByText('// not applied').waitFor();
+
+    await page.evaluate(() => localStorage.removeItem('filler'));
+    await button(page, 'producer.ts').click();
+    await page.getByLabel('Code of producer.ts').press('Enter');
+    await warning.waitFor({ state: 'hidden' });
+    assert.match(await page.evaluate(() => localStorage.getItem('kafka-shore programs')), /not applied/);
+  },
+
   'no edge passes behind an operator of another branch': async ({ browser, url, watch, shots }) => {
     const branch = (name) => `all.groupByKey().count(Materialized.as("${name}")).toStream().to("${name}");`;
     const source = JSON.stringify(`var all = builder.stream("a"); ${branch('b')} ${branch('c')}`);

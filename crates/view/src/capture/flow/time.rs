@@ -227,7 +227,7 @@ fn join_note(arrival: &Arrival, kind: JoinKind, windows: JoinWindows) -> String 
     let deadline = arrival.timestamp + windows.reach(arrival.side) + windows.grace;
     match arrival.effects.iter().filter(|effect| matches!(effect, Effect::Matched { .. })).count() {
         0 if kind.keeps(arrival.side) => {
-            format!("had no match on arrival. Window and grace end at {}.", time_of_day(deadline))
+            format!("had no match on arrival. Its window closes at {}.", time_of_day(deadline))
         }
         0 => "had no match on arrival.".to_owned(),
         count => format!("matched {} in the other buffer.", text::count(count, "record")),
