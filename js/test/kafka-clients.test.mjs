@@ -311,10 +311,12 @@ test('a paused cluster pauses its clients, and can be single-stepped', async (t)
   let isSent = false;
   void send(producer, 'after').then(() => (isSent = true));
   assert.deepEqual([await valuesOf(shore), isSent, shore.now()], [['before'], false, paused]);
-  steps.push(await shore.step());
+  // Events of the consumer may be due before the produce request arrives.
+  while (steps.length < 20 && (await valuesOf(shore)).length === 1) steps.push(await shore.step());
+  assert.equal(steps.at(-1), 'a request arrives');
   assert.deepEqual([await valuesOf(shore), isSent, values], [['before', 'after'], false, ['before']]);
   while (!isSent) steps.push(await shore.step());
-  assert.deepEqual([steps[0], steps.at(-1)], ['a request arrives', 'a response arrives']);
+  assert.equal(steps.at(-1), 'a response arrives');
   await shore.fastForward(1_000);
   assert.deepEqual([shore.now() - paused, values], [1_000, ['before', 'after']]);
   shore.resume();
