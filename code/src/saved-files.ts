@@ -22,7 +22,10 @@ export class SavedFiles {
   }
 
   load(): Sources {
-    const files = this.#read();
+    return this.#applyUnsaved(this.#read());
+  }
+
+  #applyUnsaved(files: Sources): Sources {
     for (const [name, source] of this.#unsaved) {
       if (source === undefined) files.delete(name);
       else files.set(name, source);
@@ -57,7 +60,7 @@ export class SavedFiles {
     }
     this.markUnchanged(sources);
     try {
-      localStorage.setItem(this.#key, JSON.stringify(Object.fromEntries(this.load())));
+      localStorage.setItem(this.#key, JSON.stringify(Object.fromEntries(this.#applyUnsaved(stored))));
       this.#unsaved.clear();
     } catch {
       // The storage is full or disabled. The next save tries again.

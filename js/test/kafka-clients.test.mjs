@@ -306,17 +306,17 @@ test('a paused cluster pauses its clients, and can be single-stepped', async (t)
   const { shore, producer, values } = await shop(t, { seed: 1 });
   await assert.rejects(shore.step(), /call pause\(\) first/);
   shore.pause();
+  // The consumer may still have a commit or a fetch under way, which would be the next event.
+  await shore.fastForward(1);
   const paused = shore.now();
   const steps = [];
   let isSent = false;
   void send(producer, 'after').then(() => (isSent = true));
   assert.deepEqual([await valuesOf(shore), isSent, shore.now()], [['before'], false, paused]);
-  // Events of the consumer may be due before the produce request arrives.
-  while (steps.length < 20 && (await valuesOf(shore)).length === 1) steps.push(await shore.step());
-  assert.equal(steps.at(-1), 'a request arrives');
+  steps.push(await shore.step());
   assert.deepEqual([await valuesOf(shore), isSent, values], [['before', 'after'], false, ['before']]);
   while (!isSent) steps.push(await shore.step());
-  assert.equal(steps.at(-1), 'a response arrives');
+  assert.deepEqual([steps[0], steps.at(-1)], ['a request arrives', 'a response arrives']);
   await shore.fastForward(1_000);
   assert.deepEqual([shore.now() - paused, values], [1_000, ['before', 'after']]);
   shore.resume();
