@@ -33,9 +33,17 @@ export async function buildCodeTab(outdir) {
     name: 'use-trunk-bindings',
     setup: (plugin) => plugin.onResolve({ filter: /\/wasm\/kafka_shore\.js$/ }, () => ({ path: bindings })),
   };
+  const node = join(here, 'src/sandbox/registry/node.ts');
+  // The full avsc also needs streams and zlib, for container files and RPC.
+  const alias = { fs: node, util: node, avsc: join(here, 'node_modules/avsc/etc/browser/avsc-types.js') };
   // Programs print class names. The runtime receives the wasm as bytes, so it needs no URL.
   for (const runtime of ['sandbox/runtime.ts', 'sandbox/test-runtime.ts']) {
-    await bundle(runtime, { keepNames: true, define: { 'import.meta.url': 'undefined' }, plugins: [useTrunkBindings] });
+    await bundle(runtime, {
+      alias,
+      keepNames: true,
+      define: { 'import.meta.url': 'undefined' },
+      plugins: [useTrunkBindings],
+    });
   }
   rmSync(bindings);
   renameSync(join(outdir, 'shore-js_bg.wasm'), join(outdir, 'kafka-shore.wasm'));

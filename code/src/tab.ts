@@ -22,6 +22,7 @@ const MENU = {
   'consumer.ts': 'Consumer',
   'keys.ts': 'Producer with keys',
   'partitioner.ts': 'Custom partitioner',
+  'avro.ts': 'Avro producer',
   'kafka-node.ts': 'kafka-node',
   'writer.ts': 'Upstash writer',
   'reader.ts': 'Upstash reader',

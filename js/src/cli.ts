@@ -1,7 +1,6 @@
 #!/usr/bin/env node
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import type { AddressInfo } from 'node:net';
 import { createInterface } from 'node:readline';
 
 import { KafkaShore, ListenError, StoreFailedError, StoreLockedError, provideWasmFile } from './entry/node-core.js';
@@ -50,6 +49,7 @@ async function serve(options: ServeOptions): Promise<void> {
         if ((error as { errorCode?: number }).errorCode !== TOPIC_ALREADY_EXISTS) throw error;
       });
     }
+    const registry = await serveRegistry(shore, options);
     const http = await serveHttp(options);
     closeOnSignals(shore);
     if (!listener.host.startsWith('127.') && listener.host !== '::1') {
@@ -58,7 +58,7 @@ async function serve(options: ServeOptions): Promise<void> {
       );
     }
     process.stdout.write(
-      `shore ready: ${shore.brokers.join(',')} cluster=${shore.clusterId} data=${data ?? 'memory'}${http}\n`,
+      `shore ready: ${shore.brokers.join(',')} cluster=${shore.clusterId} data=${data ?? 'memory'}${registry}${http}\n`,
     );
     if (options.readsActions) void runActions();
   } catch (error) {
@@ -85,11 +85,19 @@ async function runActions(): Promise<void> {
 async function serveHttp({ httpPort, httpCredentials }: ServeOptions): Promise<string> {
   if (httpPort === null) return '';
   const credentials = httpCredentials ?? { user: 'shore', password: randomBytes(16).toString('hex') };
-  const server = await listenForHttp(httpPort, credentials);
-  // The process ends with the cluster.
-  server.on('connection', (socket) => socket.unref()).unref();
+  const { url } = await listenForHttp(await newestCluster(), {
+    port: httpPort,
+    name: 'rest',
+    title: '--http',
+    credentials,
+  });
   const auth = httpCredentials ? '' : ` http-auth=${credentials.user}:${credentials.password}`;
-  return ` http=http://127.0.0.1:${(server.address() as AddressInfo).port}${auth}`;
+  return ` http=${url}${auth}`;
+}
+
+async function serveRegistry(shore: KafkaShore, { registryPort }: ServeOptions): Promise<string> {
+  if (registryPort === null) return '';
+  return ` schema-registry=${await shore.schemaRegistry({ port: registryPort })}`;
 }
 
 /** The first signal stops the broker cleanly, the second ends the process. */

@@ -36,7 +36,7 @@ export interface HostEvents {
   failed(error: CoreFailedError): void;
 }
 
-/** A response of the REST proxy. Its body is JSON. */
+/** A response of the REST proxy or the schema registry. */
 export interface HttpResponse {
   readonly status: number;
   readonly body: string;
@@ -309,7 +309,7 @@ export class ClusterHost implements ClusterCallbacks {
     return { done: expired.promise, finish };
   }
 
-  /** Sends a request to the cluster's REST proxy. `headers` has names and values in turn. */
+  /** Sends a request to the service in its Host header. `headers` has names and values in turn. */
   requestHttp(
     method: string,
     path: string,

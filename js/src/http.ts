@@ -1,43 +1,40 @@
-// The TCP port of the REST proxy, for `npx kafka-shore --http`.
+// The TCP ports of the REST proxy and the schema registry.
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server } from 'node:http';
-import type { Socket } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
 
 import { ListenError, messageOf } from './errors.js';
-import type { HttpResponse } from './host.js';
-import { newestCluster } from './kafka/kafka.js';
+import type { ClusterHost, HttpResponse } from './host.js';
+import type { HttpListener, HttpService } from './platform.js';
 import { checkHttpSender } from './wasm/kafka_shore.js';
-
-export interface Credentials {
-  readonly user: string;
-  readonly password: string;
-}
 
 // The same limits as in `shore serve`.
 const MAX_BODY_BYTES = 4 << 20;
 const MAX_CONNECTIONS = 256;
 const TIMEOUT_MILLIS = 30_000;
 
-/** Listens only on the loopback address, because the password is not encrypted. */
-export async function listenForHttp(port: number, credentials: Credentials): Promise<Server> {
+/** Listens only on the loopback address, because nothing is encrypted. The port does not keep the process alive. */
+export async function listenForHttp(host: ClusterHost, service: HttpService): Promise<HttpListener> {
   const limits = { requestTimeout: TIMEOUT_MILLIS, headersTimeout: TIMEOUT_MILLIS, connectionsCheckingInterval: 1_000 };
   const anonymous = new Set<Socket>();
   const server = createServer(limits, async (request, response) => {
     const closed = new AbortController();
     response.once('close', () => closed.abort());
-    const refusal = checkSender(request, credentials);
+    const refusal = checkSender(request, service);
     if (!refusal) anonymous.delete(request.socket);
     const unavailable = (error: unknown) => failure(503, messageOf(error));
-    const { status, body } = refusal ?? (await respond(request, closed.signal).catch(unavailable));
+    const { status, body } = refusal ?? (await respond(host, service, request, closed.signal).catch(unavailable));
     const challenge = status === 401 ? { 'WWW-Authenticate': 'Basic realm="kafka-shore"' } : {};
     response.writeHead(status, { 'Content-Type': 'application/json', ...challenge }).end(body);
   });
   limitConnections(server, anonymous);
-  server.listen(port, '127.0.0.1');
+  server.listen(service.port, '127.0.0.1');
   await once(server, 'listening').catch((error: unknown) => {
-    throw new ListenError(`cannot listen on port ${port} of --http: ${messageOf(error)}`, error);
+    throw new ListenError(`cannot listen on port ${service.port} of ${service.title}: ${messageOf(error)}`, error);
   });
-  return server;
+  server.on('connection', (socket) => socket.unref()).unref();
+  const { port } = server.address() as AddressInfo;
+  return { port, url: `http://127.0.0.1:${port}`, close: () => server.close().closeAllConnections() };
 }
 
 /** At the limit, closes the oldest unauthenticated connection, so that such connections cannot block the port. */
@@ -57,19 +54,26 @@ function limitConnections(server: Server, anonymous: Set<Socket>): void {
   });
 }
 
-function checkSender(request: IncomingMessage, { user, password }: Credentials): HttpResponse | undefined {
-  const body = checkHttpSender(user, password, request.rawHeaders);
+function checkSender(request: IncomingMessage, { credentials }: HttpService): HttpResponse | undefined {
+  const body = checkHttpSender(request.rawHeaders, credentials?.user, credentials?.password);
   return body === undefined ? undefined : { status: JSON.parse(body).status, body };
 }
 
-async function respond(request: IncomingMessage, closed: AbortSignal): Promise<HttpResponse> {
+async function respond(
+  host: ClusterHost,
+  service: HttpService,
+  request: IncomingMessage,
+  closed: AbortSignal,
+): Promise<HttpResponse> {
   if (request.headers['transfer-encoding']) return failure(411, 'Send the body with a Content-Length.');
   if (Number(request.headers['content-length']) > MAX_BODY_BYTES) {
     return failure(413, `The body has more than ${MAX_BODY_BYTES} bytes.`);
   }
   const body = Buffer.concat(await request.toArray());
-  const host = await newestCluster();
-  return host.requestHttp(request.method!, request.url!, request.rawHeaders, body, closed);
+  await host.whenRunning();
+  // The first Host header selects the service, which the client must not choose.
+  const headers = ['Host', service.name, ...request.rawHeaders];
+  return host.requestHttp(request.method!, request.url!, headers, body, closed);
 }
 
 function failure(status: number, error: string): HttpResponse {

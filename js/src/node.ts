@@ -6,6 +6,7 @@ import { resolve } from 'node:path';
 import { runInThisContext } from 'node:vm';
 
 import { StoreFailedError, UnsupportedError, messageOf } from './errors.js';
+import { listenForHttp } from './http.js';
 import { listen } from './listener.js';
 import type { AsyncContext, Platform, Sleep } from './platform.js';
 import { FileStore } from './store/file.js';
@@ -36,6 +37,7 @@ export const node: Platform = {
     });
   },
   listen: (host, broker, options) => listen(net, host, broker, options),
+  listenForHttp,
   soon: (callback) => void setImmediate(callback),
   // When called from a microtask, `process.nextTick` runs its callback after the microtask queue is empty.
   afterMicrotasks: (callback) => void Promise.resolve(callback).then(nextTick),

@@ -12,6 +12,7 @@ export interface Platform {
   openStore(uri: StoreUri): Promise<Store>;
   /** Listens on a port for the clients of one broker. */
   listen(host: ClusterHost, broker: number, options: ListenOptions): Promise<Listener>;
+  listenForHttp?(host: ClusterHost, service: HttpService): Promise<HttpListener>;
   /** Calls back once the event loop has handled the events that are pending now. */
   soon(callback: () => void): void;
   /** Calls back once the microtask queue is empty, before the next task. Browsers cannot do that. */
@@ -25,6 +26,22 @@ export interface Platform {
   warnIfOtherwiseIdle?(line: string): boolean;
   /** Writes a file, by default in the directory for temporary files. Returns its path. */
   saveFile?(directory: string | undefined, name: string, bytes: Uint8Array): string;
+}
+
+/** An HTTP port, and the application to which it leads. */
+export interface HttpService {
+  readonly port: number;
+  /** The application's host name within the cluster. */
+  readonly name: string;
+  /** Names the port in errors. */
+  readonly title: string;
+  readonly credentials?: { readonly user: string; readonly password: string };
+}
+
+export interface HttpListener {
+  readonly port: number;
+  readonly url: string;
+  close(): void;
 }
 
 /** A value that follows the code across its `await`s, as in Node's `AsyncLocalStorage`. */

@@ -19,6 +19,7 @@ import {
 } from './arguments.js';
 import { toBuffer } from './bytes.js';
 import { groupHasConsumed, querySucceeds, readTotalLag, topicExists, topicHasRecords } from './conditions.js';
+import { decodeRecords } from './decode.js';
 import {
   ClosedError,
   InvalidOptionError,
@@ -34,7 +35,7 @@ import { Inspector } from './inspector.js';
 import { removeAllMembers } from './kafka/admin.js';
 import { kafkaOf, provideCluster, sessionOf, type Kafka } from './kafka/kafka.js';
 import type { KafkaConfig } from './kafka/types/config.js';
-import { currentPlatform, loadCore, type Platform } from './platform.js';
+import { currentPlatform, loadCore, type HttpListener, type Platform } from './platform.js';
 import { Supervisor } from './service.js';
 import { ShoreSocket } from './socket.js';
 import type {
@@ -110,6 +111,7 @@ export class KafkaShore implements AsyncDisposable {
   /** The advertised address of each broker. */
   #advertised: Address[];
   #listener: Listener | undefined;
+  #registry: HttpListener | undefined;
   /** Settles when the last call that starts or stops the broker is done. Such calls run one after the other. */
   #work: Promise<unknown> = Promise.resolve();
   #closed: Promise<void> | undefined;
@@ -358,6 +360,21 @@ export class KafkaShore implements AsyncDisposable {
     });
   }
 
+  /** Opens a port for the cluster's schema registry, and returns its URL. The URL stays valid until `close`. */
+  async schemaRegistry(options: { readonly port?: number } = {}): Promise<string> {
+    this.#refuseIfSealed('schemaRegistry');
+    const { port = 0 } = checkOptions(options, { port: PORT });
+    return this.#exclusively(async () => {
+      const service = { port, name: 'schema-registry', title: 'the schema registry' };
+      this.#registry ??= await this.#platform.listenForHttp?.(this.#host, service);
+      if (!this.#registry) throw new UnsupportedError('A browser cannot listen on a port. Run the cluster in Node.');
+      if (port !== 0 && port !== this.#registry.port) {
+        throw new ListenError(`The schema registry already listens on ${this.#registry.url}; use that URL.`);
+      }
+      return this.#registry.url;
+    });
+  }
+
   /** Creates a topic with a CreateTopics request. */
   async createTopic(name: string, options: TopicOptions = {}): Promise<void> {
     check('a topic', name, NAME);
@@ -373,15 +390,23 @@ export class KafkaShore implements AsyncDisposable {
    */
   async records(topic: string, options: RecordsOptions = {}): Promise<StoredRecord[]> {
     check('a topic', topic, NAME);
-    checkOptions(options, { partition: PARTITION, readUncommitted: FLAG });
-    return this.#inspect((inspector) => inspector.records(topic, options));
+    checkOptions(options, { partition: PARTITION, readUncommitted: FLAG, decode: FLAG });
+    const records = await this.#inspect((inspector) => inspector.records(topic, options));
+    return options.decode ? this.#decode(records) : records;
   }
 
   /** Waits until a topic has at least `count` records, and returns them all. The topic need not exist yet. */
   async waitForRecords(topic: string, options: WaitForRecordsOptions = {}): Promise<StoredRecord[]> {
-    checkOptions(options, { count: integer(0), partition: PARTITION, readUncommitted: FLAG, timeout: MILLIS });
+    checkOptions(options, {
+      count: integer(0),
+      partition: PARTITION,
+      readUncommitted: FLAG,
+      decode: FLAG,
+      timeout: MILLIS,
+    });
     check('a topic', topic, NAME);
-    return this.#wait(topicHasRecords(topic, options), options);
+    const records = await this.#wait(topicHasRecords(topic, options), options);
+    return options.decode ? this.#decode(records) : records;
   }
 
   /** Waits until a group has committed all records that `read_committed` can read, and its handlers have returned. */
@@ -608,6 +633,10 @@ export class KafkaShore implements AsyncDisposable {
     return waitFor(this.#hostOrThrow(), condition, { timeout, timeoutAfterSkipping });
   }
 
+  #decode(records: StoredRecord[]): Promise<StoredRecord[]> {
+    return this.#inspect((inspector) => decodeRecords(inspector, records));
+  }
+
   #storeInMemory(): Store {
     if (!this.#store.isInMemory) throw new UnsupportedError('Snapshots need a cluster in memory://.');
     return this.#store;
@@ -692,6 +721,7 @@ export class KafkaShore implements AsyncDisposable {
     this.#host.setTerminalError(new ClosedError());
     this.#host.stopFastForward(new ClosedError());
     await this.#work.catch(() => undefined);
+    this.#registry?.close();
     await this.#listener?.close();
     this.#listener = undefined;
     await this.#host.stop();

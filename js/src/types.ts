@@ -86,6 +86,8 @@ export interface RecordsOptions {
   readonly partition?: number;
   /** Also returns the records of open and aborted transactions. */
   readonly readUncommitted?: boolean;
+  /** Adds `decodedKey` and `decodedValue`, with the schemas of the registry. */
+  readonly decode?: boolean;
 }
 
 export interface WaitOptions {
@@ -173,7 +175,15 @@ export interface StoredRecord {
   readonly key: Buffer | null;
   readonly value: Buffer | null;
   readonly headers: IHeaders;
+  /** Only with the option `decode`. It is null if the key is null. */
+  readonly decodedKey?: Decoded | null;
+  readonly decodedValue?: Decoded | null;
 }
+
+/** A key or a value that was decoded by its schema id, or the reason why that is not possible. */
+export type Decoded =
+  | { readonly schemaId: number; readonly data: unknown; readonly error?: undefined }
+  | { readonly schemaId?: undefined; readonly data?: undefined; readonly error: string };
 
 /** The files and the time of a cluster. It is plain data, which `structuredClone` and `postMessage` can copy. */
 export interface Snapshot {

@@ -17,7 +17,16 @@ export class Project {
     const modules = join(this.#directory, 'node_modules');
     mkdirSync(modules);
     symlinkSync(js, join(modules, 'kafka-shore'), 'dir');
-    for (const name of ['kafkajs', 'typescript', '@types', 'jest', 'jest-environment-jsdom', 'jsdom', 'vitest']) {
+    for (const name of [
+      'kafkajs',
+      '@kafkajs',
+      'typescript',
+      '@types',
+      'jest',
+      'jest-environment-jsdom',
+      'jsdom',
+      'vitest',
+    ]) {
       symlinkSync(join(js, 'node_modules', name), join(modules, name), 'dir');
     }
     this.write('package.json', '{ "private": true }');

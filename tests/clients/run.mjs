@@ -9,7 +9,7 @@ import { spawn } from 'node:child_process';
 import { cpSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { SHORE, startCluster, startShore, TARGET } from '../oracle/brokers.mjs';
+import { freePort, SHORE, startCluster, startShore, TARGET } from '../oracle/brokers.mjs';
 import { atOnce, installOnce, missingPrograms, run } from '../programs.mjs';
 import { checkFailover, killBrokers } from './failover.mjs';
 import { startWithFaults } from './faults.mjs';
@@ -96,6 +96,8 @@ const CLIENTS = {
   'kafka-node': [NODE, 'kafka-node/lifecycle.mjs'],
   'kafka-node-program': [NODE, 'kafka-node/program.mjs'],
   'kafka-python': [PYTHON, 'kafka-python/lifecycle.py'],
+  'registry-node': [NODE, 'registry-node/schemas.mjs'],
+  'registry-python': [PYTHON, 'registry-python/schemas.py'],
   java: [JAVA, 'java/Lifecycle.java'],
   'java-transactions': [JAVA, 'java/Transactions.java'],
   'java-tools': [JAVA, 'java/Tools.java'],
@@ -142,6 +144,7 @@ async function runClient([toolchain, program, args = () => []], bootstrap, failo
   const env = {
     ...process.env,
     BOOTSTRAP: bootstrap ?? broker.address,
+    REGISTRY: broker?.registry ?? process.env.REGISTRY,
     CLIENT_HOME: installDir,
     KEYS: join(HERE, 'keys.json'),
   };
@@ -163,7 +166,14 @@ async function runClient([toolchain, program, args = () => []], bootstrap, failo
 
 function startBrokerFor(program, failover) {
   if (failover) return startCluster();
+  if (program.startsWith('registry-')) return startWithRegistry();
   return program.includes('/faults') ? startWithFaults() : startShore({});
+}
+
+async function startWithRegistry() {
+  const port = await freePort();
+  const broker = await startShore({}, ['--schema-registry', port]);
+  return { ...broker, registry: `http://127.0.0.1:${port}` };
 }
 
 /** A crash of the broker replaces the program's error, because it is the likely cause. */

@@ -156,6 +156,30 @@ export const terminal = {
     await interrupt(page, 2);
   },
 
+  'programs register schemas in all formats, which curl finds after a reload': async (context) => {
+    const page = await openCode(context);
+    await add(page, 'Avro producer');
+    await page.getByRole('button', { name: 'Run', exact: true }).click();
+    await waitForOutput(page, 'schema 1: 00000000010a616c696365c413');
+    await waitForOutput(page, 'Finished');
+    await run(
+      page,
+      `const { SchemaRegistry } = require('@kafkajs/confluent-schema-registry');
+      const connect = () => new SchemaRegistry({ host: 'http://localhost:8081' });
+      const schemas = { JSON: '{"type":"object"}', PROTOBUF: 'syntax="proto3"; message M { string a = 1; }' };
+      for (const [type, schema] of Object.entries(schemas)) {
+        const { id } = await connect().register({ type, schema }, { subject: type });
+        console.log(type, (await connect().decode(await connect().encode(id, { a: 'tea' }))).a);
+      }`,
+    );
+    await waitForOutput(page, 'JSON tea');
+    await waitForOutput(page, 'PROTOBUF tea');
+    await page.reload();
+    await broker(page, 1).waitFor();
+    await showTab(page, 'Terminal');
+    await check(page, [['curl localhost:8081/subjects', /^\["JSON","PROTOBUF","payments-value"\]$/]]);
+  },
+
   'a tutorial with ZooKeeper and kafka-node works in the terminal': async (context) => {
     const page = await openTerminal(context);
     await check(page, [

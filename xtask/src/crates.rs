@@ -73,8 +73,10 @@ pub fn locked_version(name: &str) -> Outcome<String> {
 /// Returns the names of all direct and indirect dependencies of a crate, for all targets, without those of tests and
 /// build scripts.
 pub fn normal_tree(name: &str) -> Outcome<Vec<String>> {
-    let tree =
-        Run::line("cargo tree --locked --target all -e normal --prefix none --format {p} -p").args([name]).output()?;
+    // apache-avro needs randomness only for container files, which we do not write.
+    let command = "cargo tree --locked --target all -e normal --prune apache-avro --prefix none --format {p}";
+    // Cargo refuses to prune a crate that is not in the tree.
+    let tree = Run::line(command).args(["-p", "shore-schema", "-p", name]).output()?;
     let mut names: Vec<String> =
         tree.lines().filter_map(|line| line.split_whitespace().next()).map(str::to_owned).collect();
     names.sort();

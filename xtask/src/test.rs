@@ -33,12 +33,13 @@ pub const GATE: &[Part] = &[
     },
     Part {
         name: "seeds",
-        about: "Simulated runs with faults: 100 with one broker, 20 with several and 4 with Kafka Streams",
+        about: "Simulated runs with faults: 100 with one broker, 20 with several, 4 with Kafka Streams and 4 with the registry",
         needs: &[],
         run: || {
             native::program("shore-check")?.args(["seeds", "100"]).go()?;
             native::program("shore-check")?.args(["clusters", "20"]).go()?;
-            native::program("shore-check")?.args(["pipelines", "4"]).go()
+            native::program("shore-check")?.args(["pipelines", "4"]).go()?;
+            native::program("shore-check")?.args(["registry-runs", "4"]).go()
         },
     },
     Part {
@@ -93,6 +94,12 @@ pub const LONG_RUN: &[Part] = &[
         about: "1,000 topologies beside Apache Kafka Streams, an exported application, and 300 runs with faults",
         needs: &[setup::node, setup::java],
         run: streams,
+    },
+    Part {
+        name: "schemas",
+        about: "5,000 pairs of schemas beside Apache Avro, and 200 runs of the registry with faults",
+        needs: &[setup::node, setup::java],
+        run: schemas,
     },
     Part {
         name: "examples",
@@ -319,6 +326,14 @@ fn streams() -> Outcome {
         .go()?;
     native::script("tests/streams/handover.mjs")?.go()?;
     native::simulator().args(["pipelines", "300"]).go()
+}
+
+fn schemas() -> Outcome {
+    Run::line("node tests/schemas/referee.mjs").go()?;
+    Run::line("cargo test --locked --quiet --test tables avro_verdicts")
+        .env("SHORE_AVRO_PAIRS", "../../target/schemas/avro-pairs.txt")
+        .go()?;
+    native::simulator().args(["registry-runs", "200"]).go()
 }
 
 fn many_seeds() -> Outcome {

@@ -12,6 +12,7 @@ import { kafkaNode } from './kafka-node/index.js';
 import { kafkaModule } from './kafka.js';
 import type { Start } from './messages.js';
 import { end, fail, failOnUncaughtErrors, finishTickOutput, printer, replaceConsole } from './output.js';
+import { loadRegistryClient } from './registry/index.js';
 import { hasTimers, replaceTimers, runTimers, sleep } from './timers.js';
 
 /**
@@ -32,7 +33,8 @@ function start({ wasm, source, system }: Start): void {
   provideGlobals(host);
   const main = async () => {
     const outside = system && (await startSystem(system, (kind, text) => printer(kind)('%s', text)));
-    await program({ ...modulesOf(host), ...outside?.programImports(sleep) });
+    // A spread would call the getters of the modules.
+    await program(Object.assign(modulesOf(host), outside?.programImports(sleep)));
   };
 
   let state: 'new' | 'running' | 'returned' = 'new';
@@ -67,6 +69,9 @@ function modulesOf(host: ClusterHost): Record<string, object> {
     'kafka-shore': kafka,
     'kafka-node': kafkaNode,
     '@upstash/kafka': upstashModule,
+    get '@kafkajs/confluent-schema-registry'() {
+      return loadRegistryClient();
+    },
     buffer: { Buffer },
     'timers/promises': { setTimeout: sleep },
   };

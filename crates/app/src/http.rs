@@ -14,7 +14,7 @@ pub struct HttpRequest {
     pub body: Bytes,
 }
 
-/// The body is always JSON.
+/// The body is JSON, except for the text of a Protobuf schema.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the names say it all")]
 pub struct HttpResponse {
@@ -34,6 +34,12 @@ impl HttpRequest {
             Some((name, port)) => (name, port.parse().ok()),
             None => (host, None),
         }
+    }
+
+    /// Replaces the `Host` header, so that the client of a host's port cannot choose another service.
+    pub fn address_to(&mut self, service: &str) {
+        self.headers.retain(|(name, _)| !name.eq_ignore_ascii_case("Host"));
+        self.headers.push(("Host".to_owned(), service.to_owned()));
     }
 
     /// The trimmed value of the first header with this name, in upper or lower case.
@@ -65,7 +71,11 @@ impl HttpResponse {
             401 => "Unauthorized\r\nWWW-Authenticate: Basic realm=\"kafka-shore\"",
             403 => "Forbidden",
             404 => "Not Found",
+            405 => "Method Not Allowed",
+            409 => "Conflict",
+            422 => "Unprocessable Entity",
             400..500 => "Bad Request",
+            500 => "Internal Server Error",
             _ => "Service Unavailable",
         };
         format!(

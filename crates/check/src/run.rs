@@ -10,7 +10,8 @@ use core::time::Duration;
 use shore_base::{Instant, NodeId, Random};
 use shore_broker::NodeView;
 use shore_broker::event::Event as NodeEvent;
-use shore_sim::{Action, ClientSpec, Event, EventKind, NodeAction, World};
+use shore_sim::rest::HttpResponse;
+use shore_sim::{Action, ClientSpec, Event, EventKind, NodeAction, World, WorldOutput};
 
 use crate::auditor::Auditor;
 use crate::checker::{BrokenInvariant, Checker, Violation};
@@ -43,6 +44,9 @@ pub(crate) trait Scenario: Sized {
 
     /// Called for each event, after the checker has seen it.
     fn on_event(run: &mut Run<Self>, event: &Event) -> Outcome;
+
+    /// Called for each response to an HTTP request of the scenario.
+    fn on_http_response(&mut self, _response: &HttpResponse) {}
 
     /// The views of the running nodes.
     fn node_views(&self, world: &World) -> Vec<NodeView>;
@@ -161,7 +165,11 @@ impl<S: Scenario> Run<S> {
         for event in self.world.events() {
             self.observe(&event)?;
         }
-        while self.world.poll().is_some() {}
+        while let Some(output) = self.world.poll() {
+            if let WorldOutput::Http { response, .. } = output {
+                self.scenario.on_http_response(&response);
+            }
+        }
         self.stop_at_violation()
     }
 

@@ -23,6 +23,7 @@ enum ScenarioKind {
     SingleNode(Settings),
     Cluster,
     Pipeline,
+    Registry,
 }
 
 impl RunSpec {
@@ -46,6 +47,11 @@ impl RunSpec {
         Self { seed, scenario: ScenarioKind::Pipeline, keeps_trace: false }
     }
 
+    /// A run with several brokers and the schema registry, which has faults too.
+    pub fn registry(seed: u64) -> Self {
+        Self { seed, scenario: ScenarioKind::Registry, keeps_trace: false }
+    }
+
     /// Adds the trace and the events to the report. The run stays the same.
     pub fn with_trace(self) -> Self {
         Self { keeps_trace: true, ..self }
@@ -57,6 +63,7 @@ impl RunSpec {
             ScenarioKind::SingleNode(settings) => self.run_scenario(SingleNode::new(self.seed, settings)),
             ScenarioKind::Cluster => self.run_scenario(Cluster::new(self.seed)),
             ScenarioKind::Pipeline => self.run_scenario(Cluster::with_streams(self.seed)),
+            ScenarioKind::Registry => self.run_scenario(Cluster::with_registry(self.seed)),
         }
     }
 
@@ -67,6 +74,7 @@ impl RunSpec {
             ScenarioKind::SingleNode(settings) => self.shrink_faults(|| SingleNode::new(self.seed, settings)),
             ScenarioKind::Cluster => self.shrink_faults(|| Cluster::new(self.seed)),
             ScenarioKind::Pipeline => self.shrink_faults(|| Cluster::with_streams(self.seed)),
+            ScenarioKind::Registry => self.shrink_faults(|| Cluster::with_registry(self.seed)),
         }
     }
 
@@ -104,6 +112,7 @@ impl fmt::Display for RunSpec {
             ScenarioKind::SingleNode(_) => write!(f, "seed {}", self.seed),
             ScenarioKind::Cluster => write!(f, "cluster {}", self.seed),
             ScenarioKind::Pipeline => write!(f, "pipeline {}", self.seed),
+            ScenarioKind::Registry => write!(f, "registry-run {}", self.seed),
         }
     }
 }

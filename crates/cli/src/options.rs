@@ -96,6 +96,11 @@ pub struct ServeArgs {
     #[arg(allow_hyphen_values = true)]
     http_auth: Option<Credentials>,
 
+    /// Serve a schema registry with Confluent's API on this port of 127.0.0.1,
+    /// without a login; 0 picks a free one
+    #[arg(long, value_name = "PORT", value_parser = parse_port, verbatim_doc_comment)]
+    schema_registry: Option<u16>,
+
     /// Set a broker config, as in server.properties; can be repeated
     #[arg(long = "config", value_name = "KEY=VALUE", value_parser = parse_config)]
     configs: Vec<(String, String)>,
@@ -134,6 +139,8 @@ pub struct ServeOptions {
     pub http_port: Option<u16>,
     /// `None` lets the host choose random ones.
     pub http_credentials: Option<Credentials>,
+    /// `None` for no port of the schema registry.
+    pub registry_port: Option<u16>,
 }
 
 impl ServeOptions {
@@ -184,6 +191,7 @@ impl ServeArgs {
             reads_actions: self.actions.is_some(),
             http_port: self.http,
             http_credentials: self.http_auth,
+            registry_port: self.schema_registry,
         })
     }
 

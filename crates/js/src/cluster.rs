@@ -194,7 +194,7 @@ impl Cluster {
         self.with_world(|world| world.cancel_http(number))
     }
 
-    /// Sends a request to the REST proxy. `headers` has names and values in turn. `httpResponse` follows.
+    /// Sends a request to the service in `Host`. `headers` has names and values in turn. `httpResponse` follows.
     #[wasm_bindgen(js_name = requestHttp)]
     pub fn request_http(
         &self,

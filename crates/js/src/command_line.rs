@@ -48,6 +48,7 @@ pub struct ServeOptions {
     topics: Vec<(String, u32)>,
     config: BTreeMap<String, String>,
     reads_actions: bool,
+    registry_port: Option<u16>,
     http_port: Option<u16>,
     http_credentials: Option<HttpCredentials>,
 }
@@ -76,6 +77,7 @@ impl From<shore_cli::ServeOptions> for ServeOptions {
             topics: options.topics,
             config: options.configs,
             reads_actions: options.reads_actions,
+            registry_port: options.registry_port,
             http_port: options.http_port,
             http_credentials: credentials.map(|given| HttpCredentials { user: given.user, password: given.password }),
         }

@@ -6,6 +6,7 @@ mod clients;
 mod cluster;
 mod command_line;
 mod connection;
+mod decoder;
 mod explore;
 mod options;
 mod panics;

@@ -43,10 +43,11 @@ const MAX_RESPONSE_BYTES: usize = 1 << 30;
 /// Returns the JSON of the refusal if a request comes from a web site or lacks these credentials. `headers` has the
 /// name and the value of each header.
 #[wasm_bindgen(js_name = checkHttpSender)]
-pub fn check_http_sender(user: String, password: String, headers: Vec<String>) -> Option<String> {
+pub fn check_http_sender(headers: Vec<String>, user: Option<String>, password: Option<String>) -> Option<String> {
     let headers = headers.chunks_exact(2).map(|pair| (pair[0].clone(), pair[1].clone())).collect();
     let request = HttpRequest { method: String::new(), path: String::new(), headers, body: Bytes::new() };
-    check_sender(&request, &Credentials { user, password }).err().map(|response| response.body)
+    let credentials = user.zip(password).map(|(user, password)| Credentials { user, password });
+    check_sender(&request, credentials.as_ref()).err().map(|response| response.body)
 }
 
 #[wasm_bindgen]

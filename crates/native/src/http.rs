@@ -1,4 +1,5 @@
-//! The TCP port of the REST proxy. Each connection has a thread, which passes its requests to the host.
+//! The TCP ports of the REST proxy and the schema registry. Each connection has a thread, which passes its requests to
+//! the host.
 
 use std::collections::{HashMap, VecDeque};
 use std::io::{self, ErrorKind, Read, Write};
@@ -18,10 +19,21 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The host's end of the connections.
 pub struct Http {
-    pub port: u16,
+    /// The addresses of the ports, for the ready line.
+    pub addresses: String,
+    sender: Sender<(HttpRequest, Caller)>,
     requests: Receiver<(HttpRequest, Caller)>,
     pending: HashMap<u32, Caller>,
     last_number: u32,
+}
+
+/// What a port leads to.
+pub struct Service {
+    /// The host name within the world.
+    pub name: &'static str,
+    /// The command-line option for the port, without its dashes.
+    pub option: &'static str,
+    pub credentials: Option<Credentials>,
 }
 
 struct Caller {
@@ -30,9 +42,9 @@ struct Caller {
     responder: Sender<HttpResponse>,
 }
 
-/// The state that the threads share. Its reference count is the number of connections, plus one.
+/// The state that the threads of a port share. Its reference count is the number of connections, plus one.
 struct Server {
-    credentials: Credentials,
+    service: Service,
     requests: Sender<(HttpRequest, Caller)>,
     waker: Arc<Waker>,
     /// The connections that have not sent a request with the credentials, oldest first.
@@ -40,22 +52,28 @@ struct Server {
 }
 
 impl Http {
-    /// Listens only on the loopback address, because the password is not encrypted.
-    pub fn listen(port: u16, credentials: Credentials, waker: Arc<Waker>) -> Result<Self, String> {
+    pub fn new() -> Self {
+        let (sender, requests) = channel();
+        Self { addresses: String::new(), sender, requests, pending: HashMap::new(), last_number: 0 }
+    }
+
+    /// Listens only on the loopback address, because nothing is encrypted.
+    pub fn listen(&mut self, port: u16, service: Service, waker: Arc<Waker>) -> Result<(), String> {
+        let option = service.option;
         let failed = |error: io::Error| match error.kind() {
-            ErrorKind::AddrInUse => format!("port {port} is in use; choose another with --http"),
-            _ => format!("cannot listen on port {port} of --http: {error}"),
+            ErrorKind::AddrInUse => format!("port {port} is in use; choose another with --{option}"),
+            _ => format!("cannot listen on port {port} of --{option}: {error}"),
         };
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).map_err(failed)?;
         let port = listener.local_addr().map_err(failed)?.port();
-        let (sender, requests) = channel();
-        let server = Arc::new(Server { credentials, requests: sender, waker, anonymous: Mutex::default() });
+        self.addresses += &format!(" {option}=http://127.0.0.1:{port}");
+        let server = Arc::new(Server { service, requests: self.sender.clone(), waker, anonymous: Mutex::default() });
         std::thread::spawn(move || {
             for socket in listener.incoming() {
                 accept(socket, &server);
             }
         });
-        Ok(Self { port, requests, pending: HashMap::new(), last_number: 0 })
+        Ok(())
     }
 
     /// Passes new requests to the world, and cancels the requests of disconnected clients. Call this before the world
@@ -134,9 +152,10 @@ fn serve(socket: Arc<TcpStream>, server: &Server) -> io::Result<()> {
         }
     };
     loop {
-        match parse_request(&buffer, &server.credentials) {
+        match parse_request(&buffer, server.service.credentials.as_ref()) {
             Ok(None) => read(&socket, &mut buffer, deadline)?,
-            Ok(Some((request, size))) => {
+            Ok(Some((mut request, size))) => {
+                request.address_to(server.service.name);
                 server.remove_anonymous(&socket);
                 buffer.drain(..size);
                 let closes = request.header("Connection").is_some_and(|value| value.eq_ignore_ascii_case("close"));

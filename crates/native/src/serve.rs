@@ -23,7 +23,7 @@ use crate::actions::Actions;
 use crate::buffers::Buffers;
 use crate::directory::{Directory, Owner};
 use crate::host::{Host, Limits, Listeners, Resources};
-use crate::http::Http;
+use crate::http::{Http, Service};
 use crate::join::ExternalCluster;
 use crate::store::Store;
 use crate::{clock, join, listener, log_line, supervisor};
@@ -106,7 +106,7 @@ pub fn run(options: &ServeOptions) -> Result<(), Failure> {
         directory.save_brokers(&cluster.broker_ids())?;
     }
 
-    let ready_line = ready_line(options, &cluster, resources.http.as_ref(), &credentials);
+    let ready_line = ready_line(options, &cluster, &resources.http, &credentials);
     let ready = move || {
         let _ = std::io::stdout().write_all(ready_line.as_bytes());
     };
@@ -230,11 +230,15 @@ fn open_resources(
     let waker = Resources::waker(&poll).map_err(crash)?;
     let stop = stop_on_signal(waker.clone()).map_err(Failure::Crash)?;
     let actions = options.reads_actions.then(|| Actions::from_stdin(waker.clone())).transpose().map_err(crash)?;
-    let http = options
-        .http_port
-        .map(|port| Http::listen(port, credentials.clone(), waker.clone()))
-        .transpose()
-        .map_err(Failure::Listen)?;
+    let mut http = Http::new();
+    if let Some(port) = options.registry_port {
+        let service = Service { name: shore_sim::registry::NAME, option: "schema-registry", credentials: None };
+        http.listen(port, service, waker.clone()).map_err(Failure::Listen)?;
+    }
+    if let Some(port) = options.http_port {
+        let service = Service { name: "rest", option: "http", credentials: Some(credentials.clone()) };
+        http.listen(port, service, waker.clone()).map_err(Failure::Listen)?;
+    }
     let buffers = Buffers::default();
     let store = match &cluster.owner {
         Some(owner) => {
@@ -249,17 +253,15 @@ fn open_resources(
     Ok(resources)
 }
 
-fn ready_line(options: &ServeOptions, cluster: &Cluster, http: Option<&Http>, credentials: &Credentials) -> String {
+fn ready_line(options: &ServeOptions, cluster: &Cluster, http: &Http, credentials: &Credentials) -> String {
     let data = options.data.as_ref().map_or("memory".to_owned(), |path| path.display().to_string());
     let mut line = format!("shore ready: {} cluster={} data={data}", join_addresses(&cluster.brokers), cluster.id);
     if options.controller_port.is_some() {
         line += &format!(" controllers={}", join_addresses(&cluster.controller_addresses));
     }
-    if let Some(http) = http {
-        line += &format!(" http=http://127.0.0.1:{}", http.port);
-        if options.http_credentials.is_none() {
-            line += &format!(" http-auth={}:{}", credentials.user, credentials.password);
-        }
+    line += &http.addresses;
+    if options.http_port.is_some() && options.http_credentials.is_none() {
+        line += &format!(" http-auth={}:{}", credentials.user, credentials.password);
     }
     line + "\n"
 }
@@ -393,9 +395,7 @@ pub fn run_nodes(
         if let Some(actions) = &mut resources.actions {
             actions.abandon();
         }
-        if let Some(http) = &mut resources.http {
-            http.abandon();
-        }
+        resources.http.abandon();
         resources.store.abandon_calls();
         let mut world = World::new(nodes[0].seed.wrapping_add(attempt));
         world.set_wall(clock::wall());

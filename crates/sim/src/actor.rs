@@ -19,9 +19,10 @@ pub struct ActorId(pub u32);
 
 impl ActorId {
     /// The actors from this id on are built into every world. They have no card, and actions cannot stop them.
-    pub(crate) const FIRST_BUILT_IN: Self = Self(u32::MAX - 1);
-    pub(crate) const REST_PROXY: Self = Self::FIRST_BUILT_IN;
-    pub(crate) const SHELL: Self = Self(Self::FIRST_BUILT_IN.0 + 1);
+    pub(crate) const FIRST_BUILT_IN: Self = Self(u32::MAX - 2);
+    pub(crate) const REGISTRY: Self = Self::FIRST_BUILT_IN;
+    pub(crate) const REST_PROXY: Self = Self(Self::FIRST_BUILT_IN.0 + 1);
+    pub(crate) const SHELL: Self = Self(Self::FIRST_BUILT_IN.0 + 2);
 }
 
 #[derive(Clone)]

@@ -51,6 +51,7 @@ pub use rules::{HOST_CLIENT_ID, RuleState};
 pub use script::{ScriptError, ScriptLine, format_script, parse_script};
 pub use shore_app::{ActionId, ActorEvent, Clock, Rate, SendFailure, Source, TransactionStep};
 pub use shore_client::{Acknowledgement, Acks, AnyClient, Assignor, GroupProtocol, Isolation, key_hash};
+pub use shore_registry as registry;
 pub use shore_streams as streams;
 pub use shore_tools::{rest, shell};
 pub use shore_wire::compress::Codec;

@@ -10,6 +10,7 @@ mod request_head_and_bodies;
 mod requests_to_a_live_broker;
 mod requests_to_a_live_controller;
 mod responses_to_clients;
+mod schemas;
 mod tools;
 mod topologies;
 
@@ -33,6 +34,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("requests_to_a_live_broker", requests_to_a_live_broker::run),
     ("requests_to_a_live_controller", requests_to_a_live_controller::run),
     ("responses_to_clients", responses_to_clients::run),
+    ("schemas", schemas::run),
     ("terminal_lines", tools::terminal_lines),
     ("topologies", topologies::run),
 ];

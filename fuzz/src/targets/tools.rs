@@ -27,7 +27,7 @@ pub fn http_requests(mut bytes: &[u8]) {
     let credentials = Credentials { user: "u".to_owned(), password: "p".to_owned() };
     let mut requests = 0;
     let mut responses = 0;
-    while let Ok(Some((request, size))) = parse_request(bytes, &credentials) {
+    while let Ok(Some((request, size))) = parse_request(bytes, Some(&credentials)) {
         world.request_http(requests, request);
         requests += 1;
         responses += run_for(&mut world, 1);

@@ -11,6 +11,7 @@ export type {
   WaitForRecordsOptions,
   WaitOptions,
   CreateOptions,
+  Decoded,
   KafkaShoreEvents,
   KafkaSocket,
   Listener,

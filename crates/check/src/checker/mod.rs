@@ -26,6 +26,7 @@ use shore_wire::frame::decode_request_head;
 use shore_wire::records::metadata::MetadataRecord;
 
 use self::modern_groups::{ModernGroupChecker, is_modern};
+use crate::cluster::is_application_client;
 use crate::cluster::streams::APPLICATION;
 use crate::counts::Counts;
 use crate::idle::GroupTopics;
@@ -59,7 +60,7 @@ pub struct Checker {
     has_memory_ceiling: bool,
     records: RecordChecker,
     modern: ModernGroupChecker,
-    streams_actors: BTreeSet<ActorId>,
+    application_actors: BTreeSet<ActorId>,
     transactions: TransactionChecker,
     /// What the checker has seen so far.
     pub counts: Counts,
@@ -105,7 +106,7 @@ impl Checker {
     /// The checker must see all events of the world, in their order.
     pub fn observe(&mut self, event: &Event) {
         let at = event.at;
-        if self.belongs_to_streams(event) || self.observe_modern_group(event) {
+        if self.belongs_to_application(event) || self.observe_modern_group(event) {
             return;
         }
         let broken = self.transactions.observe(event, &mut self.counts);
@@ -152,18 +153,18 @@ impl Checker {
         }
     }
 
-    /// The clients of a Kafka Streams application are judged only by its output.
-    fn belongs_to_streams(&mut self, event: &Event) -> bool {
+    /// The clients of Kafka Streams and of the registry are judged only by their results.
+    fn belongs_to_application(&mut self, event: &Event) -> bool {
         match &event.kind {
             EventKind::Acted(Action::Add(spec)) => spec.name().starts_with(APPLICATION),
             EventKind::ActorAdded { actor, name } => {
-                name.starts_with(APPLICATION) && self.streams_actors.insert(*actor)
+                is_application_client(name) && self.application_actors.insert(*actor)
             }
-            _ if self.streams_actors.is_empty() => false,
-            EventKind::Actor { actor, .. } => self.streams_actors.contains(actor),
+            _ if self.application_actors.is_empty() => false,
+            EventKind::Actor { actor, .. } => self.application_actors.contains(actor),
             EventKind::Node { event: NodeEvent::Group(event), .. } => event.group().starts_with(APPLICATION),
             EventKind::Request { frame, .. } => decode_request_head(frame)
-                .is_ok_and(|(head, _)| head.client_id.is_some_and(|id| id.starts_with(APPLICATION))),
+                .is_ok_and(|(head, _)| head.client_id.is_some_and(|id| is_application_client(&id))),
             _ => false,
         }
     }

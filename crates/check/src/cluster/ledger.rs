@@ -8,7 +8,7 @@ use shore_ledger::{Ledger, Outcome, Preview, RecordId};
 use shore_sim::World;
 use shore_wire::compress::MAX_DECOMPRESSED;
 
-use super::streams::APPLICATION;
+use super::is_application_client;
 use crate::counts::Counts;
 
 /// Returns the first difference.
@@ -23,8 +23,8 @@ pub(super) fn compare(world: &World, topics: &[&str], checker: &Counts) -> Resul
             }
         }
     }
-    // The checker does not count the records of Kafka Streams.
-    let all = ledger.records().counts(|stream| !stream.producer.starts_with(APPLICATION));
+    // The checker does not count the records of Kafka Streams and of the registry.
+    let all = ledger.records().counts(|stream| !is_application_client(&stream.producer));
     let in_topics = ledger.records().counts(|stream| topics.contains(&&*stream.topic));
     let is_duplicated = |copies: &&u32| **copies > 1;
     let figures = [

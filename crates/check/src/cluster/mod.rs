@@ -10,6 +10,7 @@ mod coordinators;
 mod in_sync;
 mod ledger;
 mod modern_groups;
+mod registry;
 mod requests;
 mod setup;
 pub(crate) mod streams;
@@ -20,6 +21,7 @@ use shore_base::{Instant, NodeId, Uuid};
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::view::{LogView, NodeView, PartitionView, TopicView};
 use shore_ledger::WithLedger;
+use shore_sim::rest::HttpResponse;
 use shore_sim::snapshot::NodeState;
 use shore_sim::{
     Action, Disk, DiskModel, Event, EventKind, FaultAction, LinkAction, LinkEnd, NodeAction, Speed, World,
@@ -33,6 +35,7 @@ use agreement::AgreementChecker;
 use bit_flips::BitFlips;
 use coordinators::CoordinatorChecker;
 use in_sync::InSyncChecker;
+use registry::Registrations;
 use setup::{PARTITIONS, Setup};
 use swarm::{FaultStep, TIME_WITH_FAULTS};
 
@@ -53,6 +56,8 @@ pub(crate) struct Cluster {
     bit_flips: BitFlips,
     /// Reads the output of the Kafka Streams application, if the run has one.
     streams_auditor: Option<Auditor>,
+    /// `None` unless the run uses the schema registry.
+    registrations: Option<Registrations>,
 }
 
 impl Cluster {
@@ -67,6 +72,7 @@ impl Cluster {
             in_sync,
             bit_flips: BitFlips::default(),
             streams_auditor: None,
+            registrations: None,
         }
     }
 
@@ -76,6 +82,10 @@ impl Cluster {
         // The ceiling would delete inputs that are not processed yet.
         cluster.setup.memory_ceiling_bytes = None;
         cluster
+    }
+
+    pub fn with_registry(seed: u64) -> Self {
+        Self { registrations: Some(Registrations::default()), ..Self::new(seed) }
     }
 
     fn views_of(&self, world: &World, nodes: &[NodeId]) -> Vec<NodeView> {
@@ -96,6 +106,10 @@ impl Scenario for Cluster {
             plan.extend(streams::plan_faults(self.seed));
             plan.sort_by_key(|(at, _)| *at);
         }
+        if self.registrations.is_some() {
+            plan.extend(registry::plan(self.seed));
+            plan.sort_by_key(|(at, _)| *at);
+        }
         plan.into_iter().map(|(delay, step)| (Instant::ZERO + START + delay, step)).collect()
     }
 
@@ -109,6 +123,7 @@ impl Scenario for Cluster {
         run.advance_to(Instant::ZERO + START + TIME_WITH_FAULTS)?;
         run.repair(faults)?;
         run.wait_until(|_, views| find_unequal_replicas(views))?;
+        run.check_registry()?;
         run.wait_for_clients(|run, view| run.is_idle(view) && streams::is_done(&run.world))?;
         if run.scenario.setup.has_modern_groups {
             run.wait_for_clients(|run, view| modern_groups::is_share_group_done(&run.world, view))?;
@@ -134,6 +149,12 @@ impl Scenario for Cluster {
             _ => {}
         }
         Ok(())
+    }
+
+    fn on_http_response(&mut self, response: &HttpResponse) {
+        if let Some(registrations) = &mut self.registrations {
+            registrations.observe(response);
+        }
     }
 
     fn node_views(&self, world: &World) -> Vec<NodeView> {
@@ -199,6 +220,7 @@ impl Run<Cluster> {
                     self.world.receive(conn, frame);
                 }
             }
+            FaultStep::Register { subject, field } => registry::register(&mut self.world, *subject, *field),
             FaultStep::FlipBit { node, partition, seed } => self.flip_bit(*node, partition, *seed),
         }
         self.observe_events()
@@ -279,6 +301,25 @@ impl Run<Cluster> {
         difference.map_or(Ok(()), |details| self.fail(streams::INVARIANT, details))
     }
 
+    /// Compares the responses with what a restarted registry loads, and then ends its clients.
+    fn check_registry(&mut self) -> Outcome {
+        let end = self.world.now() + MAX_RECOVERY_TIME;
+        while let Some(registrations) =
+            self.scenario.registrations.as_ref().filter(|_| !self.scenario.has_allowed_loss())
+        {
+            if registrations.listed.is_some() || self.world.now() >= end {
+                return match registrations.find_violation() {
+                    Some(details) => self.fail(registry::INVARIANT, details),
+                    None => self.act(registry::crash()),
+                };
+            }
+            self.act(registry::crash())?;
+            registry::request_list(&mut self.world);
+            self.advance_to(self.world.now() + Duration::from_secs(5))?;
+        }
+        Ok(())
+    }
+
     fn check_ledger(&self) -> Outcome {
         // The ledger does not learn that the followers have skipped a batch.
         if self.scenario.bit_flips.has_allowed_loss {
@@ -329,6 +370,10 @@ impl Run<Cluster> {
     }
 }
 
+pub(crate) fn is_application_client(name: &str) -> bool {
+    name.starts_with(streams::APPLICATION) || name.starts_with(shore_sim::registry::NAME)
+}
+
 /// Describes a partition whose replicas are not all in sync and equal.
 fn find_unequal_replicas(views: &[NodeView]) -> Option<String> {
     for (topic, partition) in partitions_of(&views[0]) {
@@ -354,7 +399,7 @@ fn find_unequal_replicas(views: &[NodeView]) -> Option<String> {
 }
 
 fn is_compacted(topic: &TopicView) -> bool {
-    topic.is_internal || topic.name.ends_with("-changelog")
+    topic.is_internal || topic.name.ends_with("-changelog") || &*topic.name == shore_sim::registry::TOPIC
 }
 
 /// The view of the first broker, with each partition's log as its leader has it.

@@ -56,6 +56,11 @@ const KINDS: [Kind; 29] = [
 #[derive(Clone, Debug)]
 pub(crate) enum FaultStep {
     Act(Action),
+    /// Registers a schema.
+    Register {
+        subject: u64,
+        field: u64,
+    },
     Send(NodeId, Request),
     /// Flips a bit in a segment of a partition, such as `source-0`, if the broker is down. Flips with the same seed
     /// prefer the same batch.
@@ -71,6 +76,7 @@ impl fmt::Display for FaultStep {
         match self {
             Self::Act(action) => action.fmt(f),
             Self::Send(node, request) => write!(f, "send {request} to broker {node}"),
+            Self::Register { subject, field } => write!(f, "register the field f{field} in the subject s{subject}"),
             Self::FlipBit { node, partition, seed } => write!(f, "flip a bit of {partition} on {node} (seed {seed})"),
         }
     }

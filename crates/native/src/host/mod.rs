@@ -73,7 +73,7 @@ pub struct Resources {
     /// Set by a signal.
     pub stop: Arc<AtomicBool>,
     pub actions: Option<Actions>,
-    pub http: Option<Http>,
+    pub http: Http,
     pub limits: Limits,
 }
 
@@ -89,7 +89,7 @@ impl Resources {
         for (index, (_, listener)) in listeners.iter_mut().enumerate() {
             poll.registry().register(listener, Token(FIRST_LISTENER + index), Interest::READABLE)?;
         }
-        Ok(Self { poll, listeners, store, buffers, stop, actions: None, http: None, limits })
+        Ok(Self { poll, listeners, store, buffers, stop, actions: None, http: Http::new(), limits })
     }
 
     pub fn waker(poll: &Poll) -> std::io::Result<Arc<Waker>> {
@@ -197,10 +197,8 @@ impl<'a> Host<'a> {
         }
         self.resume_accepting(now);
         self.receive(now);
-        if self.on_ready.is_none()
-            && let Some(http) = &mut self.resources.http
-        {
-            http.pass_requests(&mut self.world);
+        if self.on_ready.is_none() {
+            self.resources.http.pass_requests(&mut self.world);
         }
         self.stop_on_signal(now);
         self.run_until_idle()?;
@@ -402,11 +400,7 @@ impl<'a> Host<'a> {
                 self.create_next_topic();
             }
             WorldOutput::BootFailed { reason, .. } => return Err(format!("cannot start: {reason}")),
-            WorldOutput::Http { number, response } => {
-                if let Some(http) = &mut self.resources.http {
-                    http.respond(number, response);
-                }
-            }
+            WorldOutput::Http { number, response } => self.resources.http.respond(number, response),
             WorldOutput::Stopped { node, has_lost_writes: true } if self.stopping_since.is_some() => {
                 self.stop_failure = Some(format!("node {node} could not store its last writes"));
             }

@@ -35,6 +35,7 @@ actions! {
         /// Closes the client cleanly: a producer sends its buffered records, a consumer leaves its group.
         "stop" => Stop,
         /// Kills the client's process. Its connections close, but a consumer does not leave its group.
+/// `schema-registry` starts again with its next request.
         "vanish" => Vanish,
     }
 }
@@ -93,6 +94,10 @@ impl World {
             }
             Some(Body::Proxy(_)) => Err(format!("{name} belongs to a program; change or stop it in the Code tab")),
             Some(Body::Client(card)) => self.act_on_owned_client(&name, card.owner, card.client, &action),
+            None if name == shore_registry::NAME && action == ClientAction::Vanish => {
+                self.with_app(ActorId::REGISTRY, shore_registry::Registry::crash);
+                Ok(())
+            }
             Some(Body::App(_)) | None => self.act_on_app(name, action),
         }
     }

@@ -141,8 +141,11 @@ impl World {
         let from = self.endpoint(from)?;
         let to = self.endpoint(to)?;
         if !self.has_link(from, to) {
-            return Err("these ends have no link; Kafka clients have links to nodes, and terminal and outside to rest"
-                .to_owned());
+            return Err(
+                "these ends have no link; Kafka clients have links to nodes, and terminal and outside to rest \
+                and schema-registry"
+                    .to_owned(),
+            );
         }
         Ok((from, to))
     }

@@ -56,7 +56,11 @@ impl World {
     pub fn request_http(&mut self, number: u32, request: HttpRequest) {
         if let Some(uplink) = &mut self.uplink {
             uplink.report_http(number, request);
-        } else if !self.serve_control_request(number, &request) {
+            return;
+        }
+        // Only the port of the REST proxy has a password, so only that port may control the cluster.
+        let may_control = self.find_service(&request) == ActorId::REST_PROXY;
+        if !(may_control && self.serve_control_request(number, &request)) {
             self.send_http(Sender::Host, number, request);
         }
     }

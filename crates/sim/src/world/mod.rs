@@ -20,6 +20,7 @@ use shore_base::{ConnId, Instant, NodeId, Random, WallTime};
 use shore_broker::{Input, Node, NodeConfig};
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{StoreCall, StoreOp};
+use shore_registry::Registry;
 use shore_tools::rest::RestProxy;
 use shore_tools::shell::Shell;
 use shore_wire::frame::Frame;
@@ -148,6 +149,7 @@ impl World {
             crashes: Random::stream(seed, "crashes"),
         };
         let rest_proxy = RestProxy::new(Host::environment(&world.app_host(), "tools"));
+        world.actors.add_built_in(ActorId::REGISTRY, shore_registry::NAME, Registry::default());
         world.actors.add_built_in(ActorId::REST_PROXY, "rest", rest_proxy);
         world.actors.add_built_in(ActorId::SHELL, "terminal", Shell::default());
         world

@@ -8,6 +8,7 @@ mod memory_durability;
 mod random_damage;
 mod recording;
 mod recreation;
+mod registry;
 mod remote;
 mod replication;
 mod rest;

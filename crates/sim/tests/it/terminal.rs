@@ -27,6 +27,11 @@ fn curl() {
     check("curl");
 }
 
+#[test]
+fn registry() {
+    check("registry");
+}
+
 /// `tests/clients/kcat.mjs` checks that the real kcat has the same transcript.
 #[test]
 fn kcat() {

@@ -10,7 +10,10 @@ const MAX_HEAD_BYTES: usize = 16 << 10;
 
 /// Returns the first request and its size, or `None` if it is not complete yet. After an error, the host sends that
 /// response and closes the connection. The sender is checked before the body has arrived.
-pub fn parse_request(bytes: &[u8], credentials: &Credentials) -> Result<Option<(HttpRequest, usize)>, HttpResponse> {
+pub fn parse_request(
+    bytes: &[u8],
+    credentials: Option<&Credentials>,
+) -> Result<Option<(HttpRequest, usize)>, HttpResponse> {
     let mut headers = [httparse::EMPTY_HEADER; 64];
     let mut head = httparse::Request::new(&mut headers);
     let head_bytes = match head.parse(&bytes[..bytes.len().min(MAX_HEAD_BYTES)]) {
@@ -50,14 +53,14 @@ pub fn parse_request(bytes: &[u8], credentials: &Credentials) -> Result<Option<(
 
 /// Checks the request's site, and then its credentials. In this order, another site cannot make the browser ask for the
 /// password.
-pub fn check_sender(request: &HttpRequest, credentials: &Credentials) -> Result<(), HttpResponse> {
+pub fn check_sender(request: &HttpRequest, credentials: Option<&Credentials>) -> Result<(), HttpResponse> {
     check_site(request)?;
-    credentials.check(request.header("Authorization"))
+    credentials.map_or(Ok(()), |credentials| credentials.check(request.header("Authorization")))
 }
 
 /// Refuses a request that a web site has made a browser send. Every port needs this, with or without a password:
 /// a browser reaches the loopback address, and adds the credentials of an earlier login.
-pub fn check_site(request: &HttpRequest) -> Result<(), HttpResponse> {
+fn check_site(request: &HttpRequest) -> Result<(), HttpResponse> {
     let host = request.header("Host");
     // A site can point its own domain at 127.0.0.1, and is then the same origin (DNS rebinding).
     if host.is_some_and(|host| !is_local_host(host)) {

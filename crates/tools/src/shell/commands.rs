@@ -33,7 +33,7 @@ pub(super) const COMMANDS: [(&str, &str); 21] = [
     ("kcat", "Produce, consume and list topics. kcat -h shows its options."),
     ("node", "Run a file of the Code tab."),
     ("npm", "With run consume or run produce: run that file of the Code tab."),
-    ("curl", "Send a request to the REST proxy. Any address leads there."),
+    ("curl", "Send a request to the schema registry (port 8081) or the REST proxy."),
     ("cat", "Print files or the input."),
     ("cd", "Change the directory."),
     ("clear", "Clear the terminal."),

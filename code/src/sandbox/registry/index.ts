@@ -1,0 +1,7 @@
+/** Evaluates the unmodified registry client. It contains three large libraries, so only programs that import it wait. */
+export function loadRegistryClient(): object {
+  // Its HTTP library would use XMLHttpRequest, but only `fetch` leads to the cluster.
+  const { configs } = require('mappersmith');
+  configs.gateway = require('mappersmith/gateway/fetch').Fetch;
+  return require('@kafkajs/confluent-schema-registry');
+}

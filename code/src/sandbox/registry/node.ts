@@ -1,0 +1,19 @@
+// What the registry client and avsc use of Node's `fs` and `util`. `build.mjs` redirects their imports here.
+export { format } from 'node-inspect-extracted';
+
+export function readFileSync(path: string): never {
+  throw new Error(`A program in the Code tab cannot read ${path}. Put the schema into the code.`);
+}
+
+export const readFile = readFileSync;
+
+/** Only `readFile` is passed to this, which never calls back. */
+export const promisify = (read: typeof readFile) => async (path: string) => read(path);
+
+export const debuglog = () => () => undefined;
+
+export const deprecate = <T>(deprecated: T): T => deprecated;
+
+export function inherits(child: { prototype: object }, parent: { prototype: object }): void {
+  Object.setPrototypeOf(child.prototype, parent.prototype);
+}

@@ -1,0 +1,174 @@
+//! The contents of `_schemas` in memory.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::Deserialize;
+use serde_json::{Value, json};
+use shore_schema::{Format, Import, Schema};
+
+use crate::records::{Change, Key, Reference, Version};
+
+const MAX_IMPORTS: usize = 100;
+const MAX_IMPORTED_BYTES: usize = 2_000_000;
+
+/// All subjects with their versions and settings.
+#[derive(Clone, Default)]
+pub struct Catalog {
+    /// By subject and number, including the soft-deleted ones.
+    versions: BTreeMap<(Arc<str>, i32), Arc<Version>>,
+    /// Those without a subject are global.
+    settings: BTreeMap<(Setting, Option<String>), &'static str>,
+    /// Includes the ids of deleted schemas.
+    highest_id: i32,
+}
+
+/// What the registry has globally, and a subject can override.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Setting {
+    Compatibility,
+    Mode,
+}
+
+impl Catalog {
+    /// Applies the next committed record of `_schemas`. Skips a malformed one, because anybody can write to the topic.
+    pub fn apply(&mut self, key: &[u8], value: Option<&[u8]>) {
+        let Ok(key) = serde_json::from_slice(key) else { return };
+        let Ok(value) = value.map_or(Ok(Value::Null), serde_json::from_slice) else { return };
+        match key {
+            Key::Schema { subject, version } if value.is_null() => {
+                self.versions.remove(&(subject.into(), version));
+            }
+            Key::Schema { subject, version } => {
+                let Ok(stored) = Version::deserialize(&value) else { return };
+                self.highest_id = self.highest_id.max(stored.id);
+                let key = (subject.as_str().into(), version);
+                self.versions.insert(key, Arc::new(Version { subject, version, ..stored }.with_guid()));
+            }
+            Key::DeleteSubject { subject } => {
+                let Ok(last) = i32::deserialize(&value["version"]) else { return };
+                let subject: Arc<str> = subject.into();
+                for (_, version) in self.versions.range_mut((subject.clone(), i32::MIN)..=(subject, last)) {
+                    Arc::make_mut(version).deleted = true;
+                }
+            }
+            Key::Config { subject } => self.apply_setting(Setting::Compatibility, subject, &value),
+            Key::Mode { subject } => self.apply_setting(Setting::Mode, subject, &value),
+            Key::Noop { .. } => self.highest_id = self.highest_id.max(i32::deserialize(&value["id"]).unwrap_or(0)),
+        }
+    }
+
+    fn apply_setting(&mut self, setting: Setting, subject: Option<String>, value: &Value) {
+        match setting.parse(&value[setting.field()]) {
+            Some(value) => self.settings.insert((setting, subject), value),
+            None => self.settings.remove(&(setting, subject)),
+        };
+    }
+
+    pub(crate) fn all(&self) -> impl Iterator<Item = &Version> {
+        self.versions.values().map(Arc::as_ref)
+    }
+
+    /// Oldest first, including the soft-deleted ones.
+    pub(crate) fn versions_of(&self, subject: &str) -> impl DoubleEndedIterator<Item = &Version> + use<'_> {
+        self.versions.range((subject.into(), i32::MIN)..=(subject.into(), i32::MAX)).map(|(_, version)| &**version)
+    }
+
+    /// An estimate of the memory. The broker keeps as much again, because nothing but compaction shrinks the topic.
+    pub(crate) fn size_in_bytes(&self) -> usize {
+        // Includes the name of a subject.
+        const ENTRY_BYTES: usize = 2_000;
+        let versions = self.all().map(|version| version.schema.len() + ENTRY_BYTES * (1 + version.references.len()));
+        versions.sum::<usize>() + ENTRY_BYTES * self.settings.len()
+    }
+
+    pub(crate) fn find_id(&self, id: i32) -> Option<&Version> {
+        self.all().find(|version| version.id == id)
+    }
+
+    pub(crate) fn next_id(&self) -> Option<i32> {
+        self.highest_id.checked_add(1)
+    }
+
+    /// A record that keeps ids from being used again after compaction has removed their schemas.
+    pub(crate) fn save_highest_id(&self) -> Change {
+        Key::Noop { subject: Some("__highest_id".to_owned()) }.with_value(&json!({ "id": self.highest_id }))
+    }
+
+    /// The value that was set for exactly this subject, or globally for `None`.
+    pub(crate) fn override_of(&self, setting: Setting, subject: Option<&str>) -> Option<&'static str> {
+        self.settings.get(&(setting, subject.map(str::to_owned))).copied()
+    }
+
+    pub(crate) fn effective(&self, setting: Setting, subject: Option<&str>) -> &'static str {
+        self.override_of(setting, subject).or(self.override_of(setting, None)).unwrap_or(setting.values()[0])
+    }
+
+    pub(crate) fn parse(&self, version: &Version) -> Result<Schema, String> {
+        let mut imports = Vec::new();
+        self.collect_imports(version.schema_type, &version.references, &mut Vec::new(), &mut imports)?;
+        if imports.iter().map(|import| import.text.len()).sum::<usize>() > MAX_IMPORTED_BYTES {
+            return Err(format!("its references have more than {MAX_IMPORTED_BYTES} bytes"));
+        }
+        Schema::parse(version.schema_type, &version.schema, &imports)
+    }
+
+    /// Adds the direct and indirect references, each after those that it uses. The first one with a name wins.
+    fn collect_imports<'a>(
+        &'a self,
+        format: Format,
+        references: &'a [Reference],
+        names: &mut Vec<&'a str>,
+        imports: &mut Vec<Import<'a>>,
+    ) -> Result<(), String> {
+        for Reference { name, subject, version } in references {
+            if names.contains(&name.as_str()) {
+                continue;
+            }
+            names.push(name);
+            if names.len().max(references.len()) > MAX_IMPORTS {
+                return Err(format!("it has more than {MAX_IMPORTS} direct and indirect references"));
+            }
+            let found =
+                self.versions.get(&(subject.as_str().into(), *version)).filter(|found| found.schema_type == format);
+            let found = found
+                .ok_or_else(|| format!("version {version} of '{subject}' is missing, or has another schemaType"))?;
+            self.collect_imports(format, &found.references, names, imports)?;
+            imports.push(Import { name, text: &found.schema });
+        }
+        Ok(())
+    }
+}
+
+impl Setting {
+    /// The first value is the default.
+    pub fn values(self) -> &'static [&'static str] {
+        match self {
+            Self::Compatibility => {
+                &["BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE", "NONE"]
+            }
+            Self::Mode => &["READWRITE", "READONLY", "IMPORT"],
+        }
+    }
+
+    pub fn parse(self, value: &Value) -> Option<&'static str> {
+        let text = value.as_str()?;
+        self.values().iter().copied().find(|known| known.eq_ignore_ascii_case(text))
+    }
+
+    /// The name of the value in a record, and in the response to a GET.
+    pub fn field(self) -> &'static str {
+        match self {
+            Self::Compatibility => "compatibilityLevel",
+            Self::Mode => "mode",
+        }
+    }
+
+    pub fn key(self, subject: Option<&str>) -> Key {
+        let subject = subject.map(str::to_owned);
+        match self {
+            Self::Compatibility => Key::Config { subject },
+            Self::Mode => Key::Mode { subject },
+        }
+    }
+}

@@ -1,0 +1,200 @@
+//! A schema registry with the REST API of Confluent's.
+//!
+//! A *subject* is a named list of versions. Each version has a schema, and each distinct schema has an id, which
+//! producers put into their records.
+//!
+//! The only state is the topic `_schemas`. `store` reads it into a [`Catalog`]. `api` computes the response to a request
+//! from the catalog, together with the records to write. Requests that write take turns, and each gets its response when
+//! its records have been read back. The others are served from memory, even while the brokers are down.
+//!
+//! The registry opens no client before its first request, so a cluster that does not use it pays nothing.
+
+#![warn(missing_docs)]
+
+mod api;
+mod catalog;
+mod decoder;
+mod records;
+mod store;
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use shore_app::{Application, ClientId, Clients, Context, HttpRequest, HttpResponse, Output, RequestId, Signal};
+use shore_base::{Duration, Instant};
+use shore_client::{AnyClient, Input};
+
+use self::api::ApiError;
+pub use self::catalog::Catalog;
+pub use self::decoder::Decoder;
+use self::store::Store;
+pub use shore_schema as schema;
+
+/// The host name of the registry, and the prefix of its client ids.
+pub const NAME: &str = "schema-registry";
+/// The topic with all schemas and configs.
+pub const TOPIC: &str = "_schemas";
+
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+const RECONNECT_BACKOFF: Duration = Duration::from_millis(250);
+const IDLE_RECONNECT_BACKOFF: Duration = Duration::from_secs(5);
+
+/// The registry as an application.
+#[derive(Clone, Default)]
+pub struct Registry {
+    clients: Clients,
+    store: Option<Store>,
+    /// `None` until the topic has been loaded. It outlives a failed store.
+    catalog: Option<Arc<Catalog>>,
+    /// Oldest first.
+    waiting: VecDeque<Waiting>,
+    responses: VecDeque<(RequestId, HttpResponse)>,
+    /// When to open a new store.
+    connect_at: Option<Instant>,
+    /// Why the last store has failed, unless a write has succeeded since.
+    failure: Option<String>,
+}
+
+#[derive(Clone)]
+struct Waiting {
+    id: RequestId,
+    request: HttpRequest,
+    deadline: Instant,
+    /// The response, while the store writes the records of this request. Only the oldest request can have one.
+    response: Option<HttpResponse>,
+}
+
+impl Registry {
+    /// Loses all memory and connections, like a process that is killed and started again.
+    pub fn crash(&mut self) {
+        self.clients.abort_all();
+        self.store = None;
+        self.connect_at = None;
+        self.catalog = None;
+        for waiting in self.waiting.drain(..) {
+            let error = ApiError::new(503, "The registry has crashed. The request may have been executed.");
+            self.responses.push_back((waiting.id, error.into()));
+        }
+    }
+
+    /// Serves requests until one of them waits for the store.
+    fn run_store(&mut self, context: &Context<'_>) -> Result<(), String> {
+        let Some(store) = &mut self.store else { return Ok(()) };
+        loop {
+            store.run(&mut self.clients, context.clock)?;
+            let Some(catalog) = store.catalog_if_idle() else { return Ok(()) };
+            self.catalog = Some(catalog.clone());
+            let Some(mut waiting) = self.waiting.pop_front() else { return Ok(()) };
+            if let Some(response) = waiting.response {
+                self.failure = None;
+                self.responses.push_back((waiting.id, response));
+                continue;
+            }
+            let (response, changes) = api::serve(catalog, &waiting.request);
+            if changes.is_empty() {
+                self.responses.push_back((waiting.id, response));
+                continue;
+            }
+            waiting.response = Some(response);
+            self.waiting.push_front(waiting);
+            store.write(&mut self.clients, context.clock, changes)?;
+        }
+    }
+
+    fn drop_store(&mut self, now: Instant, reason: String) {
+        let Some(store) = self.store.take() else { return };
+        if store.has_lost_records {
+            self.catalog = None;
+        }
+        self.clients.abort_all();
+        if let Some(waiting) = self.waiting.front_mut()
+            && waiting.response.take().is_some()
+            && store.is_committing()
+        {
+            // A second attempt could give a wrong response, such as "already deleted".
+            waiting.deadline = now;
+        }
+        self.failure = Some(reason);
+        self.connect_at = match (self.waiting.is_empty(), &self.catalog) {
+            (false, _) => Some(now + RECONNECT_BACKOFF),
+            // Without a store, the catalog would become stale.
+            (true, Some(_)) => Some(now + IDLE_RECONNECT_BACKOFF),
+            (true, None) => None,
+        };
+    }
+
+    fn expire_requests(&mut self, now: Instant) {
+        while let Some(waiting) = self.waiting.pop_front_if(|waiting| waiting.deadline <= now) {
+            let (code, problem) = match &self.failure {
+                Some(reason) => (50001, format!("Error in the backend data store ({reason})")),
+                None => (50002, "Operation timed out".to_owned()),
+            };
+            let advice = "It may still take effect. Check the brokers, and try again.";
+            let message = format!("{problem}: the request needs the topic {TOPIC}. {advice}");
+            self.responses.push_back((waiting.id, ApiError::new(code, message).into()));
+        }
+    }
+}
+
+impl Application for Registry {
+    fn http_port(&self) -> Option<u16> {
+        Some(8081)
+    }
+
+    fn serve_http(&mut self, context: &mut Context<'_>, id: RequestId, request: &HttpRequest) {
+        let now = context.clock.now;
+        if self.store.is_none() {
+            self.connect_at = Some(now);
+        }
+        if let Some(response) = self.catalog.as_ref().and_then(|catalog| api::serve_from_memory(catalog, request)) {
+            self.responses.push_back((id, response));
+        } else {
+            let deadline = now + REQUEST_TIMEOUT;
+            self.waiting.push_back(Waiting { id, request: request.clone(), deadline, response: None });
+        }
+    }
+
+    fn run(&mut self, context: &mut Context<'_>) {
+        let now = context.clock.now;
+        if self.connect_at.take_if(|at| *at <= now).is_some() {
+            self.store = Some(Store::open(&mut self.clients, now, context.host.environment(NAME).client));
+        }
+        if let Err(reason) = self.run_store(context) {
+            self.drop_store(now, reason);
+        }
+        self.expire_requests(now);
+    }
+
+    fn handle(&mut self, now: Instant, client: ClientId, input: Input) {
+        self.clients.handle(now, client, input);
+    }
+
+    fn wake(&mut self, now: Instant) {
+        self.clients.wake(now);
+    }
+
+    fn poll(&mut self) -> Option<Output> {
+        let response = || self.responses.pop_front().map(|(id, response)| Output::HttpResponse(id, response));
+        self.clients.next_output().map(Output::Client).or_else(response)
+    }
+
+    fn next_wake(&self) -> Option<(Instant, &'static str)> {
+        let request_deadline = self.waiting.front().map(|waiting| waiting.deadline);
+        let store_deadline = self.store.as_ref().and_then(Store::deadline);
+        let timers = [self.clients.next_wake(), self.connect_at, request_deadline, store_deadline];
+        Some((timers.into_iter().flatten().min()?, "a timer of the schema registry"))
+    }
+
+    fn client(&self, id: ClientId) -> Option<&AnyClient> {
+        self.clients.get(id)
+    }
+
+    fn signal_client(&mut self, _now: Instant, _id: ClientId, _signal: Signal) -> bool {
+        self.crash();
+        true
+    }
+
+    fn describe_client_owner(&self) -> &'static str {
+        "the schema registry, which only HTTP requests control"
+    }
+}

@@ -1,0 +1,79 @@
+//! Avro, with the library apache-avro.
+
+mod compatibility;
+mod rewrite;
+
+use apache_avro::Schema;
+use apache_avro::reader::datum::GenericDatumReader;
+use apache_avro::schema::ResolvedSchema;
+use apache_avro::types::Value;
+use serde_json::json;
+
+pub(crate) use self::compatibility::check_reading;
+use self::rewrite::Rewriter;
+pub(crate) use self::rewrite::normalize;
+use crate::{Data, Import};
+
+const MAX_DECODED_BYTES: usize = 32 << 20;
+
+pub(crate) struct Avro {
+    /// A record with a field for each import, and a last one for the schema. The library's own function for imports
+    /// parses them in the order of a hash map.
+    bundle: Box<Schema>,
+}
+
+impl Avro {
+    pub fn parse(text: &str, imports: &[Import<'_>]) -> Result<Self, String> {
+        let mut rewriter = Rewriter::for_parser();
+        let mut fields = Vec::new();
+        for (index, import) in imports.iter().enumerate() {
+            // Several references can name types of the same schema.
+            if imports[..index].iter().all(|earlier| earlier.text != import.text) {
+                fields.push(json!({ "name": format!("import{index}"), "type": rewriter.rewrite(import.text)? }));
+            }
+        }
+        fields.push(json!({ "name": "root", "type": rewriter.rewrite(text)? }));
+        let bundle = json!({ "type": "record", "name": "__Bundle", "fields": fields });
+        let bundle = Schema::parse(bundle).map_err(|error| error.to_string())?;
+        ResolvedSchema::try_from(&bundle).map_err(|error| error.to_string())?;
+        Ok(Self { bundle: Box::new(bundle) })
+    }
+
+    pub fn decode(&self, mut payload: &[u8]) -> Result<Data, String> {
+        apache_avro::util::max_allocation_bytes(MAX_DECODED_BYTES);
+        let reader = GenericDatumReader::builder(self.root()).resolved_writer_schemata(self.names()).build();
+        let value = reader.and_then(|reader| reader.read_value(&mut payload)).map_err(|error| error.to_string())?;
+        if !payload.is_empty() {
+            return Err(format!("{} bytes remain after the last field", payload.len()));
+        }
+        Ok(to_data(value))
+    }
+
+    fn root(&self) -> &Schema {
+        let Schema::Record(bundle) = &*self.bundle else { unreachable!("the bundle is a record") };
+        &bundle.fields[bundle.fields.len() - 1].schema
+    }
+
+    fn names(&self) -> ResolvedSchema<'_> {
+        ResolvedSchema::try_from(&*self.bundle).expect("`parse` has checked the names")
+    }
+}
+
+fn to_data(value: Value) -> Data {
+    let entry = |(name, value)| (name, to_data(value));
+    match value {
+        Value::Null => Data::Json(serde_json::Value::Null),
+        Value::Boolean(flag) => Data::Json(flag.into()),
+        Value::Int(number) => Data::integer(number.into()),
+        Value::Long(number) => Data::integer(number.into()),
+        Value::Float(number) => Data::float(number.to_string()),
+        Value::Double(number) => Data::float(number.to_string()),
+        Value::Bytes(bytes) | Value::Fixed(_, bytes) => Data::bytes(&bytes),
+        Value::String(text) | Value::Enum(_, text) => Data::Json(text.into()),
+        Value::Union(_, branch) => to_data(*branch),
+        Value::Array(items) => Data::List(items.into_iter().map(to_data).collect()),
+        Value::Map(entries) => Data::map(entries.into_iter().map(entry).collect()),
+        Value::Record(fields) => Data::Fields(fields.into_iter().map(entry).collect()),
+        _ => unreachable!("the rewriter removes logical types"),
+    }
+}

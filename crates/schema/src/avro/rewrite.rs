@@ -1,0 +1,142 @@
+//! Rewrites the JSON of a schema with full names, and without needless objects such as `{"type": "int"}`.
+//!
+//! For apache-avro's parser, it also hides three attributes that Java treats differently:
+//! - Logical types change neither the encoding nor the compatibility.
+//! - The registry does not validate the defaults of fields. That could take exponential time.
+//! - The alias of a type does not define a name.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Map, Value};
+
+use crate::{check_name_length, parse_json};
+
+/// The custom attributes in which the parsed schema has the hidden ones.
+pub(super) const DEFAULT: &str = "shore:default";
+pub(super) const ALIASES: &str = "shore:aliases";
+
+const PRIMITIVES: [&str; 8] = ["null", "boolean", "int", "long", "float", "double", "bytes", "string"];
+
+#[derive(Default)]
+pub(super) struct Rewriter {
+    is_for_parser: bool,
+    /// The definitions so far, by full name. A name without a namespace begins with a dot.
+    defined: BTreeMap<String, String>,
+}
+
+pub(crate) fn normalize(text: &str) -> Result<Value, String> {
+    Rewriter::default().rewrite(text)
+}
+
+impl Rewriter {
+    pub fn for_parser() -> Self {
+        Self { is_for_parser: true, ..Self::default() }
+    }
+
+    pub fn rewrite(&mut self, text: &str) -> Result<Value, String> {
+        let mut schema = parse_json(text)?;
+        self.rewrite_type(&mut schema, "")?;
+        Ok(schema)
+    }
+
+    fn rewrite_type(&mut self, schema: &mut Value, namespace: &str) -> Result<(), String> {
+        match schema {
+            Value::String(name) => *name = self.resolve(name, namespace)?,
+            Value::Array(branches) => {
+                for branch in branches {
+                    self.rewrite_type(branch, namespace)?;
+                }
+            }
+            Value::Object(object) => {
+                self.rewrite_object(object, namespace)?;
+                if object.len() == 1 {
+                    *schema = schema["type"].take();
+                }
+            }
+            _ => return Err(format!("{schema} is not a type; write a name in quotes, an object or a union")),
+        }
+        Ok(())
+    }
+
+    fn rewrite_object(&mut self, object: &mut Map<String, Value>, namespace: &str) -> Result<(), String> {
+        if self.is_for_parser {
+            object.remove("logicalType");
+        }
+        let kind = object.get("type").and_then(Value::as_str).ok_or(r#"each type needs a string as its "type""#)?;
+        let key = match kind {
+            "record" | "enum" | "fixed" => return self.rewrite_definition(object, namespace),
+            "array" => "items",
+            "map" => "values",
+            _ => "type",
+        };
+        let missing = format!(r#"the {kind} has no "{key}""#);
+        self.rewrite_type(object.get_mut(key).ok_or(missing)?, namespace)
+    }
+
+    fn rewrite_definition(&mut self, object: &mut Map<String, Value>, outer: &str) -> Result<(), String> {
+        let declared = object.remove("namespace").unwrap_or_default();
+        let name = object.get("name").and_then(Value::as_str).ok_or(r#"each record, enum and fixed needs a "name""#)?;
+        let name = qualify(name, declared.as_str().unwrap_or(outer))?;
+        let (namespace, _) = name.rsplit_once('.').expect("a full name has a dot");
+        object.insert("name".to_owned(), name.as_str().into());
+        let definition = serde_json::to_string(object).expect("it was parsed from JSON");
+        match self.defined.insert(name.clone(), definition) {
+            None => {}
+            // Two references can each contain the same type.
+            Some(earlier) if earlier == self.defined[&name] => {
+                *object = Map::from_iter([("type".to_owned(), name.into())]);
+                return Ok(());
+            }
+            Some(_) => return Err(format!("{} has two different definitions; rename one", name.trim_matches('.'))),
+        }
+        for alias in list(object, "aliases") {
+            *alias = qualify(alias.as_str().ok_or("an alias must be a string")?, namespace)?.into();
+        }
+        self.hide(object, "aliases", ALIASES);
+        for symbol in list(object, "symbols") {
+            check_name_length(symbol.as_str().unwrap_or_default())?;
+        }
+        for field in list(object, "fields").filter_map(Value::as_object_mut) {
+            check_name_length(field.get("name").and_then(Value::as_str).unwrap_or_default())?;
+            self.hide(field, "default", DEFAULT);
+            if let Some(field_type) = field.get_mut("type") {
+                self.rewrite_type(field_type, namespace)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Like Java, falls back to a type without a namespace.
+    fn resolve(&self, name: &str, namespace: &str) -> Result<String, String> {
+        if PRIMITIVES.contains(&name) {
+            return Ok(name.to_owned());
+        }
+        let candidates = [qualify(name, namespace)?, qualify(name, "")?];
+        match candidates.into_iter().find(|candidate| self.defined.contains_key(candidate)) {
+            Some(full_name) => Ok(full_name),
+            None if self.is_for_parser => Err(format!(
+                "the type {name} is unknown; define it first, add a reference, or use one of {}",
+                PRIMITIVES.join(", ")
+            )),
+            None => qualify(name, namespace),
+        }
+    }
+
+    fn hide(&self, object: &mut Map<String, Value>, key: &str, hidden_key: &str) {
+        if self.is_for_parser
+            && let Some(value) = object.remove(key)
+        {
+            object.insert(hidden_key.to_owned(), value);
+        }
+    }
+}
+
+fn qualify(name: &str, namespace: &str) -> Result<String, String> {
+    let full_name = if name.contains('.') { name.to_owned() } else { format!("{namespace}.{name}") };
+    check_name_length(&full_name)?;
+    Ok(full_name)
+}
+
+fn list<'a>(object: &'a mut Map<String, Value>, key: &str) -> impl Iterator<Item = &'a mut Value> {
+    object.get_mut(key).and_then(Value::as_array_mut).into_iter().flatten()
+}

@@ -1,0 +1,323 @@
+//! A reader is compatible if it accepts each document that is valid for the writer.
+//!
+//! So a new optional property is incompatible if the writer has an *open content model*, which allows additional
+//! properties: an old document can have that property with any type.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use regex_lite::{Regex, RegexBuilder};
+use serde_json::Value;
+
+use super::{JsonSchema, Node, constraints};
+use crate::comparison::{Budget, Findings, Incompatibility, TooComplex};
+
+pub(crate) fn check_reading(reader: &JsonSchema, writer: &JsonSchema) -> Result<Vec<Incompatibility>, TooComplex> {
+    Ok(Check::default().compare(reader.root(), writer.root(), "#")?.0)
+}
+
+#[derive(Default)]
+struct Check {
+    /// The results for the targets of `$ref`s. A pair counts as compatible while it is being compared.
+    known: BTreeMap<Pair, Findings>,
+    budget: Budget,
+}
+
+/// The addresses of a reader and a writer, and the type or the value to which the writer is narrowed.
+type Pair = (*const Value, *const Value, Option<&'static str>, Option<*const Value>);
+type Outcome = Result<Findings, TooComplex>;
+
+impl Check {
+    fn compare(&mut self, reader: Node<'_>, writer: Node<'_>, path: &str) -> Outcome {
+        let has_ref = [reader, writer].iter().any(|node| node.value.get("$ref").is_some());
+        let may_recur = has_ref || path == "#";
+        let reader = reader.resolve().unwrap_or(reader);
+        let writer = writer.resolve().unwrap_or(writer);
+        self.budget.spend(1)?;
+        if reader.value.is_null() || reader.value == true || writer.value == false {
+            return Ok(Findings::default());
+        }
+        let pair = (
+            &raw const *reader.value,
+            &raw const *writer.value,
+            writer.only_type,
+            writer.only_value.map(std::ptr::from_ref),
+        );
+        if may_recur {
+            if let Some(known) = self.known.get(&pair) {
+                return Ok(known.clone());
+            }
+            self.known.insert(pair, Findings::default());
+        }
+        self.budget.enter()?;
+        let mut found = self.compare_with_parts(reader, writer, path)?;
+        found.merge(self.compare_combinations(reader, writer, path)?);
+        self.budget.leave();
+        if may_recur {
+            self.known.insert(pair, found.clone());
+        }
+        Ok(found)
+    }
+
+    /// The reader's own keywords must follow from those of the writer, from one schema of its `allOf`, or from each of
+    /// its alternatives.
+    fn compare_with_parts(&mut self, reader: Node<'_>, writer: Node<'_>, path: &str) -> Outcome {
+        let writer = writer.resolve().unwrap_or(writer);
+        let mut found = self.compare_keywords(reader, writer, path)?;
+        if found.is_empty() {
+            return Ok(found);
+        }
+        self.budget.enter()?;
+        let single_parts = writer.list("allOf").into_iter().map(|part| vec![part]);
+        let groups = single_parts.chain([writer.list("anyOf"), writer.list("oneOf")]);
+        for group in groups.filter(|group| !group.is_empty()) {
+            let mut reasons = Findings::default();
+            for part in group {
+                reasons.merge(self.compare_with_parts(reader, part, path)?);
+            }
+            // If only the parts have types, their reasons are more exact.
+            let has_type_in_parts = writer.value["type"].is_null() && !reader.value["type"].is_null();
+            if reasons.is_empty() || has_type_in_parts {
+                found = reasons;
+            }
+            if found.is_empty() {
+                break;
+            }
+        }
+        self.budget.leave();
+        Ok(found)
+    }
+
+    /// Compares the reader's `allOf`, `anyOf`, `oneOf` and `not`.
+    fn compare_combinations(&mut self, reader: Node<'_>, writer: Node<'_>, path: &str) -> Outcome {
+        let mut found = Findings::default();
+        for part in reader.list("allOf") {
+            let mut sources = writer.list("allOf");
+            sources.push(writer);
+            if self.find_reader(&[part], &sources, path)?.is_none() {
+                found.merge(self.compare(part, writer, path)?);
+            }
+        }
+        for keyword in ["anyOf", "oneOf"] {
+            found.merge(self.compare_alternatives(reader, writer, keyword, path)?);
+        }
+        if let Some(excluded) = reader.value.get("not") {
+            let was_excluded = writer.at(writer.value.get("not").unwrap_or(&Value::Bool(false)));
+            if !self.compare(was_excluded, reader.at(excluded), path)?.is_empty() {
+                found.add("NOT_TYPE_EXTENDED", path, "excludes more values with 'not' in the reader");
+            }
+        }
+        Ok(found)
+    }
+
+    fn compare_alternatives(&mut self, reader: Node<'_>, writer: Node<'_>, keyword: &str, path: &str) -> Outcome {
+        let mut found = Findings::default();
+        let mut alternatives = reader.list(keyword);
+        if alternatives.is_empty() {
+            return Ok(found);
+        }
+        for written in split_alternatives(writer, keyword) {
+            if let Some(index) = self.find_reader(&alternatives, &[written], path)? {
+                // The order rarely changes, so the next search begins after this match.
+                alternatives.rotate_left(index + 1);
+                continue;
+            }
+            let is_nested = !std::ptr::eq(written.value, writer.value) && has_alternatives(written);
+            if is_nested && self.compare(reader, written, path)?.is_empty() {
+                continue;
+            }
+            // One alternative may accept the whole writer, whose own keywords restrict its alternatives.
+            if self.find_reader(&alternatives, &[writer], path)?.is_none() {
+                let problem = format!("has values in the writer that nothing in the reader's {keyword} accepts");
+                found.add("SUM_TYPE_NARROWED", path, &problem);
+                found.merge(self.explain_alternative(&alternatives, written, path)?);
+            }
+            break;
+        }
+        Ok(found)
+    }
+
+    /// The index of the first reader that is compatible with one of the writers.
+    fn find_reader(
+        &mut self,
+        readers: &[Node<'_>],
+        writers: &[Node<'_>],
+        path: &str,
+    ) -> Result<Option<usize>, TooComplex> {
+        for (index, &reader) in readers.iter().enumerate() {
+            for &writer in writers {
+                if self.compare(reader, writer, path)?.is_empty() {
+                    return Ok(Some(index));
+                }
+            }
+        }
+        Ok(None)
+    }
+
+    /// If only one alternative has the writer's types, its reasons name the property to change.
+    fn explain_alternative(&mut self, alternatives: &[Node<'_>], writer: Node<'_>, path: &str) -> Outcome {
+        let mut types = |node: Node<'_>| {
+            let node = node.resolve().unwrap_or(node);
+            self.budget.spend(constraints::cost(node.value)).map(|()| node.types())
+        };
+        let written_types = types(writer)?;
+        let mut similar = Vec::new();
+        for reader in alternatives {
+            if types(*reader)? == written_types {
+                similar.push(reader);
+            }
+        }
+        match similar[..] {
+            [&reader] => self.compare(reader, writer, path),
+            _ => Ok(Findings::default()),
+        }
+    }
+
+    fn compare_keywords(&mut self, reader: Node<'_>, writer: Node<'_>, path: &str) -> Outcome {
+        self.budget.spend(1 + constraints::cost(reader.value) + constraints::cost(writer.value))?;
+        let mut found = constraints::compare(reader, writer, path);
+        if reader.value == false {
+            found.add("VALUE_FORBIDDEN", path, "is allowed only in the writer");
+        }
+        // An unchanged keyword can refer to a changed schema.
+        for keyword in constraints::OPAQUE {
+            if reader.value[keyword].is_object() && reader.value[keyword] == writer.value[keyword] {
+                let [read, written] = [reader, writer].map(|node| node.child(keyword));
+                let path = format!("{path}/{keyword}");
+                found.merge(self.compare(read, written, &path)?);
+                if keyword == "if" {
+                    found.merge(self.compare(written, read, &path)?);
+                }
+            }
+        }
+        let is_shared = |name| reader.types().contains(&name) && writer.types().contains(&name);
+        if is_shared("object") {
+            found.merge(self.compare_properties(reader, writer, path)?);
+            found.merge(self.compare_other_properties(reader, writer, path)?);
+            found.merge(self.compare_requirements(reader, writer, path)?);
+        }
+        if is_shared("array") {
+            found.merge(self.compare_items(reader, writer, path)?);
+        }
+        Ok(found)
+    }
+
+    fn compare_properties(&mut self, reader: Node<'_>, writer: Node<'_>, path: &str) -> Outcome {
+        let mut found = Findings::default();
+        let properties = reader.entries("properties").chain(writer.entries("properties"));
+        for name in properties.map(|(name, _)| name).collect::<BTreeSet<_>>() {
+            let path = format!("{path}/properties/{name}");
+            let read = self.find_property(reader, name)?;
+            let written = self.find_property(writer, name)?;
+            let reasons = self.compare(read, written, &path)?;
+            if reasons.is_empty() {
+                continue;
+            }
+            let is_new = writer.value["properties"].get(name).is_none();
+            if read.value == false {
+                let problem = "is allowed in the writer, but forbidden in the reader";
+                found.add("PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL", &path, problem);
+            } else if is_new && !written.value.is_object() {
+                let problem =
+                    "is only in the reader, but can have any value in the writer, which allows other properties";
+                found.add("PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL", &path, problem);
+            } else {
+                found.merge(reasons);
+            }
+        }
+        Ok(found)
+    }
+
+    /// The schema that applies to the property with this name.
+    fn find_property<'a>(&mut self, object: Node<'a>, name: &str) -> Result<Node<'a>, TooComplex> {
+        if let Some(declared) = object.value["properties"].get(name) {
+            return Ok(object.at(declared));
+        }
+        for (pattern, schema) in object.entries("patternProperties") {
+            self.budget.spend(100 + 10 * name.len())?;
+            if compile(pattern).is_some_and(|regex| regex.is_match(name)) {
+                return Ok(schema);
+            }
+        }
+        Ok(object.other_properties())
+    }
+
+    /// Compares the schemas for properties that neither object lists.
+    fn compare_other_properties(&mut self, reader: Node<'_>, writer: Node<'_>, path: &str) -> Outcome {
+        let [read, written] = [reader, writer].map(Node::other_properties);
+        let mut found = Findings::default();
+        if read.value == false && written.value != false {
+            found.add("ADDITIONAL_PROPERTIES_REMOVED", path, "allows additional properties only in the writer");
+        } else {
+            found = self.compare(read, written, &format!("{path}/additionalProperties"))?;
+        }
+        let patterns = reader.entries("patternProperties").chain(writer.entries("patternProperties"));
+        for pattern in patterns.map(|(pattern, _)| pattern).collect::<BTreeSet<_>>() {
+            let read = reader.value["patternProperties"].get(pattern).map_or(read, |value| reader.at(value));
+            let written = writer.value["patternProperties"].get(pattern).map_or(written, |value| writer.at(value));
+            found.merge(self.compare(read, written, &format!("{path}/patternProperties/{pattern}"))?);
+        }
+        Ok(found)
+    }
+
+    fn compare_requirements(&mut self, reader: Node<'_>, writer: Node<'_>, path: &str) -> Outcome {
+        let mut found = Findings::default();
+        for name in constraints::added_names(&reader.value["required"], &writer.value["required"]) {
+            if reader.value["properties"][name].get("default").is_none() {
+                let path = format!("{path}/properties/{name}");
+                found.add("REQUIRED_ATTRIBUTE_ADDED", &path, "is required only in the reader, and has no default");
+            }
+        }
+        for keyword in ["dependencies", "dependentRequired", "dependentSchemas"] {
+            for (name, read) in reader.entries(keyword) {
+                let path = format!("{path}/{keyword}/{name:.100}");
+                let written = writer.child(keyword).child(name);
+                if !read.value.is_array() {
+                    found.merge(self.compare(read, written, &path)?);
+                } else if let Some(added) = constraints::added_names(read.value, written.value).next() {
+                    found.add("DEPENDENCY_ARRAY_EXTENDED", &path, &format!("requires {added} only in the reader"));
+                }
+            }
+        }
+        Ok(found)
+    }
+
+    fn compare_items(&mut self, reader: Node<'_>, writer: Node<'_>, path: &str) -> Outcome {
+        let (read_prefix, read_rest) = split_items(reader);
+        let (written_prefix, written_rest) = split_items(writer);
+        let mut found = self.compare(read_rest, written_rest, &format!("{path}/items"))?;
+        for index in 0..read_prefix.len().max(written_prefix.len()) {
+            let read = *read_prefix.get(index).unwrap_or(&read_rest);
+            let written = *written_prefix.get(index).unwrap_or(&written_rest);
+            found.merge(self.compare(read, written, &format!("{path}/items/{index}"))?);
+        }
+        Ok(found)
+    }
+}
+
+/// Schemas that together allow all values of this one.
+fn split_alternatives<'a>(node: Node<'a>, preferred_keyword: &str) -> Vec<Node<'a>> {
+    if let Some(values) = node.constants() {
+        return values.iter().map(|value| Node { only_value: Some(value), ..node }).collect();
+    }
+    let mut lists = [preferred_keyword, "anyOf", "oneOf"].into_iter().map(|keyword| node.list(keyword));
+    let by_type = || node.types().into_iter().map(|name| Node { only_type: Some(name), ..node }).collect();
+    lists.find(|list| !list.is_empty()).unwrap_or_else(by_type)
+}
+
+fn has_alternatives(node: Node<'_>) -> bool {
+    let value = node.resolve().unwrap_or(node).value;
+    ["anyOf", "oneOf", "enum", "type"].iter().any(|keyword| value[keyword].is_array())
+}
+
+/// The schemas of an array's first items, and that of all others.
+fn split_items(array: Node<'_>) -> (Vec<Node<'_>>, Node<'_>) {
+    if array.value["items"].is_array() {
+        (array.list("items"), array.child_or("additionalItems", "unevaluatedItems"))
+    } else {
+        (array.list("prefixItems"), array.child_or("items", "unevaluatedItems"))
+    }
+}
+
+fn compile(pattern: &str) -> Option<Regex> {
+    RegexBuilder::new(pattern).size_limit(50_000).build().ok()
+}

@@ -1,0 +1,120 @@
+//! Compares the keywords that need no recursion. The reader may only be less strict than the writer.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use super::{Node, as_list};
+use crate::comparison::Findings;
+
+const NUMBERS: &[&str] = &["integer", "number"];
+
+/// Each keyword, the types to which it applies, and the rules against adding it and against tightening it.
+const CONSTRAINTS: [(&str, &[&str], &str, &str); 13] = [
+    ("minLength", &["string"], "MIN_LENGTH_ADDED", "MIN_LENGTH_INCREASED"),
+    ("maxLength", &["string"], "MAX_LENGTH_ADDED", "MAX_LENGTH_DECREASED"),
+    ("pattern", &["string"], "PATTERN_ADDED", "PATTERN_CHANGED"),
+    ("minimum", NUMBERS, "MINIMUM_ADDED", "MINIMUM_INCREASED"),
+    ("maximum", NUMBERS, "MAXIMUM_ADDED", "MAXIMUM_DECREASED"),
+    ("exclusiveMinimum", NUMBERS, "EXCLUSIVE_MINIMUM_ADDED", "EXCLUSIVE_MINIMUM_INCREASED"),
+    ("exclusiveMaximum", NUMBERS, "EXCLUSIVE_MAXIMUM_ADDED", "EXCLUSIVE_MAXIMUM_DECREASED"),
+    ("multipleOf", NUMBERS, "MULTIPLE_OF_ADDED", "MULTIPLE_OF_CHANGED"),
+    ("minItems", &["array"], "MIN_ITEMS_ADDED", "MIN_ITEMS_INCREASED"),
+    ("maxItems", &["array"], "MAX_ITEMS_ADDED", "MAX_ITEMS_DECREASED"),
+    ("uniqueItems", &["array"], "UNIQUE_ITEMS_ADDED", "UNIQUE_ITEMS_ADDED"),
+    ("minProperties", &["object"], "MIN_PROPERTIES_ADDED", "MIN_PROPERTIES_INCREASED"),
+    ("maxProperties", &["object"], "MAX_PROPERTIES_ADDED", "MAX_PROPERTIES_DECREASED"),
+];
+
+/// These are not analysed, so the reader can only keep or remove them.
+pub(super) const OPAQUE: [&str; 9] = [
+    "if",
+    "then",
+    "else",
+    "contains",
+    "minContains",
+    "maxContains",
+    "propertyNames",
+    "unevaluatedItems",
+    "unevaluatedProperties",
+];
+
+pub(super) fn compare(reader: Node<'_>, writer: Node<'_>, path: &str) -> Findings {
+    let mut found = compare_types(reader, writer, path);
+    let written_types = writer.types();
+    for (keyword, types, added, tightened) in CONSTRAINTS {
+        let read = &reader.value[keyword];
+        let written = &writer.value[keyword];
+        let applies = !read.is_null() && read != false && types.iter().any(|name| written_types.contains(name));
+        if applies && written.is_null() {
+            found.add(added, path, &format!("has {keyword} {read} only in the reader"));
+        } else if applies && is_tighter(keyword, read, written) {
+            found.add(tightened, path, &format!("has {keyword} {written} in the writer, but {read} in the reader"));
+        }
+    }
+    for keyword in OPAQUE {
+        if reader.value.get(keyword).is_some_and(|read| *read != writer.value[keyword]) {
+            found.add("KEYWORD_CHANGED", path, &format!("has a new or changed '{keyword}' in the reader"));
+        }
+    }
+    // Which properties and items are evaluated also depends on these keywords.
+    let has_unevaluated =
+        ["unevaluatedProperties", "unevaluatedItems"].iter().any(|keyword| reader.value.get(keyword).is_some());
+    for keyword in ["allOf", "anyOf", "oneOf", "then", "else"] {
+        if has_unevaluated && reader.value[keyword] != writer.value[keyword] {
+            found.add("KEYWORD_CHANGED", path, &format!("has a changed '{keyword}' beside an 'unevaluated' keyword"));
+        }
+    }
+    found
+}
+
+fn compare_types(reader: Node<'_>, writer: Node<'_>, path: &str) -> Findings {
+    let mut found = Findings::default();
+    let read_types = reader.types();
+    let (kept, lost): (Vec<_>, Vec<_>) = writer.types().into_iter().partition(|name| read_types.contains(name));
+    if let Some(name) = lost.last() {
+        let rule = if kept.is_empty() { "TYPE_CHANGED" } else { "TYPE_NARROWED" };
+        found.add(rule, path, &format!("can have the type {name} in the writer, but not in the reader"));
+    }
+    match (reader.constants(), writer.constants()) {
+        (Some(read), Some(written)) => {
+            if let Some(value) = subtract(written, read).first() {
+                found.add("ENUM_ARRAY_NARROWED", path, &format!("can be {value} in the writer, but not in the reader"));
+            }
+        }
+        (Some(_), None) => found.add("ENUM_ADDED", path, "is limited to a list of values only in the reader"),
+        (None, _) => {}
+    }
+    found
+}
+
+fn is_tighter(keyword: &str, read: &Value, written: &Value) -> bool {
+    let (Some(read), Some(written)) = (read.as_f64(), written.as_f64()) else { return read != written };
+    match keyword {
+        // 0.3 is not an exact multiple of 0.1 in binary.
+        "multipleOf" => ((written / read).round() * read - written).abs() > written.abs() * 1e-12,
+        _ if keyword.starts_with("min") || keyword == "exclusiveMinimum" => read > written,
+        _ => read < written,
+    }
+}
+
+/// The names that only the reader's list has.
+pub(super) fn added_names<'a>(read: &'a Value, written: &Value) -> impl Iterator<Item = &'a str> {
+    subtract(as_list(read), as_list(written)).into_iter().filter_map(Value::as_str)
+}
+
+fn subtract<'a>(values: &'a [Value], others: &[Value]) -> Vec<&'a Value> {
+    let others: BTreeSet<_> = others.iter().map(Value::to_string).collect();
+    values.iter().filter(|value| !others.contains(&value.to_string())).collect()
+}
+
+/// A measure of the work on a schema, without that on the schemas within it.
+pub(super) fn cost(schema: &Value) -> usize {
+    let cost_of = |(keyword, value): (&String, &Value)| match keyword.as_str() {
+        "properties" | "definitions" | "$defs" => value.as_object().map_or(0, |entries| entries.len()),
+        "items" | "additionalProperties" | "allOf" | "anyOf" | "oneOf" => as_list(value).len(),
+        "enum" | "required" => (as_list(value).len() + value.to_string().len() / 8) / 4,
+        _ => 1 + value.to_string().len() / 32,
+    };
+    schema.as_object().into_iter().flatten().map(cost_of).sum()
+}

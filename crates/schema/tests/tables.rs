@@ -1,0 +1,148 @@
+//! Checks the tables in `tests/schemas`, whose README describes them.
+
+use shore_schema::{Format, Schema, TooComplex};
+
+#[test]
+fn avro_verdicts_equal_those_of_java() {
+    let table = read_table(option_from_environment("SHORE_AVRO_PAIRS").as_deref().unwrap_or("avro-pairs.txt"));
+    for row in table.lines() {
+        let [verdict, writer, reader] = split(row, "\t");
+        let rules = find_rules(Format::Avro, writer, reader).unwrap();
+        assert_eq!(rules.is_empty(), verdict == "COMPATIBLE", "{rules}: {row}");
+    }
+}
+
+#[test]
+fn each_change_breaks_the_listed_rules() {
+    let mut wrong = Vec::new();
+    for (format, name) in [(Format::Protobuf, "protobuf.txt"), (Format::Json, "json.txt")] {
+        for case in read_table(name).trim().split("\n\n") {
+            let [rule, old, new, backward, forward] = split(case, "\n");
+            let [old, new] = [old, new].map(|line| with_syntax(format, &line["old: ".len()..]));
+            for (writer, reader, line) in [(&old, &new, backward), (&new, &old, forward), (&new, &new, "same: ok")] {
+                let [_, expected] = split(line, ": ");
+                let actual = find_rules(format, writer, reader).unwrap();
+                if actual != expected.trim_start_matches("ok") {
+                    wrong.push(format!("{rule} {line}, but got '{actual}'"));
+                }
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn a_protobuf_file_is_the_same_as_text_and_as_a_descriptor() {
+    for name in ["proto2.proto", "proto3.proto"] {
+        let text = read_table(name);
+        let descriptor = parse(Format::Protobuf, &text).descriptor().unwrap();
+        assert_eq!(parse(Format::Protobuf, &descriptor).text(), text);
+    }
+}
+
+#[test]
+fn a_hostile_schema_gets_an_error() {
+    let nested = |open: &str, close: &str| format!("{}{}", open.repeat(10_000), close.repeat(10_000));
+    let cases = [
+        (Format::Avro, " ".repeat(500_000), "more than 400000 bytes"),
+        (Format::Avro, nested("[", "]"), "recursion limit"),
+        (Format::Avro, record(&"N".repeat(600), &[]), "more than 500 bytes"),
+        (Format::Json, nested(r#"{"not":"#, "}"), "recursion limit"),
+        (Format::Json, r##"{"$ref":"#"}"##.to_owned(), "only to other $refs"),
+        (Format::Protobuf, nested("message M {", "}"), "nest"),
+        (Format::Protobuf, format!("option (a) = {{ {} }};", nested("a {", "}")), "nested parts"),
+        (Format::Protobuf, format!("option (a){} = 1;", ".a".repeat(10_000)), "nested parts"),
+        (Format::Protobuf, "message E { option map_entry = true; }".to_owned(), "not a valid map entry"),
+        (Format::Protobuf, "package google.protobuf; message FileOptions {}".to_owned(), "is built in"),
+        (Format::Protobuf, "message M { reserved 1 to 5, 5; }".to_owned(), "reserved twice"),
+        (Format::Protobuf, "message M {}".repeat(10_000), "more than 10000 declarations"),
+        (Format::Protobuf, "import public 'default';".to_owned(), "too many chains"),
+        (Format::Protobuf, "import 'default';".to_owned(), "cycle"),
+    ];
+    for (format, text, expected) in cases {
+        let error = Schema::parse(format, &text, &[]).err().unwrap_or_default();
+        assert!(error.contains(expected), "{text:.50}: {error}");
+    }
+}
+
+#[test]
+fn each_built_in_file_can_be_imported() {
+    for path in include_str!("../src/protobuf/built_in.txt").lines().filter(|line| line.ends_with(".proto")) {
+        parse(Format::Protobuf, &format!("import '{path}';"));
+    }
+}
+
+#[test]
+fn an_avro_type_may_be_repeated_but_not_changed() {
+    let define_twice = |second: &[String]| record("R", &[record("M", &[]), record("M", second)]);
+    parse(Format::Avro, &define_twice(&[]));
+    assert!(Schema::parse(Format::Avro, &define_twice(&[r#""int""#.to_owned()]), &[]).is_err());
+}
+
+#[test]
+fn a_union_of_many_events_can_be_compared() {
+    let events: Vec<_> = (0..500).map(|kind| format!(r#"{{"properties":{{"kind":{{"const":{kind}}}}}}}"#)).collect();
+    let union = format!(r#"{{"oneOf":[{}]}}"#, events.join(","));
+    assert_eq!(find_rules(Format::Json, &union, &union), Ok(String::new()));
+}
+
+#[test]
+fn a_long_chain_of_types_is_too_complex_to_compare() {
+    let links = (0..2_000).map(|index| format!(r##""{index}":{{"items":{{"$ref":"#/$defs/{}"}}}},"##, index + 1));
+    let chain = format!(r##"{{"$ref":"#/$defs/0","$defs":{{{}"2000":true}}}}"##, links.collect::<String>());
+    assert_eq!(find_rules(Format::Json, &chain, &chain), Err(TooComplex));
+}
+
+#[test]
+fn a_few_bytes_cannot_decode_to_endless_data() {
+    let double = |inner, level| record(&format!("R{level}"), &[inner, format!("\"R{}\"", level - 1)]);
+    let cases: [(String, &[u8]); 3] = [
+        (record("R", &[r#""R""#.to_owned()]), &[]),
+        ((1..40).fold(record("R0", &[]), double), &[]),
+        (r#"{"type":"array","items":"null"}"#.to_owned(), &[0xfe, 0xff, 0xff, 0xff, 0x07, 0]),
+    ];
+    for (text, payload) in cases {
+        assert!(parse(Format::Avro, &text).decode(payload).is_err(), "{text}");
+    }
+}
+
+#[test]
+fn a_truncated_avro_record_gets_an_error() {
+    for (field_type, payload) in [(r#""string""#, &b"\x06ab"[..]), (r#""boolean""#, b""), (r#"["null","int"]"#, b"")] {
+        let result = parse(Format::Avro, &record("R", &[field_type.to_owned()])).decode(payload);
+        assert!(result.is_err(), "{field_type}: {result:?}");
+    }
+}
+
+fn record(name: &str, types: &[String]) -> String {
+    let fields = types.iter().enumerate().map(|(index, text)| format!(r#"{{"name":"f{index}","type":{text}}}"#));
+    format!(r#"{{"type":"record","name":"{name}","fields":[{}]}}"#, fields.collect::<Vec<_>>().join(","))
+}
+
+fn find_rules(format: Format, writer: &str, reader: &str) -> Result<String, TooComplex> {
+    let found = parse(format, reader).check_reading(&parse(format, writer))?;
+    Ok(found.iter().map(|incompatibility| incompatibility.rule).collect::<Vec<_>>().join(" "))
+}
+
+fn parse(format: Format, text: &str) -> Schema {
+    Schema::parse(format, text, &[]).unwrap_or_else(|error| panic!("{text}: {error}"))
+}
+
+fn with_syntax(format: Format, text: &str) -> String {
+    let is_missing = format == Format::Protobuf && !text.starts_with("syntax");
+    if is_missing { format!("syntax = 'proto3'; {text}") } else { text.to_owned() }
+}
+
+fn split<'a, const N: usize>(text: &'a str, separator: &str) -> [&'a str; N] {
+    text.split(separator).collect::<Vec<_>>().try_into().unwrap()
+}
+
+fn option_from_environment(name: &str) -> Option<String> {
+    std::env::var_os(name)?.into_string().ok()
+}
+
+fn read_table(name: &str) -> String {
+    let text = std::fs::read_to_string(format!("{}/../../tests/schemas/{name}", env!("CARGO_MANIFEST_DIR"))).unwrap();
+    assert!(!text.is_empty(), "{name} is empty");
+    text
+}

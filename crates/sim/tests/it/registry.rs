@@ -1,0 +1,68 @@
+//! Plays `registry.txt` against the schema registry. `UPDATE=1` rewrites its responses.
+
+use shore_base::Duration;
+use shore_broker::Durability;
+use shore_sim::rest::{HttpRequest, HttpResponse};
+use shore_sim::testing::node_config;
+use shore_sim::{Disk, DiskModel, World, WorldOutput};
+
+#[test]
+#[expect(clippy::disallowed_methods, reason = "the transcript is a file")]
+fn the_registry_responds_as_in_the_transcript() {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/registry.txt");
+    let expected = std::fs::read_to_string(path).unwrap();
+    let mut world = start_cluster();
+    let mut actual = String::new();
+    for line in expected.lines().filter(|line| !line.starts_with(' ')) {
+        actual += &format!("{line}\n");
+        match line.split_once(' ') {
+            None | Some(("#", _)) => {}
+            Some(("==", _)) => world = start_cluster(),
+            Some(("!", action)) => {
+                world.act(action.parse().unwrap()).unwrap();
+            }
+            Some(("wait", seconds)) => world.advance(world.now() + Duration::from_secs(seconds.parse().unwrap())),
+            Some((method, rest)) => {
+                let HttpResponse { status, body } = send(&mut world, method, rest);
+                actual += &format!("  {status} {}\n", shorten(&body));
+            }
+        }
+    }
+    if std::env::var_os("UPDATE").is_some() {
+        return std::fs::write(path, actual).unwrap();
+    }
+    for (number, (actual, expected)) in (1..).zip(actual.split('\n').zip(expected.split('\n'))) {
+        assert_eq!(actual, expected, "line {number}");
+    }
+}
+
+fn start_cluster() -> World {
+    let mut world = World::new(1);
+    world.boot(node_config(1, Durability::Written), Disk::Model(DiskModel::default()));
+    world
+}
+
+fn send(world: &mut World, method: &str, path_and_body: &str) -> HttpResponse {
+    let (path, body) = path_and_body.split_once(' ').unwrap_or((path_and_body, ""));
+    let headers = vec![("Host".to_owned(), "localhost:8081".to_owned())];
+    let body = body.replace('\'', "\\\"").into();
+    world.request_http(1, HttpRequest { method: method.to_owned(), path: path.to_owned(), headers, body });
+    for _ in 0..600 {
+        world.advance(world.now() + Duration::from_millis(10));
+        while let Some(output) = world.poll() {
+            if let WorldOutput::Http { response, .. } = output {
+                return response;
+            }
+        }
+    }
+    panic!("{method} {path} has no response");
+}
+
+fn shorten(body: &str) -> String {
+    let mut text = body.trim_end().replace("\\\"", "'").replace("\n\n", "\n").replace('\n', "\n      ");
+    while let Some(start) = text.find(r#""guid":"#) {
+        let end = start + text[start..].find(',').unwrap();
+        text.replace_range(start..=end, "");
+    }
+    text
+}

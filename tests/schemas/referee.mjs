@@ -1,0 +1,30 @@
+// Lets Apache Avro's Java library judge random pairs of schemas. See README.md.
+import assert from 'node:assert/strict';
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { installOnce, run } from '../programs.mjs';
+import { generatePair } from './generate.mjs';
+
+const HERE = fileURLToPath(new URL('.', import.meta.url));
+const TARGET = join(HERE, '../../target/schemas');
+const RECORDED = 300;
+const MORE = 5_000;
+
+installOnce(join(TARGET, 'jars'), [join(HERE, 'pom.xml')], (directory) => {
+  copyFileSync(join(HERE, 'pom.xml'), join(directory, 'pom.xml'));
+  run(directory, 'mvn', ['-q', '-B', 'dependency:copy-dependencies', '-DoutputDirectory=lib']);
+});
+
+const pairs = Array.from({ length: RECORDED + MORE }, (_, seed) => generatePair(seed).join('\t'));
+writeFileSync(join(TARGET, 'input.txt'), pairs.join('\n'));
+const verdicts = run(TARGET, 'java', ['-cp', 'jars/lib/*', join(HERE, 'Referee.java'), 'input.txt']).split('\n');
+const rows = pairs.map((pair, index) => `${verdicts[index]}\t${pair}\n`);
+writeFileSync(join(TARGET, 'avro-pairs.txt'), rows.slice(RECORDED).join(''));
+
+const file = join(HERE, 'avro-pairs.txt');
+const recorded = rows.slice(0, RECORDED).join('');
+if (process.argv.includes('--update')) writeFileSync(file, recorded);
+assert.ok(readFileSync(file, 'utf8') === recorded, `${file} differs from Java's verdicts; run this with --update`);
+const compatible = verdicts.filter((verdict) => verdict === 'COMPATIBLE');
+console.log(`Apache Avro has judged ${pairs.length} pairs, of which ${compatible.length} are compatible`);
