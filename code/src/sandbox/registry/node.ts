@@ -7,6 +7,8 @@ export function readFileSync(path: string): never {
 
 export const readFile = readFileSync;
 
+export default { readFile, readFileSync };
+
 /** Only `readFile` is passed to this, which never calls back. */
 export const promisify = (read: typeof readFile) => async (path: string) => read(path);
 
