@@ -13,6 +13,10 @@ const MAX_BODY_BYTES = 4 << 20;
 const MAX_CONNECTIONS = 256;
 const TIMEOUT_MILLIS = 30_000;
 
+/** jsdom hides the response, and reports only a network error. */
+const JSDOM_WARNING =
+  'kafka-shore: a request from jsdom was refused, like one from a web site. See "A schema registry" in the README.';
+
 /** Listens only on the loopback address, because nothing is encrypted. The port does not keep the process alive. */
 export async function listenForHttp(host: ClusterHost, service: HttpService): Promise<HttpListener> {
   const limits = { requestTimeout: TIMEOUT_MILLIS, headersTimeout: TIMEOUT_MILLIS, connectionsCheckingInterval: 1_000 };
@@ -21,6 +25,7 @@ export async function listenForHttp(host: ClusterHost, service: HttpService): Pr
     const closed = new AbortController();
     response.once('close', () => closed.abort());
     const refusal = checkSender(request, service);
+    if (refusal && request.headers['user-agent']?.includes('jsdom')) console.warn(JSDOM_WARNING);
     if (!refusal) anonymous.delete(request.socket);
     const unavailable = (error: unknown) => failure(503, messageOf(error));
     const { status, body } = refusal ?? (await respond(host, service, request, closed.signal).catch(unavailable));

@@ -65,6 +65,7 @@ test('records() follows message indexes, and says why it cannot decode a value',
     ['00 00000001 04 02 00 0805', /"data":{"n":5}/],
     ['00 00000001 04 02 00 08ffffffffffffffff7f', /"data":{"n":"9223372036854775807"}/],
     ['00 00000001 00 ff', /does not match schema 1/],
+    ['00 00000001 0805', /no valid message indexes/],
     ['00 00000009 00', /no schema with the id 9/],
     ['7b7d', /magic byte/],
   ];

@@ -61,7 +61,8 @@ impl Store {
         };
         let admin = clients.open_admin(client(""));
         let producer = clients.open_producer(ProducerConfig {
-            client: client("-writer"),
+            // After a lost response, there is time for a retry before the HTTP request fails.
+            client: ClientConfig { request_timeout: Duration::from_secs(2), ..client("-writer") },
             linger: Duration::ZERO,
             transactional_id: Some(NAME.to_owned()),
             transaction_timeout: TIMEOUT,

@@ -153,6 +153,14 @@ impl Actor {
         ClientSpec::of(&*self.running()?.app)
     }
 
+    /// The application that has opened this client.
+    pub fn owner(&self) -> Option<ActorId> {
+        match &self.body {
+            Body::Client(card) => Some(card.owner),
+            _ => None,
+        }
+    }
+
     pub fn http_port(&self) -> Option<u16> {
         self.running()?.app.http_port()
     }

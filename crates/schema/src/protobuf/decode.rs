@@ -15,9 +15,19 @@ impl Protobuf {
         let message = match self.read_indexes(&mut rest) {
             Some(message_type) => DynamicMessage::decode(message_type, rest),
             // @kafkajs/confluent-schema-registry writes no indexes.
-            None => DynamicMessage::decode(self.file.messages().next().ok_or("the schema has no message")?, payload),
+            None => DynamicMessage::decode(self.only_message()?, payload),
         };
         Converter::default().convert_message(&message.map_err(|error| error.to_string())?)
+    }
+
+    fn only_message(&self) -> Result<MessageDescriptor, &'static str> {
+        let mut messages = self.file.messages();
+        match (messages.next(), messages.next()) {
+            (Some(only), None) => Ok(only),
+            _ => {
+                Err("it has no valid message indexes, so its type is unknown; decode it with the client that wrote it")
+            }
+        }
     }
 
     fn read_indexes(&self, bytes: &mut &[u8]) -> Option<MessageDescriptor> {

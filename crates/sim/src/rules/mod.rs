@@ -21,6 +21,7 @@ use shore_wire::frame::{
 use self::delays::HeldRequests;
 use self::errors::{Filter, Scope};
 use crate::action::{Rule, RuleEffect};
+use crate::actor::ActorId;
 use crate::event::EventKind;
 use crate::links::{Client, Endpoint};
 use crate::node::NodeSlot;
@@ -208,6 +209,13 @@ impl World {
             Client::Inside { endpoint: Endpoint::Actor(id), .. } => self.actors.get(id)?.name.clone(),
             Client::Inside { .. } | Client::Host => return None,
         };
+        // The registry must not use up a rule that is meant for the program under test.
+        let is_registry = match connection.client {
+            Client::Inside { endpoint: Endpoint::Actor(id), .. } => {
+                self.actors.get(id)?.owner() == Some(ActorId::REGISTRY)
+            }
+            _ => false,
+        };
         let is_sender = |wanted: &str| wanted == client_id || wanted.strip_prefix("client:").unwrap_or(wanted) == name;
         for index in 0..self.rules.all.len() {
             let RuleState { rule, is_active, .. } = &self.rules.all[index];
@@ -215,6 +223,7 @@ impl World {
                 && rule.api.is_none_or(|wanted| wanted == api)
                 && rule.node.is_none_or(|wanted| wanted == node)
                 && rule.client.as_deref().is_none_or(is_sender)
+                && (!is_registry || rule.client.is_some() || rule.topic.is_some())
                 && !(rule.effect == RuleEffect::DropResponse && is_fire_and_forget(frame));
             if !is_candidate {
                 continue;
