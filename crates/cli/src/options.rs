@@ -139,7 +139,7 @@ pub struct ServeOptions {
     pub http_port: Option<u16>,
     /// `None` lets the host choose random ones.
     pub http_credentials: Option<Credentials>,
-    /// `None` for no port of the schema registry.
+    /// `None` without `--schema-registry`.
     pub registry_port: Option<u16>,
 }
 

@@ -27,7 +27,7 @@ pub struct Http {
     last_number: u32,
 }
 
-/// What a port leads to.
+/// The application behind an HTTP port.
 pub struct Service {
     /// The host name within the world.
     pub name: &'static str,

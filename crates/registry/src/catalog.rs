@@ -23,7 +23,7 @@ pub struct Catalog {
     highest_id: i32,
 }
 
-/// What the registry has globally, and a subject can override.
+/// A global setting that a subject can override.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Setting {
     Compatibility,
@@ -74,7 +74,7 @@ impl Catalog {
         self.versions.range((subject.into(), i32::MIN)..=(subject.into(), i32::MAX)).map(|(_, version)| &**version)
     }
 
-    /// An estimate of the memory. The broker keeps as much again, because nothing but compaction shrinks the topic.
+    /// Estimates the catalog's memory use. The topic is about as large.
     pub(crate) fn size_in_bytes(&self) -> usize {
         // Includes the name of a subject.
         const ENTRY_BYTES: usize = 2_000;

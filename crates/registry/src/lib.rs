@@ -1,11 +1,11 @@
-//! A schema registry with the REST API of Confluent's.
+//! A schema registry with Confluent's REST API.
 //!
 //! A *subject* is a named list of versions. Each version has a schema, and each distinct schema has an id, which
 //! producers put into their records.
 //!
 //! The only state is the topic `_schemas`. `store` reads it into a [`Catalog`]. `api` computes the response to a request
-//! from the catalog, together with the records to write. Requests that write take turns, and each gets its response when
-//! its records have been read back. The others are served from memory, even while the brokers are down.
+//! from the catalog, together with the records to write. Writes run one at a time, and each gets its response when
+//! its records have been read back. Reads are served from memory, even while the brokers are down.
 //!
 //! The registry opens no client before its first request, so a cluster that does not use it pays nothing.
 

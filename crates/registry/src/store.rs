@@ -52,11 +52,10 @@ impl Store {
     pub fn open(clients: &mut Clients, now: Instant, defaults: ClientConfig) -> Self {
         let client = |suffix: &str| ClientConfig {
             client_id: format!("{NAME}{suffix}"),
-            // A new store must not repeat the choices with which its predecessor has failed.
+            // With its predecessor's seed, a new store could pick the same unreachable broker.
             seed: defaults.seed ^ now.since(Instant::ZERO).as_micros() as u64,
             retry_backoff: shore_client::Backoff::from_millis(10, 500),
             allow_auto_create_topics: false,
-
             ..defaults.clone()
         };
         let admin = clients.open_admin(client(""));

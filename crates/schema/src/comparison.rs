@@ -1,4 +1,4 @@
-//! What the compatibility checks of all formats share.
+//! The result types and the work limit of the compatibility checks.
 
 use std::fmt;
 

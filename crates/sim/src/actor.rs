@@ -18,7 +18,7 @@ use crate::remote::Proxy;
 pub struct ActorId(pub u32);
 
 impl ActorId {
-    /// The actors from this id on are built into every world. They have no card, and actions cannot stop them.
+    /// The actors from this id on are built into every world. They have no card, and actions cannot remove them.
     pub(crate) const FIRST_BUILT_IN: Self = Self(u32::MAX - 2);
     pub(crate) const REGISTRY: Self = Self::FIRST_BUILT_IN;
     pub(crate) const REST_PROXY: Self = Self(Self::FIRST_BUILT_IN.0 + 1);

@@ -116,7 +116,7 @@ export interface Actions {
   acknowledge(fields: { with: string; actor: string }): Promise<void>;
   /** Closes the client cleanly: a producer sends its buffered records, a consumer leaves its group. */
   stop(fields: { actor: string }): Promise<void>;
-  /** Kills the client's process. Its connections close, but a consumer does not leave its group. `schema-registry` starts again with its next request. */
+  /** Kills the client's process. Its connections close, but a consumer does not leave its group. With `actor=schema-registry`, the registry crashes, and the next HTTP request restarts it. */
   vanish(fields: { actor: string }): Promise<void>;
   /** Sends one record. Without a value it is a tombstone. `by` names a simulated producer. */
   send(fields: { topic: string; partition?: number; key?: string; value?: string; header?: Readonly<Record<string, string | number | boolean>>; by?: string }): Promise<void>;

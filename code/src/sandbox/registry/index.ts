@@ -1,4 +1,4 @@
-/** Evaluates the unmodified registry client. It contains three large libraries, so only programs that import it wait. */
+/** Loads the unmodified registry client lazily, because it contains three large libraries. */
 export function loadRegistryClient(): object {
   // Its HTTP library would use XMLHttpRequest, but only `fetch` leads to the cluster.
   const { configs } = require('mappersmith');

@@ -1,4 +1,4 @@
-// What the registry client and avsc use of Node's `fs` and `util`. `build.mjs` redirects their imports here.
+// Shims of Node's `fs` and `util` for the registry client and avsc. `build.mjs` redirects their imports here.
 export { format } from 'node-inspect-extracted';
 
 export function readFileSync(path: string): never {
@@ -9,7 +9,7 @@ export const readFile = readFileSync;
 
 export default { readFile, readFileSync };
 
-/** Only `readFile` is passed to this, which never calls back. */
+/** The client promisifies only `readFile`, which always throws. */
 export const promisify = (read: typeof readFile) => async (path: string) => read(path);
 
 export const debuglog = () => () => undefined;

@@ -115,7 +115,9 @@ impl<'a> Call<'a> {
     /// A negative limit means all items.
     fn page<T>(&self, items: impl IntoIterator<Item = T>) -> Vec<T> {
         let number = |name| Some(self.parameter(name)?.parse::<u32>().ok()? as usize);
-        items.into_iter().skip(number("offset").unwrap_or(0)).take(number("limit").unwrap_or(usize::MAX)).collect()
+        let offset = number("offset").unwrap_or(0);
+        let limit = number("limit").unwrap_or(usize::MAX);
+        items.into_iter().skip(offset).take(limit).collect()
     }
 
     fn describe_version<'v>(&self, version: &'v Version) -> Outcome<VersionBody<'v>> {

@@ -90,9 +90,9 @@ impl Check {
     /// Compares the reader's `allOf`, `anyOf`, `oneOf` and `not`.
     fn compare_combinations(&mut self, reader: Node<'_>, writer: Node<'_>, path: &str) -> Outcome {
         let mut found = Findings::default();
+        let mut sources = writer.list("allOf");
+        sources.push(writer);
         for part in reader.list("allOf") {
-            let mut sources = writer.list("allOf");
-            sources.push(writer);
             if self.find_reader(&[part], &sources, path)?.is_none() {
                 found.merge(self.compare(part, writer, path)?);
             }

@@ -91,7 +91,7 @@ fn read_file(&Import { name, text }: &Import<'_>) -> Result<File, String> {
         }
         Err(_) => {
             let parsed = File::from_source(name, text.trim_start_matches('\u{feff}')).map_err(describe_error)?;
-            // With its source, each of many errors would search the whole text.
+            // Drop the source text, because the library would scan it once per error.
             File::from_file_descriptor_proto(parsed.into())
         }
     };

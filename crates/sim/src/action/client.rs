@@ -35,7 +35,7 @@ actions! {
         /// Closes the client cleanly: a producer sends its buffered records, a consumer leaves its group.
         "stop" => Stop,
         /// Kills the client's process. Its connections close, but a consumer does not leave its group.
-/// `schema-registry` starts again with its next request.
+        /// With `actor=schema-registry`, the registry crashes, and the next HTTP request restarts it.
         "vanish" => Vanish,
     }
 }
