@@ -1,4 +1,4 @@
-// Lets Apache Avro's Java library judge random pairs of schemas. See README.md.
+// Lets Apache Avro's Java library judge random pairs of schemas, and encode values. See README.md.
 import assert from 'node:assert/strict';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,9 +22,15 @@ const verdicts = run(TARGET, 'java', ['-cp', 'jars/lib/*', join(HERE, 'Referee.j
 const rows = pairs.map((pair, index) => `${verdicts[index]}\t${pair}\n`);
 writeFileSync(join(TARGET, 'avro-pairs.txt'), rows.slice(RECORDED).join(''));
 
-const file = join(HERE, 'avro-pairs.txt');
-const recorded = rows.slice(0, RECORDED).join('');
-if (process.argv.includes('--update')) writeFileSync(file, recorded);
-assert.ok(readFileSync(file, 'utf8') === recorded, `${file} differs from Java's verdicts; run this with --update`);
+checkRecording('avro-pairs.txt', rows.slice(0, RECORDED).join(''));
 const compatible = verdicts.filter((verdict) => verdict === 'COMPATIBLE');
 console.log(`Apache Avro has judged ${pairs.length} pairs, of which ${compatible.length} are compatible`);
+
+const values = run(TARGET, 'java', ['-cp', 'jars/lib/*', join(HERE, 'RoundTrip.java'), join(HERE, 'avro-values.txt')]);
+checkRecording('avro-values.txt', `${values.trimEnd()}\n`);
+
+function checkRecording(name, expected) {
+  const file = join(HERE, name);
+  if (process.argv.includes('--update')) writeFileSync(file, expected);
+  assert.ok(readFileSync(file, 'utf8') === expected, `${file} differs from Java's results; run this with --update`);
+}

@@ -9,7 +9,7 @@ use shore_schema::{Format, Import, Schema};
 
 use crate::records::{Change, Key, Reference, Version};
 
-const MAX_IMPORTS: usize = 100;
+pub(crate) const MAX_IMPORTS: usize = 100;
 const MAX_IMPORTED_BYTES: usize = 2_000_000;
 
 /// All subjects with their versions and settings.

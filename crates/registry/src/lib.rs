@@ -13,6 +13,7 @@
 
 mod api;
 mod catalog;
+mod client;
 mod decoder;
 mod records;
 mod store;
@@ -26,12 +27,15 @@ use shore_client::{AnyClient, Input};
 
 use self::api::ApiError;
 pub use self::catalog::Catalog;
+pub use self::client::{RegistryClient, RegistryError};
 pub use self::decoder::Decoder;
 use self::store::Store;
 pub use shore_schema as schema;
 
 /// The host name of the registry, and the prefix of its client ids.
 pub const NAME: &str = "schema-registry";
+/// The default of `schema.registry.url`.
+pub const URL: &str = "http://localhost:8081";
 /// The topic with all schemas and configs.
 pub const TOPIC: &str = "_schemas";
 

@@ -24,7 +24,7 @@ impl Data {
     /// Takes text, so that the `f32` 0.1 stays 0.1. JSON has no NaN and no infinity, so they become strings.
     pub(crate) fn float(text: String) -> Self {
         let number = text.parse().ok().and_then(serde_json::Number::from_f64);
-        Self::Json(number.map_or(Value::String(text), Value::Number))
+        Self::Json(number.map_or_else(|| text.replace("inf", "Infinity").into(), Value::Number))
     }
 
     pub(crate) fn bytes(bytes: &[u8]) -> Self {
@@ -35,6 +35,11 @@ impl Data {
     pub(crate) fn map(mut entries: Vec<(String, Self)>) -> Self {
         entries.sort_by(|one, other| one.0.cmp(&other.0));
         Self::Fields(entries)
+    }
+
+    /// Loses the order of the fields.
+    pub fn to_value(&self) -> Value {
+        serde_json::to_value(self).expect("all keys are strings")
     }
 
     /// The compact JSON text.

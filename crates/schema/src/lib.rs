@@ -100,6 +100,24 @@ impl Schema {
             Parsed::Protobuf(protobuf) => protobuf.decode(payload),
         }
     }
+
+    /// Converts Avro's JSON encoding to the bytes that follow the schema id. Fails for the other formats.
+    pub fn encode(&self, value: &serde_json::Value) -> Result<Vec<u8>, String> {
+        self.as_avro()?.encode(value)
+    }
+
+    /// The inverse of [`Self::encode`].
+    pub fn decode_to_avro_json(&self, payload: &[u8]) -> Result<Data, String> {
+        self.as_avro()?.decode_to_json(payload)
+    }
+
+    fn as_avro(&self) -> Result<&avro::Avro, &'static str> {
+        match &self.parsed {
+            Parsed::Avro(avro) => Ok(avro),
+            Parsed::Json(_) => Err("the schema is a JSON Schema, and not Avro"),
+            Parsed::Protobuf(_) => Err("the schema is Protobuf, and not Avro"),
+        }
+    }
 }
 
 impl Format {
@@ -118,6 +136,11 @@ impl Format {
 pub fn split_schema_id(bytes: &[u8]) -> Option<(i32, &[u8])> {
     let (id, payload) = bytes.strip_prefix(&[0])?.split_first_chunk()?;
     Some((i32::from_be_bytes(*id), payload))
+}
+
+/// The inverse of [`split_schema_id`].
+pub fn prepend_schema_id(id: i32, payload: &[u8]) -> Vec<u8> {
+    [&[0][..], &id.to_be_bytes(), payload].concat()
 }
 
 fn check_size(text: &str) -> Result<(), String> {

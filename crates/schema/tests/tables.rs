@@ -13,6 +13,36 @@ fn avro_verdicts_equal_those_of_java() {
 }
 
 #[test]
+fn avro_encodings_equal_those_of_java() {
+    for row in read_table("avro-values.txt").lines() {
+        let [schema, json, hex] = split(row, "\t");
+        let schema = parse(Format::Avro, schema);
+        let value = serde_json::from_str(json).unwrap();
+        let payload = schema.encode(&value).unwrap();
+        assert_eq!(payload.iter().map(|byte| format!("{byte:02x}")).collect::<String>(), hex, "{row}");
+        assert_eq!(schema.decode_to_avro_json(&payload).unwrap().to_value(), value, "{row}");
+    }
+}
+
+#[test]
+fn an_encoding_error_names_the_field() {
+    let cases = [
+        (r#""int""#, r#"{"f0":2147483648}"#, "R.f0 must be an int"),
+        (r#""string""#, "{}", "R.f0 is missing; it must be a string"),
+        (r#""int""#, r#"{"f0":1,"f1":1}"#, "R.f1 is not in the schema"),
+        (r#"["null","R"]"#, r#"{"f0":{"R":{"f0":1}}}"#, r#"R.f0.f0 must be null or {"R": ...}, but is 1"#),
+        (r#"{"type":"array","items":"bytes"}"#, r#"{"f0":["a","€"]}"#, "R.f0[1] must be a string of characters"),
+        (r#"{"type":"fixed","name":"F","size":2}"#, r#"{"f0":"a"}"#, "R.f0 must be a string of 2"),
+        (r#"{"type":"enum","name":"E","symbols":["A","B"]}"#, r#"{"f0":"C"}"#, "R.f0 must be one of A, B"),
+    ];
+    for (field_type, json, expected) in cases {
+        let schema = parse(Format::Avro, &record("R", &[field_type.to_owned()]));
+        let error = schema.encode(&serde_json::from_str(json).unwrap()).unwrap_err();
+        assert!(error.starts_with(expected), "{error}");
+    }
+}
+
+#[test]
 fn each_change_breaks_the_listed_rules() {
     let mut wrong = Vec::new();
     for (format, name) in [(Format::Protobuf, "protobuf.txt"), (Format::Json, "json.txt")] {

@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use apache_avro::Schema;
 use apache_avro::schema::{EnumSchema, RecordSchema, ResolvedSchema};
 
-use super::Avro;
 use super::rewrite::{ALIASES, DEFAULT};
+use super::{Avro, definition};
 use crate::comparison::{Budget, Findings, Incompatibility, TooComplex};
 
 pub(crate) fn check_reading(reader: &Avro, writer: &Avro) -> Result<Vec<Incompatibility>, TooComplex> {
@@ -137,13 +137,6 @@ impl<'a> Check<'a> {
         let mut aliases = aliases.into_iter().flatten().filter_map(|alias| alias.as_str());
         let has_alias = aliases.any(|alias| alias.trim_start_matches('.') == writer_name.as_ref());
         Ok(reader_name.name() == writer_name.name() || has_alias)
-    }
-}
-
-fn definition<'a>(schema: &'a Schema, names: &ResolvedSchema<'a>) -> &'a Schema {
-    match schema {
-        Schema::Ref { name } => names.get_names().get(name).copied().unwrap_or(schema),
-        _ => schema,
     }
 }
 

@@ -1,6 +1,7 @@
 //! Avro, with the library apache-avro.
 
 mod compatibility;
+mod json;
 mod rewrite;
 
 use apache_avro::Schema;
@@ -39,14 +40,18 @@ impl Avro {
         Ok(Self { bundle: Box::new(bundle) })
     }
 
-    pub fn decode(&self, mut payload: &[u8]) -> Result<Data, String> {
+    pub fn decode(&self, payload: &[u8]) -> Result<Data, String> {
+        self.read(payload).map(to_data)
+    }
+
+    fn read(&self, mut payload: &[u8]) -> Result<Value, String> {
         apache_avro::util::max_allocation_bytes(MAX_DECODED_BYTES);
         let reader = GenericDatumReader::builder(self.root()).resolved_writer_schemata(self.names()).build();
         let value = reader.and_then(|reader| reader.read_value(&mut payload)).map_err(|error| error.to_string())?;
         if !payload.is_empty() {
             return Err(format!("{} bytes remain after the last field", payload.len()));
         }
-        Ok(to_data(value))
+        Ok(value)
     }
 
     fn root(&self) -> &Schema {
@@ -57,6 +62,18 @@ impl Avro {
     fn names(&self) -> ResolvedSchema<'_> {
         ResolvedSchema::try_from(&*self.bundle).expect("`parse` has checked the names")
     }
+}
+
+fn definition<'a>(schema: &'a Schema, names: &ResolvedSchema<'a>) -> &'a Schema {
+    match schema {
+        Schema::Ref { name } => names.get_names().get(name).copied().unwrap_or(schema),
+        _ => schema,
+    }
+}
+
+/// The full name of a named type, or else the kind of the type.
+fn type_name(schema: &Schema) -> String {
+    schema.name().map_or_else(|| schema.to_string().to_lowercase(), ToString::to_string)
 }
 
 fn to_data(value: Value) -> Data {
