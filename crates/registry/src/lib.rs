@@ -75,6 +75,7 @@ impl Registry {
         self.store = None;
         self.connect_at = None;
         self.catalog = None;
+        self.failure = None;
         for waiting in self.waiting.drain(..) {
             let error = ApiError::new(503, "The registry has crashed. The request may have been executed.");
             self.responses.push_back((waiting.id, error.into()));

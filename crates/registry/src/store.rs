@@ -126,7 +126,10 @@ impl Store {
             self.check_topic(clients)?;
             if let Some((client, event)) = clients.next_event() {
                 // The clients of a predecessor may have left events.
-                if [self.admin, self.producer, self.consumer].contains(&client) {
+                let is_ours = [self.admin, self.producer, self.consumer].contains(&client);
+                // Only observed worlds have this event, and each retry repeats it.
+                let is_for_observers = matches!(event, AnyEvent::Producer(ProducerEvent::Progress(_)));
+                if is_ours && !is_for_observers {
                     self.last_progress = clock.now;
                     self.handle_event(clients, clock, event)?;
                 }

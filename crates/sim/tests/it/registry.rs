@@ -2,13 +2,27 @@
 
 use shore_base::Duration;
 use shore_broker::Durability;
+use shore_ledger::WithLedger;
 use shore_sim::rest::{HttpRequest, HttpResponse};
 use shore_sim::testing::node_config;
 use shore_sim::{Disk, DiskModel, World, WorldOutput};
 
 #[test]
-#[expect(clippy::disallowed_methods, reason = "the transcript is a file")]
 fn the_registry_responds_as_in_the_transcript() {
+    check_transcript(start_cluster);
+}
+
+#[test]
+fn an_observer_changes_no_response() {
+    check_transcript(|| {
+        let mut world = start_cluster();
+        world.keep_ledger();
+        world
+    });
+}
+
+#[expect(clippy::disallowed_methods, reason = "the transcript is a file")]
+fn check_transcript(start_cluster: fn() -> World) {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/registry.txt");
     let expected = std::fs::read_to_string(path).unwrap();
     let mut world = start_cluster();
