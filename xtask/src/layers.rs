@@ -36,7 +36,7 @@ const MAY_USE: &[(&str, &[&[&str]])] = &[
     ("shore-streams", &[&["shore-base", "shore-wire", "shore-client", "shore-app", "shore-java"]]),
     ("shore-schema", &[]),
     ("shore-registry", &[&["shore-base", "shore-wire", "shore-client", "shore-app", "shore-schema"]]),
-    ("shore-tools", &[&["shore-base", "shore-wire", "shore-client", "shore-app"]]),
+    ("shore-tools", &[&["shore-base", "shore-wire", "shore-client", "shore-app", "shore-registry"]]),
     ("shore-sim", &[CORE]),
     ("shore-ledger", &[CORE]),
     ("shore-history", &[CORE, &["shore-ledger"]]),

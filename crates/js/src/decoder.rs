@@ -20,7 +20,7 @@ impl SchemaDecoder {
     }
 
     /// Returns the JSON of a `Decoded`, or throws the reason why there is none.
-    pub fn decode(&mut self, bytes: &[u8]) -> Result<String, String> {
+    pub fn decode(&self, bytes: &[u8]) -> Result<String, String> {
         let (id, data) = self.0.decode(bytes)?;
         Ok(format!(r#"{{"schemaId":{id},"data":{}}}"#, data.to_json()))
     }

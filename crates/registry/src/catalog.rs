@@ -9,6 +9,10 @@ use shore_schema::{Format, Import, Schema};
 
 use crate::records::{Change, Key, Reference, Version};
 
+/// The first one is the default.
+pub const COMPATIBILITY_LEVELS: [&str; 7] =
+    ["BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE", "NONE"];
+
 pub(crate) const MAX_IMPORTS: usize = 100;
 const MAX_IMPORTED_BYTES: usize = 2_000_000;
 
@@ -65,6 +69,16 @@ impl Catalog {
         };
     }
 
+    /// The versions that are not deleted, by subject and number.
+    pub fn active_versions(&self) -> impl Iterator<Item = &Version> {
+        self.all().filter(|version| !version.deleted)
+    }
+
+    /// The level that applies to a subject.
+    pub fn compatibility(&self, subject: &str) -> &'static str {
+        self.effective(Setting::Compatibility, Some(subject))
+    }
+
     pub(crate) fn all(&self) -> impl Iterator<Item = &Version> {
         self.versions.values().map(Arc::as_ref)
     }
@@ -82,7 +96,8 @@ impl Catalog {
         versions.sum::<usize>() + ENTRY_BYTES * self.settings.len()
     }
 
-    pub(crate) fn find_id(&self, id: i32) -> Option<&Version> {
+    /// The first version with this id, which may be soft-deleted.
+    pub fn find_id(&self, id: i32) -> Option<&Version> {
         self.all().find(|version| version.id == id)
     }
 
@@ -104,7 +119,8 @@ impl Catalog {
         self.override_of(setting, subject).or(self.override_of(setting, None)).unwrap_or(setting.values()[0])
     }
 
-    pub(crate) fn parse(&self, version: &Version) -> Result<Schema, String> {
+    /// Parses a version together with its references.
+    pub fn parse(&self, version: &Version) -> Result<Schema, String> {
         let mut imports = Vec::new();
         self.collect_imports(version.schema_type, &version.references, &mut Vec::new(), &mut imports)?;
         if imports.iter().map(|import| import.text.len()).sum::<usize>() > MAX_IMPORTED_BYTES {
@@ -144,9 +160,7 @@ impl Setting {
     /// The first value is the default.
     pub fn values(self) -> &'static [&'static str] {
         match self {
-            Self::Compatibility => {
-                &["BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE", "NONE"]
-            }
+            Self::Compatibility => &COMPATIBILITY_LEVELS,
             Self::Mode => &["READWRITE", "READONLY", "IMPORT"],
         }
     }

@@ -5,14 +5,14 @@ use std::fmt;
 use std::sync::Arc;
 use std::task::{Poll, ready};
 
-use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 use shore_app::{HttpRequest, HttpResponse};
 use shore_schema::{Format, Import, Schema};
 
 use crate::catalog::MAX_IMPORTS;
 use crate::records::Reference;
+use crate::requests::{build, escape, schema_body};
 
 /// Registers and fetches schemas, and caches them forever.
 ///
@@ -22,6 +22,7 @@ use crate::records::Reference;
 #[derive(Clone)]
 pub struct RegistryClient {
     address: String,
+    format: Format,
     schemas: BTreeMap<i32, Arc<Schema>>,
     responses: BTreeMap<Call, Result<Arc<Body>, RegistryError>>,
     pending: Option<Call>,
@@ -63,10 +64,22 @@ impl RegistryClient {
     pub fn new(url: &str) -> Self {
         let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
         let address = rest.split(['/', ',']).next().unwrap_or_default().trim().to_owned();
-        Self { address, schemas: BTreeMap::new(), responses: BTreeMap::new(), pending: None, is_sent: false }
+        Self {
+            address,
+            format: Format::Avro,
+            schemas: BTreeMap::new(),
+            responses: BTreeMap::new(),
+            pending: None,
+            is_sent: false,
+        }
     }
 
-    /// Registers an Avro schema under a subject, and returns its id. Then [`Self::fetch`] needs no request for it.
+    /// Sets the format of the schemas to register, which is Avro otherwise.
+    pub fn with_format(self, format: Format) -> Self {
+        Self { format, ..self }
+    }
+
+    /// Registers a schema under a subject, and returns its id. Then [`Self::fetch`] needs no request for it.
     pub fn register(&mut self, subject: &str, schema: &str) -> Lookup<i32> {
         self.find_id(Call { path: format!("{}/versions", subject_path(subject)), schema: Some(schema.to_owned()) })
     }
@@ -94,12 +107,10 @@ impl RegistryClient {
     pub fn next_request(&mut self) -> Option<HttpRequest> {
         let Call { path, schema } = self.pending.as_ref().filter(|_| !self.is_sent)?;
         self.is_sent = true;
-        let (method, body) = match schema {
-            Some(schema) => ("POST", json!({ "schema": schema }).to_string()),
-            None => ("GET", String::new()),
-        };
-        let headers = vec![("Host".to_owned(), self.address.clone())];
-        Some(HttpRequest { method: method.to_owned(), path: path.clone(), headers, body: body.into() })
+        Some(match schema {
+            Some(schema) => build(&self.address, "POST", path.clone(), schema_body(self.format, schema)),
+            None => build(&self.address, "GET", path.clone(), String::new()),
+        })
     }
 
     /// Handles the response to the last request.
@@ -181,5 +192,5 @@ impl fmt::Display for RegistryError {
 }
 
 fn subject_path(subject: &str) -> String {
-    format!("/subjects/{}", utf8_percent_encode(subject, NON_ALPHANUMERIC))
+    format!("/subjects/{}", escape(subject))
 }

@@ -16,6 +16,7 @@ mod catalog;
 mod client;
 mod decoder;
 mod records;
+pub mod requests;
 mod store;
 
 use std::collections::VecDeque;
@@ -25,10 +26,11 @@ use shore_app::{Application, ClientId, Clients, Context, HttpRequest, HttpRespon
 use shore_base::{Duration, Instant};
 use shore_client::{AnyClient, Input};
 
-use self::api::ApiError;
-pub use self::catalog::Catalog;
+use self::api::{ApiError, Served};
+pub use self::catalog::{COMPATIBILITY_LEVELS, Catalog};
 pub use self::client::{RegistryClient, RegistryError};
 pub use self::decoder::Decoder;
+pub use self::records::Version;
 use self::store::Store;
 pub use shore_schema as schema;
 
@@ -42,6 +44,7 @@ pub const TOPIC: &str = "_schemas";
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 const RECONNECT_BACKOFF: Duration = Duration::from_millis(250);
 const IDLE_RECONNECT_BACKOFF: Duration = Duration::from_secs(5);
+const MAX_REJECTIONS: usize = 20;
 
 /// The registry as an application.
 #[derive(Clone, Default)]
@@ -57,6 +60,26 @@ pub struct Registry {
     connect_at: Option<Instant>,
     /// Why the last store has failed, unless a write has succeeded since.
     failure: Option<String>,
+    activity: Activity,
+}
+
+/// What the registry has done, for observers. It affects no response, and outlives a crash.
+#[derive(Clone, Default)]
+pub struct Activity {
+    /// The number of HTTP requests.
+    pub requests: u64,
+    /// The last ones, newest first.
+    pub rejections: VecDeque<(Instant, Arc<Rejection>)>,
+}
+
+/// A registration that has failed the compatibility check.
+pub struct Rejection {
+    /// It has neither a number nor an id.
+    pub rejected: Version,
+    /// The subject's latest version at that time.
+    pub latest: Version,
+    /// The sentences of the error message.
+    pub reasons: Vec<String>,
 }
 
 #[derive(Clone)]
@@ -82,6 +105,22 @@ impl Registry {
         }
     }
 
+    /// `None` until a request has made the registry load its topic.
+    pub fn catalog(&self) -> Option<&Catalog> {
+        self.catalog.as_deref()
+    }
+
+    /// Why the registry cannot use its topic at the moment.
+    pub fn failure(&self) -> Option<&str> {
+        let has_recovered = self.store.as_ref().and_then(Store::catalog_if_idle).is_some();
+        self.failure.as_deref().filter(|_| !has_recovered)
+    }
+
+    /// The requests so far.
+    pub fn activity(&self) -> &Activity {
+        &self.activity
+    }
+
     /// Serves requests until one of them waits for the store.
     fn run_store(&mut self, context: &Context<'_>) -> Result<(), String> {
         let Some(store) = &mut self.store else { return Ok(()) };
@@ -95,7 +134,8 @@ impl Registry {
                 self.responses.push_back((waiting.id, response));
                 continue;
             }
-            let (response, changes) = api::serve(catalog, &waiting.request);
+            let Served { response, changes, rejection } = api::serve(catalog, &waiting.request);
+            self.activity.add_rejection(context.clock.now, rejection);
             if changes.is_empty() {
                 self.responses.push_back((waiting.id, response));
                 continue;
@@ -141,6 +181,15 @@ impl Registry {
     }
 }
 
+impl Activity {
+    fn add_rejection(&mut self, now: Instant, rejection: Option<Rejection>) {
+        if let Some(rejection) = rejection {
+            self.rejections.push_front((now, Arc::new(rejection)));
+            self.rejections.truncate(MAX_REJECTIONS);
+        }
+    }
+}
+
 impl Application for Registry {
     fn http_port(&self) -> Option<u16> {
         Some(8081)
@@ -151,8 +200,12 @@ impl Application for Registry {
         if self.store.is_none() {
             self.connect_at = Some(now);
         }
-        if let Some(response) = self.catalog.as_ref().and_then(|catalog| api::serve_from_memory(catalog, request)) {
-            self.responses.push_back((id, response));
+        self.activity.requests += 1;
+        let served = self.catalog.as_ref().map(|catalog| api::serve(catalog, request));
+        // So a producer whose schema is registered can start during an outage of `_schemas`.
+        if let Some(served) = served.filter(|served| served.changes.is_empty()) {
+            self.activity.add_rejection(now, served.rejection);
+            self.responses.push_back((id, served.response));
         } else {
             let deadline = now + REQUEST_TIMEOUT;
             self.waiting.push_back(Waiting { id, request: request.clone(), deadline, response: None });

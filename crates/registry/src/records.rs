@@ -31,7 +31,8 @@ pub(crate) enum Key {
 /// A version of a subject.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Version {
+#[expect(missing_docs, reason = "the names say it all")]
+pub struct Version {
     pub subject: String,
     pub version: i32,
     pub id: i32,
@@ -41,7 +42,7 @@ pub(crate) struct Version {
     #[serde(default, skip_serializing_if = "is_avro")]
     pub schema_type: Format,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub references: Vec<Reference>,
+    pub(crate) references: Vec<Reference>,
     pub schema: String,
     /// Whether it is soft-deleted.
     #[serde(default)]
@@ -79,11 +80,11 @@ impl Key {
 }
 
 impl Version {
-    pub fn key(&self) -> Key {
+    pub(crate) fn key(&self) -> Key {
         Key::Schema { subject: self.subject.clone(), version: self.version }
     }
 
-    pub fn with_guid(mut self) -> Self {
+    pub(crate) fn with_guid(mut self) -> Self {
         let mut references = self.references.clone();
         references.sort();
         let identity = (self.schema_type, self.schema_type.normalize(&self.schema), references);
@@ -92,7 +93,7 @@ impl Version {
         self
     }
 
-    pub fn refers_to(&self, other: &Self) -> bool {
+    pub(crate) fn refers_to(&self, other: &Self) -> bool {
         self.references.iter().any(|reference| reference.subject == other.subject && reference.version == other.version)
     }
 }

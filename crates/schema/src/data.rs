@@ -15,6 +15,24 @@ pub enum Data {
     Fields(Vec<(String, Data)>),
 }
 
+/// The next bytes of a payload, which usually are one field.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Span {
+    /// The name of the field.
+    pub name: String,
+    /// In bytes.
+    pub length: usize,
+    /// How to read the bytes, such as `length 3, then tea`.
+    pub note: String,
+}
+
+impl Span {
+    /// Copies the texts.
+    pub fn new(name: &str, length: usize, note: &str) -> Self {
+        Self { name: name.to_owned(), length, note: note.to_owned() }
+    }
+}
+
 impl Data {
     /// An integer becomes a string if JavaScript would round it.
     pub(crate) fn integer(number: i128) -> Self {

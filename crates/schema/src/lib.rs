@@ -1,4 +1,4 @@
-//! Schemas in Avro, Protobuf and JSON Schema: parsing, compatibility checks and decoding.
+//! Schemas in Avro, Protobuf and JSON Schema: parsing, compatibility checks, encoding and decoding.
 //!
 //! The *writer* is the schema with which data was encoded, and the *reader* is the schema of the program that decodes
 //! it. Libraries parse and decode. The checks are ours, because they must name the field and the rule.
@@ -9,17 +9,21 @@ mod avro;
 mod comparison;
 mod data;
 mod json;
+mod json_text;
 mod protobuf;
 
 use serde::{Deserialize, Serialize};
 
 pub use comparison::{Incompatibility, TooComplex};
-pub use data::Data;
+pub use data::{Data, Span};
+pub use json_text::locate_json_fields;
 
 /// With its quotes escaped, a schema of this size still fits into a record of Kafka's default limit.
 const MAX_SCHEMA_BYTES: usize = 400_000;
 /// The parsers copy a namespace into each name within it.
 const MAX_NAME_BYTES: usize = 500;
+/// [`Schema::locate_fields`] stops after this many fields.
+const MAX_SPANS: usize = 100;
 
 /// A valid schema, together with the schemas that it imports.
 pub struct Schema {
@@ -64,7 +68,7 @@ impl Schema {
         };
         let text = match &parsed {
             Parsed::Protobuf(protobuf) => protobuf.text.clone(),
-            Parsed::Avro(_) | Parsed::Json(_) => minify_json(text),
+            Parsed::Avro(_) | Parsed::Json(_) => json_text::minify(text),
         };
         Ok(Self { text, parsed })
     }
@@ -111,6 +115,37 @@ impl Schema {
         self.as_avro()?.decode_to_json(payload)
     }
 
+    /// Encodes the members of a flat JSON object for which the schema has a field. The other fields get their
+    /// defaults. Fails for a JSON Schema.
+    pub fn encode_fields(&self, object: &[u8]) -> Result<Vec<u8>, String> {
+        let available = serde_json::from_slice(object).map_err(|error| error.to_string())?;
+        match &self.parsed {
+            Parsed::Protobuf(protobuf) => protobuf.encode_fields(&available),
+            Parsed::Avro(_) | Parsed::Json(_) => self.as_avro()?.encode_fields(&available),
+        }
+    }
+
+    /// Splits a payload into its top-level fields. The spans may end before the payload does.
+    pub fn locate_fields(&self, payload: &[u8]) -> Vec<Span> {
+        match &self.parsed {
+            Parsed::Avro(avro) => avro.locate_fields(payload),
+            Parsed::Json(_) => locate_json_fields(payload),
+            Parsed::Protobuf(protobuf) => protobuf.locate_fields(payload),
+        }
+    }
+
+    /// The top-level fields of the record, of the object, or of the first message.
+    pub fn field_names(&self) -> Vec<String> {
+        match &self.parsed {
+            Parsed::Avro(avro) => avro.fields().iter().map(|field| field.name.clone()).collect(),
+            Parsed::Json(_) => {
+                let root = parse_json(&self.text).unwrap_or_default();
+                root["properties"].as_object().into_iter().flat_map(|properties| properties.keys()).cloned().collect()
+            }
+            Parsed::Protobuf(protobuf) => protobuf.field_names(),
+        }
+    }
+
     fn as_avro(&self) -> Result<&avro::Avro, &'static str> {
         match &self.parsed {
             Parsed::Avro(avro) => Ok(avro),
@@ -121,6 +156,40 @@ impl Schema {
 }
 
 impl Format {
+    /// In the order of a menu.
+    pub const ALL: [Self; 3] = [Self::Avro, Self::Protobuf, Self::Json];
+
+    /// The inverse of [`Self::name`].
+    pub fn from_name(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|format| format.name() == name)
+    }
+
+    /// The name in an action.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Avro => "avro",
+            Self::Json => "json",
+            Self::Protobuf => "protobuf",
+        }
+    }
+
+    /// The name in a sentence.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Avro => "Avro",
+            Self::Json => "JSON Schema",
+            Self::Protobuf => "Protobuf",
+        }
+    }
+
+    /// Lays out a result of [`Schema::text`] with one line for each field.
+    pub fn indent(self, text: &str) -> String {
+        match self {
+            Self::Avro | Self::Json => json_text::indent(text),
+            Self::Protobuf => text.to_owned(),
+        }
+    }
+
     /// Maps all results of [`Schema::text`] that spell the same schema to the same text.
     pub fn normalize(self, text: &str) -> String {
         let normalized = match self {
@@ -160,19 +229,4 @@ fn check_name_length(name: &str) -> Result<(), String> {
 /// serde_json limits the nesting, and thus the recursion of everything that walks the result.
 fn parse_json(text: &str) -> Result<serde_json::Value, String> {
     serde_json::from_str(text).map_err(|error| format!("it cannot be read as JSON: {error}"))
-}
-
-/// Keeps the order of the keys, which printing a parsed value would not.
-fn minify_json(text: &str) -> String {
-    let mut minified = String::new();
-    let mut is_in_string = false;
-    let mut is_escaped = false;
-    for character in text.chars() {
-        if is_in_string || !character.is_ascii_whitespace() {
-            minified.push(character);
-        }
-        is_in_string ^= character == '"' && !is_escaped;
-        is_escaped = character == '\\' && !is_escaped;
-    }
-    minified
 }

@@ -43,6 +43,24 @@ fn an_encoding_error_names_the_field() {
 }
 
 #[test]
+fn each_byte_belongs_to_a_field() {
+    let object = br#"{"f0":"a,b","f1":150,"other":[1,2]}"#;
+    let avro = record("R", &[r#""string""#.to_owned(), r#"["null","int"]"#.to_owned()]);
+    let protobuf = "syntax = 'proto3'; message M { string f0 = 2; int32 f1 = 1; }";
+    let cases: [(_, _, &[u8], _); 3] = [
+        (Format::Avro, &*avro, b"\x06a,b\x02\xac\x02", "f0 4, f1 3"),
+        (Format::Protobuf, protobuf, b"\x00\x08\x96\x01\x12\x03a,b", "message index 1, f1 3, f0 5"),
+        (Format::Json, "{}", object, "f0 12, f1 9, other 14"),
+    ];
+    for (format, text, payload, expected) in cases {
+        let schema = parse(format, text);
+        assert_eq!(schema.encode_fields(object).ok().as_deref(), (format != Format::Json).then_some(payload));
+        let spans = schema.locate_fields(payload).into_iter().map(|span| format!("{} {}", span.name, span.length));
+        assert_eq!(Vec::from_iter(spans).join(", "), expected);
+    }
+}
+
+#[test]
 fn each_change_breaks_the_listed_rules() {
     let mut wrong = Vec::new();
     for (format, name) in [(Format::Protobuf, "protobuf.txt"), (Format::Json, "json.txt")] {

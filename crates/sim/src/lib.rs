@@ -30,7 +30,8 @@ mod world;
 
 pub use action::{
     Action, AdminAction, ClientAction, ClockAction, FaultAction, LinkAction, LinkEnd, NodeAction, ParseActionError,
-    RecordSpec, RestartAction, Rule, RuleEffect, Speed, TerminalAction, Ticket, Times, divide_among_racks, reference,
+    RecordSpec, RegistryAction, RestartAction, Rule, RuleEffect, Speed, TerminalAction, Ticket, Times,
+    divide_among_racks, reference,
 };
 pub use actor::ActorId;
 pub use apps::ClientSpec;

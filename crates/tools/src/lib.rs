@@ -57,9 +57,18 @@ pub const TOOLS: [&Tool; 22] = [
 
 /// Finds a tool by its name, with or without `kafka-` and `.sh`.
 pub fn find_tool(name: &str) -> Option<&'static Tool> {
+    find_among(TOOLS, name)
+}
+
+/// The tools of the shell, which include those that need the schema registry.
+fn shell_tools() -> impl Iterator<Item = &'static Tool> {
+    TOOLS.into_iter().chain([&streaming::avro::PRODUCER, &streaming::avro::CONSUMER])
+}
+
+fn find_among(tools: impl IntoIterator<Item = &'static Tool>, name: &str) -> Option<&'static Tool> {
     let name = name.strip_suffix(".sh").unwrap_or(name);
     let name = name.strip_prefix("kafka-").unwrap_or(name);
-    TOOLS.into_iter().find(|tool| tool.name == name)
+    tools.into_iter().find(|tool| tool.name == name)
 }
 
 #[cfg(test)]

@@ -19,12 +19,14 @@ pub struct Tool {
     /// The help text, which also defines the syntax. A line has an option or a subcommand, its value, two spaces, and a
     /// description. `[VALUE]` is optional, `VALUE...` takes several words, and the tool gets the contents of a `FILE`.
     pub(crate) options: &'static str,
+    /// Further lines, for a tool that extends another.
+    pub(crate) more_options: &'static str,
     /// Options of Kafka's tool that this one lacks.
     pub(crate) unsupported: &'static [&'static str],
     /// Old names of options with their new names, and the warning about them.
     pub(crate) renamed: (&'static [(&'static str, &'static str)], &'static str),
-    /// A file that the tool needs although the command line does not name it.
-    pub(crate) implied_file: fn(&Args) -> Option<String>,
+    /// The files that the tool needs although no `FILE` option names them.
+    pub(crate) implied_files: fn(&Args) -> Vec<String>,
     pub(crate) errors: ErrorStyle,
     pub(crate) run: Run,
 }
@@ -78,16 +80,20 @@ impl Tool {
         name: "",
         about: "",
         options: "",
+        more_options: "",
         unsupported: &[],
         renamed: (&[], ""),
-        implied_file: |_| None,
+        implied_files: |_| Vec::new(),
         errors: ErrorStyle::Trace,
         run: Run::Script(|_, _| Ok(())),
     };
 
     pub(crate) fn specs(&self) -> impl Iterator<Item = OptionSpec> + use<> {
         let cluster = if self.name == "dump-log" { "" } else { CLUSTER_OPTIONS };
-        [self.options, cluster, GENERAL_OPTIONS].into_iter().flat_map(str::lines).filter_map(OptionSpec::parse)
+        [self.more_options, self.options, cluster, GENERAL_OPTIONS]
+            .into_iter()
+            .flat_map(str::lines)
+            .filter_map(OptionSpec::parse)
     }
 
     pub(crate) fn option_table(&self) -> String {
@@ -175,7 +181,7 @@ impl Args {
         for (old, new) in tool.renamed.0.iter().filter(|pair| old_names.contains(pair)) {
             io.print_error(&tool.renamed.1.replace("OLD", old).replace("NEW", new));
         }
-        if let Some(path) = (tool.implied_file)(&args) {
+        for path in (tool.implied_files)(&args) {
             args.files.insert(path.clone(), files.read(&path));
         }
         Ok(args)

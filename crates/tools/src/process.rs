@@ -6,6 +6,7 @@ use bytes::{Buf, Bytes, BytesMut};
 use shore_app::{ClientId, ClientOutput, Clients, Environment};
 use shore_base::{Duration, Instant};
 use shore_client::{AnyClient, AnyEvent, Input, ReportKind, ReportLevel};
+use shore_registry::RegistryClient;
 
 use crate::failure::Stop;
 use crate::java;
@@ -68,6 +69,7 @@ pub(crate) struct Io {
     pub now: Instant,
     pub environment: Environment,
     pub clients: Clients,
+    pub registry: RegistryClient,
     outputs: VecDeque<ProcessOutput>,
     stdin: BytesMut,
     /// This many bytes at the start of `stdin` are known to have no delimiter.
@@ -111,6 +113,7 @@ impl Process {
             now: environment.now,
             environment,
             clients: Clients::default(),
+            registry: RegistryClient::new(shore_registry::URL),
             outputs: VecDeque::new(),
             stdin: BytesMut::new(),
             scanned: 0,
@@ -122,6 +125,11 @@ impl Process {
     /// The clients that the tool has open.
     pub fn clients(&self) -> &Clients {
         &self.io.clients
+    }
+
+    /// The shell carries the requests of this client.
+    pub(crate) fn registry(&mut self) -> &mut RegistryClient {
+        &mut self.io.registry
     }
 
     /// Passes a network event to one of the clients.

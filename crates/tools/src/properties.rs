@@ -34,11 +34,22 @@ impl Properties {
     /// The file of one option, overridden by the `KEY=VALUE` pairs of another.
     pub fn of_options(args: &Args, file: &str, pairs: &str) -> Result<Self, Stop> {
         let mut properties = Self::parse(&args.text_file(file)?.unwrap_or_default());
-        for pair in args.values(pairs) {
-            let (key, value) = pair.split_once('=').unwrap_or((pair, ""));
-            properties.set(key, value);
-        }
+        properties.set_pairs(args, pairs);
         Ok(properties)
+    }
+
+    /// The properties of a console tool's `reader` or `formatter`. Only the Avro tools still have `--property`.
+    pub fn of_format(args: &Args, owner: &str) -> Result<Self, Stop> {
+        let mut properties = Self::of_options(args, &format!("{owner}-config"), &format!("{owner}-property"))?;
+        properties.set_pairs(args, "property");
+        Ok(properties)
+    }
+
+    fn set_pairs(&mut self, args: &Args, option: &str) {
+        for pair in args.values(option) {
+            let (key, value) = pair.split_once('=').unwrap_or((pair, ""));
+            self.set(key, value);
+        }
     }
 
     /// The client configs of a command line.

@@ -1,4 +1,4 @@
-//! The parsers, compatibility checks and decoders of the schema registry.
+//! The parsers, compatibility checks, encoders and decoders of the schema registry.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use shore_sim::registry::schema::{Format, Schema};
@@ -23,5 +23,10 @@ pub fn run(bytes: &[u8]) {
         let _ = schema.check_reading(&other);
         let _ = other.check_reading(&schema);
     }
-    let _ = schema.decode(parts.next().unwrap_or_default()).map(|data| data.to_json());
+    format.indent(schema.text());
+    let payload = parts.next().unwrap_or_default();
+    let _ = schema.decode(payload).map(|data| data.to_json());
+    let _ = schema.decode_to_avro_json(payload).map(|data| schema.encode(&data.to_value()));
+    let _ = schema.encode_fields(payload);
+    assert!(schema.locate_fields(payload).iter().map(|span| span.length).sum::<usize>() <= payload.len());
 }

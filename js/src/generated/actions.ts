@@ -22,6 +22,10 @@ export interface Actions {
   resetOffsets(fields: { group: string; topic: string; offset: number }): Promise<void>;
   /** Spreads all partitions evenly over the running brokers, and the replicas of each over the racks. */
   spreadPartitions(): Promise<void>;
+  /** Adds a version to a subject of the schema registry. The format is `avro`, `protobuf` or `json`. */
+  registerSchema(fields: { subject: string; schema: string; format?: string }): Promise<void>;
+  /** Sets the compatibility level of a subject, such as `FULL`. */
+  setCompatibility(fields: { subject: string; level: string }): Promise<void>;
   /** Kills the node's process. */
   killNode(fields: { node: number }): Promise<void>;
   /** Cuts the node's power. Its disk may lose writes that were not synced. */
@@ -82,18 +86,18 @@ export interface Actions {
   removeRule(fields?: { name?: string }): Promise<void>;
   /** Makes the coordinator start a rebalance. The members notice it with their next heartbeat. In the consumer protocol, the group gets a new epoch, and no partition moves. */
   rebalance(fields: { group: string }): Promise<void>;
-  /** Adds a simulated producer that sends `rate` generated records per second. */
-  addProducer(fields: { topic: string; name?: string; rate?: number; generator?: string; keys?: number; limit?: number; acks?: string; idempotence?: boolean; linger?: number; batch?: number; compression?: string; requestTimeout?: number; deliveryTimeout?: number; retries?: number; inFlight?: number; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number }): Promise<void>;
-  /** Adds a simulated consumer that processes `pace` records per second. With `protocol=consumer` or `protocol=share`, the configs of its group replace some fields. */
-  addConsumer(fields: { group: string; topics: string[]; name?: string; pace?: number; protocol?: string; remoteAssignor?: string; failPercent?: number; manual?: boolean; renew?: boolean; assignors?: string[]; reset?: string; isolation?: string; autoCommit?: number | 'off'; commit?: string; sessionTimeout?: number; instance?: string; failsOn?: string; onError?: string }): Promise<void>;
+  /** Adds a simulated producer that sends `rate` generated records per second. With `format=avro` or `format=protobuf`, it first registers its `schema`, which by default has all generated fields. */
+  addProducer(fields: { topic: string; name?: string; rate?: number; generator?: string; format?: string; schema?: string; keys?: number; limit?: number; acks?: string; idempotence?: boolean; linger?: number; batch?: number; compression?: string; requestTimeout?: number; deliveryTimeout?: number; retries?: number; inFlight?: number; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number }): Promise<void>;
+  /** Adds a simulated consumer that processes `pace` records per second. With `protocol=consumer` or `protocol=share`, the configs of its group replace some fields. With an Avro `schema`, it fails on the values that this schema cannot read. */
+  addConsumer(fields: { group: string; topics: string[]; name?: string; pace?: number; protocol?: string; remoteAssignor?: string; failPercent?: number; manual?: boolean; renew?: boolean; assignors?: string[]; reset?: string; isolation?: string; autoCommit?: number | 'off'; commit?: string; sessionTimeout?: number; instance?: string; failsOn?: string; schema?: string; onError?: string }): Promise<void>;
   /** Adds a simulated client that copies records to another topic, in transactions. */
   addProcessor(fields: { group: string; from: string; to: string; name?: string; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number; pace?: number; sessionTimeout?: number }): Promise<void>;
   /** Starts an instance of a Kafka Streams application. `source` has the Java statements that build its topology (docs/STREAMS.md). Instances with the same `application-id` share the work; its default is the name. */
   addStreamsApp(fields: { source: string; name?: string; applicationId?: string; config?: Readonly<Record<string, string | number | boolean>>; pace?: number; restorePace?: number }): Promise<void>;
   /** Stops the client with this name, and adds it again with these settings. */
-  restartProducer(fields: { topic: string; name?: string; rate?: number; generator?: string; keys?: number; limit?: number; acks?: string; idempotence?: boolean; linger?: number; batch?: number; compression?: string; requestTimeout?: number; deliveryTimeout?: number; retries?: number; inFlight?: number; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number }): Promise<void>;
+  restartProducer(fields: { topic: string; name?: string; rate?: number; generator?: string; format?: string; schema?: string; keys?: number; limit?: number; acks?: string; idempotence?: boolean; linger?: number; batch?: number; compression?: string; requestTimeout?: number; deliveryTimeout?: number; retries?: number; inFlight?: number; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number }): Promise<void>;
   /** Stops the client with this name, and adds it again with these settings. */
-  restartConsumer(fields: { group: string; topics: string[]; name?: string; pace?: number; protocol?: string; remoteAssignor?: string; failPercent?: number; manual?: boolean; renew?: boolean; assignors?: string[]; reset?: string; isolation?: string; autoCommit?: number | 'off'; commit?: string; sessionTimeout?: number; instance?: string; failsOn?: string; onError?: string }): Promise<void>;
+  restartConsumer(fields: { group: string; topics: string[]; name?: string; pace?: number; protocol?: string; remoteAssignor?: string; failPercent?: number; manual?: boolean; renew?: boolean; assignors?: string[]; reset?: string; isolation?: string; autoCommit?: number | 'off'; commit?: string; sessionTimeout?: number; instance?: string; failsOn?: string; schema?: string; onError?: string }): Promise<void>;
   /** Stops the client with this name, and adds it again with these settings. */
   restartProcessor(fields: { group: string; from: string; to: string; name?: string; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number; pace?: number; sessionTimeout?: number }): Promise<void>;
   /** Stops the client with this name, and adds it again with these settings. */
@@ -152,6 +156,8 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   electLeader: { topic: 'text', partition: 'number', unclean: 'boolean' },
   resetOffsets: { group: 'text', topic: 'text', offset: 'number' },
   spreadPartitions: {  },
+  registerSchema: { subject: 'text', schema: 'text', format: 'text' },
+  setCompatibility: { subject: 'text', level: 'text' },
   killNode: { node: 'number' },
   losePower: { node: 'number' },
   stopNode: { node: 'number' },
@@ -182,12 +188,12 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   closeConnection: { applied: 'boolean', api: 'api', topic: 'text', partition: 'number', group: 'text', client: 'text', node: 'number', skip: 'number', chance: 'percent', times: 'count', name: 'text' },
   removeRule: { name: 'text' },
   rebalance: { group: 'text' },
-  addProducer: { topic: 'text', name: 'text', rate: 'number', generator: 'text', keys: 'number', limit: 'number', acks: 'text', idempotence: 'boolean', linger: 'duration', batch: 'number', compression: 'text', requestTimeout: 'duration', deliveryTimeout: 'duration', retries: 'number', inFlight: 'number', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration' },
-  addConsumer: { group: 'text', topics: 'text list', name: 'text', pace: 'number', protocol: 'text', remoteAssignor: 'text', failPercent: 'number', manual: 'boolean', renew: 'boolean', assignors: 'text list', reset: 'text', isolation: 'text', autoCommit: 'interval', commit: 'text', sessionTimeout: 'duration', instance: 'text', failsOn: 'text', onError: 'text' },
+  addProducer: { topic: 'text', name: 'text', rate: 'number', generator: 'text', format: 'text', schema: 'text', keys: 'number', limit: 'number', acks: 'text', idempotence: 'boolean', linger: 'duration', batch: 'number', compression: 'text', requestTimeout: 'duration', deliveryTimeout: 'duration', retries: 'number', inFlight: 'number', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration' },
+  addConsumer: { group: 'text', topics: 'text list', name: 'text', pace: 'number', protocol: 'text', remoteAssignor: 'text', failPercent: 'number', manual: 'boolean', renew: 'boolean', assignors: 'text list', reset: 'text', isolation: 'text', autoCommit: 'interval', commit: 'text', sessionTimeout: 'duration', instance: 'text', failsOn: 'text', schema: 'text', onError: 'text' },
   addProcessor: { group: 'text', from: 'text', to: 'text', name: 'text', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration', pace: 'number', sessionTimeout: 'duration' },
   addStreamsApp: { source: 'text', name: 'text', applicationId: 'text', config: 'map', pace: 'number', restorePace: 'number' },
-  restartProducer: { topic: 'text', name: 'text', rate: 'number', generator: 'text', keys: 'number', limit: 'number', acks: 'text', idempotence: 'boolean', linger: 'duration', batch: 'number', compression: 'text', requestTimeout: 'duration', deliveryTimeout: 'duration', retries: 'number', inFlight: 'number', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration' },
-  restartConsumer: { group: 'text', topics: 'text list', name: 'text', pace: 'number', protocol: 'text', remoteAssignor: 'text', failPercent: 'number', manual: 'boolean', renew: 'boolean', assignors: 'text list', reset: 'text', isolation: 'text', autoCommit: 'interval', commit: 'text', sessionTimeout: 'duration', instance: 'text', failsOn: 'text', onError: 'text' },
+  restartProducer: { topic: 'text', name: 'text', rate: 'number', generator: 'text', format: 'text', schema: 'text', keys: 'number', limit: 'number', acks: 'text', idempotence: 'boolean', linger: 'duration', batch: 'number', compression: 'text', requestTimeout: 'duration', deliveryTimeout: 'duration', retries: 'number', inFlight: 'number', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration' },
+  restartConsumer: { group: 'text', topics: 'text list', name: 'text', pace: 'number', protocol: 'text', remoteAssignor: 'text', failPercent: 'number', manual: 'boolean', renew: 'boolean', assignors: 'text list', reset: 'text', isolation: 'text', autoCommit: 'interval', commit: 'text', sessionTimeout: 'duration', instance: 'text', failsOn: 'text', schema: 'text', onError: 'text' },
   restartProcessor: { group: 'text', from: 'text', to: 'text', name: 'text', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration', pace: 'number', sessionTimeout: 'duration' },
   restartStreamsApp: { source: 'text', name: 'text', applicationId: 'text', config: 'map', pace: 'number', restorePace: 'number' },
   limitVersion: { api: 'api', newest: 'number', actor: 'text' },

@@ -54,6 +54,7 @@ const KINDS: [Kind; 29] = [
 ];
 
 #[derive(Clone, Debug)]
+#[expect(clippy::large_enum_variant, reason = "most values are actions")]
 pub(crate) enum FaultStep {
     Act(Action),
     /// Registers a schema.
@@ -527,6 +528,7 @@ mod tests {
             "they change only a simulated client, whose requests the cluster gets anyway",
         ),
         (&["acknowledge", "configure-group"], "`modern_groups` plans them"),
+        (&["register-schema", "set-compatibility"], "they are HTTP requests like those that `registry` plans"),
         (&["add-streams-app", "restart-streams-app"], "`streams` plans them"),
         (
             &["stop", "vanish", "restart-producer", "restart-consumer", "restart-processor"],

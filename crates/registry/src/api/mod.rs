@@ -12,26 +12,26 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use shore_app::{HttpRequest, HttpResponse};
 
+use crate::Rejection;
 use crate::catalog::{Catalog, Setting};
 use crate::records::{Change, Version};
 
-/// Returns the response, and the records to write before it is sent.
-pub(crate) fn serve(catalog: &Catalog, request: &HttpRequest) -> (HttpResponse, Vec<Change>) {
+pub(crate) fn serve(catalog: &Catalog, request: &HttpRequest) -> Served {
     let (path, query) = request.path.split_once('?').unwrap_or((&request.path, ""));
     let segments: Vec<String> = path.split('/').filter(|segment| !segment.is_empty()).map(decode).collect();
     let segments: Vec<&str> = segments.iter().map(String::as_str).collect();
-    let mut call = Call { catalog, query, body: &request.body, changes: Vec::new() };
+    let mut call = Call { catalog, query, body: &request.body, changes: Vec::new(), rejection: None };
     match call.route(&request.method, &segments) {
-        Ok(response) => (response, call.changes),
-        Err(error) => (error.into(), Vec::new()),
+        Ok(response) => Served { response, changes: call.changes, rejection: None },
+        Err(error) => Served { response: error.into(), changes: Vec::new(), rejection: call.rejection },
     }
 }
 
-/// Returns the response if the request needs no write. So a producer whose schema is registered can start during an
-/// outage of `_schemas`.
-pub(crate) fn serve_from_memory(catalog: &Catalog, request: &HttpRequest) -> Option<HttpResponse> {
-    let (response, changes) = serve(catalog, request);
-    changes.is_empty().then_some(response)
+pub(crate) struct Served {
+    pub response: HttpResponse,
+    /// The records to write before the response is sent.
+    pub changes: Vec<Change>,
+    pub rejection: Option<Rejection>,
 }
 
 struct Call<'a> {
@@ -39,6 +39,7 @@ struct Call<'a> {
     query: &'a str,
     body: &'a [u8],
     changes: Vec<Change>,
+    rejection: Option<Rejection>,
 }
 
 /// The first three digits of the code are the HTTP status.

@@ -5,6 +5,7 @@ use serde_json::json;
 use shore_schema::{Format, Schema, TooComplex};
 
 use super::{ApiError, Call, Outcome, check_subject_name, check_unsupported, ok, parse_version};
+use crate::Rejection;
 use crate::catalog::Setting;
 use crate::records::{Reference, Version};
 
@@ -114,7 +115,7 @@ impl<'a> Call<'a> {
         last.map_or(Some(1), |last| last.version.checked_add(1)).ok_or_else(number_overflow)
     }
 
-    fn check_next_version(&self, new: &Version, schema: &Schema) -> Outcome<()> {
+    fn check_next_version(&mut self, new: &Version, schema: &Schema) -> Outcome<()> {
         let subject = &new.subject;
         if new.id != 0 || ![0, self.next_version(subject)?].contains(&new.version) {
             return Err(ApiError::new(42205, "A request can choose its id or its version only in the mode IMPORT."));
@@ -129,6 +130,8 @@ impl<'a> Call<'a> {
             self.catalog.effective(Setting::Compatibility, Some(subject)),
             messages.join(" ")
         );
+        let latest = self.find_version(subject, "latest", false)?.clone();
+        self.rejection = Some(Rejection { rejected: new.clone(), latest, reasons: messages });
         Err(ApiError::new(40901, message))
     }
 

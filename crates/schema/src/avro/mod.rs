@@ -1,6 +1,7 @@
 //! Avro, with the library apache-avro.
 
 mod compatibility;
+mod fields;
 mod json;
 mod rewrite;
 
@@ -45,13 +46,17 @@ impl Avro {
     }
 
     fn read(&self, mut payload: &[u8]) -> Result<Value, String> {
-        apache_avro::util::max_allocation_bytes(MAX_DECODED_BYTES);
-        let reader = GenericDatumReader::builder(self.root()).resolved_writer_schemata(self.names()).build();
-        let value = reader.and_then(|reader| reader.read_value(&mut payload)).map_err(|error| error.to_string())?;
+        let value = self.read_next(self.root(), &mut payload)?;
         if !payload.is_empty() {
             return Err(format!("{} bytes remain after the last field", payload.len()));
         }
         Ok(value)
+    }
+
+    fn read_next(&self, schema: &Schema, payload: &mut &[u8]) -> Result<Value, String> {
+        apache_avro::util::max_allocation_bytes(MAX_DECODED_BYTES);
+        let reader = GenericDatumReader::builder(schema).resolved_writer_schemata(self.names()).build();
+        reader.and_then(|reader| reader.read_value(payload)).map_err(|error| error.to_string())
     }
 
     fn root(&self) -> &Schema {

@@ -11,13 +11,18 @@ const MAX_FIELDS: usize = 500_000;
 
 impl Protobuf {
     pub fn decode(&self, payload: &[u8]) -> Result<Data, String> {
+        let (message_type, rest) = self.split_indexes(payload)?;
+        let message = DynamicMessage::decode(message_type, rest).map_err(|error| error.to_string())?;
+        Converter::default().convert_message(&message)
+    }
+
+    pub(super) fn split_indexes<'a>(&self, payload: &'a [u8]) -> Result<(MessageDescriptor, &'a [u8]), String> {
         let mut rest = payload;
-        let message = match self.read_indexes(&mut rest) {
-            Some(message_type) => DynamicMessage::decode(message_type, rest),
+        match self.read_indexes(&mut rest) {
+            Some(message_type) => Ok((message_type, rest)),
             // @kafkajs/confluent-schema-registry writes no indexes.
-            None => DynamicMessage::decode(self.only_message()?, payload),
-        };
-        Converter::default().convert_message(&message.map_err(|error| error.to_string())?)
+            None => Ok((self.only_message()?, payload)),
+        }
     }
 
     fn only_message(&self) -> Result<MessageDescriptor, &'static str> {

@@ -2,6 +2,7 @@
 
 mod compatibility;
 mod decode;
+mod fields;
 mod print;
 mod validate;
 

@@ -9,6 +9,7 @@ use shore_client::calls::{self, ConfigResource, NewTopic};
 use shore_client::{AnyCall, TopicPartition};
 
 use super::verbs::actions;
+use crate::actor::ActorId;
 use crate::apps::admin::AdminApp;
 use crate::node::NodeSlot;
 use crate::spread::{Placement, spread};
@@ -110,13 +111,16 @@ impl World {
     /// Sends a request from the admin client, which is created on first use.
     pub(super) fn send_admin_request(&mut self, action: AdminAction) -> ActionId {
         let id = self.next_action_id();
-        let actor =
-            self.actors.find(ADMIN).unwrap_or_else(|| self.add_app(ADMIN, AdminApp::new(self.client_config(ADMIN))));
+        let actor = self.find_or_add_admin();
         let now = self.now;
         let success_message = action.success_message();
         let call = action.into_call(self);
         self.with_app(actor, |admin: &mut AdminApp| admin.call(now, call, id, success_message));
         id
+    }
+
+    pub(super) fn find_or_add_admin(&mut self) -> ActorId {
+        self.actors.find(ADMIN).unwrap_or_else(|| self.add_app(ADMIN, AdminApp::new(self.client_config(ADMIN))))
     }
 
     /// The node with the newest metadata.

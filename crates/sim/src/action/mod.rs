@@ -10,6 +10,7 @@ mod link;
 mod node;
 mod record;
 pub mod reference;
+mod registry;
 mod restart;
 mod rule;
 pub(crate) mod syntax;
@@ -37,6 +38,7 @@ pub use clock::{ClockAction, Speed};
 pub use link::{LinkAction, LinkEnd};
 pub use node::NodeAction;
 pub use record::RecordSpec;
+pub use registry::RegistryAction;
 pub(crate) use restart::RollingRestart;
 pub use restart::{RestartAction, divide_among_racks};
 pub use rule::{FaultAction, Rule, RuleEffect, Times};
@@ -52,6 +54,8 @@ pub(crate) use tracking::TrackedActions;
 pub enum Action {
     /// A request of the cluster's admin client.
     Admin(AdminAction),
+    /// A request to the schema registry.
+    Registry(RegistryAction),
     /// Acts on one node.
     Node(NodeId, NodeAction),
     /// Controls a restart of the nodes, one after the other.
@@ -89,6 +93,9 @@ impl Action {
     fn read(fields: &mut Fields) -> Result<Self, ParseActionError> {
         if let Some(action) = AdminAction::read(fields)? {
             return Ok(Self::Admin(action));
+        }
+        if let Some(action) = RegistryAction::read(fields)? {
+            return Ok(Self::Registry(action));
         }
         if let Some(action) = NodeAction::read(fields)? {
             return Ok(Self::Node(fields.require("node")?, action));
@@ -131,6 +138,7 @@ impl Action {
     fn verbs() -> impl Iterator<Item = (&'static str, &'static str)> {
         let kinds = [
             (AdminAction::VERBS, AdminAction::DOCS),
+            (RegistryAction::VERBS, RegistryAction::DOCS),
             (NodeAction::VERBS, NodeAction::DOCS),
             (RestartAction::VERBS, RestartAction::DOCS),
             (LinkAction::VERBS, LinkAction::DOCS),
@@ -171,6 +179,7 @@ impl Action {
     fn to_line(&self) -> Line {
         match self {
             Self::Admin(action) => action.write(Line::new(action.verb())),
+            Self::Registry(action) => action.write(Line::new(action.verb())),
             Self::Node(node, action) => action.write(Line::new(action.verb()).field("node", node)),
             Self::RollingRestart(action) => action.write(Line::new(action.verb())),
             Self::Link(action) => action.write(Line::new(action.verb())),
@@ -210,6 +219,7 @@ impl World {
     fn perform(&mut self, action: Action) -> Result<Option<ActionId>, String> {
         match action {
             Action::Admin(action) => return Ok(Some(self.send_admin_request(action))),
+            Action::Registry(action) => return self.act_on_registry(action).map(Some),
             Action::Send(record) => return self.send_record(record).map(Some),
             Action::Node(node, action) => self.act_on_node(node, action)?,
             Action::RollingRestart(action) => self.act_on_restarts(action)?,

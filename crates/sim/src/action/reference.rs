@@ -93,6 +93,8 @@ const EXAMPLES: &[&str] = &[
     "close-connection applied=true api=Produce times=1",
     "remove-rule name=replicas",
     "rebalance group=billing",
+    r#"register-schema subject=x-value format=avro schema="\"string\"""#,
+    "set-compatibility subject=x-value level=FULL",
     "limit-version actor=shop api=OffsetCommit newest=2",
     "set-rate actor=shop rate=0.001",
     "set-pace actor=a pace=10",

@@ -102,7 +102,7 @@ impl World {
                 let moves = self.spread_partitions().into_iter().map(|(at, replicas)| Condition::Moved(at, replicas));
                 moves.chain([reported]).collect()
             }
-            Action::Admin(_) | Action::Send(_) => vec![reported],
+            Action::Admin(_) | Action::Registry(_) | Action::Send(_) => vec![reported],
             Action::Node(node, NodeAction::Start) => vec![Condition::NodeReady(*node)],
             Action::Node(node, NodeAction::Stop | NodeAction::Kill | NodeAction::LosePower) => {
                 vec![Condition::NodeDown(*node)]

@@ -1,10 +1,11 @@
 //! The cluster's admin client.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
-use shore_app::{ActionId, ActorEvent, ActorState, Application, ClientId, Output};
+use shore_app::{ActionId, ActorEvent, ActorState, Application, ClientId, HttpRequest, HttpResponse, Output};
 use shore_base::Instant;
 use shore_client::{Admin, AdminEvent, AnyCall, CallId, CallOptions, ClientConfig, ClientError, Input, Response};
+use shore_registry::requests;
 use shore_wire::api::ApiKey;
 use shore_wire::error::ErrorCode;
 
@@ -13,16 +14,30 @@ pub(crate) struct AdminApp {
     pub admin: Admin,
     /// The action that started each pending call, and its success message.
     pending_actions: BTreeMap<CallId, (ActionId, String)>,
+    /// The same for HTTP requests, by their numbers.
+    pending_requests: BTreeMap<u32, (ActionId, String)>,
+    outputs: VecDeque<Output>,
 }
 
 impl AdminApp {
     pub fn new(client: ClientConfig) -> Self {
-        Self { admin: Admin::new(client), pending_actions: BTreeMap::new() }
+        Self {
+            admin: Admin::new(client),
+            pending_actions: BTreeMap::new(),
+            pending_requests: BTreeMap::new(),
+            outputs: VecDeque::new(),
+        }
     }
 
     pub fn call(&mut self, now: Instant, call: AnyCall, action: ActionId, success_message: String) {
         let id = self.admin.call(now, call, CallOptions::default());
         self.pending_actions.insert(id, (action, success_message));
+    }
+
+    pub fn send_http(&mut self, request: HttpRequest, action: ActionId, success_message: String) {
+        let number = action.0 as u32;
+        self.pending_requests.insert(number, (action, success_message));
+        self.outputs.push_back(Output::HttpRequest(number, request));
     }
 }
 
@@ -35,7 +50,16 @@ impl Application for AdminApp {
         self.admin.handle(now, Input::Wake);
     }
 
+    fn handle_http_response(&mut self, number: u32, response: &HttpResponse) {
+        let Some((action, success_message)) = self.pending_requests.remove(&number) else { return };
+        let result = requests::find_error(response).map_or(Ok(success_message), Err);
+        self.outputs.push_back(Output::Event(ActorEvent::Done { action, result }));
+    }
+
     fn poll(&mut self) -> Option<Output> {
+        if let Some(output) = self.outputs.pop_front() {
+            return Some(output);
+        }
         let output = self.admin.poll()?.map_event(|AdminEvent { call, result }| {
             let (action, success_message) = self.pending_actions.remove(&call).expect("every call has an action");
             ActorEvent::Done { action, result: find_error(result).map_or(Ok(success_message), Err) }
@@ -48,7 +72,7 @@ impl Application for AdminApp {
     }
 
     fn state(&self) -> ActorState {
-        ActorState::Admin { pending_calls: self.admin.pending_calls() as u64 }
+        ActorState::Admin { pending_calls: self.admin.pending_calls() as u64 + self.pending_requests.len() as u64 }
     }
 }
 

@@ -83,6 +83,31 @@ impl Generator {
         }
     }
 
+    /// The name of the values in a schema, and their fields with Avro's types.
+    pub(crate) fn record_type(self) -> Option<(&'static str, &'static [(&'static str, &'static str)])> {
+        const TEXT: &str = "string";
+        Some(match self {
+            Self::Orders => (
+                "Order",
+                &[("order", TEXT), ("customer", TEXT), ("item", TEXT), ("quantity", "int"), ("total", "double")],
+            ),
+            Self::Clicks => ("Click", &[("view", TEXT), ("visitor", TEXT), ("page", TEXT), ("ms", "int")]),
+            Self::Goods => ("Order", &[("item", TEXT)]),
+            Self::Addresses => ("Address", &[("address", TEXT)]),
+            Self::Transfers => ("Transfer", &[("entry", TEXT)]),
+            Self::Numbered => ("Numbered", &[("id", TEXT)]),
+            Self::Noise(_) => return None,
+        })
+    }
+
+    /// Converts a generated value to a JSON object. A value with several fields already is one.
+    pub(crate) fn to_object(self, value: Bytes) -> Bytes {
+        match self.record_type() {
+            Some((_, [(name, _)])) => format!(r#"{{"{name}":{:?}}}"#, String::from_utf8_lossy(&value)).into(),
+            _ => value,
+        }
+    }
+
     /// Generates the headers of record `number`.
     pub fn headers(self, number: u64) -> Vec<(String, Option<Bytes>)> {
         match self {

@@ -21,7 +21,6 @@ use shore_wire::frame::{
 use self::delays::HeldRequests;
 use self::errors::{Filter, Scope};
 use crate::action::{Rule, RuleEffect};
-use crate::actor::ActorId;
 use crate::event::EventKind;
 use crate::links::{Client, Endpoint};
 use crate::node::NodeSlot;
@@ -211,9 +210,7 @@ impl World {
         };
         // The registry must not use up a rule that is meant for the program under test.
         let is_registry = match connection.client {
-            Client::Inside { endpoint: Endpoint::Actor(id), .. } => {
-                self.actors.get(id)?.owner() == Some(ActorId::REGISTRY)
-            }
+            Client::Inside { endpoint: Endpoint::Actor(id), .. } => self.is_registry_client(id),
             _ => false,
         };
         let is_sender = |wanted: &str| wanted == client_id || wanted.strip_prefix("client:").unwrap_or(wanted) == name;

@@ -32,6 +32,11 @@ fn registry() {
     check("registry");
 }
 
+#[test]
+fn avro() {
+    check("avro");
+}
+
 /// `tests/clients/kcat.mjs` checks that the real kcat has the same transcript.
 #[test]
 fn kcat() {

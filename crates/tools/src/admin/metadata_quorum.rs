@@ -29,8 +29,9 @@ add-controller  Add a voter to a dynamic quorum. --command-config names its prop
 --controller-directory-id ID  With remove-controller: the id of its directory.
 --dry-run  With add-controller and remove-controller: only show what would be done.
 --bootstrap-controller HOST:PORT  Connect to the controllers instead of the brokers.",
-    implied_file: |args| {
-        meta_properties_path(&mut Properties::of_command(args).ok().filter(|_| args.has("add-controller"))?).ok()
+    implied_files: |args| {
+        let properties = Properties::of_command(args).ok().filter(|_| args.has("add-controller"));
+        Vec::from_iter(properties.and_then(|mut properties| meta_properties_path(&mut properties).ok()))
     },
     run: Run::Script(run),
     ..Tool::DEFAULT

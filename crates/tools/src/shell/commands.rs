@@ -10,7 +10,7 @@ use super::{Context, demos, filters, tutorials};
 use crate::java::{format_time, join};
 use crate::options::Tool;
 use crate::process::{Files, Job};
-use crate::{TOOLS, find_tool};
+use crate::{find_among, shell_tools};
 
 pub(super) enum Launch {
     /// The command has already ended.
@@ -73,7 +73,7 @@ pub(super) fn launch(terminal: &mut Terminal, words: &[String], context: &mut Co
     let name = path.rsplit('/').next().unwrap_or_default();
     let name = name.strip_suffix(".sh").or(name.strip_suffix(".bat")).unwrap_or(name);
     let (name, arguments) = tutorials::resolve_class(name, arguments);
-    if let Some(tool) = find_tool(name).filter(|_| name.starts_with("kafka-")) {
+    if let Some(tool) = find_among(shell_tools(), name).filter(|_| name.starts_with("kafka-")) {
         return (tool.name.to_owned(), Launch::Tool(tool, arguments.to_vec()));
     }
     if is_kcat(name) {
@@ -150,7 +150,7 @@ fn run_builtin(
 }
 
 fn not_found(name: &str) -> Launch {
-    let names = TOOLS.iter().map(|tool| format!("kafka-{}", tool.name));
+    let names = shell_tools().map(|tool| format!("kafka-{}", tool.name));
     let nearest = names
         .min_by_key(|known| strsim::levenshtein(known, name))
         .filter(|known| strsim::levenshtein(known, name) <= 2);
@@ -220,7 +220,7 @@ fn seq(arguments: &[&str]) -> Result<String, String> {
 }
 
 fn help() -> String {
-    let tools = join(TOOLS.iter().map(|tool| format!("  kafka-{:27}{}", tool.name, tool.about)), "\n");
+    let tools = join(shell_tools().map(|tool| format!("  kafka-{:27}{}", tool.name, tool.about)), "\n");
     let run_class = format!("  kafka-{:27}Run WordCountDemo of the Kafka Streams quickstart.", "run-class");
     let commands = join(COMMANDS.iter().map(|(name, about)| format!("  {name:7}{about}")), "\n");
     format!(

@@ -8,7 +8,7 @@ use super::tutorials::unwrap_command;
 use crate::admin::configs::ENTITY_TYPES;
 use crate::options::OptionSpec;
 use crate::streaming::kcat;
-use crate::{TOOLS, find_tool};
+use crate::{find_among, shell_tools};
 
 /// The ways to complete the last word of a command line.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,14 +48,14 @@ pub(super) fn complete(line: &str, names: &Names, files: &View) -> Completion {
     let plain = |words: &mut dyn Iterator<Item = String>| words.map(|word| (word, "")).collect::<Vec<_>>();
     let paths = || plain(&mut files.list(directory).into_iter().flatten().map(|name| format!("{directory}{name}")));
     let name = earlier.first().and_then(|path| path.rsplit('/').next()).unwrap_or_default();
-    let specs: Option<Vec<OptionSpec>> = match find_tool(name) {
+    let specs: Option<Vec<OptionSpec>> = match find_among(shell_tools(), name) {
         Some(tool) => Some(tool.specs().collect()),
         None => is_kcat(name).then(|| kcat::option_specs().collect()),
     };
     let last_option = specs.iter().flatten().find(|spec| Some(spec.name) == earlier.last().map(String::as_str));
     let all = match (&specs, last_option.map_or("", |spec| spec.value)) {
         _ if earlier.is_empty() && directory.is_empty() => {
-            let tools = TOOLS.iter().map(|tool| (format!("kafka-{}.sh", tool.name), tool.about));
+            let tools = shell_tools().map(|tool| (format!("kafka-{}.sh", tool.name), tool.about));
             tools.chain(COMMANDS.map(|(name, about)| (name.to_owned(), about))).collect()
         }
         (_, "TOPIC" | "TOPICS") => plain(&mut names.topics.iter().cloned()),

@@ -57,6 +57,8 @@ impl Stage {
         if let Work::Http(output) = self.work {
             self.outputs.push_back(ProcessOutput::Stdout(output.format(response).into()));
             self.finish(output.status(response));
+        } else if let Some(process) = self.process_mut() {
+            process.registry().handle_response(response);
         }
     }
 
@@ -144,6 +146,11 @@ pub(super) fn run(stages: &mut [Stage], screen: &mut Screen, context: &mut Conte
                     stage.close_output(now, context.outputs);
                 }
             }
+        }
+    }
+    for stage in &mut *stages {
+        if let Some(request) = stage.process_mut().and_then(|process| process.registry().next_request()) {
+            context.outputs.push_back(ShellOutput::Host(Output::HttpRequest(stage.id.0, request)));
         }
     }
     stages.iter().try_fold(0, |_, stage| if let Work::Exited(status) = stage.work { Some(status) } else { None })

@@ -1,8 +1,12 @@
 //! `kafka-console-consumer` and `kafka-console-share-consumer`
 
-use shore_base::{Duration, Instant, Random};
-use shore_client::{Acknowledgement, AnyEvent, ConsumedRecord, ConsumerConfig, OffsetReset, TopicPartition};
+use std::collections::VecDeque;
+use std::task::{Poll, ready};
 
+use shore_base::{Duration, Instant, Random};
+use shore_client::{Acknowledgement, AnyEvent, ConsumedRecord, ConsumerConfig, OffsetReset, Records, TopicPartition};
+
+use super::avro::AvroReader;
 use super::formatter::Formatter;
 use super::subscription::Subscription;
 use crate::failure::{ErrorStyle, Failure, Stop};
@@ -76,6 +80,9 @@ const PROTOCOL_NOTICE: &str = "The consumer rebalance protocol (KIP-848) is prod
 struct ConsoleConsumer {
     subscription: Subscription,
     formatter: Formatter,
+    avro: Option<AvroReader>,
+    /// Polled records stay here while the first one waits for its schema.
+    unprinted: VecDeque<Records>,
     skips_errors: bool,
     /// The acknowledgement type for printed records. `None` outside a share group.
     acknowledgement: Option<Acknowledgement>,
@@ -173,8 +180,11 @@ fn start_share_consumer(args: &Args, io: &mut Io) -> Started {
 
 impl ConsoleConsumer {
     fn open(args: &Args, config: ConsumerConfig, partition: Option<TopicPartition>, io: &mut Io) -> Result<Self, Stop> {
+        let mut properties = Properties::of_format(args, "formatter")?;
         Ok(Self {
-            formatter: Formatter::new(args, io)?,
+            avro: AvroReader::of(args, &mut properties, io)?,
+            formatter: Formatter::new(args, properties, io)?,
+            unprinted: VecDeque::new(),
             limit: args.number::<i64>("max-messages")?.and_then(|count| count.try_into().ok()).unwrap_or(u64::MAX),
             timeout: args.number::<u32>("timeout-ms")?.map(|millis| Duration::from_millis(millis.into())),
             subscription: Subscription::open(args, config, partition.as_ref(), io)?,
@@ -187,6 +197,54 @@ impl ConsoleConsumer {
         })
     }
 
+    /// Prints the polled records. Fails after an error that ends the tool.
+    fn print_polled(&mut self, io: &mut Io) -> Poll<Result<(), ()>> {
+        while let Some(mut polled) = self.unprinted.pop_front() {
+            let mut text = Vec::new();
+            let mut printed = 0;
+            for record in &polled.records {
+                let Poll::Ready(result) = self.decode_and_process(io, &mut text, &polled.tp, record) else { break };
+                printed += 1;
+                self.count += 1;
+                let Err(failure) = result else { continue };
+                io.write(core::mem::take(&mut text));
+                let position = format!("offset {} of {}", record.offset, polled.tp);
+                io.log("ERROR", &format!("Error processing the record at {position}: {}", failure.exception()));
+                if !self.skips_errors {
+                    return Poll::Ready(Err(()));
+                }
+            }
+            io.write(text);
+            let rest = Records { tp: polled.tp.clone(), records: polled.records.split_off(printed) };
+            if printed > 0 {
+                io.clients.report_consumed(self.subscription.consumer, polled);
+            }
+            if !rest.records.is_empty() {
+                self.unprinted.push_front(rest);
+                return Poll::Pending;
+            }
+        }
+        Poll::Ready(Ok(()))
+    }
+
+    fn decode_and_process(
+        &mut self,
+        io: &mut Io,
+        text: &mut Vec<u8>,
+        tp: &TopicPartition,
+        record: &ConsumedRecord,
+    ) -> Poll<Result<(), Failure>> {
+        let Some(avro) = &self.avro else { return Poll::Ready(self.process(io, text, tp, record)) };
+        let decoded = ready!(avro.decode(io, record))?;
+        Poll::Ready(self.process(io, text, tp, &decoded))
+    }
+
+    /// Seeks back to the committed offsets, so that the unprinted records are not committed.
+    fn rewind(&self, io: &mut Io) {
+        let now = io.now;
+        io.clients.consumer(self.subscription.consumer).rewind(now);
+    }
+
     /// Formats a record, and chooses its acknowledgement in a share group.
     fn process(
         &mut self,
@@ -195,7 +253,6 @@ impl ConsoleConsumer {
         tp: &TopicPartition,
         record: &ConsumedRecord,
     ) -> Result<(), Failure> {
-        self.count += 1;
         let Some(acknowledgement) = self.acknowledgement else {
             return self.formatter.format(text, tp.partition, record, None);
         };
@@ -236,6 +293,17 @@ impl Job for ConsoleConsumer {
         self.hint_at_missing_partition(io);
         // Polling again tells the consumer that the records are processed, so they must be written first.
         while !io.has_output() {
+            if !self.unprinted.is_empty() {
+                match self.print_polled(io) {
+                    Poll::Pending => break,
+                    Poll::Ready(Ok(())) => continue,
+                    Poll::Ready(Err(())) => {
+                        self.rewind(io);
+                        self.interrupt(io);
+                        return Some(1);
+                    }
+                }
+            }
             self.acknowledge_written(io);
             let is_late = self.timeout.is_some_and(|timeout| self.last_record_at + timeout <= io.now);
             let failure = self.subscription.failure.take();
@@ -260,31 +328,7 @@ impl Job for ConsoleConsumer {
                 ));
             }
             self.last_record_at = io.now;
-            let mut text = Vec::new();
-            for records in polled {
-                for record in &records.records {
-                    let Err(failure) = self.process(io, &mut text, &records.tp, record) else { continue };
-                    io.write(core::mem::take(&mut text));
-                    io.log(
-                        "ERROR",
-                        &format!(
-                            "Error processing the record at offset {} of {}: {}",
-                            record.offset,
-                            records.tp,
-                            failure.exception()
-                        ),
-                    );
-                    if !self.skips_errors {
-                        // Seek back to the committed offsets, so that the unprinted records are not committed.
-                        let now = io.now;
-                        io.clients.consumer(self.subscription.consumer).rewind(now);
-                        self.interrupt(io);
-                        return Some(1);
-                    }
-                }
-                io.clients.report_consumed(self.subscription.consumer, records);
-            }
-            io.write(text);
+            self.unprinted = polled.into();
         }
         None
     }
@@ -294,10 +338,16 @@ impl Job for ConsoleConsumer {
     }
 
     fn interrupt(&mut self, io: &mut Io) {
+        if !self.unprinted.is_empty() {
+            self.rewind(io);
+        }
         io.print_error(&format!("Processed a total of {} messages", self.count));
     }
 
     fn next_wake(&self) -> Option<Instant> {
+        if !self.unprinted.is_empty() {
+            return None;
+        }
         self.timeout.map(|timeout| self.last_record_at + timeout).into_iter().chain(self.subscription.next_wake()).min()
     }
 }

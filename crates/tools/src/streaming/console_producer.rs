@@ -1,8 +1,11 @@
 //! `kafka-console-producer`
 
+use std::task::Poll;
+
 use bytes::Bytes;
 use shore_client::{AnyEvent, ProducerEvent, Record, SendError};
 
+use super::avro::AvroWriter;
 use super::{send_failure, split};
 use crate::failure::{ErrorStyle, Failure, Stop};
 use crate::options::{Args, Run, Tool};
@@ -60,8 +63,9 @@ struct ConsoleProducer {
     producer: ClientId,
     topic: String,
     reader: LineReader,
+    avro: Option<AvroWriter>,
     is_sync: bool,
-    /// A record for which the producer's buffer had no room.
+    /// A record that waits for its schema, or for room in the producer's buffer.
     waiting: Option<Record>,
     lines: u64,
     needs_prompt: bool,
@@ -92,13 +96,16 @@ fn start(args: &Args, io: &mut Io) -> Started {
     }
     let config = properties.producer_config("console-producer", io)?;
     properties.warn_about_unused(io);
-    let reader = LineReader::new(Properties::of_options(args, "reader-config", "reader-property")?, io)?;
+    let mut properties = Properties::of_format(args, "reader")?;
+    let avro = AvroWriter::of(args, &mut properties, io)?;
+    let reader = LineReader::new(properties, io)?;
     let producer = io.clients.open_producer(config);
     let is_sync = args.has("sync");
     Ok(Box::new(ConsoleProducer {
         producer,
         topic,
         reader,
+        avro,
         is_sync,
         waiting: None,
         lines: 0,
@@ -130,8 +137,17 @@ impl Job for ConsoleProducer {
                     }
                 }
             };
+            let encoded = match self.avro.as_ref().map(|avro| avro.encode(io, &record)) {
+                None => record.clone(),
+                Some(Poll::Ready(Ok(encoded))) => encoded,
+                Some(Poll::Ready(Err(failure))) => return Some(Stop::from(failure).report(&TOOL, &[], io)),
+                Some(Poll::Pending) => {
+                    self.waiting = Some(record);
+                    return None;
+                }
+            };
             let producer = io.clients.producer(self.producer);
-            match producer.send(now, &self.topic, record.clone()) {
+            match producer.send(now, &self.topic, encoded) {
                 Ok(_) if self.is_sync => producer.flush(now),
                 Ok(_) => {}
                 Err(SendError::BufferFull) => {

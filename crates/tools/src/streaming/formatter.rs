@@ -48,8 +48,7 @@ enum Field {
 const SHARE_GROUP_RECORDS: [i16; 6] = [10, 11, 12, 13, 14, 15];
 
 impl Formatter {
-    pub fn new(args: &Args, io: &mut Io) -> Result<Self, Stop> {
-        let mut properties = Properties::of_options(args, "formatter-config", "formatter-property")?;
+    pub fn new(args: &Args, mut properties: Properties, io: &mut Io) -> Result<Self, Stop> {
         let class = args.value("formatter")?.unwrap_or("org.apache.kafka.tools.consumer.DefaultMessageFormatter");
         let formatter = match class.strip_prefix("org.apache.kafka.tools.consumer.") {
             Some("DefaultMessageFormatter" | "LoggingMessageFormatter") => {

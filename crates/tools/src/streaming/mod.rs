@@ -1,6 +1,7 @@
 //! The tools that produce, consume or read files. Each is a [`Job`](crate::process::Job) that works in steps, so that
 //! its host can stop it or slow it down.
 
+pub mod avro;
 pub mod console_consumer;
 pub mod console_producer;
 pub mod consumer_perf_test;

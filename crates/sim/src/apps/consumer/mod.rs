@@ -1,13 +1,15 @@
 //! A consumer whose application processes records at some pace.
 
+mod deserializer;
 mod share;
 mod spec;
 
 use std::collections::VecDeque;
+use std::task::Poll;
 
 use shore_app::{
-    ActorEvent, ActorState, Application, ClientId, Clock, Context, Output, assigned_partitions, consumer_event,
-    producer_event,
+    ActorEvent, ActorState, Application, ClientId, Clock, Context, HttpResponse, Output, assigned_partitions,
+    consumer_event, producer_event,
 };
 use shore_base::{Duration, Instant, Random, earlier};
 use shore_client::{
@@ -15,11 +17,12 @@ use shore_client::{
     Records, TopicPartition,
 };
 
+use self::deserializer::Deserializer;
 use self::share::Job;
 
 pub use spec::{CommitTime, ConsumerSpec, OnError};
 
-/// The delay before the application retries a failed record.
+/// The delay before the application retries a record that has failed, or whose schema it had to fetch.
 const RETRY_BACKOFF: Duration = Duration::from_secs(1);
 
 /// A user may take long to acknowledge a record.
@@ -39,6 +42,7 @@ pub(crate) struct ConsumerApp {
     /// The application has polled records and has not committed them yet.
     has_uncommitted: bool,
     client: ClientConfig,
+    deserializer: Option<Box<Deserializer>>,
     /// The producer for the dead-letter topic, created on first use.
     dead_letters: Option<Box<Producer>>,
     events: VecDeque<ActorEvent>,
@@ -75,8 +79,10 @@ impl ConsumerApp {
             ..defaults
         });
         consumer.subscribe(now, &spec.topics);
+        let deserializer = spec.schema.as_deref().map(|text| Deserializer::new(text).expect("the spec was checked"));
         Self {
             consumer,
+            deserializer: deserializer.map(Box::new),
             spec,
             busy_until: now,
             consumed: 0,
@@ -121,21 +127,28 @@ impl ConsumerApp {
     /// Applies `on_error` to the records that the application fails on. Returns true if a record will be retried, and
     /// then removes that record and all later ones from `records`.
     fn handle_failures(&mut self, clock: Clock, at: &TopicPartition, records: &mut Vec<ConsumedRecord>) -> bool {
-        let failed: Vec<usize> = (0..records.len()).filter(|&index| self.fails_on(&records[index])).collect();
-        for index in failed {
-            let record = &records[index];
-            self.report_failure(at, record);
-            match self.spec.on_error {
-                OnError::Retry => {
-                    self.consumer.seek(clock.now, at, record.offset);
-                    records.truncate(index);
-                    return true;
-                }
-                OnError::Skip => {}
-                OnError::DeadLetter => self.send_dead_letter(clock, at, record.clone()),
+        let Some(index) = records.iter().position(|record| !self.try_record(clock, at, record)) else { return false };
+        self.consumer.seek(clock.now, at, records[index].offset);
+        records.truncate(index);
+        true
+    }
+
+    /// Returns whether the application is done with the record.
+    fn try_record(&mut self, clock: Clock, at: &TopicPartition, record: &ConsumedRecord) -> bool {
+        let read = self.deserializer.as_mut().zip(record.value.as_ref()).map(|(reader, value)| reader.read(value));
+        match read {
+            Some(Poll::Pending) => return false,
+            Some(Poll::Ready(Err(reason))) => {
+                let problem = format!("cannot read offset {} of {at}: {reason}", record.offset);
+                self.events.push_back(ActorEvent::Problem(problem));
             }
+            _ if self.fails_on(record) => self.report_failure(at, record),
+            _ => return true,
         }
-        false
+        if self.spec.on_error == OnError::DeadLetter {
+            self.send_dead_letter(clock, at, record.clone());
+        }
+        self.spec.on_error != OnError::Retry
     }
 
     fn fails_on(&self, record: &ConsumedRecord) -> bool {
@@ -177,6 +190,12 @@ impl Application for ConsumerApp {
         self.handle(now, CONSUMER, Input::Wake);
     }
 
+    fn handle_http_response(&mut self, _: u32, response: &HttpResponse) {
+        if let Some(deserializer) = &mut self.deserializer {
+            deserializer.registry.handle_response(response);
+        }
+    }
+
     fn run(&mut self, context: &mut Context<'_>) {
         let clock = context.clock;
         if self.paused {
@@ -215,6 +234,9 @@ impl Application for ConsumerApp {
     fn poll(&mut self) -> Option<Output> {
         if let Some(event) = self.events.pop_front() {
             return Some(Output::Event(event));
+        }
+        if let Some(request) = self.deserializer.as_mut().and_then(|reader| reader.registry.next_request()) {
+            return Some(Output::HttpRequest(0, request));
         }
         if let Some(output) = self.consumer.poll() {
             return Some(Output::of_client(CONSUMER, output.map_event(consumer_event)));

@@ -6,6 +6,7 @@ use shore_client::GroupProtocol::{self, Classic, Consumer, Share};
 use shore_client::{Assignor, ClientConfig, Isolation, OffsetReset};
 
 use super::ConsumerApp;
+use super::deserializer::Deserializer;
 use crate::action::ParseActionError;
 use crate::action::syntax::{Fields, Line};
 use crate::action::values::Value;
@@ -42,7 +43,9 @@ pub struct ConsumerSpec {
     pub instance_id: Option<String>,
     /// The application fails on records whose value contains this string.
     pub fails_on: Option<String>,
-    /// What happens to the records that match `fails_on`.
+    /// An Avro reader schema. The application fails on the values that it cannot read.
+    pub schema: Option<String>,
+    /// What happens to the records on which the application fails.
     pub on_error: OnError,
     /// A share consumer fails on this percentage of its deliveries.
     pub fail_percent: u64,
@@ -82,6 +85,7 @@ const LIMITED_FIELDS: &[(&str, &[GroupProtocol], &str)] = &[
     ("auto-commit", &[Classic, Consumer], "it acknowledges each record"),
     ("commit", &[Classic, Consumer], "it acknowledges each record"),
     ("instance", &[Classic, Consumer], "share groups have no static members"),
+    ("schema", &[Classic, Consumer], "use another protocol, or fails-on"),
     ("fail-percent", &[Share], "use fails-on, or protocol=share"),
     ("manual", &[Share], "use protocol=share"),
     ("renew", &[Share], "use protocol=share"),
@@ -115,6 +119,7 @@ impl ConsumerSpec {
             instance_id: None,
             commit: None,
             fails_on: None,
+            schema: None,
             on_error: OnError::Retry,
             fail_percent: 0,
             is_manual: false,
@@ -127,7 +132,8 @@ impl AppSpec for ConsumerSpec {
     type App = ConsumerApp;
 
     const DOC: &'static str = "Adds a simulated consumer that processes `pace` records per second. With `protocol=consumer` \
-        or `protocol=share`, the configs of its group replace some fields.";
+        or `protocol=share`, the configs of its group replace some fields. With an Avro `schema`, it fails on the values \
+        that this schema cannot read.";
     const EXAMPLES: &'static [&'static str] = &[
         "add-consumer name=a group=g topics=x,y pace=50 assignors=range,cooperative-sticky reset=earliest isolation=read_committed auto-commit=off commit=before session-timeout=45s instance=i1 fails-on=broken on-error=dead-letter",
         "add-consumer name=a group=g topics=x pace=0 protocol=consumer remote-assignor=range reset=earliest isolation=read_uncommitted auto-commit=5s on-error=retry",
@@ -159,6 +165,9 @@ impl AppSpec for ConsumerSpec {
         if self.fail_percent > 100 {
             return Err("fail-percent must be between 0 and 100".to_owned());
         }
+        if let Some(schema) = &self.schema {
+            Deserializer::new(schema)?;
+        }
         check_timeout("session-timeout", self.session_timeout)
     }
 
@@ -186,6 +195,7 @@ impl AppSpec for ConsumerSpec {
         fields.set("session-timeout", &mut spec.session_timeout)?;
         fields.set("instance", &mut spec.instance_id)?;
         fields.set("fails-on", &mut spec.fails_on)?;
+        fields.set("schema", &mut spec.schema)?;
         fields.set("on-error", &mut spec.on_error)?;
         Ok(spec)
     }
@@ -212,6 +222,7 @@ impl AppSpec for ConsumerSpec {
             .field("session-timeout", &self.has_field("session-timeout").then_some(self.session_timeout))
             .field("instance", &self.instance_id.clone().filter(|_| self.has_field("instance")))
             .field("fails-on", &self.fails_on)
+            .field("schema", &self.schema.clone().filter(|_| self.has_field("schema")))
             .field("on-error", &self.on_error)
     }
 }

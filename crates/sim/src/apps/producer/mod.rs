@@ -1,16 +1,19 @@
 //! A producer that generates records at some rate, or only sends the records of actions.
 
+mod serializer;
 mod spec;
 
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 use shore_app::{
-    ActionId, ActorEvent, ActorState, Application, ClientId, Clock, Context, LocalFiles, Output, Rate, producer_event,
+    ActionId, ActorEvent, ActorState, Application, ClientId, Clock, Context, HttpResponse, LocalFiles, Output, Rate,
+    producer_event,
 };
 use shore_base::{Duration, Instant, Random, earlier};
 use shore_client::{ClientConfig, Input, Producer, ProducerConfig, ProducerEvent, Record, SendError};
 
+use self::serializer::Serializer;
 use super::transactions::{Readiness, TransactionDriver};
 use crate::action::RecordSpec;
 
@@ -26,6 +29,7 @@ pub(crate) struct ProducerApp {
     pub producer: Producer,
     pub spec: ProducerSpec,
     random: Random,
+    serializer: Option<Box<Serializer>>,
     /// The number of the first generated record.
     first_record: u64,
     /// The time of the next generated record.
@@ -66,6 +70,7 @@ impl ProducerApp {
         });
         let mut app = Self {
             producer,
+            serializer: Serializer::of(&spec).map(Box::new),
             spec,
             random,
             first_record: saved_next_record(files),
@@ -107,7 +112,8 @@ impl ProducerApp {
     /// Schedules the next record at the current rate.
     fn schedule_next_record(&mut self, now: Instant) {
         let rate = self.spec.rate.in_1000_seconds();
-        self.next_record_at = (rate > 0 && !self.has_reached_limit()).then(|| {
+        let can_serialize = self.serializer.as_ref().is_none_or(|serializer| serializer.is_ready());
+        self.next_record_at = (rate > 0 && can_serialize && !self.has_reached_limit()).then(|| {
             let (began, sent_before) = self.rate_start;
             let micros = u128::from(self.sent - sent_before) * 1_000_000_000 / u128::from(rate);
             let due = began + Duration::from_micros(micros as u64);
@@ -162,7 +168,13 @@ impl ProducerApp {
         let first = self.sent;
         while self.sent - first < max && self.next_record_at.is_some_and(|at| at <= clock.now) {
             let number = self.next_record();
-            let (key, value) = self.spec.generator.record(&mut self.random, &self.spec.name, number, self.spec.keys);
+            let (key, value) = match self.generate(number) {
+                Ok(generated) => generated,
+                Err(problem) => {
+                    self.stop_generating(problem);
+                    break;
+                }
+            };
             let record = Record {
                 timestamp: clock.wall.as_millis(),
                 key: key.clone(),
@@ -183,16 +195,35 @@ impl ProducerApp {
                     self.rate_start = (later, self.sent);
                     self.next_record_at = Some(later);
                 }
-                Err(error) => {
-                    self.next_record_at = None;
-                    self.events.push_back(ActorEvent::Problem(error.to_string()));
-                }
+                Err(error) => self.stop_generating(error.to_string()),
             }
         }
         if !values.is_empty() {
             self.events.push_back(ActorEvent::Produced { topic: self.spec.topic.clone(), first, values, keys });
         }
         self.sent - first
+    }
+
+    fn generate(&mut self, number: u64) -> Result<(Option<Bytes>, Bytes), String> {
+        let (key, value) = self.spec.generator.record(&mut self.random, &self.spec.name, number, self.spec.keys);
+        match &self.serializer {
+            Some(serializer) => Ok((key, serializer.serialize(&self.spec.generator.to_object(value))?)),
+            None => Ok((key, value)),
+        }
+    }
+
+    fn stop_generating(&mut self, problem: String) {
+        self.next_record_at = None;
+        self.events.push_back(ActorEvent::Problem(problem));
+    }
+
+    /// The records begin when their schema has an id.
+    fn register_schema(&mut self, now: Instant) {
+        match self.serializer.as_mut().and_then(|serializer| serializer.register(now, &self.spec.topic)) {
+            Some(Ok(())) if !self.stopping => self.set_rate(now, self.spec.rate),
+            Some(Err(problem)) => self.events.push_back(ActorEvent::Problem(problem)),
+            Some(Ok(())) | None => {}
+        }
     }
 
     /// Sends the record of an action.
@@ -252,7 +283,14 @@ impl Application for ProducerApp {
         self.producer.handle(now, Input::Wake);
     }
 
+    fn handle_http_response(&mut self, _: u32, response: &HttpResponse) {
+        if let Some(serializer) = &mut self.serializer {
+            serializer.registry.handle_response(response);
+        }
+    }
+
     fn run(&mut self, context: &mut Context<'_>) {
+        self.register_schema(context.clock.now);
         if self.transactions.is_some() {
             self.run_transactions(context.clock);
         } else {
@@ -269,6 +307,9 @@ impl Application for ProducerApp {
         if let Some(event) = self.events.pop_front() {
             return Some(Output::Event(event));
         }
+        if let Some(request) = self.serializer.as_mut().and_then(|serializer| serializer.registry.next_request()) {
+            return Some(Output::HttpRequest(0, request));
+        }
         let output = self.producer.poll()?;
         Some(Output::of_client(ClientId::MAIN, output.map_event(|event| self.handle_event(event))))
     }
@@ -279,7 +320,8 @@ impl Application for ProducerApp {
             Some(transactions) => transactions.next_wake(&self.producer, self.stopping, next),
             None => next,
         };
-        earlier(next, self.producer.next_wake())
+        let retry_at = self.serializer.as_ref().and_then(|serializer| serializer.retry_at());
+        earlier(earlier(next, self.producer.next_wake()), retry_at.map(|at| (at, "register the schema again")))
     }
 
     /// Stops generating records. An open transaction is completed first.

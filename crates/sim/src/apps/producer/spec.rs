@@ -3,9 +3,10 @@
 use shore_app::{LocalFiles, Rate};
 use shore_base::{Duration, Instant};
 use shore_client::{Acks, ClientConfig, ProducerConfig};
+use shore_registry::schema::Format;
 use shore_wire::compress::Codec;
 
-use super::ProducerApp;
+use super::{ProducerApp, serializer};
 use crate::action::ParseActionError;
 use crate::action::syntax::{Fields, Line};
 use crate::apps::generator::Generator;
@@ -21,6 +22,10 @@ pub struct ProducerSpec {
     pub topic: String,
     pub rate: Rate,
     pub generator: Generator,
+    /// The format of the generated values. `None` for plain text or JSON, without the registry.
+    pub format: Option<Format>,
+    /// Selects fields of the generated values. `None` for all of them.
+    pub schema: Option<String>,
     /// The number of different keys; 0 for records without a key.
     pub keys: u32,
     /// The producer generates no more records once it has sent this many.
@@ -53,6 +58,8 @@ impl ProducerSpec {
             topic: topic.into(),
             rate: Rate::per_second(1),
             generator: Generator::Orders,
+            format: None,
+            schema: None,
             keys: 20,
             limit: None,
             acks: Acks::All,
@@ -77,11 +84,12 @@ impl ProducerSpec {
 impl AppSpec for ProducerSpec {
     type App = ProducerApp;
 
-    const DOC: &'static str = "Adds a simulated producer that sends `rate` generated records per second.";
+    const DOC: &'static str = "Adds a simulated producer that sends `rate` generated records per second. With \
+        `format=avro` or `format=protobuf`, it first registers its `schema`, which by default has all generated fields.";
     const EXAMPLES: &'static [&'static str] = &[
         "add-producer name=shop topic=orders rate=2.5 generator=orders keys=20 limit=100 acks=all idempotence=true linger=5ms batch=16384 compression=none",
         "add-producer name=bank topic=orders rate=1 generator=noise:10 keys=20 acks=all idempotence=true linger=5ms batch=16384 compression=none transactional-id=bank-1 transaction-records=5 transaction-aborts=20% transaction-timeout=60s",
-        "restart-producer name=shop topic=orders rate=2 generator=goods keys=0 acks=1 idempotence=false linger=0s batch=1 compression=lz4",
+        "restart-producer name=shop topic=orders rate=2 generator=goods format=avro keys=0 acks=1 idempotence=false linger=0s batch=1 compression=lz4",
         "restart-producer name=bank topic=orders rate=1 generator=goods keys=0 acks=all idempotence=true linger=0s batch=1 compression=none transactional-id=bank-1 transaction-records=5 transaction-aborts=0% transaction-timeout=60s",
     ];
 
@@ -110,6 +118,7 @@ impl AppSpec for ProducerSpec {
         if let Some(transactions) = &self.transactions {
             transactions.check()?;
         }
+        serializer::check(self)?;
         let problem = if self.max_in_flight == 0 {
             "a producer needs at least 1 request in flight"
         } else if self.is_idempotent() && self.max_in_flight > 5 {
@@ -130,6 +139,8 @@ impl AppSpec for ProducerSpec {
         let mut spec = Self::new(read_name(fields)?, fields.require::<String>("topic")?);
         fields.set("rate", &mut spec.rate)?;
         fields.set("generator", &mut spec.generator)?;
+        fields.set("format", &mut spec.format)?;
+        fields.set("schema", &mut spec.schema)?;
         fields.set("keys", &mut spec.keys)?;
         fields.set("limit", &mut spec.limit)?;
         fields.set("acks", &mut spec.acks)?;
@@ -155,6 +166,8 @@ impl AppSpec for ProducerSpec {
             .field("topic", &self.topic)
             .field("rate", &self.rate)
             .field("generator", &self.generator)
+            .field("format", &self.format)
+            .field("schema", &self.schema)
             .field("keys", &self.keys)
             .field("limit", &self.limit)
             .field("acks", &self.acks)
