@@ -27,6 +27,7 @@ use super::motion::Motion;
 use super::not_running::NotRunning;
 use super::notices::{Announcer, Banners, Toast, replay_progress};
 use super::panel::Panel;
+use super::schemas::schemas;
 use super::site::Route;
 use super::stage::Stage;
 use super::time::TimeBar;
@@ -48,6 +49,7 @@ pub enum PageView {
     Cluster,
     Topics,
     Topic(AttrValue),
+    Schemas,
 }
 
 #[derive(PartialEq, Properties)]
@@ -162,18 +164,18 @@ pub fn Page(props: &PageProps) -> Html {
     }
 }
 
-/// The stage or the topics, with the time bar and the drawer below them, and the lesson and the panel beside them.
+/// The current view, with the time bar and the drawer below it, and the lesson and the panel beside it.
 fn main_area(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
     let screen = &app.screen;
     let lesson = &props.lesson;
     let is_running = app.worker_state == WorkerState::Running;
-    let shows_topics = props.view != PageView::Cluster;
+    let hides_stage = props.view != PageView::Cluster;
     let topic = match &props.view {
         PageView::Topic(name) => Some(name),
-        PageView::Cluster | PageView::Topics => None,
+        PageView::Cluster | PageView::Topics | PageView::Schemas => None,
     };
     let layout_class = match app.tab {
-        _ if shows_topics => Some("with-topics"),
+        _ if hides_stage => Some("with-topics"),
         _ if app.is_drawer_closed => Some("without-drawer"),
         Tab::Code if lesson.is_some() && !app.teaches_streams() => Some("with-editor"),
         Tab::Metrics => Some("with-metrics"),
@@ -185,12 +187,14 @@ fn main_area(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
         "work",
         lesson.is_some().then_some("in-lesson"),
         layout_class,
-        (app.flow.is_shown && !shows_topics).then_some("with-flow")
+        (app.flow.is_shown && !hides_stage).then_some("with-flow")
     );
     let shared_app = Rc::new(app.clone());
     html! {
         <main {class} tabindex="-1">
-            if shows_topics {
+            if props.view == PageView::Schemas {
+                <section key="schemas" class="topics-region" aria-label="Schemas">{ schemas(app, None) }</section>
+            } else if hides_stage {
                 <section key="topics" class="topics-region" aria-label="Topics">{ topics(app, topic) }</section>
             } else {
                 <section key="cluster" class="stage-region" aria-label="Cluster">
@@ -203,7 +207,7 @@ fn main_area(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
             } else {
                 <div class="time"></div>
             }
-            if !shows_topics {
+            if !hides_stage {
                 { drawer(app, lesson.clone()) }
                 // Yew matches children from the last one. If their number changed, the editor would lose the focus.
                 { replayed_output(app).unwrap_or_default() }

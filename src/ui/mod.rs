@@ -21,6 +21,7 @@ mod notices;
 mod other_tabs;
 mod panel;
 mod record_text;
+mod schemas;
 mod site;
 mod stage;
 mod time;

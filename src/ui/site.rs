@@ -38,6 +38,10 @@ pub enum Route {
     LessonTopics { name: String },
     #[at("/learn/:name/topics/:topic")]
     LessonTopic { name: String, topic: String },
+    #[at("/learn/:name/schemas")]
+    LessonSchemas { name: String },
+    #[at("/schemas")]
+    Schemas,
     #[at("/topics")]
     Topics,
     #[at("/topics/:topic")]
@@ -49,6 +53,8 @@ pub enum Route {
     SharedTopics { brokers: i32, script: String },
     #[at("/shared/:brokers/:script/topics/:topic")]
     SharedTopic { brokers: i32, script: String, topic: String },
+    #[at("/shared/:brokers/:script/schemas")]
+    SharedSchemas { brokers: i32, script: String },
     /// A recorded run in URL-safe base64, or the name of one that was opened from a file.
     #[at("/run/:run")]
     Run { run: String },
@@ -56,18 +62,22 @@ pub enum Route {
     RunTopics { run: String },
     #[at("/run/:run/topics/:topic")]
     RunTopic { run: String, topic: String },
+    #[at("/run/:run/schemas")]
+    RunSchemas { run: String },
 }
 
 impl Route {
     /// The route that shows the brokers of the same cluster.
     pub fn cluster(self) -> Self {
         match self {
-            Self::Topics | Self::Topic { .. } => Self::Sandbox,
-            Self::LessonTopics { name } | Self::LessonTopic { name, .. } => Self::Lesson { name },
-            Self::SharedTopics { brokers, script } | Self::SharedTopic { brokers, script, .. } => {
-                Self::Shared { brokers, script }
+            Self::Topics | Self::Topic { .. } | Self::Schemas => Self::Sandbox,
+            Self::LessonTopics { name } | Self::LessonTopic { name, .. } | Self::LessonSchemas { name } => {
+                Self::Lesson { name }
             }
-            Self::RunTopics { run } | Self::RunTopic { run, .. } => Self::Run { run },
+            Self::SharedTopics { brokers, script }
+            | Self::SharedTopic { brokers, script, .. }
+            | Self::SharedSchemas { brokers, script } => Self::Shared { brokers, script },
+            Self::RunTopics { run } | Self::RunTopic { run, .. } | Self::RunSchemas { run } => Self::Run { run },
             route => route,
         }
     }
@@ -93,7 +103,17 @@ impl Route {
         }
     }
 
-    fn view(&self) -> PageView {
+    /// The schemas of the same cluster.
+    pub fn schemas(self) -> Self {
+        match self.cluster() {
+            Self::Lesson { name } => Self::LessonSchemas { name },
+            Self::Shared { brokers, script } => Self::SharedSchemas { brokers, script },
+            Self::Run { run } => Self::RunSchemas { run },
+            _ => Self::Schemas,
+        }
+    }
+
+    pub fn view(&self) -> PageView {
         match self {
             Self::Topics | Self::LessonTopics { .. } | Self::SharedTopics { .. } | Self::RunTopics { .. } => {
                 PageView::Topics
@@ -102,6 +122,9 @@ impl Route {
             | Self::LessonTopic { topic, .. }
             | Self::SharedTopic { topic, .. }
             | Self::RunTopic { topic, .. } => PageView::Topic(topic.clone().into()),
+            Self::Schemas | Self::LessonSchemas { .. } | Self::SharedSchemas { .. } | Self::RunSchemas { .. } => {
+                PageView::Schemas
+            }
             _ => PageView::Cluster,
         }
     }

@@ -1,5 +1,6 @@
 // End-to-end tests of the Topics page: the list, and the records of a topic.
 import assert from 'node:assert/strict';
+import { assertAccessible } from './accessibility.mjs';
 import {
   addTopic,
   broker,
@@ -11,9 +12,11 @@ import {
   panel,
   pause,
   setSpeed,
+  sharedRoute,
   tabTo,
   until,
   waitForDialogClose,
+  waitForDialogError,
   waitForFocus,
   waitForFrames,
   waitForNewRecords,
@@ -42,6 +45,27 @@ async function send(page, fields, isTombstone = false) {
 }
 
 export const topics = {
+  'the Schemas screen shows the bytes of a record, and a rejected change': async ({ browser, url, watch }) => {
+    const route = sharedRoute(1, ['add-producer name=shop topic=orders generator=numbered limit=1 format=avro']);
+    const page = watch(await open(browser, `${url}${route}/schemas`));
+    await page.getByText('length 6, then shop-0').waitFor();
+    await page.getByRole('button', { name: 'New version' }).click();
+    await dialog(page).getByRole('textbox', { name: 'Schema' }).fill('"int"');
+    await fill(page, {}, 'Register');
+    await waitForDialogError(page, 'TYPE_MISMATCH');
+    await page.keyboard.press('Escape');
+    await page.getByRole('region', { name: 'Rejected change' }).getByText('"int"').waitFor();
+    await assertAccessible(page, 'the Schemas screen');
+    await page.getByLabel('Compatibility').selectOption('NONE');
+    await page.getByText('The registry accepts any change').waitFor();
+    assert.equal(await page.getByLabel('Compatibility').inputValue(), 'NONE');
+    await page.getByRole('button', { name: 'Edit and try again' }).click();
+    await fill(page, {}, 'Register');
+    await page.getByText('not backward compatible').waitFor();
+    await openTopic(page, 'orders');
+    await row(page, '{"id":"shop-0"}').waitFor();
+  },
+
   'topics have URLs, and the cluster continues to run': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
     await waitForNewRecords(page);

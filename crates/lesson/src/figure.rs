@@ -14,6 +14,10 @@ pub enum Figure {
     Sequence(SequenceFilter),
     /// The segment files of a topic's first partition.
     Segments(String),
+    /// The bytes of a topic's newest value in each format.
+    Bytes(String),
+    /// A subject of the schema registry.
+    Subject(String),
     /// The Flow view.
     Flow(FlowFocus),
 }
@@ -59,6 +63,7 @@ pub struct SequenceFilter {
 pub(crate) fn is_part(name: &str) -> bool {
     ["lost", "retry", "log", "response", "deleted", "oldest", "active", "stream-time", "arrival", "dropped"]
         .contains(&name)
+        || ["plain", "avro", "protobuf", "json", "compatibility", "difference", "rejection"].contains(&name)
         || ApiKey::ALL.iter().any(|api| api.name() == name)
 }
 
@@ -75,9 +80,11 @@ impl Figure {
             ["rebalances"] => Ok(Some(Self::Rebalances)),
             ["assignment", group] => Ok(Some(Self::Assignment(group.to_owned()))),
             ["segments", topic] => Ok(Some(Self::Segments(topic.to_owned()))),
+            ["bytes", topic] => Ok(Some(Self::Bytes(topic.to_owned()))),
+            ["subject", name] => Ok(Some(Self::Subject(name.to_owned()))),
             ["sequence", ref options @ ..] => Ok(Some(Self::Sequence(SequenceFilter::parse(options)?))),
-            _ => Err("write none, flow, rebalances, \"assignment GROUP\", \"segments TOPIC\" or \
-                      \"sequence from=shop api=Produce last=3\""
+            _ => Err("write none, flow, rebalances, \"assignment GROUP\", \"segments TOPIC\", \"bytes TOPIC\", \
+                      \"subject NAME\" or \"sequence from=shop api=Produce last=3\""
                 .to_owned()),
         }
     }

@@ -108,7 +108,7 @@ impl Drawer {
 }
 
 /// Buttons and fields that a task can highlight, as `control:NAME`.
-const BUTTONS: [&str; 22] = [
+const BUTTONS: [&str; 23] = [
     "add-producer",
     "add-consumer",
     "add-processor",
@@ -116,6 +116,7 @@ const BUTTONS: [&str; 22] = [
     "send-form",
     "send-dialog",
     "controllers",
+    "registry",
     "play",
     "settings",
     "crash",

@@ -12,8 +12,8 @@ use shore_view::capture::queries::{Sources, respond};
 use shore_view::capture::records::RecoveredLogs;
 use shore_view::capture::{Observer, key_hues, ledger, metrics, record_history, record_tape, restore, sent, share};
 use shore_view::message::{
-    Application, Details, Flow, FlowQuery, FromWorker, NO_COORDINATOR, NodeState, OutcomeFilter, Query, Screen,
-    SentQuery, TapeCell, TapeQuery,
+    Application, Details, DiffLine, Flow, FlowQuery, FromWorker, NO_COORDINATOR, NodeState, OutcomeFilter, Query,
+    SchemaQuery, Screen, SentQuery, TapeCell, TapeQuery,
 };
 use shore_view::state::command_line;
 use shore_view::state::summary::{outcomes, racks, replica};
@@ -53,6 +53,65 @@ fn the_sequence_diagram_tells_a_duplicate_from_an_idempotent_retry() {
         assert_eq!(batches.collect::<Vec<_>>().join(", "), log);
         assert_eq!(append.is_new, !idempotence);
     }
+}
+
+#[test]
+fn keys_and_values_are_decoded_without_a_running_registry() {
+    let script = [
+        ("create-topic name=t partitions=1", 1),
+        ("set-compatibility subject=t-value level=NONE", 2),
+        ("register-schema subject=t-key format=json schema={}", 1),
+        ("add-producer name=a topic=t generator=numbered keys=0 limit=1 format=avro", 1),
+        ("add-producer name=p topic=t generator=numbered keys=0 limit=1 format=protobuf", 1),
+        ("send topic=t key=\0\0\0\0\x01[7] value=\0\0\0\0\x02broken", 1),
+        ("stop actor=a", 0),
+        ("stop actor=p", 1),
+    ];
+    let cluster = Cluster::run(1, &script);
+    let screen = cluster.screen();
+    assert_eq!((screen.producers.len(), screen.groups.len(), screen.transactions.len()), (1, 0, 0));
+    let mut reloaded = cluster.reload(1);
+    reloaded.0.advance(reloaded.0.world().now() + Duration::from_secs(2));
+    assert!(!reloaded.screen().registry.unwrap().is_running);
+    let query = Query::Tape(TapeQuery { topic: "t".into(), partition: 0, from: None, cells: 3, lookup: None });
+    for cluster in [cluster, reloaded] {
+        let Details::Tape(tape) = cluster.query(&query) else { panic!() };
+        let [TapeCell::Record(avro), TapeCell::Record(protobuf), TapeCell::Record(json)] = &tape.cells[..] else {
+            panic!()
+        };
+        assert_eq!(avro.text.value.as_deref(), Some(r#"{"id":"a-0"}"#));
+        assert_eq!(protobuf.text.value.as_deref(), Some(r#"{"id":"p-0"}"#));
+        assert_eq!(json.text.key.as_deref(), Some("[7]"));
+        let Details::Record(broken) = cluster.query(&Query::Record { topic: "t".into(), partition: 0, offset: 2 })
+        else {
+            panic!()
+        };
+        assert!(broken.value.unwrap().layout.unwrap().error.unwrap().contains("does not match schema 2"));
+    }
+}
+
+#[test]
+fn a_producer_waits_for_the_registry_and_stops_after_a_rejection() {
+    let script = [
+        ("create-topic name=t partitions=1", 1),
+        ("fail-request api=Produce topic=_schemas error=NOT_ENOUGH_REPLICAS times=forever", 0),
+        ("add-producer name=a topic=t generator=orders limit=1 format=avro", 8),
+        ("remove-rule", 3),
+        ("add-producer name=b topic=t generator=goods limit=1 format=avro", 1),
+        ("add-producer name=c topic=t generator=clicks format=avro", 3),
+    ];
+    let cluster = Cluster::run(1, &script);
+    let producers = cluster.screen().producers;
+    let outcomes = producers.iter().map(|producer| (producer.counts.sent, producer.last_error.is_some()));
+    assert_eq!(Vec::from_iter(outcomes), [(1, false), (1, false), (0, true)]);
+    let Details::Schemas(page) = cluster.query(&Query::Schemas(SchemaQuery::default())) else { panic!() };
+    let subject = page.selected.as_ref().unwrap();
+    assert_eq!(subject.versions[1].change, "removes 4 fields");
+    assert_eq!(subject.diff[2], DiffLine::Removed(r#"  {"name": "customer", "type": "string"},"#.to_owned()));
+    assert_eq!(subject.diff[3], DiffLine::Kept(r#"  {"name": "item", "type": "string"}"#.to_owned()));
+    assert_eq!(Vec::from_iter(subject.verdicts.iter().map(|verdict| verdict.conflict.is_none())), [true, false]);
+    assert!(subject.rejection.as_ref().unwrap().reasons[0].contains("NAME_MISMATCH"));
+    assert_eq!(Vec::from_iter(subject.samples.records.iter().map(|record| record.offset)), [1]);
 }
 
 #[test]
@@ -513,13 +572,19 @@ impl Cluster {
     }
 
     fn flow(&self) -> (Vec<Application>, Flow) {
+        let Details::Flow(applications, Some(flow)) = self.query(&Query::Flow(Some(FlowQuery::default()))) else {
+            panic!()
+        };
+        (applications, flow)
+    }
+
+    fn query(&self, query: &Query) -> Details {
         let world = self.0.world();
         let recovered = &mut RecoveredLogs::default();
         let sources = Sources { world, last_world: world, observer: self.0.watcher(), recovered, record: &|| None };
-        let response = respond(0, &Query::Flow(Some(FlowQuery::default())), sources);
+        let response = respond(0, query, sources);
         let FromWorker::Details { details, .. } = response else { panic!() };
-        let Details::Flow(applications, Some(flow)) = *details else { panic!() };
-        (applications, flow)
+        *details
     }
 
     fn screen(&self) -> Screen {

@@ -9,11 +9,13 @@ use shore_sim::{
     OnError, ProcessorSpec, ProducerSpec, Rate, TransactionSpec,
 };
 use shore_view::demo;
+use shore_view::message::SchemaFormat;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
 
-use super::frame::{Form, Frame, Input, OnSubmit, folded_settings, more_settings};
+use super::frame::{Form, Frame, Input, OnSubmit, folded_settings};
 use super::records::TopicField;
+use super::schemas::schema_field;
 use super::use_preset;
 use crate::ui::context::use_ui;
 use crate::ui::elements::suggestion;
@@ -45,7 +47,7 @@ pub fn AddProducer(props: &TopicsProps) -> Html {
         <Frame title="Add a producer" action="Add" {onsubmit}>
             <TopicField topics={props.topics.clone()} selected={Rc::from(&*defaults.topic)} />
             { common_producer_fields(&defaults) }
-            { more_settings(html! {
+            { folded_settings(defaults.format.is_some(), html! {
                 <>
                     { other_producer_fields(&defaults) }
                     <label class="field"><span>{ "Transactional id" }</span>
@@ -77,6 +79,7 @@ fn other_producer_fields(spec: &ProducerSpec) -> Html {
     let idempotence = [(ON, ON), (OFF, OFF)];
     html! {
         <>
+            { format_fields(spec) }
             <label class="field"><span>{ "Different keys" }</span>
                 <Input kind="number" name="keys" min="0" max="1000000" value={spec.keys.to_string()} />
                 <small>{ "Records with the same key go to the same partition. With 0 they have no key." }</small>
@@ -98,6 +101,17 @@ fn other_producer_fields(spec: &ProducerSpec) -> Html {
             { select_field("compression", "Compression", &codecs, spec.compression.name()) }
             { delivery_fields(spec) }
         </>
+    }
+}
+
+fn format_fields(spec: &ProducerSpec) -> Html {
+    let formats = [("plain", "JSON or text, without a schema"), ("avro", "Avro"), ("protobuf", "Protobuf")];
+    let schema = spec.format.zip(spec.schema.as_ref()).map(|(format, text)| format.indent(text));
+    html! {
+        <div class="value-format">
+            { select_field("format", "Value format", &formats, spec.format.map_or("plain", SchemaFormat::name)) }
+            { schema_field("Writer schema", schema.unwrap_or_default(), Some("all fields of the generated records")) }
+        </div>
     }
 }
 
@@ -146,8 +160,11 @@ fn read_producer(form: &Form, old: &ProducerSpec) -> ProducerSpec {
         .text("rate")
         .parse::<f64>()
         .map_or(old.rate, |rate| Rate::per_1000_seconds((rate * 1_000.0).round().clamp(0.0, 10_000_000.0) as u64));
+    let format = SchemaFormat::from_name(&form.text("format"));
     ProducerSpec {
         rate,
+        format,
+        schema: format.and(form.optional("schema")),
         keys: form.text("keys").parse().unwrap_or(old.keys),
         acks: [Acks::All, Acks::Leader, Acks::None]
             .into_iter()
@@ -173,7 +190,7 @@ fn per_second(rate: Rate) -> String {
 }
 
 /// A labelled `<select>`. Each choice is a value and its label.
-fn select_field(
+pub(super) fn select_field(
     name: &'static str,
     label: &'static str,
     choices: &[(&'static str, &'static str)],
@@ -382,6 +399,11 @@ fn consumer_fields(spec: &ConsumerSpec) -> Html {
     let commit_seconds = spec.auto_commit.map_or(DEFAULT_COMMIT_SECONDS, |interval| interval.as_secs());
     html! {
         <>
+            if let Some(text) = &spec.schema {
+                <div data-protocols="classic consumer">
+                    { schema_field("Reader schema", SchemaFormat::Avro.indent(text), None) }
+                </div>
+            }
             <div class="pair">
                 <div data-protocols="classic consumer">
                     { select_field("isolation", "Isolation level", &isolation, &spec.isolation.to_string()) }
@@ -463,6 +485,7 @@ fn read_consumer(form: &Form, old: &ConsumerSpec) -> ConsumerSpec {
             AFTER => Some(CommitTime::After),
             _ => None,
         },
+        schema: form.optional("schema"),
         fails_on: form.optional("fails-on"),
         session_timeout: form.text("session-timeout").parse().map_or(old.session_timeout, Duration::from_millis),
         instance_id: form.optional("instance"),

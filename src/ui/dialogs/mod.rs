@@ -6,6 +6,7 @@ mod configs;
 mod frame;
 mod help;
 mod records;
+mod schemas;
 mod share;
 mod share_group;
 mod streams;
@@ -80,6 +81,7 @@ pub fn dialogs(app: &App) -> Html {
             let brokers: Vec<_> = app.screen.brokers().map(|broker| (broker.id, broker.rack.clone())).collect();
             html! { <Reassign topic={topic.clone()} partition={*partition} {replicas} {brokers} /> }
         }
+        Dialog::NewSchema(draft) => schemas::new_schema(draft),
         Dialog::NewProducer => html! { <AddProducer {topics} /> },
         Dialog::NewConsumer => {
             let groups = app.screen.groups.iter().map(|group| (group.id.clone(), group_assignors(app, group)));

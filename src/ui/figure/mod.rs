@@ -15,6 +15,8 @@ pub use self::sequence::sequence_diagram;
 use super::context::Ui;
 use super::elements::hideable_button;
 use super::learn::ControlsSwitch;
+use super::schemas::bytes::Formats;
+use super::schemas::schemas;
 
 const REFRESH_MILLIS: u64 = 200;
 
@@ -46,6 +48,10 @@ pub fn figure(ui: &Ui, app: &App, figure: &Figure) -> Html {
         Figure::Rebalances => rebalances::timelines(&app.screen, &ui.guide),
         Figure::Assignment(group) => assignment::figure(&app.screen, group),
         Figure::Sequence(filter) => sequence_diagram(app, filter.clone(), false),
+        Figure::Subject(name) => schemas(app, Some(name.clone())),
+        Figure::Bytes(topic) => html! {
+            <Formats topic={topic.clone()} samples={app.samples.clone()} refresh={app.refresh_key(REFRESH_MILLIS)} />
+        },
         Figure::Segments(topic) => html! {
             <Segments topic={topic.clone()} files={app.segments.clone()} refresh={app.refresh_key(REFRESH_MILLIS)} />
         },

@@ -10,6 +10,7 @@ use yew::prelude::*;
 use yew_router::components::Link;
 
 use self::storage::StorageMenu;
+use super::app::PageView;
 use super::browser;
 use super::context::use_ui;
 use super::icons::{self, icon, logo};
@@ -68,13 +69,14 @@ pub struct BarProps {
 #[component]
 pub fn Bar(props: &BarProps) -> Html {
     let current = use_current_route();
-    let is_topics_page = current.clone().cluster() != current;
+    let view = current.view();
     let is_learning =
         matches!(current, Route::Learn | Route::Glossary | Route::Review { .. } | Route::Write | Route::Lesson { .. });
     let routes = [
-        (Route::Sandbox, "Sandbox", !is_learning && !is_topics_page),
+        (Route::Sandbox, "Sandbox", !is_learning && view == PageView::Cluster),
         (Route::Learn, "Learn", is_learning),
-        (current.topics(), "Topics", is_topics_page),
+        (current.clone().topics(), "Topics", matches!(view, PageView::Topics | PageView::Topic(_))),
+        (current.schemas(), "Schemas", view == PageView::Schemas),
     ];
     html! {
         <header class="bar">

@@ -62,6 +62,12 @@ pub fn chapter_icon(chapter: &str) -> Html {
                 <path class="line" d="M66 0v44" />
             </>
         },
+        "Schemas" => html! {
+            <>
+                <path class="line" d="M16 6H9v12l-5 4 5 4v12h7M71 6h7v12l5 4-5 4v12h-7" />
+                { boxes(2..6, 9.0, 10.0, "") }{ boxes(2..5, 25.0, 10.0, "") }{ boxes(5..6, 25.0, 10.0, "open") }
+            </>
+        },
         "Stream processing" => html! {
             <>
                 { boxes(0..2, 4.0, 12.0, "") }{ boxes(0..2, 28.0, 12.0, "") }{ boxes(6..8, 16.0, 12.0, "") }

@@ -11,6 +11,7 @@ use yew::prelude::*;
 
 use super::{Sheet, facts, history, placeholder};
 use crate::ui::context::{use_query, use_ui};
+use crate::ui::schemas::bytes::Inspector;
 use crate::ui::stage::share_group::{acknowledge_button, acknowledge_buttons};
 
 pub fn record(app: &App, topic: &Rc<str>, partition: i32, offset: i64) -> Html {
@@ -141,9 +142,13 @@ fn transaction(state: BatchState) -> Option<&'static str> {
 
 fn content(content: Option<&Content>, format: Format, null: &'static str) -> Html {
     let size = |bytes: usize| text::size(bytes as u64);
+    let has_schema = |content: &Content| content.layout.as_ref().is_some_and(|layout| layout.format.is_some());
     match content {
         None => html! { <p class="muted">{ null }</p> },
         Some(content) if content.len == 0 => html! { <p class="muted">{ "empty" }</p> },
+        Some(content) if format == Format::Json && has_schema(content) => {
+            html! { <Inspector content={content.clone()} /> }
+        }
         Some(content) => html! {
             <>
                 <pre class="content" tabindex="0" aria-label="Content">{ format::full(content, format) }</pre>

@@ -7,6 +7,7 @@ mod partition_row;
 mod producers;
 pub mod rack;
 pub mod rebalance;
+mod registry;
 mod replica;
 pub mod send_form;
 pub mod share_group;
@@ -24,6 +25,7 @@ use self::cluster::{ClusterMatrix, has_partition_rows};
 use self::groups::GroupCard;
 pub use self::producers::RateControl;
 use self::producers::{ProducerCard, TransactionCard};
+use self::registry::Registry;
 use self::send_form::SendForm;
 use super::context::{Ui, use_ui};
 use super::elements::hideable_button;
@@ -75,7 +77,8 @@ pub fn Stage(props: &StageProps) -> Html {
         if ui.guide.is_limited { ui.guide.shows(Control::Rebalances) } else { screen.groups.len() >= 3 };
     let is_crowded = producers.len() >= 4 || has_many_consumers || screen.brokers().count() >= 5;
     let are_groups_foldable = is_crowded && member_count > MAX_UNFOLDED_MEMBERS;
-    let has_no_producers = props.running && producers.is_empty() && !shows_transactions && form_topics.is_empty();
+    let has_other_cards = shows_transactions || !form_topics.is_empty() || screen.registry.is_some();
+    let has_no_producers = props.running && producers.is_empty() && !has_other_cards;
     let expects_consumers = ui.guide.is_limited && ui.guide.shows(Control::AddConsumer);
     let has_no_consumers = props.running && screen.groups.is_empty() && !expects_consumers;
     let class = classes!(
@@ -105,6 +108,7 @@ pub fn Stage(props: &StageProps) -> Html {
                         { for screen.transactions.iter().map(|transaction| transaction_card(props, transaction)) }
                     </div>
                 }
+                if let Some(card) = screen.registry.clone() { <Registry {card} /> }
                 { props.below_producers.clone() }
             </div>
             <ClusterMatrix screen={screen.clone()} selection={props.selection.clone()}

@@ -14,7 +14,7 @@ use shore_sim::snapshot::{ActorSnapshot, NodeState};
 use shore_wire::error::ErrorCode;
 
 use super::state::{Record, matches};
-use super::{ClusterState, Query, Value, delivery, streams};
+use super::{ClusterState, Query, Value, delivery, schemas, streams};
 
 /// Something that can be measured, such as the number of records in a topic.
 pub struct Fact {
@@ -665,6 +665,48 @@ pub const FACTS: &[Fact] = &[
             let selected = cluster.history.errors.iter().filter(|(client, _)| matches(&query.argument, client));
             Value::count(selected.map(|(_, count)| count).sum::<u64>())
         },
+    },
+    Fact {
+        name: "bytes",
+        argument: Argument::Topic,
+        options: &["format"],
+        doc: "`bytes(t, format=avro)`: the size of the newest value in this format, or without a schema; else 0",
+        evaluate: schemas::bytes,
+    },
+    Fact {
+        name: "versions",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`versions(orders-value)`: how many a subject of the schema registry has",
+        evaluate: |cluster, query| Value::count(schemas::versions(cluster, query).count()),
+    },
+    Fact {
+        name: "fields",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`fields(orders-value)`: those of its latest version, such as `item+total`",
+        evaluate: schemas::fields,
+    },
+    Fact {
+        name: "compatibility",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`compatibility(orders-value)`: its level",
+        evaluate: schemas::compatibility,
+    },
+    Fact {
+        name: "rejections",
+        argument: Argument::Other,
+        options: &["reason"],
+        doc: "`rejections(orders-value, reason=item)`: its recently rejected schemas whose error has this word",
+        evaluate: schemas::rejections,
+    },
+    Fact {
+        name: "lookups",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`lookups()`: how many requests the schema registry has received",
+        evaluate: |cluster, _| Value::count(cluster.world.registry().activity().requests),
     },
     Fact {
         name: "test",

@@ -11,6 +11,7 @@ mod delivery;
 mod facts;
 mod history;
 mod parse;
+mod schemas;
 mod state;
 mod streams;
 

@@ -10,6 +10,7 @@ use shore_wire::frame::{decode_request, decode_request_head, decode_response};
 use shore_wire::messages::*;
 
 use super::fields;
+use super::schemas::Schemas;
 use crate::message::{BatchDetails, Field, FrameDetails, MAX_HUES, RecordDetails};
 use crate::text;
 
@@ -325,7 +326,7 @@ fn frame_details(frame: &Bytes, fields: Vec<Field>) -> FrameDetails {
     FrameDetails { bytes, total_bytes: frame.len() as u64, fields }
 }
 
-pub fn batch_details(bytes: &[u8]) -> BatchDetails {
+pub(super) fn batch_details(bytes: &[u8], schemas: &Schemas) -> BatchDetails {
     let mut details = BatchDetails {
         bytes: bytes[..bytes.len().min(MAX_SHOWN_BYTES)].to_vec(),
         total_bytes: bytes.len() as u64,
@@ -343,7 +344,7 @@ pub fn batch_details(bytes: &[u8]) -> BatchDetails {
         Ok(records) => {
             for record in records.iter().take(MAX_SHOWN_RECORDS) {
                 match record {
-                    Ok(record) => details.records.push(record_details(&record)),
+                    Ok(record) => details.records.push(record_details(&record, schemas)),
                     Err(error) => details.decode_error = describe_error(&error),
                 }
             }
@@ -352,13 +353,14 @@ pub fn batch_details(bytes: &[u8]) -> BatchDetails {
     details
 }
 
-fn record_details(record: &batch::Record<'_>) -> RecordDetails {
+fn record_details(record: &batch::Record<'_>, schemas: &Schemas) -> RecordDetails {
     let escape = |bytes: &[u8]| Rc::<str>::from(text::escape(bytes, MAX_TEXT_BYTES));
+    let decode = |bytes: &[u8]| escape(schemas.to_json(bytes).as_ref().map_or(bytes, String::as_bytes));
     RecordDetails {
         offset: record.offset,
         timestamp: record.timestamp,
-        key: record.key.map(escape),
-        value: record.value.map(escape),
+        key: record.key.map(decode),
+        value: record.value.map(decode),
         headers: record.headers.map(|header| (escape(header.key), header.value.map(escape))).take(50).collect(),
     }
 }
@@ -427,7 +429,7 @@ mod tests {
 
     #[test]
     fn a_batch_shows_its_records() {
-        let details = batch_details(&batch());
+        let details = batch_details(&batch(), &Schemas::default());
         assert_eq!((details.total_records, details.decode_error), (2, None));
         let first = &details.records[0];
         assert_eq!((first.key.as_deref(), first.value.as_deref()), (Some("key"), Some("value")));
@@ -441,6 +443,6 @@ mod tests {
         assert_eq!(request_details(&garbage).fields, []);
         assert_eq!(summarize_request(0, 9, &garbage), Summary::default());
         assert_eq!(summarize_response(1, 12, &garbage), Summary::default());
-        assert!(batch_details(&garbage).decode_error.is_some());
+        assert!(batch_details(&garbage, &Schemas::default()).decode_error.is_some());
     }
 }

@@ -26,6 +26,7 @@ pub mod record_history;
 pub mod record_tape;
 pub mod records;
 pub mod restore;
+mod schemas;
 mod screen;
 mod segments;
 pub mod sent;

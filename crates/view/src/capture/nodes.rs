@@ -11,9 +11,15 @@ use shore_broker::view::{ControllerView, LogView, NodeView, PartitionView, Topic
 use shore_sim::World;
 use shore_sim::snapshot::{NodeSnapshot, NodeState, Snapshot};
 
+use super::schemas::Schemas;
+
 /// Clones are cheap.
 #[derive(Clone, Debug, Default)]
-pub struct Nodes(BTreeMap<NodeId, Rc<NodeEntry>>);
+pub struct Nodes {
+    by_id: BTreeMap<NodeId, Rc<NodeEntry>>,
+    /// The schemas in the logs of these nodes.
+    pub(super) schemas: Schemas,
+}
 
 #[derive(Clone, Debug)]
 struct NodeEntry {
@@ -27,22 +33,23 @@ impl Nodes {
     pub fn update(&mut self, snapshot: &Snapshot, world: &World, internal_partitions: bool) {
         for node in &snapshot.nodes {
             let view = world.node(node.id).map(|node| node.view_with(internal_partitions));
-            let new = match (self.0.get(&node.id), view) {
+            let new = match (self.by_id.get(&node.id), view) {
                 (Some(_), Some(view)) if view.is_ready => NodeEntry { node: node.clone(), view },
                 (Some(previous), _) => NodeEntry { node: node.clone(), view: previous.view.clone() },
                 (None, Some(view)) => NodeEntry { node: node.clone(), view },
                 (None, None) => continue,
             };
-            self.0.insert(node.id, Rc::new(new));
+            self.by_id.insert(node.id, Rc::new(new));
         }
         self.apply_controller_changes(world);
+        self.schemas = self.schemas.updated(world, self);
     }
 
     /// While no broker runs, only the active controller knows the current fenced brokers, leaders and ISRs. Copies them
     /// into the broker view with the most recent metadata.
     fn apply_controller_changes(&mut self, world: &World) -> Option<()> {
         let broker = self.newest_broker().filter(|broker| !broker.is_running())?;
-        let controllers = self.0.values().filter(|entry| entry.is_running() && entry.is_active_controller());
+        let controllers = self.by_id.values().filter(|entry| entry.is_running() && entry.is_active_controller());
         let controller = controllers.max_by_key(|entry| entry.view.controller.epoch)?;
         let node = world.node(controller.node.id)?;
         let mut updated = broker.clone();
@@ -55,7 +62,7 @@ impl Nodes {
                 partition.isr.clone_from(&record.isr);
             }
         }
-        self.0.insert(updated.node.id, Rc::new(updated));
+        self.by_id.insert(updated.node.id, Rc::new(updated));
         Some(())
     }
 
@@ -65,13 +72,13 @@ impl Nodes {
     }
 
     fn newest_broker(&self) -> Option<&NodeEntry> {
-        let brokers = self.0.values().map(Rc::as_ref).filter(|entry| entry.node.is_broker);
+        let brokers = self.by_id.values().map(Rc::as_ref).filter(|entry| entry.node.is_broker);
         brokers.max_by_key(|entry| (entry.is_running(), entry.view.controller.high_watermark))
     }
 
     /// The leader, the epoch and the log of the quorum, as a node knows them.
     pub fn quorum(&self, node: NodeId) -> Option<ControllerView> {
-        self.0.get(&node).map(|entry| entry.view.controller)
+        self.by_id.get(&node).map(|entry| entry.view.controller)
     }
 
     /// The log of a replica.
@@ -81,7 +88,7 @@ impl Nodes {
 
     /// What a broker knows about a partition.
     fn partition(&self, broker: i32, topic: &TopicView, partition: i32) -> Option<&PartitionView> {
-        let topics = &self.0.get(&NodeId(broker))?.view.topics;
+        let topics = &self.by_id.get(&NodeId(broker))?.view.topics;
         let index = topics.binary_search_by(|other| other.name.cmp(&topic.name)).ok()?;
         let local = topics.get(index).filter(|local| local.id == topic.id)?;
         local.partitions.get(partition as usize)
@@ -121,7 +128,11 @@ impl Nodes {
             let epoch = log.epochs.iter().rfind(|(_, start)| *start <= offset).map(|(epoch, _)| *epoch);
             (log.start_offset..log.end_offset).contains(&offset) && epoch == Some(leader_epoch)
         };
-        self.0.keys().map(|node| node.0).filter(|&id| self.log(id, topic, partition).is_some_and(has_record)).collect()
+        self.by_id
+            .keys()
+            .map(|node| node.0)
+            .filter(|&id| self.log(id, topic, partition).is_some_and(has_record))
+            .collect()
     }
 
     /// The groups, each from its coordinator.
@@ -139,9 +150,9 @@ impl Nodes {
     fn collect_from_coordinators<T>(&self, items: fn(&NodeView) -> &Vec<T>, name: fn(&T) -> &Arc<str>) -> Vec<&T> {
         let registered = self.metadata().map_or(&[][..], |view| &view.brokers);
         let is_fenced = |id: NodeId| registered.iter().any(|broker| broker.id == id.0 && broker.is_fenced);
-        let mut running: Vec<_> = self.0.values().filter(|entry| entry.is_running()).collect();
+        let mut running: Vec<_> = self.by_id.values().filter(|entry| entry.is_running()).collect();
         running.sort_by_key(|entry| is_fenced(entry.node.id));
-        let unfenced_down = self.0.values().filter(|entry| !entry.is_running() && !is_fenced(entry.node.id));
+        let unfenced_down = self.by_id.values().filter(|entry| !entry.is_running() && !is_fenced(entry.node.id));
         let mut found = BTreeMap::new();
         for item in running.into_iter().chain(unfenced_down).flat_map(|entry| items(&entry.view)) {
             found.entry(name(item)).or_insert(item);

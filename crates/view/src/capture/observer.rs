@@ -94,13 +94,17 @@ impl Observer {
 
     /// Captures the cluster's current state. `internal_partitions` includes the partitions of internal topics.
     pub fn capture(&self, world: &World, internal_partitions: bool) -> (Nodes, Screen) {
-        let snapshot = world.snapshot();
+        let mut snapshot = world.snapshot();
+        // The card of the registry stands for its clients and for its transactional id.
+        snapshot.actors.retain(|actor| !world.is_registry_client(actor.id));
         let mut nodes = self.nodes.clone();
         nodes.update(&snapshot, world, internal_partitions);
         let mut screen = screen::screen(&snapshot, &nodes, ledger(world), &self.errors);
+        screen.registry = nodes.schemas.card(world);
+        screen.transactions.retain(|transaction| &*transaction.id != shore_sim::registry::NAME);
         self.stored_batches.add_to_screen(&mut screen);
         self.rebalances.add_to_screen(&mut screen);
-        share_groups::add_to_screen(&mut screen, world);
+        share_groups::add_to_screen(&mut screen, world, &nodes);
         for node in &mut screen.nodes {
             let id = NodeId(node.id);
             let node = Rc::make_mut(node);

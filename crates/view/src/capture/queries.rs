@@ -10,7 +10,8 @@ use shore_wire::batch;
 use super::records::{self, RecoveredLogs};
 use super::screen::topics::cleaning;
 use super::{
-    Nodes, Observer, decode, ledger, metrics, record_history, record_tape, segments, sent, share, stored_batches,
+    Nodes, Observer, decode, ledger, metrics, record_history, record_tape, schemas, segments, sent, share,
+    stored_batches,
 };
 use crate::message::{
     Charts, Config, Details, FromWorker, MetricsQuery, PartitionDetails, ProducerState, Query, RecordHistory,
@@ -57,13 +58,19 @@ pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromWorker {
         Query::Segments(topic) => {
             Details::Segments(segments::files(topic, world, &observer.nodes(world)).unwrap_or_default())
         }
+        Query::Schemas(query) => {
+            Details::Schemas(schemas::page::capture(query, world, &observer.nodes(world), recovered).into())
+        }
+        Query::Samples(topic) => {
+            Details::Samples(schemas::page::sample_formats(topic, world, &observer.nodes(world), recovered).into())
+        }
         Query::Share => Details::Share(shareable(world, observer, record())),
         Query::Complete { terminal, line } => {
             Details::Completion { terminal: *terminal, line: line.clone(), completion: world.complete(*terminal, line) }
         }
         Query::Exchange { id } => observer.exchanges.details(*id),
         Query::Batch { topic, partition, offset } => match batch_at(world, &nodes(), topic, *partition, *offset) {
-            Some(bytes) => Details::Batch(decode::batch_details(&bytes)),
+            Some(bytes) => Details::Batch(decode::batch_details(&bytes, &observer.nodes(world).schemas)),
             None => unavailable("The log no longer has this batch."),
         },
         // Without the topic, there are no records either.

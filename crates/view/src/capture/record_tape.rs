@@ -51,7 +51,7 @@ pub fn read(query: &TapeQuery, world: &World, nodes: &Nodes, recovered: &mut Rec
         next = record.offset + 1;
     }
     if let Some(partition) = ledger.partition(&query.topic, query.partition) {
-        insert_lost(&mut tape.cells, first..if is_at_end { i64::MAX } else { next }, partition, ledger);
+        insert_lost(&mut tape.cells, first..if is_at_end { i64::MAX } else { next }, partition, ledger, nodes);
         if let Some(cleaning) = log.cleaning {
             add_kept(&mut tape, partition, log.start_offset..cleaning.range.first_dirty);
         }
@@ -108,7 +108,13 @@ fn tape_record(record: &Record, topic: &str, ledger: &Ledger) -> TapeRecord {
 }
 
 /// Inserts the lost records within `offsets` in front of the records that have their offsets now.
-fn insert_lost(cells: &mut Vec<TapeCell>, offsets: std::ops::Range<i64>, partition: &PartitionLedger, ledger: &Ledger) {
+fn insert_lost(
+    cells: &mut Vec<TapeCell>,
+    offsets: std::ops::Range<i64>,
+    partition: &PartitionLedger,
+    ledger: &Ledger,
+    nodes: &Nodes,
+) {
     let is_lost = |id: RecordId| ledger.records().get(id).is_some_and(|entry| entry.outcome().is_lost());
     let mut lost: Vec<(i64, RecordId)> = partition.orphans().filter(|(_, id)| is_lost(*id)).collect();
     lost.sort_unstable();
@@ -116,7 +122,7 @@ fn insert_lost(cells: &mut Vec<TapeCell>, offsets: std::ops::Range<i64>, partiti
         let (shown, hidden) = run.split_at(if run.len() > MAX_LOST_CELLS + 1 { MAX_LOST_CELLS } else { run.len() });
         let shown = shown.iter().filter_map(|&(offset, id)| {
             let entry = ledger.records().get(id)?;
-            let text = entry_text(entry, ledger).unwrap_or_default();
+            let text = entry_text(entry, ledger, nodes).unwrap_or_default();
             Some(TapeCell::Lost { id, offset, text, outcome: entry.outcome() })
         });
         let ends = hidden.first().zip(hidden.last());

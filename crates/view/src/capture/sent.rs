@@ -56,7 +56,7 @@ pub(super) fn sent_record(id: RecordId, entry: &RecordEntry, ledger: &Ledger, no
         topic: stream.topic.clone(),
         partition: entry.partition,
         offset: entry.appends().next_back().map(|(offset, _)| offset),
-        content: entry_text(entry, ledger),
+        content: entry_text(entry, ledger, nodes),
         outcome: entry.outcome(),
         stored_on,
         repeated_by: repeating_groups(entry),
@@ -75,7 +75,7 @@ fn matches(filter: OutcomeFilter, entry: &RecordEntry) -> bool {
 }
 
 pub(super) fn record_text(topic: &str, key: Option<&Content>, value: Option<&Content>, ledger: &Ledger) -> RecordText {
-    let line = |content: &Content| format::line(content, Format::Text).into();
+    let line = |content: &Content| format::line(content.readable(), Format::Text).into();
     let hue = match key.map(|key| ledger.key_hue(topic, &key.bytes)) {
         Some(KeyHue::Known(hue)) => Some(hue),
         Some(KeyHue::Unknown) | None => None,
@@ -83,9 +83,13 @@ pub(super) fn record_text(topic: &str, key: Option<&Content>, value: Option<&Con
     RecordText { key: key.map(line), value: value.map(line), hue }
 }
 
-pub(super) fn entry_text(entry: &RecordEntry, ledger: &Ledger) -> Option<RecordText> {
+pub(super) fn entry_text(entry: &RecordEntry, ledger: &Ledger, nodes: &Nodes) -> Option<RecordText> {
     let (key, value) = entry.details.as_ref()?.content.as_ref()?;
-    let content = |preview: &Preview| Content { bytes: preview.bytes.to_vec(), len: preview.len };
+    let content = |preview: &Preview| {
+        let mut content = Content { bytes: preview.bytes.to_vec(), len: preview.len, ..Content::default() };
+        nodes.schemas.decode(&mut content, usize::MAX);
+        content
+    };
     let key = key.as_ref().map(content);
     let value = value.as_ref().map(content);
     Some(record_text(&ledger.records().stream_of(entry).topic, key.as_ref(), value.as_ref(), ledger))

@@ -7,6 +7,7 @@ use shore_broker::share::{Change, RecordState, SharePartitionView, Span};
 use shore_ledger::{ShareStep, share_partitions};
 use shore_sim::World;
 
+use super::Nodes;
 use super::observer::ledger;
 use super::sent::entry_text;
 use crate::message::{
@@ -17,7 +18,7 @@ use crate::message::{
 /// A member's card lists this many of its records.
 const MAX_HELD_RECORDS: usize = 3;
 
-pub fn add_to_screen(screen: &mut Screen, world: &World) {
+pub fn add_to_screen(screen: &mut Screen, world: &World, nodes: &Nodes) {
     for view in share_partitions(world) {
         let Some(group) = screen.groups.iter_mut().find(|group| *group.id == *view.group) else { continue };
         let group = Rc::make_mut(group);
@@ -30,19 +31,25 @@ pub fn add_to_screen(screen: &mut Screen, world: &World) {
             delivery_limit: view.delivery_limit,
         });
         for span in &view.spans {
-            add_held_records(group, span, &view, world);
+            add_held_records(group, span, &view, world, nodes);
         }
     }
 }
 
-fn add_held_records(group: &mut Group, span: &Span, view: &SharePartitionView, world: &World) -> Option<()> {
+fn add_held_records(
+    group: &mut Group,
+    span: &Span,
+    view: &SharePartitionView,
+    world: &World,
+    nodes: &Nodes,
+) -> Option<()> {
     let lock = lock(span.lock_end()?, view, world);
     let holder = span.holder.as_ref()?;
     let member = Rc::make_mut(group.members.iter_mut().find(|member| *member.member_id == *holder.member_id)?);
     member.held_count += span.count();
     for offset in span.offsets.clone().take(MAX_HELD_RECORDS - member.held.len()) {
         let entry = ledger(world).record_at(&view.topic, view.partition, offset);
-        let text = entry.and_then(|(_, entry)| entry_text(entry, ledger(world)));
+        let text = entry.and_then(|(_, entry)| entry_text(entry, ledger(world), nodes));
         member.held.push(HeldRecord { topic: (*view.topic).into(), partition: view.partition, offset, text, lock });
     }
     Some(())

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use shore_sim::shell::TerminalView;
 
 use super::{
-    BackgroundTasks, Clock, EventEntry, Exchange, Group, History, Node, Partition, Producer, Rebalance, Screen,
-    Storage, Topic, Transaction,
+    BackgroundTasks, Clock, EventEntry, Exchange, Group, History, Node, Partition, Producer, Rebalance, RegistryCard,
+    Screen, Storage, Topic, Transaction,
 };
 
 /// The changes from one [`Screen`] to the next. A part that has not changed is `None`.
@@ -19,6 +19,7 @@ pub struct Delta {
     pub nodes: Option<ListDelta<Node>>,
     pub topics: Option<Vec<TopicChange>>,
     pub producers: Option<ListDelta<Producer>>,
+    pub registry: Option<Option<RegistryCard>>,
     pub groups: Option<ListDelta<Group>>,
     pub transactions: Option<ListDelta<Transaction>>,
     pub rebalances: Option<ListDelta<Rebalance>>,
@@ -43,6 +44,7 @@ impl Screen {
             nodes: ListDelta::between(&self.nodes, &next.nodes),
             topics: TopicChange::between(&self.topics, &next.topics),
             producers: ListDelta::between(&self.producers, &next.producers),
+            registry: (self.registry != next.registry).then(|| next.registry.clone()),
             groups: ListDelta::between(&self.groups, &next.groups),
             transactions: ListDelta::between(&self.transactions, &next.transactions),
             rebalances: ListDelta::between(&self.rebalances, &next.rebalances),
@@ -70,6 +72,9 @@ impl Screen {
         }
         if let Some(producers) = delta.producers {
             self.producers = producers.apply_to(&self.producers);
+        }
+        if let Some(registry) = delta.registry {
+            self.registry = registry;
         }
         if let Some(groups) = delta.groups {
             self.groups = groups.apply_to(&self.groups);

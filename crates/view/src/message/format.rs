@@ -8,7 +8,7 @@ use crate::text;
 pub enum Format {
     /// UTF-8, with escapes for invisible characters and invalid bytes.
     Text,
-    /// Indents JSON in an opened record. Other content is shown as text.
+    /// Decodes by schema ids, and indents JSON in an opened record. Other content is shown as text.
     #[default]
     Json,
     /// Two digits per byte. The record panel shows a hex dump.
@@ -34,6 +34,7 @@ const MAX_LINE_BYTES: usize = 240;
 
 /// The beginning of the content, in one line.
 pub fn line(content: &Content, format: Format) -> String {
+    let content = if format == Format::Json { content.readable() } else { content };
     let prefix = &content.bytes[..content.bytes.len().min(MAX_LINE_BYTES)];
     let mut line = match format {
         Format::Hex => prefix.iter().map(|byte| format!("{byte:02x} ")).collect(),
@@ -55,6 +56,7 @@ pub fn line(content: &Content, format: Format) -> String {
 
 /// The content for the record panel, with its line breaks.
 pub fn full(content: &Content, format: Format) -> String {
+    let content = if format == Format::Json { content.readable() } else { content };
     match format {
         Format::Hex => hex(&content.bytes),
         Format::Json if is_json(content) => escape_lines(&pretty_print(&content.bytes)),

@@ -27,6 +27,7 @@ mod query;
 mod rebalance;
 mod record_tape;
 mod records;
+mod schemas;
 mod screen;
 mod sent;
 mod share_group;
@@ -66,6 +67,10 @@ pub use self::rebalance::{CONSUMER_PROTOCOL, Lane, Rebalance, Span};
 pub use self::record_tape::{RecordTape, TapeCell, TapeQuery, TapeRecord};
 pub use self::records::{
     Content, Direction, Offsets, Record, RecordFilter, RecordPage, RecordPart, RecordQuery, SeekTarget,
+};
+pub use self::schemas::{
+    ByteLayout, DiffLine, FieldBytes, RegistryCard, RejectedChange, Samples, SchemaDraft, SchemaFormat, SchemaPage,
+    SchemaQuery, SubjectDetails, Verdict, VersionSummary,
 };
 pub use self::screen::{BackgroundTasks, Clock, Outage, Screen, Storage};
 pub use self::sent::{OutcomeFilter, RecordHistory, RecordText, SentPage, SentQuery, SentRecord};

@@ -9,8 +9,8 @@ use shore_sim::shell::Completion;
 use super::application::Application;
 use super::flow::{Flow, FlowQuery};
 use super::{
-    Charts, Cleaning, MetricsQuery, Record, RecordHistory, RecordId, RecordPage, RecordQuery, RecordTape, SegmentFiles,
-    SentPage, SentQuery, Sequence, TapeQuery,
+    Charts, Cleaning, MetricsQuery, Record, RecordHistory, RecordId, RecordPage, RecordQuery, RecordTape, Samples,
+    SchemaPage, SchemaQuery, SegmentFiles, SentPage, SentQuery, Sequence, TapeQuery,
 };
 
 /// Asks for [`Details`] at the point in time that is shown.
@@ -60,6 +60,9 @@ pub enum Query {
     Sequence(SequenceFilter),
     /// The segment files of a topic's first partition.
     Segments(String),
+    Schemas(SchemaQuery),
+    /// A topic's newest record in each format.
+    Samples(String),
     Metrics(MetricsQuery),
     /// The metrics as CSV, at full resolution. The reply is [`FromWorker::Exported`](super::FromWorker::Exported).
     MetricsFile(MetricsQuery),
@@ -91,6 +94,8 @@ pub enum Details {
     Flow(Vec<Application>, Option<Flow>),
     Sequence(SequenceFilter, Sequence),
     Segments(SegmentFiles),
+    Schemas(Rc<SchemaPage>),
+    Samples(Rc<Samples>),
     Metrics(Charts),
     Configs {
         topic: Option<Rc<str>>,

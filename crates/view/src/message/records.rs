@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 
-use super::BatchState;
+use super::{BatchState, ByteLayout};
 
 /// A position in a topic: one offset for each partition.
 pub type Offsets = BTreeMap<i32, i64>;
@@ -132,11 +132,20 @@ pub struct Content {
     pub bytes: Vec<u8>,
     /// The full length, before truncation.
     pub len: usize,
+    /// The JSON, if the content matches a schema of the registry.
+    pub decoded: Option<Box<Content>>,
+    /// Only in a record that was read with its whole content.
+    pub layout: Option<Box<ByteLayout>>,
 }
 
 impl Content {
     pub(crate) fn new(bytes: &[u8], max_len: usize) -> Self {
-        Self { bytes: bytes[..bytes.len().min(max_len)].to_vec(), len: bytes.len() }
+        Self { bytes: bytes[..bytes.len().min(max_len)].to_vec(), len: bytes.len(), ..Self::default() }
+    }
+
+    /// The decoded form if there is one, and otherwise the content itself.
+    pub fn readable(&self) -> &Self {
+        self.decoded.as_deref().unwrap_or(self)
     }
 
     /// Whether `bytes` is only a prefix of the content.

@@ -7,8 +7,8 @@ use shore_sim::shell::TerminalView;
 use shore_sim::{Action, ClientSpec};
 
 use super::{
-    CommittedOffset, Group, History, Member, Node, NodeState, Partition, Producer, Rebalance, Subject, Topic,
-    Transaction,
+    CommittedOffset, Group, History, Member, Node, NodeState, Partition, Producer, Rebalance, RegistryCard, Subject,
+    Topic, Transaction,
 };
 
 /// Everything that is always drawn. The page asks for details with a [`Query`](super::Query).
@@ -21,6 +21,8 @@ pub struct Screen {
     pub nodes: Vec<Rc<Node>>,
     pub topics: Vec<Rc<Topic>>,
     pub producers: Vec<Rc<Producer>>,
+    /// `None` if the cluster does not use the schema registry.
+    pub registry: Option<RegistryCard>,
     pub groups: Vec<Rc<Group>>,
     pub transactions: Vec<Rc<Transaction>>,
     /// The last rebalances of each group, oldest first.

@@ -11,8 +11,8 @@ pub fn equivalent(action: &Action) -> Option<String> {
         Action::Admin(action) => admin(action),
         Action::Send(record) => Some(send(record)),
         Action::Add(client) | Action::Restart(client) => match client {
-            ClientSpec::Producer(producer) => Some(produce(producer)),
-            ClientSpec::Consumer(consumer) => Some(consume(consumer)),
+            ClientSpec::Producer(producer) if producer.format.is_none() => Some(produce(producer)),
+            ClientSpec::Consumer(consumer) if consumer.schema.is_none() => Some(consume(consumer)),
             _ => None,
         },
         _ => None,

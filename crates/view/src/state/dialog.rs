@@ -2,6 +2,8 @@
 
 use std::rc::Rc;
 
+use crate::message::SchemaDraft;
+
 /// Which dialog is open, and for what. The dialog's component keeps the content of its form.
 #[derive(Clone, Debug, PartialEq)]
 #[expect(missing_docs, reason = "the names say it all")]
@@ -26,6 +28,7 @@ pub enum Dialog {
         topic: Rc<str>,
         partition: i32,
     },
+    NewSchema(SchemaDraft),
     NewProducer,
     NewConsumer,
     NewProcessor,

@@ -36,8 +36,8 @@ pub use self::terminals::{Menu, TerminalMsg, Terminals};
 use crate::message::format::Format;
 use crate::message::{
     Charts, Config, Details, EventEntry, Exchange, FromWorker, LOG_LENGTH, LessonProgress, OutcomeFilter,
-    RecordHistory, RecordPage, RecordRef, RecordTape, Screen, SegmentFiles, SentPage, Sequence, Share, StartError,
-    Subject,
+    RecordHistory, RecordPage, RecordRef, RecordTape, Samples, SchemaPage, Screen, SegmentFiles, SentPage, Sequence,
+    Share, StartError, Subject,
 };
 
 /// Everything that the page knows. Each change clones it, so its large parts are in an `Rc`.
@@ -99,6 +99,8 @@ pub struct App {
     /// The last data of the figures.
     pub sequences: BTreeMap<SequenceFilter, Rc<Sequence>>,
     pub segments: Rc<SegmentFiles>,
+    pub samples: Rc<Samples>,
+    pub schemas: Option<Rc<SchemaPage>>,
     /// The last crash of the worker, until it is dismissed.
     pub crash: Option<Crash>,
 }
@@ -376,6 +378,8 @@ impl App {
                 flow.graph = graph.map(Rc::new);
             }
             Details::Segments(files) => self.segments = Rc::new(files),
+            Details::Samples(samples) => self.samples = samples,
+            Details::Schemas(page) => self.schemas = Some(page),
             Details::Share(share) => self.share = Some(Rc::new(share)),
             Details::Records(page) => self.records = Some((id, Rc::new(page))),
             Details::Sent(page) => self.sent = Some(Rc::new(page)),

@@ -53,6 +53,8 @@ impl Capture<'_> {
         let mut found = records::read(&query, self.world, self.nodes, self.recovered).unwrap_or_default().records;
         found.retain(|record| !record.is_marker());
         let describe = |record: &Rc<Record>| {
+            let has_schema = record.key.iter().chain(&record.value).any(|content| content.decoded.is_some());
+            let user = user.filter(|_| !has_schema);
             let decoded = user.and_then(|(topology, id)| values::decode(record, id, topology, self.ledger));
             LaneRecord {
                 partition: record.partition,

@@ -6,6 +6,7 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 
 use shore_sim::World;
+use shore_sim::registry::schema::split_schema_id;
 use shore_wire::batch::{self, ControlKind};
 
 pub use self::source::RecoveredLogs;
@@ -42,7 +43,7 @@ pub fn read(query: &RecordQuery, world: &World, nodes: &Nodes, recovered: &mut R
     if sources.is_empty() && offline.is_empty() {
         return None;
     }
-    let mut page = read_page(query, sources);
+    let mut page = decode_page(read_page(query, sources), nodes);
     if !offline.is_empty() {
         page.error = Some(format!("No broker has the log of partition {}", offline.join(", ")).into());
     }
@@ -58,7 +59,8 @@ pub(super) fn read_with_uncommitted(
 ) -> Option<RecordPage> {
     let topic = nodes.metadata()?.topics.iter().find(|topic| *topic.name == *query.topic)?;
     let partition = topic.partitions.iter().find(|view| Some(view.partition) == query.partition)?;
-    Some(read_page(query, vec![Source::find(world, nodes, recovered, topic, partition)?.with_uncommitted()]))
+    let source = Source::find(world, nodes, recovered, topic, partition)?.with_uncommitted();
+    Some(decode_page(read_page(query, vec![source]), nodes))
 }
 
 /// A single record, with up to `MAX_DETAIL_BYTES` of each part. `None` if the log has no readable record at `offset`.
@@ -79,7 +81,34 @@ pub fn record_at(
     let mut cursor =
         Cursor { position: offset, source, buffer: VecDeque::new(), span: 1, max_content_bytes: MAX_DETAIL_BYTES };
     cursor.read_newer(&RecordFilter::default(), 1).ok()?;
-    cursor.buffer.pop_front().filter(|record| record.offset == offset)
+    let mut record = cursor.buffer.pop_front().filter(|record| record.offset == offset)?;
+    for content in record.key.iter_mut().chain(&mut record.value) {
+        content.layout = nodes.schemas.layout(content).map(Box::new);
+        nodes.schemas.decode(content, MAX_DETAIL_BYTES);
+    }
+    Some(record)
+}
+
+/// The complete records from an offset to the high watermark.
+pub(super) fn read_first_partition(topic: &str, from: i64, world: &World, nodes: &Nodes) -> Option<VecDeque<Record>> {
+    let topic = nodes.metadata()?.topics.iter().find(|view| &*view.name == topic)?;
+    let source = Source::find(world, nodes, &mut RecoveredLogs::default(), topic, topic.partitions.first()?)?;
+    let position = from.max(source.start);
+    let mut cursor = Cursor { position, source, buffer: VecDeque::new(), span: 1, max_content_bytes: usize::MAX };
+    while !cursor.is_done(Direction::Newer) {
+        cursor.read_newer(&RecordFilter::default(), usize::MAX).ok()?;
+    }
+    Some(cursor.buffer)
+}
+
+/// Decoding comes last, because a cursor reads many more records than the page gets.
+fn decode_page(mut page: RecordPage, nodes: &Nodes) -> RecordPage {
+    for record in page.records.iter_mut().map(Rc::make_mut) {
+        for content in record.key.iter_mut().chain(&mut record.value) {
+            nodes.schemas.decode(content, MAX_PREVIEW_BYTES);
+        }
+    }
+    page
 }
 
 fn read_page(query: &RecordQuery, mut sources: Vec<Source>) -> RecordPage {
@@ -303,13 +332,18 @@ impl Cursor<'_> {
                     }
                 };
                 let content = |bytes: &[u8]| Content::new(bytes, self.max_content_bytes);
+                // Only a complete key or value can be decoded.
+                let decodable = |bytes: &[u8]| match split_schema_id(bytes) {
+                    Some(_) if bytes.len() <= MAX_DETAIL_BYTES => Content::new(bytes, bytes.len()),
+                    _ => content(bytes),
+                };
                 decoded.push(Record {
                     partition,
                     offset,
                     batch_offset: batch.base_offset(),
                     timestamp: record.timestamp,
-                    key: record.key.filter(|_| !batch.is_control()).map(content),
-                    value: record.value.filter(|_| !batch.is_control()).map(content),
+                    key: record.key.filter(|_| !batch.is_control()).map(decodable),
+                    value: record.value.filter(|_| !batch.is_control()).map(decodable),
                     headers: record.headers.map(|header| (content(header.key), header.value.map(content))).collect(),
                     state,
                 });

@@ -118,7 +118,7 @@ pub(super) fn groups(snapshot: &Snapshot, nodes: &Nodes, ledger: &Ledger, errors
             }
         }
         for member in group.members.iter_mut().filter(|member| member.actor.is_some()) {
-            add_progress(Rc::make_mut(member), ledger);
+            add_progress(Rc::make_mut(member), ledger, nodes);
         }
         // The order must not change when a member gets its id.
         let sort_key = |member: &Rc<Member>| (member.client_id.clone(), member.actor.is_none(), member.name().clone());
@@ -133,14 +133,14 @@ pub(super) fn groups(snapshot: &Snapshot, nodes: &Nodes, ledger: &Ledger, errors
 }
 
 /// Adds a member's lag and last records from the ledger. The lag that the member knows is as old as its last fetch.
-fn add_progress(member: &mut Member, ledger: &Ledger) {
+fn add_progress(member: &mut Member, ledger: &Ledger, nodes: &Nodes) {
     for assigned in &mut member.assignment {
         let log = ledger.partition(&assigned.topic, assigned.partition);
         assigned.lag = log.zip(assigned.position).map(|(log, position)| log.lag(position));
     }
     let describe = |record: &HandledRecord| {
         let entry = ledger.record_at(&record.topic, record.partition, record.offset);
-        (record.offset, entry.and_then(|(_, entry)| entry_text(entry, ledger)))
+        (record.offset, entry.and_then(|(_, entry)| entry_text(entry, ledger, nodes)))
     };
     member.last_handled = ledger.last_handled(member.name()).map(describe).collect();
 }

@@ -40,6 +40,7 @@ pub fn screen(snapshot: &Snapshot, nodes: &Nodes, ledger: &Ledger, errors: &Erro
             .filter_map(|actor| clients::producer(actor, snapshot.now, ledger, nodes, errors))
             .map(Rc::new)
             .collect(),
+        registry: None,
         groups: clients::groups(snapshot, nodes, ledger, errors),
         transactions: nodes.transactions().into_iter().map(|view| Rc::new(clients::transaction(view))).collect(),
         rebalances: Vec::new(),

@@ -1,0 +1,108 @@
+//! The Schemas screen: the subjects of the registry, with their versions and some of their records.
+
+pub mod bytes;
+mod subject;
+
+use std::rc::Rc;
+
+use shore_view::message::{Query, RegistryCard, SchemaDraft, SchemaFormat, SchemaPage, SchemaQuery};
+use shore_view::state::{App, Dialog, RefreshKey};
+use yew::prelude::*;
+use yew_router::hooks::use_location;
+
+use self::bytes::SampleCard;
+use super::context::{Ui, use_query, use_ui};
+use super::url_query::{HistoryEntry, current_params, update_params};
+
+const SUBJECT: &str = "subject";
+const VERSION: &str = "version";
+const REFRESH_MILLIS: u64 = 1_000;
+const EXAMPLE: &str = r#"{"type": "record", "name": "Order", "fields": [{"name": "item", "type": "string"}]}"#;
+
+/// The whole screen, or one subject as the figure of a lesson.
+pub fn schemas(app: &App, only_subject: Option<String>) -> Html {
+    let subject = app.schemas.as_ref().and_then(|page| page.selected.as_ref());
+    // Once there are records, they stay, so that the visitor can study them.
+    let awaits_records = subject.is_some_and(|subject| subject.samples.records.is_empty());
+    let refresh = (app.screen.registry.clone(), app.jumps, awaits_records.then(|| app.refresh_key(REFRESH_MILLIS)));
+    html! { <Schemas page={app.schemas.clone()} {only_subject} {refresh} /> }
+}
+
+#[derive(PartialEq, Properties)]
+struct Props {
+    page: Option<Rc<SchemaPage>>,
+    only_subject: Option<String>,
+    refresh: (Option<RegistryCard>, u32, Option<RefreshKey>),
+}
+
+#[component]
+fn Schemas(props: &Props) -> Html {
+    let ui = use_ui();
+    // Renders again when the URL changes.
+    use_location();
+    let mut params = current_params();
+    let query = SchemaQuery {
+        subject: props.only_subject.clone().or(params.remove(SUBJECT)),
+        version: params.get(VERSION).and_then(|number| number.parse().ok()),
+    };
+    use_query(Query::Schemas(query), props.refresh.clone());
+    let Some(page) = &props.page else { return Html::default() };
+    let Some(selected) = &page.selected else { return introduction(&ui) };
+    if props.only_subject.is_some() {
+        return html! { <div class="subject">{ subject::details(&ui, selected) }</div> };
+    }
+    let link = |(name, summary): &(String, String)| {
+        let current = (*name == selected.latest.subject).then_some("true");
+        html! {
+            <button aria-current={current} onclick={on_choose(name, None)}>
+                <code>{ name }</code><small>{ summary }</small>
+            </button>
+        }
+    };
+    html! {
+        <div class="schemas">
+            <nav aria-label="Subjects">
+                <header>
+                    <h2>{ "Schemas" }</h2>
+                    <button class="button slim" onclick={on_new_subject(&ui)}>{ "New subject" }</button>
+                </header>
+                <div>{ for page.subjects.iter().map(link) }</div>
+            </nav>
+            <div class="subject">
+                { subject::details(&ui, selected) }
+                <SampleCard samples={selected.samples.clone()} />
+            </div>
+        </div>
+    }
+}
+
+fn introduction(ui: &Ui) -> Html {
+    html! {
+        <div class="no-schemas">
+            <h2>{ "No schemas yet" }</h2>
+            <p>
+                { "A schema lists the fields of a record and their types. Producers store their schemas in the \
+                   registry at " }
+                <code>{ "localhost:8081" }</code>
+                { ". Choose Avro in the settings of a producer, or register a schema here." }
+            </p>
+            <button class="button primary" onclick={on_new_subject(ui)}>{ "New subject" }</button>
+        </div>
+    }
+}
+
+fn on_new_subject(ui: &Ui) -> Callback<MouseEvent> {
+    ui.on_open(Dialog::NewSchema(SchemaDraft { text: SchemaFormat::Avro.indent(EXAMPLE), ..SchemaDraft::default() }))
+}
+
+/// Without a version, the screen follows the latest one.
+fn on_choose(subject: &str, version: Option<i32>) -> Callback<MouseEvent> {
+    let subject = subject.to_owned();
+    Callback::from(move |_| {
+        update_params(HistoryEntry::Push, |params| {
+            params.insert(SUBJECT.to_owned(), subject.clone());
+            params.remove(VERSION);
+            params.extend(version.map(|number| (VERSION.to_owned(), number.to_string())));
+        });
+    })
+}
