@@ -15,7 +15,8 @@ pub(super) fn topic(view: &TopicView, nodes: &Nodes, ledger: &Ledger, now: Insta
     Topic {
         name: view.name.as_ref().into(),
         id: view.id.to_string().into(),
-        internal: view.is_internal,
+        // To Kafka, `_schemas` is an ordinary topic. But it sorts first, so each form would suggest it.
+        internal: view.is_internal || &*view.name == shore_sim::registry::TOPIC,
         min_isr: view.min_isr,
         configs: view.configs.iter().map(|(name, value)| (name.as_str().into(), value.as_str().into())).collect(),
         partitions: view
