@@ -24,6 +24,7 @@ A *rule* (`fail-request` to `close-connection`) hits the requests of clients tha
 `group`, `client` and `node`. It lets `skip` requests pass, hits each further one with the probability `chance`, and ends after
 `times` hits: a number or `forever`. The default is one hit, or with `chance` no limit. `GET /rules` lists the hits.
 `client` is a client id, or the name of a simulated client. `client:NAME` matches only a name.
+`fail-http` and `delay-http` are rules for the requests to a `service`, such as `schema-registry`. `path` is a prefix.
 ";
 
 fn main() {

@@ -29,9 +29,9 @@ mod trace;
 mod world;
 
 pub use action::{
-    Action, AdminAction, ClientAction, ClockAction, FaultAction, LinkAction, LinkEnd, NodeAction, ParseActionError,
-    RecordSpec, RegistryAction, RestartAction, Rule, RuleEffect, Speed, TerminalAction, Ticket, Times,
-    divide_among_racks, reference,
+    Action, AdminAction, ClientAction, ClockAction, FaultAction, HttpEffect, HttpFilter, LinkAction, LinkEnd,
+    NodeAction, ParseActionError, RecordSpec, RegistryAction, RestartAction, Rule, RuleEffect, Speed, TerminalAction,
+    Ticket, Times, divide_among_racks, reference,
 };
 pub use actor::ActorId;
 pub use apps::ClientSpec;

@@ -82,6 +82,10 @@ export interface Actions {
   dropResponse(fields?: { api?: ApiName; topic?: string; partition?: number; group?: string; client?: string; node?: number; skip?: number; chance?: `${number}%`; times?: number; name?: string }): Promise<void>;
   /** Breaks the connection of a request. With `applied`, the broker executes the request first. */
   closeConnection(fields?: { applied?: boolean; api?: ApiName; topic?: string; partition?: number; group?: string; client?: string; node?: number; skip?: number; chance?: `${number}%`; times?: number; name?: string }): Promise<void>;
+  /** Responds to an HTTP request with a status from 400 to 599, without executing it. */
+  failHttp(fields: { status: number; service: string; method?: string; path?: string; skip?: number; chance?: `${number}%`; times?: number; name?: string }): Promise<void>;
+  /** Holds an HTTP request back. */
+  delayHttp(fields: { delay: number; service: string; method?: string; path?: string; skip?: number; chance?: `${number}%`; times?: number; name?: string }): Promise<void>;
   /** Ends the rule with this name, or else all rules. */
   removeRule(fields?: { name?: string }): Promise<void>;
   /** Makes the coordinator start a rebalance. The members notice it with their next heartbeat. In the consumer protocol, the group gets a new epoch, and no partition moves. */
@@ -186,6 +190,8 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   dropRequest: { api: 'api', topic: 'text', partition: 'number', group: 'text', client: 'text', node: 'number', skip: 'number', chance: 'percent', times: 'count', name: 'text' },
   dropResponse: { api: 'api', topic: 'text', partition: 'number', group: 'text', client: 'text', node: 'number', skip: 'number', chance: 'percent', times: 'count', name: 'text' },
   closeConnection: { applied: 'boolean', api: 'api', topic: 'text', partition: 'number', group: 'text', client: 'text', node: 'number', skip: 'number', chance: 'percent', times: 'count', name: 'text' },
+  failHttp: { status: 'number', service: 'text', method: 'text', path: 'text', skip: 'number', chance: 'percent', times: 'count', name: 'text' },
+  delayHttp: { delay: 'duration', service: 'text', method: 'text', path: 'text', skip: 'number', chance: 'percent', times: 'count', name: 'text' },
   removeRule: { name: 'text' },
   rebalance: { group: 'text' },
   addProducer: { topic: 'text', name: 'text', rate: 'number', generator: 'text', format: 'text', schema: 'text', keys: 'number', limit: 'number', acks: 'text', idempotence: 'boolean', linger: 'duration', batch: 'number', compression: 'text', requestTimeout: 'duration', deliveryTimeout: 'duration', retries: 'number', inFlight: 'number', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration' },

@@ -529,6 +529,7 @@ mod tests {
         ),
         (&["acknowledge", "configure-group"], "`modern_groups` plans them"),
         (&["register-schema", "set-compatibility"], "they are HTTP requests like those that `registry` plans"),
+        (&["fail-http", "delay-http"], "the service only misses a request, or gets it later"),
         (&["add-streams-app", "restart-streams-app"], "`streams` plans them"),
         (
             &["stop", "vanish", "restart-producer", "restart-consumer", "restart-processor"],

@@ -41,7 +41,7 @@ pub use record::RecordSpec;
 pub use registry::RegistryAction;
 pub(crate) use restart::RollingRestart;
 pub use restart::{RestartAction, divide_among_racks};
-pub use rule::{FaultAction, Rule, RuleEffect, Times};
+pub use rule::{FaultAction, HttpEffect, HttpFilter, Rule, RuleEffect, Times};
 pub use syntax::ParseActionError;
 pub(crate) use syntax::column_of;
 pub use terminal::TerminalAction;

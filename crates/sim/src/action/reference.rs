@@ -87,6 +87,8 @@ const EXAMPLES: &[&str] = &[
     "drop-connections from=a responses=1",
     "set-latency of=a latency=1500us jitter=2ms",
     "fail-request error=NOT_ENOUGH_REPLICAS applied=false api=Produce topic=orders partition=0 times=2 name=replicas",
+    "fail-http status=503 service=schema-registry method=GET path=/schemas times=2",
+    "delay-http delay=2s service=schema-registry times=1",
     "delay-request delay=2s api=Fetch node=1 chance=20% times=forever",
     "drop-request api=Heartbeat group=billing skip=3 times=1",
     "drop-response api=OffsetCommit client=billing times=1",

@@ -24,6 +24,8 @@ pub struct Rule {
     /// A client id, or the name of a client of the world. `client:NAME` is only the client with that name.
     pub client: Option<String>,
     pub node: Option<NodeId>,
+    /// Replaces the other filters if the effect is [`RuleEffect::Http`].
+    pub http: Option<Box<HttpFilter>>,
     /// The rule lets this many matching requests pass first.
     pub skip: u64,
     /// How many requests the rule hits before it becomes inactive.
@@ -43,6 +45,27 @@ pub enum RuleEffect {
     DropRequest,
     DropResponse,
     Close { is_applied: bool },
+    Http(HttpEffect),
+}
+
+/// What a rule does to an HTTP request.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum HttpEffect {
+    /// Responds with this status. The service does not get the request.
+    Status(u16),
+    /// The service gets the request later.
+    Delay(Duration),
+}
+
+/// Selects HTTP requests.
+#[derive(Clone, Debug, PartialEq)]
+pub struct HttpFilter {
+    /// The name of the application that serves them.
+    pub service: String,
+    /// Such as `GET`.
+    pub method: Option<String>,
+    /// The beginning of the path.
+    pub path: Option<String>,
 }
 
 /// The number of hits after which a rule ends. `None` for never.
@@ -71,6 +94,7 @@ impl Rule {
             group: None,
             client: None,
             node: None,
+            http: None,
             skip: 0,
             times: Times(Some(1)),
             chance_percent: 100,
@@ -80,14 +104,23 @@ impl Rule {
 }
 
 impl Verbs for Rule {
-    const VERBS: &'static [&'static str] =
-        &["fail-request", "delay-request", "drop-request", "drop-response", "close-connection"];
+    const VERBS: &'static [&'static str] = &[
+        "fail-request",
+        "delay-request",
+        "drop-request",
+        "drop-response",
+        "close-connection",
+        "fail-http",
+        "delay-http",
+    ];
     const DOCS: &'static [&'static str] = &[
         "Responds with an error. With `applied`, the broker has executed the request nevertheless.",
         "Holds a request back, and with it the later requests of its connection.",
         "Loses a request and the later ones of its connection, so that the client times out.",
         "Executes a request, but loses its response and the later requests of its connection.",
         "Breaks the connection of a request. With `applied`, the broker executes the request first.",
+        "Responds to an HTTP request with a status from 400 to 599, without executing it.",
+        "Holds an HTTP request back.",
     ];
 
     fn verb(&self) -> &'static str {
@@ -97,6 +130,8 @@ impl Verbs for Rule {
             RuleEffect::DropRequest => "drop-request",
             RuleEffect::DropResponse => "drop-response",
             RuleEffect::Close { .. } => "close-connection",
+            RuleEffect::Http(HttpEffect::Status(_)) => "fail-http",
+            RuleEffect::Http(HttpEffect::Delay(_)) => "delay-http",
         }
     }
 
@@ -108,14 +143,22 @@ impl Verbs for Rule {
             "drop-request" => RuleEffect::DropRequest,
             "drop-response" => RuleEffect::DropResponse,
             "close-connection" => RuleEffect::Close { is_applied: is_applied(fields)? },
+            "fail-http" => RuleEffect::Http(HttpEffect::Status(fields.require("status")?)),
+            "delay-http" => RuleEffect::Http(HttpEffect::Delay(fields.require("delay")?)),
             _ => return Ok(None),
         });
-        fields.set("api", &mut rule.api)?;
-        fields.set("topic", &mut rule.topic)?;
-        fields.set("partition", &mut rule.partition)?;
-        fields.set("group", &mut rule.group)?;
-        fields.set("client", &mut rule.client)?;
-        fields.set("node", &mut rule.node)?;
+        if let RuleEffect::Http(_) = rule.effect {
+            let service = fields.require("service")?;
+            rule.http =
+                Some(Box::new(HttpFilter { service, method: fields.get("method")?, path: fields.get("path")? }));
+        } else {
+            fields.set("api", &mut rule.api)?;
+            fields.set("topic", &mut rule.topic)?;
+            fields.set("partition", &mut rule.partition)?;
+            fields.set("group", &mut rule.group)?;
+            fields.set("client", &mut rule.client)?;
+            fields.set("node", &mut rule.node)?;
+        }
         fields.set("skip", &mut rule.skip)?;
         if let Some(Percent(percent)) = fields.get("chance")? {
             rule.chance_percent = percent;
@@ -129,9 +172,14 @@ impl Verbs for Rule {
     fn write(&self, line: Line) -> Line {
         let line = match &self.effect {
             RuleEffect::Error { error, is_applied } => line.field("error", error).field("applied", is_applied),
-            RuleEffect::Delay(delay) => line.field("delay", delay),
+            RuleEffect::Http(HttpEffect::Status(status)) => line.field("status", status),
+            RuleEffect::Delay(delay) | RuleEffect::Http(HttpEffect::Delay(delay)) => line.field("delay", delay),
             RuleEffect::Close { is_applied } => line.field("applied", is_applied),
             RuleEffect::DropRequest | RuleEffect::DropResponse => line,
+        };
+        let line = match &self.http {
+            Some(http) => line.field("service", &http.service).field("method", &http.method).field("path", &http.path),
+            None => line,
         };
         line.field("api", &self.api)
             .field("topic", &self.topic)

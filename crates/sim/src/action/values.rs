@@ -112,7 +112,7 @@ macro_rules! numbers {
         })*
     };
 }
-numbers!(i16, i32, i64, u32, u64);
+numbers!(i16, i32, i64, u16, u32, u64);
 
 impl Value for NodeId {
     const KIND: &'static str = "number";

@@ -6,6 +6,7 @@
 
 mod delays;
 mod errors;
+mod http;
 
 use std::collections::VecDeque;
 
@@ -20,7 +21,7 @@ use shore_wire::frame::{
 
 use self::delays::HeldRequests;
 use self::errors::{Filter, Scope};
-use crate::action::{Rule, RuleEffect};
+use crate::action::{HttpEffect, Rule, RuleEffect};
 use crate::event::EventKind;
 use crate::links::{Client, Endpoint};
 use crate::node::NodeSlot;
@@ -106,6 +107,9 @@ impl World {
 
     pub(crate) fn add_rule(&mut self, rule: Rule) -> Result<(), String> {
         check(&rule)?;
+        if let Some(filter) = &rule.http {
+            self.check_http_filter(filter)?;
+        }
         if let Some(node) = rule.node.filter(|node| !self.nodes.get(node).is_some_and(NodeSlot::is_broker)) {
             return Err(format!("there is no broker {node}"));
         }
@@ -146,6 +150,7 @@ impl World {
         let mut expect = |outcome| interception.outcomes.push_back((head.correlation_id, outcome));
         match effect {
             RuleEffect::Delay(delay) => self.hold_request(conn, frame, delay),
+            RuleEffect::Http(_) => unreachable!("such a rule hits no Kafka request"),
             RuleEffect::DropRequest => interception.is_silent = true,
             RuleEffect::DropResponse => {
                 expect(Outcome::Lose);
@@ -217,6 +222,7 @@ impl World {
         for index in 0..self.rules.all.len() {
             let RuleState { rule, is_active, .. } = &self.rules.all[index];
             let is_candidate = *is_active
+                && !matches!(rule.effect, RuleEffect::Http(_))
                 && rule.api.is_none_or(|wanted| wanted == api)
                 && rule.node.is_none_or(|wanted| wanted == node)
                 && rule.client.as_deref().is_none_or(is_sender)
@@ -269,6 +275,9 @@ impl RuleState {
 
 /// Refuses a rule that could never hit.
 fn check(rule: &Rule) -> Result<(), String> {
+    if let RuleEffect::Http(HttpEffect::Status(status @ (..400 | 600..))) = rule.effect {
+        return Err(format!("the status {status} is no error; use one from 400 to 599"));
+    }
     let found = rule.api.and_then(errors::find);
     if matches!(rule.effect, RuleEffect::Error { .. }) && found.is_none() {
         let names: Vec<&str> = errors::APIS.iter().map(|api| api.key.name()).collect();

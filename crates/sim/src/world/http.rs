@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use shore_app::{HttpRequest, HttpResponse, RequestId};
 
 use super::{World, WorldOutput};
-use crate::action::Ticket;
+use crate::action::{HttpEffect, Ticket};
 use crate::actor::ActorId;
 use crate::event::EventKind;
 use crate::links::{Endpoint, Route, connects};
@@ -39,6 +39,8 @@ struct Exchange {
 #[derive(Clone)]
 enum Phase {
     Requesting(HttpRequest),
+    /// A rule holds the request back.
+    Delayed(HttpRequest),
     Serving,
     Responding(HttpResponse),
 }
@@ -126,18 +128,29 @@ impl World {
     /// Delivers the request or the response of an exchange, unless its connection has broken.
     pub(super) fn deliver_http(&mut self, id: RequestId) {
         let Some(exchange) = self.http.exchanges.get_mut(&id) else { return };
-        let Exchange { service, is_cancelled, .. } = *exchange;
+        let service = exchange.service;
         match core::mem::replace(&mut exchange.phase, Phase::Serving) {
-            Phase::Requesting(request) => {
-                self.with_context(service, |app, context| app.serve_http(context, id, &request));
-                if is_cancelled {
-                    self.cancel_in_service(service, id);
-                } else {
-                    self.drive_actor(service);
+            Phase::Requesting(request) => match self.find_http_hit(service, &request) {
+                None => self.pass_to_service(id, &request),
+                Some(HttpEffect::Status(status)) => self.send_http_response(id, injected_error(status)),
+                Some(HttpEffect::Delay(delay)) => {
+                    self.http.exchanges.entry(id).and_modify(|exchange| exchange.phase = Phase::Delayed(request));
+                    self.queue.push(self.now + delay, Pending::Http(id), self.recorder.cause);
                 }
-            }
+            },
+            Phase::Delayed(request) => self.pass_to_service(id, &request),
             Phase::Serving => {}
             Phase::Responding(response) => self.finish_exchange(id, response),
+        }
+    }
+
+    fn pass_to_service(&mut self, id: RequestId, request: &HttpRequest) {
+        let Exchange { service, is_cancelled, .. } = self.http.exchanges[&id];
+        self.with_context(service, |app, context| app.serve_http(context, id, request));
+        if is_cancelled {
+            self.cancel_in_service(service, id);
+        } else {
+            self.drive_actor(service);
         }
     }
 
@@ -195,6 +208,12 @@ impl World {
         self.finish_exchange(id, HttpResponse::error(503, "The connection broke. The request may have been executed."));
         self.cancel_in_service(service, id);
     }
+}
+
+/// Has the fields that the clients of the registry and those of the REST proxy read.
+fn injected_error(status: u16) -> HttpResponse {
+    const TEXT: &str = "A fault rule has failed this request.";
+    HttpResponse { status, body: format!(r#"{{"error_code":{status},"message":"{TEXT}","error":"{TEXT}"}}"#) }
 }
 
 impl Http {

@@ -33,7 +33,9 @@ fn check_transcript(start_cluster: fn() -> World) {
             None | Some(("#", _)) => {}
             Some(("==", _)) => world = start_cluster(),
             Some(("!", action)) => {
-                world.act(action.parse().unwrap()).unwrap();
+                if let Err(error) = world.act(action.parse().unwrap()) {
+                    actual += &format!("  {error}\n");
+                }
             }
             Some(("wait", seconds)) => world.advance(world.now() + Duration::from_secs(seconds.parse().unwrap())),
             Some((method, rest)) => {

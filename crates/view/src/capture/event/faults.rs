@@ -41,6 +41,7 @@ pub fn describe_rule_hit(client: &str, broker: i32, api: ApiKey, effect: RuleEff
         RuleEffect::Error { error, is_applied: false } => format!("fails with {}", error.name()),
         RuleEffect::Error { error, is_applied: true } => format!("is executed, but fails with {}", error.name()),
         RuleEffect::Delay(delay) => format!("is delayed by {}", text::duration(delay.as_micros() as u64)),
+        RuleEffect::Http(_) => unreachable!("such a rule hits no Kafka request"),
         RuleEffect::DropRequest => "is lost".to_owned(),
         RuleEffect::DropResponse => "is executed, but its response is lost".to_owned(),
         RuleEffect::Close { is_applied: false } => "is lost, because its connection breaks".to_owned(),
