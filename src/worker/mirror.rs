@@ -8,6 +8,7 @@ use shore_base::{NodeId, WallTime};
 use shore_broker::node_directory;
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{FileEntry, ReadRange, StoreCall, StoreError, StoreOp, StoreReply, Token};
+use shore_sim::external::{External, SharedFiles, Stores};
 use shore_sim::{Action, World};
 use shore_view::capture::restore;
 use shore_view::message::{decode, encode};
@@ -18,6 +19,7 @@ use super::start::wall_time_now;
 /// The actions that set the racks and the faults and add the clients, one per line. Kept beside the cluster's files.
 const CLIENTS: &str = "clients";
 const SHELL_FILES: &str = "shell files";
+const EXTERNAL_STORES: &str = "external stores";
 const WALL_CLOCK: &str = "wall clock";
 
 type ShellFiles = BTreeMap<String, Bytes>;
@@ -29,12 +31,13 @@ pub struct Mirror {
     resumed_at_millis: i64,
 }
 
-/// The files of all nodes, the clients, and the files of the terminals.
+/// The files of all nodes, the clients, and the external systems.
 #[derive(Clone, Default)]
 struct Content {
     disks: BTreeMap<NodeId, MemoryStore>,
     clients: String,
     shell_files: ShellFiles,
+    stores: Stores,
     /// The next full second of the cluster's wall clock, if a high speed has moved it ahead of the real one. Else 0.
     ahead_until_millis: i64,
 }
@@ -45,6 +48,7 @@ pub struct Changes {
     content: Content,
     has_new_clients: bool,
     has_new_shell_files: bool,
+    has_new_stores: bool,
     has_new_wall_clock: bool,
 }
 
@@ -72,6 +76,8 @@ impl Mirror {
         let shell_files: Vec<(String, &[u8])> = decode(&shell_files).unwrap_or_default();
         stored.shell_files =
             shell_files.into_iter().map(|(path, bytes)| (path, Bytes::copy_from_slice(bytes))).collect();
+        let stores = store.get_note(EXTERNAL_STORES).await?.unwrap_or_default();
+        stored.stores = decode(&stores).unwrap_or_default();
         let wall_clock = store.get_note(WALL_CLOCK).await?.unwrap_or_default();
         stored.ahead_until_millis = decode(&wall_clock).unwrap_or_default();
         Ok(Self { store, resumed_at_millis: stored.ahead_until_millis, stored })
@@ -91,8 +97,8 @@ impl Mirror {
         self.stored.disks.get(&node).cloned().unwrap_or_default()
     }
 
-    pub fn shell_files(&self) -> ShellFiles {
-        self.stored.shell_files.clone()
+    pub fn external(&self) -> External {
+        External { files: SharedFiles { by_path: self.stored.shell_files.clone() }, stores: self.stored.stores.clone() }
     }
 
     /// The actions that restore the racks, the faults and the clients. Skips actions that this release cannot parse.
@@ -113,15 +119,17 @@ impl Mirror {
         }
         let clients: String = restore::actions(world).iter().map(|action| format!("{action}\n")).collect();
         let has_new_clients = clients != self.stored.clients;
-        let shell_files = world.shell().files().clone();
+        let External { files: SharedFiles { by_path: shell_files }, stores } = world.external().clone();
+        let has_new_stores = stores != self.stored.stores;
         let has_new_shell_files = !identities(&shell_files).eq(identities(&self.stored.shell_files));
         let seconds = world.wall().as_millis() / 1_000;
         let is_ahead = seconds * 1_000 > wall_time_now().as_millis();
         let ahead_until_millis = if is_ahead { (seconds + 1) * 1_000 } else { 0 };
         let has_new_wall_clock = ahead_until_millis != self.stored.ahead_until_millis;
-        let content = Content { disks, clients, shell_files, ahead_until_millis };
-        let changes = Changes { ops, content, has_new_clients, has_new_shell_files, has_new_wall_clock };
-        (has_new_clients || has_new_shell_files || !changes.ops.is_empty()).then_some(changes)
+        let content = Content { disks, clients, shell_files, stores, ahead_until_millis };
+        let changes =
+            Changes { ops, content, has_new_clients, has_new_shell_files, has_new_stores, has_new_wall_clock };
+        (has_new_clients || has_new_shell_files || has_new_stores || !changes.ops.is_empty()).then_some(changes)
     }
 
     pub fn mark_written(&mut self, changes: Changes) {
@@ -142,6 +150,9 @@ impl Changes {
         if self.has_new_shell_files {
             let files: Vec<_> = self.content.shell_files.iter().map(|(path, bytes)| (path, &bytes[..])).collect();
             store.put_note(SHELL_FILES, &encode(&files)).await?;
+        }
+        if self.has_new_stores {
+            store.put_note(EXTERNAL_STORES, &encode(&self.content.stores)).await?;
         }
         if self.has_new_wall_clock {
             store.put_note(WALL_CLOCK, &encode(&self.content.ahead_until_millis)).await?;

@@ -146,7 +146,7 @@ fn start_stored(Opened { mirror, layout, .. }: &Opened, is_full: bool) -> Result
         let disk = Disk::Files(disk_model(is_full), mirror.disk(config.node_id));
         world.boot(config, disk);
     }
-    world.restore_shell_files(mirror.shell_files());
+    world.restore_external(mirror.external());
     let (observer, errors) = restore::resume(&mut world, actions)?;
     for reason in errors {
         gloo::console::warn!(reason);

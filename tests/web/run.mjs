@@ -14,6 +14,7 @@ import { brokers } from './brokers.mjs';
 import { challenges } from './challenges.mjs';
 import { EXECUTABLE, FLAGS } from './chromium.mjs';
 import { code } from './code.mjs';
+import { connect } from './connect.mjs';
 import { course } from './course.mjs';
 import { evidence } from './evidence.mjs';
 import { browserFailures } from './failures.mjs';
@@ -128,6 +129,7 @@ const all = Object.entries({
   ...panels,
   ...groups,
   ...flow,
+  ...connect,
   ...accessibility,
   ...lessons,
   ...challenges,

@@ -76,8 +76,9 @@ pub fn run(words: &[String]) -> Outcome {
     let program = root().join(COPY).join("target/sim/shore-check");
     let hunt =
         |seeds, bug: &str| Run::new(&program.to_string_lossy()).args(["hunt", seeds]).env("PLANTED_BUG", bug).output();
-    let is_found =
-        |result: &str| ["seed ", "cluster ", "pipeline ", "registry-run "].iter().any(|kind| result.starts_with(kind));
+    let is_found = |result: &str| {
+        ["seed ", "cluster ", "pipeline ", "registry-run ", "connect-run "].iter().any(|kind| result.starts_with(kind))
+    };
     let control = hunt(CONTROL_SEEDS, "none")?;
     if is_found(&control) {
         return Err(format!("a run fails although no bug is switched on: {control}"));

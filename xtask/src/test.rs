@@ -33,12 +33,13 @@ pub const GATE: &[Part] = &[
     },
     Part {
         name: "seeds",
-        about: "Simulated runs with faults: 100 with one broker, 20 with several, 4 with Kafka Streams and 4 with the registry",
+        about: "Simulated runs with faults: 100 with one broker, 20 with several, and a few with Streams, the registry and Connect",
         needs: &[],
         run: || {
             native::program("shore-check")?.args(["seeds", "100"]).go()?;
             native::program("shore-check")?.args(["clusters", "20"]).go()?;
             native::program("shore-check")?.args(["pipelines", "4"]).go()?;
+            native::program("shore-check")?.args(["connect-runs", "2"]).go()?;
             native::program("shore-check")?.args(["registry-runs", "4"]).go()
         },
     },
@@ -100,6 +101,12 @@ pub const LONG_RUN: &[Part] = &[
         about: "5,000 pairs of schemas beside Apache Avro, and 200 runs of the registry with faults",
         needs: &[setup::node, setup::java],
         run: schemas,
+    },
+    Part {
+        name: "connect",
+        about: "200 runs of Kafka Connect with faults",
+        needs: &[],
+        run: || native::simulator().args(["connect-runs", "200"]).go(),
     },
     Part {
         name: "examples",

@@ -1,6 +1,7 @@
 //! What an application implements.
 
 use std::any::Any;
+use std::collections::BTreeMap;
 
 use dyn_clone::DynClone;
 use shore_base::Instant;
@@ -90,19 +91,28 @@ pub enum Output {
     HttpResponse(RequestId, HttpResponse),
     /// Run a file of the user's code as the process with this number.
     StartProgram(u32, String),
-    /// Run a Kafka Streams application as the process with this number.
-    StartStreams(u32, Box<StreamsProgram>),
-    /// End the process of an [`Output::StartProgram`] or an [`Output::StartStreams`].
+    /// Run an application as the process with this number.
+    StartApplication(u32, Box<Program>),
+    /// End the process of an [`Output::StartProgram`] or an [`Output::StartApplication`].
     StopProgram(u32),
+    /// Print a line in the terminal that has started the application, if there is one.
+    Log(String),
 }
 
-/// A Kafka Streams application that a command starts.
+/// An application that a command starts.
 #[derive(Clone, Debug)]
 #[expect(missing_docs, reason = "the names say it all")]
-pub struct StreamsProgram {
-    pub application_id: String,
-    pub source: &'static str,
-    pub configs: std::collections::BTreeMap<String, String>,
+pub enum Program {
+    Streams {
+        application_id: String,
+        source: &'static str,
+        configs: BTreeMap<String, String>,
+    },
+    /// A worker of Kafka Connect. A standalone worker starts with the configs of its connectors.
+    Connect {
+        configs: BTreeMap<String, String>,
+        standalone: Option<Vec<BTreeMap<String, String>>>,
+    },
 }
 
 impl Output {

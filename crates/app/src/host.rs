@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use shore_base::{Instant, WallTime};
 use shore_client::ClientConfig;
+use shore_external::External;
 
 use crate::files::LocalFiles;
 
@@ -12,6 +13,8 @@ pub struct Context<'a> {
     pub clock: Clock,
     /// The application's own disk.
     pub files: &'a mut LocalFiles,
+    /// The systems outside of Kafka, which all applications share.
+    pub external: &'a mut External,
     /// The cluster around the application.
     pub host: &'a dyn Host,
 }

@@ -68,11 +68,15 @@ impl HttpResponse {
     pub fn head(&self) -> String {
         let reason = match self.status {
             200 => "OK",
+            201 => "Created",
+            202 => "Accepted",
+            204 => "No Content",
             401 => "Unauthorized\r\nWWW-Authenticate: Basic realm=\"kafka-shore\"",
             403 => "Forbidden",
             404 => "Not Found",
             405 => "Method Not Allowed",
             409 => "Conflict",
+            415 => "Unsupported Media Type",
             422 => "Unprocessable Entity",
             400..500 => "Bad Request",
             500 => "Internal Server Error",

@@ -16,10 +16,11 @@ mod host;
 mod http;
 mod state;
 
-pub use application::{Application, Output, Signal, StreamsProgram};
+pub use application::{Application, Output, Program, Signal};
 pub use clients::{ClientId, ClientOutput, Clients};
 pub use event::{ActionId, ActorEvent, SendFailure, Source, TransactionStep, consumer_event, producer_event};
 pub use files::LocalFiles;
 pub use host::{Clock, Context, Environment, Host, LogDirectories};
 pub use http::{HttpRequest, HttpResponse, RequestId};
+pub use shore_external as external;
 pub use state::{ActorState, Membership, PartitionSnapshot, Rate, TransactionsSnapshot, assigned_partitions};

@@ -55,6 +55,16 @@ pub enum ActorState {
         processed: u64,
         partitions: Vec<PartitionSnapshot>,
     },
+    /// A worker of Kafka Connect.
+    Worker {
+        /// Empty for a standalone worker.
+        group: String,
+        /// The state of the group member.
+        state: &'static str,
+        member_id: String,
+        /// Such as `orders-source-0`.
+        tasks: Vec<String>,
+    },
     Admin {
         /// The number of calls without a result.
         pending_calls: u64,
@@ -72,13 +82,16 @@ pub struct Membership<'a> {
 }
 
 impl ActorState {
-    /// `None` unless the actor reads topics.
+    /// `None` unless the actor reads topics or joins a group.
     pub fn membership(&self) -> Option<Membership<'_>> {
         match self {
             Self::Consumer { group, member_id, partitions, .. }
             | Self::Processor { group, member_id, partitions, .. }
             | Self::Streams { group, member_id, partitions, .. } => Some(Membership { group, member_id, partitions }),
-            Self::Producer { .. } | Self::Admin { .. } | Self::Program => None,
+            Self::Worker { group, member_id, .. } if !group.is_empty() => {
+                Some(Membership { group, member_id, partitions: &[] })
+            }
+            Self::Worker { .. } | Self::Producer { .. } | Self::Admin { .. } | Self::Program => None,
         }
     }
 }

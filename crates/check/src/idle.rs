@@ -43,7 +43,7 @@ fn is_finished(actor: &ActorSnapshot, limits: &BTreeMap<String, u64>) -> bool {
         }
         ActorState::Processor { transactions, .. } => is_ready(&transactions.state),
         ActorState::Admin { pending_calls } => *pending_calls == 0,
-        ActorState::Program => true,
+        ActorState::Worker { .. } | ActorState::Program => true,
         ActorState::Consumer { .. } | ActorState::Streams { .. } => true,
     }
 }
@@ -124,6 +124,8 @@ fn members(actors: Vec<ActorSnapshot>) -> impl Iterator<Item = Member> {
             let topics = partitions.iter().map(|assigned| assigned.topic.clone()).collect();
             Some(Member { subscription: (group, topics), state, partitions })
         }
-        ActorState::Producer { .. } | ActorState::Admin { .. } | ActorState::Program => None,
+        ActorState::Producer { .. } | ActorState::Admin { .. } | ActorState::Worker { .. } | ActorState::Program => {
+            None
+        }
     })
 }

@@ -8,7 +8,7 @@
 //!   links and connections break while responses are in flight. Some clients speak old versions of the protocol.
 //! - `cluster` has several brokers, and draws its faults as a swarm. It also compares the nodes with each other all the
 //!   time. At the end, all replicas are in sync and equal. A *pipeline* run adds a Kafka Streams application.
-//!   A *registry run* adds clients of the schema registry.
+//!   A *registry run* adds clients of the schema registry, and a *connect run* adds workers of Kafka Connect.
 //!
 //! `cargo xtask bugs` tests the invariants: it injects the bugs of `bugs.txt` one at a time, and expects each to be
 //! caught.
@@ -64,6 +64,7 @@
 //! | 56 | A repair never removes the last intact copy of a batch |
 //! | 57 | A new transaction or share coordinator waits until its state is committed |
 //! | 58 | The registry keeps each acknowledged version, and no id names two schemas |
+//! | 59 | Change data capture loses no change, and the bucket has each offset once |
 //!
 //! Other invariants have no number: producers give up only if they must, and ListOffsets returns the ends of the log.
 //! Missing numbers are reserved, for example 50 to 52 for quotas, ACLs and share groups.

@@ -22,7 +22,7 @@ usage: cargo xtask sim COMMAND
   events N            cluster-events N       prints the events of a run
 
 With `pipeline` in place of `cluster`, the brokers also serve a Kafka Streams application.
-With `registry-run`, they serve the schema registry.
+With `registry-run`, they serve the schema registry, and with `connect-run` Kafka Connect.
 
   hunt COUNT  runs seeds of all scenarios until one fails
   hashes      prints the table that the replay tests compare with";
@@ -52,9 +52,12 @@ fn run_command(arguments: &[&str]) -> Result<bool, String> {
         _ if command.starts_with("cluster") => RunSpec::cluster,
         _ if command.starts_with("pipeline") => RunSpec::pipeline,
         _ if command.starts_with("registry-run") => RunSpec::registry,
+        _ if command.starts_with("connect-run") => RunSpec::connect,
         _ => RunSpec::single_node,
     };
-    match (command.replace("pipeline", "cluster").replace("registry-run", "cluster").as_str(), numbers.as_slice()) {
+    let command =
+        command.replace("pipeline", "cluster").replace("registry-run", "cluster").replace("connect-run", "cluster");
+    match (command.as_str(), numbers.as_slice()) {
         ("seed" | "cluster", &[seed]) => Ok(replay(scenario(seed))),
         ("seeds" | "clusters", &[count]) => Ok(run_seeds(scenario, 0..count)),
         ("seeds" | "clusters", &[count, from]) => Ok(run_seeds(scenario, from..from + count)),
@@ -119,8 +122,9 @@ fn find_first_failure(count: u64) -> Option<RunReport> {
     for from in (0..count).step_by(BATCH_SIZE as usize) {
         // Runs with applications are slow, and find their bugs early.
         const APPLICATION_SEEDS: u64 = 40;
-        let scenarios = [RunSpec::single_node, RunSpec::cluster, RunSpec::pipeline, RunSpec::registry];
-        for scenario in scenarios.into_iter().take(if from < APPLICATION_SEEDS { 4 } else { 2 }) {
+        let scenarios =
+            [RunSpec::single_node, RunSpec::cluster, RunSpec::pipeline, RunSpec::registry, RunSpec::connect];
+        for scenario in scenarios.into_iter().take(if from < APPLICATION_SEEDS { scenarios.len() } else { 2 }) {
             let mut reports = Vec::new();
             run_in_parallel(scenario, from..from + BATCH_SIZE, |report| reports.push(report));
             if let Some(failure) = reports.into_iter().find(|report| !report.has_passed()) {

@@ -24,6 +24,7 @@ enum ScenarioKind {
     Cluster,
     Pipeline,
     Registry,
+    Connect,
 }
 
 impl RunSpec {
@@ -52,6 +53,11 @@ impl RunSpec {
         Self { seed, scenario: ScenarioKind::Registry, keeps_trace: false }
     }
 
+    /// A run with several brokers and Kafka Connect, whose workers have faults too.
+    pub fn connect(seed: u64) -> Self {
+        Self { seed, scenario: ScenarioKind::Connect, keeps_trace: false }
+    }
+
     /// Adds the trace and the events to the report. The run stays the same.
     pub fn with_trace(self) -> Self {
         Self { keeps_trace: true, ..self }
@@ -63,6 +69,7 @@ impl RunSpec {
             ScenarioKind::SingleNode(settings) => self.run_scenario(SingleNode::new(self.seed, settings)),
             ScenarioKind::Cluster => self.run_scenario(Cluster::new(self.seed)),
             ScenarioKind::Pipeline => self.run_scenario(Cluster::with_streams(self.seed)),
+            ScenarioKind::Connect => self.run_scenario(Cluster::with_connect(self.seed)),
             ScenarioKind::Registry => self.run_scenario(Cluster::with_registry(self.seed)),
         }
     }
@@ -74,6 +81,7 @@ impl RunSpec {
             ScenarioKind::SingleNode(settings) => self.shrink_faults(|| SingleNode::new(self.seed, settings)),
             ScenarioKind::Cluster => self.shrink_faults(|| Cluster::new(self.seed)),
             ScenarioKind::Pipeline => self.shrink_faults(|| Cluster::with_streams(self.seed)),
+            ScenarioKind::Connect => self.shrink_faults(|| Cluster::with_connect(self.seed)),
             ScenarioKind::Registry => self.shrink_faults(|| Cluster::with_registry(self.seed)),
         }
     }
@@ -112,6 +120,7 @@ impl fmt::Display for RunSpec {
             ScenarioKind::SingleNode(_) => write!(f, "seed {}", self.seed),
             ScenarioKind::Cluster => write!(f, "cluster {}", self.seed),
             ScenarioKind::Pipeline => write!(f, "pipeline {}", self.seed),
+            ScenarioKind::Connect => write!(f, "connect-run {}", self.seed),
             ScenarioKind::Registry => write!(f, "registry-run {}", self.seed),
         }
     }

@@ -291,9 +291,10 @@ impl ConfigNote {
     pub(crate) fn read(directive: &Directive) -> Result<Self, LessonError> {
         let parts = directive.value.split_once(' ').and_then(|(owner, config)| Some((owner, config.split_once('=')?)));
         match parts {
-            Some((owner @ ("producer" | "consumer" | "topic" | "group" | "broker" | "streams"), (name, default))) => {
-                Ok(Self { owner: owner.to_owned(), name: name.to_owned(), default: default.to_owned() })
-            }
+            Some((
+                owner @ ("producer" | "consumer" | "topic" | "group" | "broker" | "streams" | "connect"),
+                (name, default),
+            )) => Ok(Self { owner: owner.to_owned(), name: name.to_owned(), default: default.to_owned() }),
             _ => Err(directive.error(
                 "write producer, consumer, topic or broker, then the config and its default: producer acks=all",
             )),

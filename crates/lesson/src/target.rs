@@ -1,6 +1,8 @@
 //! The parts of the page that a lesson can name: controls, tabs of the drawer, and the targets of callouts.
 
 use serde::{Deserialize, Serialize};
+use shore_sim::connect::System;
+use shore_sim::external::{HOME, SharedFiles};
 
 use crate::goal::ClusterState;
 
@@ -11,6 +13,7 @@ pub enum Control {
     AddProducer,
     AddConsumer,
     AddProcessor,
+    AddConnector,
     NewTopic,
     SendForm,
     SendDialog,
@@ -37,10 +40,11 @@ pub enum Control {
 }
 
 impl Control {
-    const ALL: [(&str, Self); 18] = [
+    const ALL: [(&str, Self); 19] = [
         ("add-producer", Self::AddProducer),
         ("add-consumer", Self::AddConsumer),
         ("add-processor", Self::AddProcessor),
+        ("add-connector", Self::AddConnector),
         ("new-topic", Self::NewTopic),
         ("send-form", Self::SendForm),
         ("send-dialog", Self::SendDialog),
@@ -108,7 +112,9 @@ impl Drawer {
 }
 
 /// Buttons and fields that a task can highlight, as `control:NAME`.
-const BUTTONS: [&str; 23] = [
+const BUTTONS: [&str; 25] = [
+    "add-connector",
+    "sql",
     "add-producer",
     "add-consumer",
     "add-processor",
@@ -137,7 +143,11 @@ const BUTTONS: [&str; 23] = [
 type Exists = fn(&ClusterState, &str) -> bool;
 
 /// The kinds of targets. The page marks each element with `data-anchor="KIND:NAME"`.
-const KINDS: [(&str, Exists); 22] = [
+const KINDS: [(&str, Exists); 26] = [
+    ("connector", |cluster, name| cluster.world.workers().any(|worker| worker.has_connector(name))),
+    ("table", |cluster, name| cluster.world.external().stores.database.table(name).is_ok()),
+    ("file", |cluster, name| has_system(cluster, &System::File(SharedFiles::resolve(HOME, name)))),
+    ("bucket", |cluster, name| has_system(cluster, &System::Bucket(name.to_owned()))),
     ("application", |cluster, id| cluster.group(id).is_some()),
     ("operator", |cluster, name| {
         let (id, method) = name.split_once('/').unwrap_or_default();
@@ -170,6 +180,10 @@ const KINDS: [(&str, Exists); 22] = [
     ("tab", |_, name| ["records", "events", "metrics", "requests", "terminal", "code"].contains(&name)),
     ("control", |_, name| BUTTONS.contains(&name)),
 ];
+
+fn has_system(cluster: &ClusterState, system: &System) -> bool {
+    cluster.world.connectors().iter().any(|connector| connector.systems.contains(system))
+}
 
 fn has_record(cluster: &ClusterState, name: &str) -> bool {
     let Some((partition, offset)) = name.split_once('/') else { return false };

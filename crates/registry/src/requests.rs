@@ -19,7 +19,7 @@ pub fn set_compatibility(subject: &str, level: &str) -> HttpRequest {
 pub fn find_error(response: &HttpResponse) -> Option<String> {
     let body: Value = serde_json::from_str(&response.body).unwrap_or_default();
     let message = body["message"].as_str().or(body["error"].as_str()).unwrap_or(&response.body);
-    (response.status != 200).then(|| message.to_owned())
+    (response.status >= 300).then(|| message.to_owned())
 }
 
 pub(crate) fn build(address: &str, method: &str, path: String, body: String) -> HttpRequest {

@@ -81,7 +81,7 @@ impl Actors {
     }
 
     pub fn add_built_in(&mut self, id: ActorId, name: &str, app: impl Application) {
-        self.by_id.insert(id, Actor::new(name.to_owned(), Body::of_app(Box::new(app), LocalFiles::default())));
+        self.by_id.insert(id, Actor::new(name.to_owned(), Body::of_app(Box::new(app), LocalFiles::default(), None)));
     }
 
     pub fn remove(&mut self, id: ActorId) -> Option<Actor> {
@@ -175,14 +175,14 @@ impl Actor {
 }
 
 impl Body {
-    pub fn of_app(app: Box<dyn Application>, files: LocalFiles) -> Self {
+    pub fn of_app(app: Box<dyn Application>, files: LocalFiles, process: Option<ProcessId>) -> Self {
         Self::App(Box::new(RunningApp {
             app,
             files,
             client_actors: BTreeMap::new(),
             is_stopping: false,
             successor: None,
-            process: None,
+            process,
         }))
     }
 }

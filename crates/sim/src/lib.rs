@@ -29,9 +29,9 @@ mod trace;
 mod world;
 
 pub use action::{
-    Action, AdminAction, ClientAction, ClockAction, FaultAction, HttpEffect, HttpFilter, LinkAction, LinkEnd,
-    NodeAction, ParseActionError, RecordSpec, RegistryAction, RestartAction, Rule, RuleEffect, Speed, TerminalAction,
-    Ticket, Times, divide_among_racks, reference,
+    Action, AdminAction, ClientAction, ClockAction, ConnectAction, FaultAction, HttpEffect, HttpFilter, LinkAction,
+    LinkEnd, NodeAction, ParseActionError, RecordSpec, RegistryAction, RestartAction, Rule, RuleEffect, Speed,
+    TerminalAction, Ticket, Times, divide_among_racks, reference,
 };
 pub use actor::ActorId;
 pub use apps::ClientSpec;
@@ -50,8 +50,10 @@ pub use node::RACK_CONFIG;
 pub use observer::Observer;
 pub use rules::{HOST_CLIENT_ID, RuleState};
 pub use script::{ScriptError, ScriptLine, format_script, parse_script};
+pub use shore_app::external;
 pub use shore_app::{ActionId, ActorEvent, Clock, Rate, SendFailure, Source, TransactionStep};
 pub use shore_client::{Acknowledgement, Acks, AnyClient, Assignor, GroupProtocol, Isolation, key_hash};
+pub use shore_connect as connect;
 pub use shore_registry as registry;
 pub use shore_streams as streams;
 pub use shore_tools::{rest, shell};

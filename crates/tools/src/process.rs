@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 
 use bytes::{Buf, Bytes, BytesMut};
+use shore_app::external::External;
 use shore_app::{ClientId, ClientOutput, Clients, Environment};
 use shore_base::{Duration, Instant};
 use shore_client::{AnyClient, AnyEvent, Input, ReportKind, ReportLevel};
@@ -48,6 +49,9 @@ pub(crate) trait Job: dyn_clone::DynClone {
     fn run(&mut self, io: &mut Io) -> Option<u8>;
 
     fn handle_event(&mut self, _io: &mut Io, _event: AnyEvent) {}
+
+    /// In a terminal, this is called before [`Self::run`].
+    fn use_external(&mut self, _io: &mut Io, _external: &mut External) {}
 
     /// Called once if the process ends early, before its clients close.
     fn interrupt(&mut self, _io: &mut Io) {}
@@ -232,6 +236,12 @@ impl Process {
             let status = self.status.filter(|_| self.io.clients.is_empty())?;
             (!core::mem::replace(&mut self.has_exited, true)).then_some(ProcessOutput::Exit(status))
         })
+    }
+
+    pub(crate) fn use_external(&mut self, external: &mut External) {
+        if let Some(job) = self.job.as_mut().filter(|_| self.status.is_none()) {
+            job.use_external(&mut self.io, external);
+        }
     }
 
     /// The earliest timer of the tool and of its clients.

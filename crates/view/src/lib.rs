@@ -21,6 +21,7 @@
 
 pub mod capture;
 pub mod demo;
+pub mod examples;
 pub mod message;
 pub mod state;
 #[cfg(test)]

@@ -12,8 +12,8 @@ use shore_view::capture::queries::{Sources, respond};
 use shore_view::capture::records::RecoveredLogs;
 use shore_view::capture::{Observer, key_hues, ledger, metrics, record_history, record_tape, restore, sent, share};
 use shore_view::message::{
-    Application, Details, DiffLine, Flow, FlowQuery, FromWorker, NO_COORDINATOR, NodeState, OutcomeFilter, Query,
-    SchemaQuery, Screen, SentQuery, TapeCell, TapeQuery,
+    Application, Details, DiffLine, Flow, FlowQuery, FromWorker, NO_COORDINATOR, NodeContent, NodeState, OutcomeFilter,
+    Query, SchemaQuery, Screen, SentQuery, TapeCell, TapeQuery,
 };
 use shore_view::state::command_line;
 use shore_view::state::summary::{outcomes, racks, replica};
@@ -129,6 +129,34 @@ fn the_flow_has_the_code_that_runs_and_counts_records_on_all_edges() {
     assert_eq!(applications[0].summary(), "1 instance");
     let edges: Vec<_> = flow.edges.iter().map(|edge| format!("{}: {}", edge.path.join(" to "), edge.count)).collect();
     assert_eq!(edges, ["application:app to topic:first: 1", "topic:t to application:app: 1"]);
+}
+
+#[test]
+fn each_example_fills_its_topics_and_can_be_shared() {
+    let run = |script: &str| {
+        let actions: Vec<String> =
+            shore_sim::parse_script(script).unwrap().iter().map(|line| line.action.to_string()).collect();
+        let steps: Vec<_> = actions.iter().map(|action| (action.as_str(), 0)).collect();
+        let mut cluster = Cluster::run(1, &steps);
+        cluster.0.advance(cluster.0.world().now() + Duration::from_secs(15));
+        cluster
+    };
+    let paths = |cluster: &Cluster| Vec::from_iter(cluster.flow().1.edges.into_iter().map(|edge| edge.path));
+    for example in shore_view::examples::EXAMPLES {
+        let cluster = run(example.script);
+        for node in cluster.flow().1.layers.concat() {
+            let works = match &node.content {
+                NodeContent::Topic(topic) => topic.lanes.iter().any(|lane| !lane.is_empty()),
+                NodeContent::Connector(connector, system) => {
+                    connector.problem.is_none() && connector.warning.is_none() && system.is_some()
+                }
+                _ => true,
+            };
+            assert!(works, "{}: {node:#?}", example.title);
+        }
+        let copy = run(&share::script(cluster.0.world(), &cluster.screen()));
+        assert_eq!(paths(&copy), paths(&cluster), "{}", example.title);
+    }
 }
 
 #[test]

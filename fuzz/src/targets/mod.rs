@@ -1,6 +1,7 @@
 //! The fuzz targets. Each takes any bytes, and panics if it finds a bug.
 
 mod batches;
+mod connect;
 mod decompress;
 mod frames;
 mod large_requests;
@@ -21,6 +22,7 @@ pub type Target = fn(&[u8]);
 /// Each target has a file of the same name in `found/`.
 pub const TARGETS: &[(&str, Target)] = &[
     ("batches", batches::run),
+    ("connect", connect::run),
     ("decompress_gzip", |bytes| decompress::run(Codec::Gzip, bytes)),
     ("decompress_lz4", |bytes| decompress::run(Codec::Lz4, bytes)),
     ("decompress_snappy", |bytes| decompress::run(Codec::Snappy, bytes)),

@@ -98,6 +98,8 @@ export interface Actions {
   addProcessor(fields: { group: string; from: string; to: string; name?: string; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number; pace?: number; sessionTimeout?: number }): Promise<void>;
   /** Starts an instance of a Kafka Streams application. `source` has the Java statements that build its topology (docs/STREAMS.md). Instances with the same `application-id` share the work; its default is the name. */
   addStreamsApp(fields: { source: string; name?: string; applicationId?: string; config?: Readonly<Record<string, string | number | boolean>>; pace?: number; restorePace?: number }): Promise<void>;
+  /** Starts a distributed worker of Kafka Connect. Its REST API is at `NAME:8083`, and that of the oldest worker also at `localhost:8083`. */
+  addConnectWorker(fields?: { name?: string; config?: Readonly<Record<string, string | number | boolean>> }): Promise<void>;
   /** Stops the client with this name, and adds it again with these settings. */
   restartProducer(fields: { topic: string; name?: string; rate?: number; generator?: string; format?: string; schema?: string; keys?: number; limit?: number; acks?: string; idempotence?: boolean; linger?: number; batch?: number; compression?: string; requestTimeout?: number; deliveryTimeout?: number; retries?: number; inFlight?: number; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number }): Promise<void>;
   /** Stops the client with this name, and adds it again with these settings. */
@@ -106,6 +108,8 @@ export interface Actions {
   restartProcessor(fields: { group: string; from: string; to: string; name?: string; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number; pace?: number; sessionTimeout?: number }): Promise<void>;
   /** Stops the client with this name, and adds it again with these settings. */
   restartStreamsApp(fields: { source: string; name?: string; applicationId?: string; config?: Readonly<Record<string, string | number | boolean>>; pace?: number; restorePace?: number }): Promise<void>;
+  /** Stops the client with this name, and adds it again with these settings. */
+  restartConnectWorker(fields?: { name?: string; config?: Readonly<Record<string, string | number | boolean>> }): Promise<void>;
   /** Limits the versions of an API that clients of this name use, as in older clients. Applies only to clients that are added later. */
   limitVersion(fields: { api: ApiName; newest: number; actor: string }): Promise<void>;
   /** Changes the rate of a producer. */
@@ -146,6 +150,20 @@ export interface Actions {
   programOutput(fields: { process: number; line?: string; error?: boolean; status?: number }): Promise<void>;
   /** The page reports the result of a test of the Code tab. Only the tasks of lessons read it. */
   testResult(fields: { file: string; passed: boolean }): Promise<void>;
+  /** Creates a connector, or replaces its config. Adds a worker if none is running. */
+  putConnector(fields: { name: string; config?: Readonly<Record<string, string | number | boolean>> }): Promise<void>;
+  /** Pauses the tasks of a connector. */
+  pauseConnector(fields: { name: string }): Promise<void>;
+  /** Resumes a paused or stopped connector. */
+  resumeConnector(fields: { name: string }): Promise<void>;
+  /** Restarts the tasks of a connector. */
+  restartConnector(fields: { name: string }): Promise<void>;
+  /** Deletes a connector. Its offsets stay. */
+  deleteConnector(fields: { name: string }): Promise<void>;
+  /** Runs statements in the model database. If one fails, none has an effect. */
+  sql(fields: { text: string }): Promise<void>;
+  /** Adds a line to a file of the terminals. */
+  appendLine(fields: { file: string; line: string }): Promise<void>;
 }
 
 /** @internal */
@@ -198,10 +216,12 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   addConsumer: { group: 'text', topics: 'text list', name: 'text', pace: 'number', protocol: 'text', remoteAssignor: 'text', failPercent: 'number', manual: 'boolean', renew: 'boolean', assignors: 'text list', reset: 'text', isolation: 'text', autoCommit: 'interval', commit: 'text', sessionTimeout: 'duration', instance: 'text', failsOn: 'text', schema: 'text', onError: 'text' },
   addProcessor: { group: 'text', from: 'text', to: 'text', name: 'text', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration', pace: 'number', sessionTimeout: 'duration' },
   addStreamsApp: { source: 'text', name: 'text', applicationId: 'text', config: 'map', pace: 'number', restorePace: 'number' },
+  addConnectWorker: { name: 'text', config: 'map' },
   restartProducer: { topic: 'text', name: 'text', rate: 'number', generator: 'text', format: 'text', schema: 'text', keys: 'number', limit: 'number', acks: 'text', idempotence: 'boolean', linger: 'duration', batch: 'number', compression: 'text', requestTimeout: 'duration', deliveryTimeout: 'duration', retries: 'number', inFlight: 'number', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration' },
   restartConsumer: { group: 'text', topics: 'text list', name: 'text', pace: 'number', protocol: 'text', remoteAssignor: 'text', failPercent: 'number', manual: 'boolean', renew: 'boolean', assignors: 'text list', reset: 'text', isolation: 'text', autoCommit: 'interval', commit: 'text', sessionTimeout: 'duration', instance: 'text', failsOn: 'text', schema: 'text', onError: 'text' },
   restartProcessor: { group: 'text', from: 'text', to: 'text', name: 'text', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration', pace: 'number', sessionTimeout: 'duration' },
   restartStreamsApp: { source: 'text', name: 'text', applicationId: 'text', config: 'map', pace: 'number', restorePace: 'number' },
+  restartConnectWorker: { name: 'text', config: 'map' },
   limitVersion: { api: 'api', newest: 'number', actor: 'text' },
   setRate: { rate: 'number', actor: 'text' },
   setPace: { pace: 'number', actor: 'text' },
@@ -222,6 +242,13 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   closeTerminal: { terminal: 'number' },
   programOutput: { process: 'number', line: 'text', error: 'boolean', status: 'number' },
   testResult: { file: 'text', passed: 'boolean' },
+  putConnector: { name: 'text', config: 'map' },
+  pauseConnector: { name: 'text' },
+  resumeConnector: { name: 'text' },
+  restartConnector: { name: 'text' },
+  deleteConnector: { name: 'text' },
+  sql: { text: 'text' },
+  appendLine: { file: 'text', line: 'text' },
 };
 
 export const API_NAMES = [

@@ -130,7 +130,7 @@ pub fn Frame(props: &FrameProps) -> Html {
                 { props.children.clone() }
                 if let Some(command) = (*equivalent).clone() {
                     <div class="commands">
-                        <span class="small muted">{ "With Kafka's tools" }</span><CommandButton {command} />
+                        <span class="small muted">{ caption(&command) }</span><CommandButton {command} />
                     </div>
                 }
                 if let Some(error) = error {
@@ -151,6 +151,10 @@ pub fn Frame(props: &FrameProps) -> Html {
             </form>
         </dialog>
     }
+}
+
+fn caption(command: &str) -> &'static str {
+    if command.contains("kafka-") { "With Kafka's tools" } else { "In the terminal" }
 }
 
 /// Keeps the `<dialog>` with the returned reference open while the component is mounted.

@@ -3,6 +3,8 @@
 mod brokers;
 mod clients;
 mod configs;
+mod connect;
+mod examples;
 mod frame;
 mod help;
 mod records;
@@ -44,10 +46,19 @@ type LoadedConfigs = Option<Rc<Vec<Config>>>;
 
 pub fn dialogs(app: &App) -> Html {
     let Some(dialog) = &app.dialog else { return Html::default() };
+    let presets: Rc<[Action]> = app.presets().map(|action| without_taken_name(action, app)).collect();
+    let pending = Pending { command: app.command.clone(), paused: app.screen.clock.paused };
+    html! {
+        <ContextProvider<Pending> context={pending}>
+            <ContextProvider<Rc<[Action]>> context={presets}>{ content(dialog, app) }</ContextProvider<Rc<[Action]>>>
+        </ContextProvider<Pending>>
+    }
+}
+
+fn content(dialog: &Dialog, app: &App) -> Html {
     let topics: Vec<Rc<str>> =
         app.screen.topics.iter().filter(|topic| !topic.internal).map(|topic| topic.name.clone()).collect();
-    let presets: Rc<[Action]> = app.presets().map(|action| without_taken_name(action, app)).collect();
-    let content = match dialog {
+    match dialog {
         Dialog::NewProducer | Dialog::NewConsumer | Dialog::NewProcessor | Dialog::Send { .. } if topics.is_empty() => {
             html! { <TopicNeeded title="No topics yet" text="Create a topic first." /> }
         }
@@ -82,6 +93,14 @@ pub fn dialogs(app: &App) -> Html {
             html! { <Reassign topic={topic.clone()} partition={*partition} {replicas} {brokers} /> }
         }
         Dialog::NewSchema(draft) => schemas::new_schema(draft),
+        Dialog::Connector(None) => {
+            let [tables, taken_names] = ["table:", "connector:"].map(|prefix| app.flow.node_names(prefix));
+            html! { <connect::NewConnector {topics} {tables} {taken_names} /> }
+        }
+        Dialog::Connector(Some(connector)) => html! { <connect::EditConnector connector={connector.clone()} /> },
+        Dialog::DeleteConnector(name) => connect::confirm_deletion(name),
+        Dialog::Sql => html! { <connect::RunSql has_tables={!app.flow.node_names("table:").is_empty()} /> },
+        Dialog::InsertRow(table) => connect::insert_row(table),
         Dialog::NewProducer => html! { <AddProducer {topics} /> },
         Dialog::NewConsumer => {
             let groups = app.screen.groups.iter().map(|group| (group.id.clone(), group_assignors(app, group)));
@@ -133,13 +152,8 @@ pub fn dialogs(app: &App) -> Html {
                 action="Replace" command={Command::SaveToSandbox} />
         },
         Dialog::Share => html! { <ShareDialog share={app.share.clone()} /> },
+        Dialog::Examples => html! { <examples::Examples /> },
         Dialog::Help => html! { <Help /> },
-    };
-    let pending = Pending { command: app.command.clone(), paused: app.screen.clock.paused };
-    html! {
-        <ContextProvider<Pending> context={pending}>
-            <ContextProvider<Rc<[Action]>> context={presets}>{ content }</ContextProvider<Rc<[Action]>>>
-        </ContextProvider<Pending>>
     }
 }
 

@@ -29,9 +29,11 @@ pub fn bar(ui: &Ui, state: &FlowState, flow: &Flow) -> Html {
                     { hideable_button(ui, Control::NewTopic, Dialog::NewTopic, "New topic", None) }
                     { hideable_button(ui, Control::AddProducer, Dialog::NewProducer, "Add producer", None) }
                     { hideable_button(ui, Control::AddConsumer, Dialog::NewConsumer, "Add consumer", None) }
+                    { hideable_button(ui, Control::AddConnector, Dialog::Connector(None), "Add connector", None) }
                 }
                 if application.is_none() && !ui.guide.is_lesson {
                     { slim_button("Streams code", show_code) }
+                    { slim_button("Examples", ui.on_open(Dialog::Examples)) }
                 }
             }
         </div>

@@ -1,6 +1,7 @@
 //! The Flow view: the stage as a graph of clients, topics and applications.
 
 mod bar;
+mod connect;
 mod edges;
 mod keys;
 mod nodes;
@@ -58,6 +59,7 @@ pub fn FlowView(props: &FlowViewProps) -> Html {
                 }
                 { application.filter(|_| has_figure).map(|application| nodes::failure(&ui, application)) }
                 { nodes::layers(&ui, state, &flow.layers) }
+                { flow.workers.as_ref().map(|workers| connect::workers(&ui, workers)) }
                 if flow.omitted_topics > 0 {
                     <p class="muted">
                         { format!("The Topics screen has {}.", text::count(flow.omitted_topics, "more topic")) }
@@ -105,7 +107,7 @@ pub fn use_flow_updates(ui: &Ui, app: &App, start: &Start) {
     // Actions change the clients even while the clock is paused.
     let clients = app.screen.clock.paused.then(|| (app.screen.groups.clone(), app.screen.producers.len()));
     let link = ui.link.clone();
-    use_effect_with((query, refresh, clients), move |(query, ..)| {
+    use_effect_with((query, refresh, clients, flow.finished_command), move |(query, ..)| {
         if let Some(query) = query {
             link.query(query.clone());
         }
@@ -114,5 +116,5 @@ pub fn use_flow_updates(ui: &Ui, app: &App, start: &Start) {
 
 fn has_application(screen: &Screen) -> bool {
     let mut members = screen.groups.iter().flat_map(|group| &group.members);
-    members.any(|member| member.is_streams)
+    members.any(|member| member.is_streams || member.connect_tasks.is_some())
 }

@@ -10,6 +10,7 @@ use shore_view::text;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
 
+use super::connect;
 use super::tasks::health_dot;
 use super::topic::TopicCard;
 use crate::ui::context::Ui;
@@ -46,6 +47,8 @@ fn node(ui: &Ui, state: &FlowState, FlowNode { id, content }: &FlowNode) -> Html
             state.application(name).map(|it| application(ui, state, id, it, layers, *omitted_operators))
         }
         NodeContent::Operator(it) => operator(ui, state, id, it),
+        NodeContent::Connector(it, attached) => Some(connect::connector(ui, id, it, attached.as_ref())),
+        NodeContent::System(it) => Some(connect::system(ui, it)),
         NodeContent::Waypoint => Some(html! { <i class="waypoint" data-anchor={id.clone()}></i> }),
     };
     html! { <key={&**id}>{ card }</> }

@@ -44,6 +44,7 @@ pub fn StorageMenu(props: &StorageProps) -> Html {
     };
     let protect = close_and(request_persistence);
     let export = close_and(|ui| ui.command(Command::Export));
+    let examples = close_and(|ui| ui.open(Dialog::Examples));
     let reset = close_and(|ui| ui.open(Dialog::Reset));
     let on_key = {
         let open = open.clone();
@@ -88,6 +89,7 @@ pub fn StorageMenu(props: &StorageProps) -> Html {
                         </li>
                     }
                     <li><button class="button plain" onclick={export}>{ "Save a copy" }</button></li>
+                    <li><button class="button plain" onclick={examples}>{ "Start from an example" }</button></li>
                     <li><button class="button plain" onclick={reset}>{ "Reset cluster" }</button></li>
                 </ul>
             }

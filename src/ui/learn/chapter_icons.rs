@@ -62,6 +62,12 @@ pub fn chapter_icon(chapter: &str) -> Html {
                 <path class="line" d="M66 0v44" />
             </>
         },
+        "Kafka Connect" => html! {
+            <>
+                <path class="line" d="M2 10h16v26H2zM2 19h16M2 27h16M18 23h12M58 23h12M70 12h16l-3 24H73z" />
+                { boxes(3..5, 17.0, 12.0, "") }
+            </>
+        },
         "Schemas" => html! {
             <>
                 <path class="line" d="M16 6H9v12l-5 4 5 4v12h7M71 6h7v12l5 4-5 4v12h-7" />

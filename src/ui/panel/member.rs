@@ -35,6 +35,7 @@ fn MemberPanel(props: &MemberProps) -> Html {
     let subtitle = match member.processing {
         Some(_) => "Processor",
         None if member.is_streams_instance() => "Instance of Kafka Streams",
+        None if member.connect_tasks.is_some() => "Worker of Kafka Connect",
         None => "Consumer",
     };
     let open_application = ui.on_send(Msg::Flow(FlowMsg::Focus(FlowFocus::Operators(props.group.to_string()))));
@@ -76,7 +77,7 @@ fn MemberPanel(props: &MemberProps) -> Html {
 
 fn actions(ui: &Ui, actor: &Rc<str>, member: &Member) -> Html {
     // A consumer that a program has created is controlled only by that program.
-    let has_controls = member.processing.is_none() && !member.is_streams_instance() && !member.belongs_to_program();
+    let has_controls = member.settings.starts_with("add-consumer ");
     // This shortcut would do the work that lessons and challenges leave to the learner.
     let can_seek = has_controls && member.assignment.iter().any(|it| it.position.is_some()) && !ui.guide.is_limited;
     let act = |action| ui.on_command(Action::Client(actor.to_string(), action));

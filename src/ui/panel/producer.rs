@@ -64,6 +64,9 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
     let open_settings = ui.on_open(Dialog::ClientSettings { name: producer.name.clone() });
     let lose_title = "The broker handles the next request, but the connection breaks before the response arrives";
     let remove = ui.on_command(Action::Client(producer.name.to_string(), ClientAction::Stop));
+    let crash = ui.on_command(Action::Client(producer.name.to_string(), ClientAction::Vanish));
+    // Lessons and incidents depend on their load.
+    let can_crash = spec.is_some() && (!ui.guide.is_lesson || producer.rate_milli == 0);
     html! {
         <Sheet title={producer.name.to_string()} subtitle="Producer">
             <RateControl producer={producer.clone()} />
@@ -80,6 +83,7 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
                 if !producer.belongs_to_program() {
                     <button class="button" onclick={remove}>{ "Remove" }</button>
                 }
+                if can_crash { { anchored_button("control:crash", "Crash", crash) } }
             </div>
             { facts(&rows) }
         </Sheet>

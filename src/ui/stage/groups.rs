@@ -158,7 +158,9 @@ fn MemberCard(props: &MemberProps) -> Html {
             if let Some(error) = &member.last_error {
                 <p class="small error">{ error.clone() }</p>
             }
-            if member.assignment.is_empty() {
+            if let Some(tasks) = &member.connect_tasks {
+                <p class="small muted">{ format!("Connect worker, {}", text::count(tasks.len(), "task")) }</p>
+            } else if member.assignment.is_empty() {
                 <p class="small muted">
                     if member.state.eq_ignore_ascii_case("stable") {
                         { "idle" }<span class="target">{ ": no partitions" }</span>

@@ -140,7 +140,8 @@ pub fn RateControl(props: &RateProps) -> Html {
     let ui = use_ui();
     let producer = &props.producer;
     if producer.belongs_to_program() {
-        return html! { <p class="small muted">{ "runs in a program" }</p> };
+        let owner = if producer.belongs_to_connector() { "runs in a connector" } else { "runs in a program" };
+        return html! { <p class="small muted">{ owner }</p> };
     }
     if producer.topic.is_empty() {
         return html! { <p class="small muted target">{ "sends your records" }</p> };

@@ -11,7 +11,7 @@ use shore_client::TopicPartition;
 use super::BrokenInvariant;
 use super::modern_groups::is_modern;
 use super::topics::{OffsetKey, Topics};
-use crate::cluster::streams::APPLICATION;
+use crate::cluster::is_application_client;
 
 /// A group and a member id.
 type Member = (String, String);
@@ -247,7 +247,8 @@ impl GroupChecker {
             self.offsets.clear();
             return broken;
         }
-        for group in node.groups.iter().filter(|group| !is_modern(&group.group) && *group.group != *APPLICATION) {
+        for group in node.groups.iter().filter(|group| !is_modern(&group.group) && !is_application_client(&group.group))
+        {
             for member in &group.members {
                 broken.extend(self.check_session(now, &group.group, member));
             }

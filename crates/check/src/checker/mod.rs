@@ -27,7 +27,6 @@ use shore_wire::records::metadata::MetadataRecord;
 
 use self::modern_groups::{ModernGroupChecker, is_modern};
 use crate::cluster::is_application_client;
-use crate::cluster::streams::APPLICATION;
 use crate::counts::Counts;
 use crate::idle::GroupTopics;
 use groups::OffsetsRetention;
@@ -153,16 +152,16 @@ impl Checker {
         }
     }
 
-    /// The clients of Kafka Streams and of the registry are judged only by their results.
+    /// The clients of Kafka Streams, the registry and Kafka Connect are judged only by their results.
     fn belongs_to_application(&mut self, event: &Event) -> bool {
         match &event.kind {
-            EventKind::Acted(Action::Add(spec)) => spec.name().starts_with(APPLICATION),
+            EventKind::Acted(Action::Add(spec)) => is_application_client(spec.name()),
             EventKind::ActorAdded { actor, name } => {
                 is_application_client(name) && self.application_actors.insert(*actor)
             }
             _ if self.application_actors.is_empty() => false,
             EventKind::Actor { actor, .. } => self.application_actors.contains(actor),
-            EventKind::Node { event: NodeEvent::Group(event), .. } => event.group().starts_with(APPLICATION),
+            EventKind::Node { event: NodeEvent::Group(event), .. } => is_application_client(event.group()),
             EventKind::Request { frame, .. } => decode_request_head(frame)
                 .is_ok_and(|(head, _)| head.client_id.is_some_and(|id| is_application_client(&id))),
             _ => false,

@@ -6,6 +6,7 @@
 
 mod agreement;
 mod bit_flips;
+mod connect;
 mod coordinators;
 mod in_sync;
 mod ledger;
@@ -13,7 +14,7 @@ mod modern_groups;
 mod registry;
 mod requests;
 mod setup;
-pub(crate) mod streams;
+mod streams;
 mod swarm;
 
 use core::time::Duration;
@@ -58,6 +59,7 @@ pub(crate) struct Cluster {
     streams_auditor: Option<Auditor>,
     /// `None` unless the run uses the schema registry.
     registrations: Option<Registrations>,
+    has_connect: bool,
 }
 
 impl Cluster {
@@ -73,6 +75,7 @@ impl Cluster {
             bit_flips: BitFlips::default(),
             streams_auditor: None,
             registrations: None,
+            has_connect: false,
         }
     }
 
@@ -86,6 +89,13 @@ impl Cluster {
 
     pub fn with_registry(seed: u64) -> Self {
         Self { registrations: Some(Registrations::default()), ..Self::new(seed) }
+    }
+
+    pub fn with_connect(seed: u64) -> Self {
+        let mut cluster = Self { has_connect: true, ..Self::new(seed) };
+        // The ceiling would delete changes that are not in the bucket yet.
+        cluster.setup.memory_ceiling_bytes = None;
+        cluster
     }
 
     fn views_of(&self, world: &World, nodes: &[NodeId]) -> Vec<NodeView> {
@@ -110,6 +120,10 @@ impl Scenario for Cluster {
             plan.extend(registry::plan(self.seed));
             plan.sort_by_key(|(at, _)| *at);
         }
+        if self.has_connect {
+            plan.extend(connect::plan(self.seed));
+            plan.sort_by_key(|(at, _)| *at);
+        }
         plan.into_iter().map(|(delay, step)| (Instant::ZERO + START + delay, step)).collect()
     }
 
@@ -124,6 +138,7 @@ impl Scenario for Cluster {
         run.repair(faults)?;
         run.wait_until(|_, views| find_unequal_replicas(views))?;
         run.check_registry()?;
+        run.check_connect()?;
         run.wait_for_clients(|run, view| run.is_idle(view) && streams::is_done(&run.world))?;
         if run.scenario.setup.has_modern_groups {
             run.wait_for_clients(|run, view| modern_groups::is_share_group_done(&run.world, view))?;
@@ -193,6 +208,11 @@ impl Run<Cluster> {
                 format!("create-topic name={} partitions={PARTITIONS}", streams::OUTPUT).parse().expect("an action"),
             )?;
             self.revive_streams()?;
+        }
+        if self.scenario.has_connect {
+            for action in connect::setup().into_iter().chain(connect::revive(&self.world, self.scenario.seed)) {
+                self.act(action)?;
+            }
         }
         if self.scenario.setup.has_modern_groups {
             self.act(modern_groups::configure_share_group())?;
@@ -320,6 +340,27 @@ impl Run<Cluster> {
         Ok(())
     }
 
+    /// Waits until the bucket has all changes, and then ends the workers.
+    fn check_connect(&mut self) -> Outcome {
+        if !self.scenario.has_connect {
+            return Ok(());
+        }
+        let end = self.world.now() + MAX_RECOVERY_TIME;
+        let last_lsn = self.world.external().stores.database.last_lsn();
+        while let Some(details) =
+            connect::find_difference(&self.world, last_lsn).filter(|_| !self.scenario.has_allowed_loss())
+        {
+            if self.world.now() >= end {
+                return self.fail(connect::INVARIANT, details);
+            }
+            for action in connect::revive(&self.world, self.scenario.seed) {
+                self.act(action)?;
+            }
+            self.advance_to(self.world.now() + Duration::from_secs(2))?;
+        }
+        connect::end_workers(&self.world).into_iter().try_for_each(|action| self.act(action))
+    }
+
     fn check_ledger(&self) -> Outcome {
         // The ledger does not learn that the followers have skipped a batch.
         if self.scenario.bit_flips.has_allowed_loss {
@@ -371,7 +412,7 @@ impl Run<Cluster> {
 }
 
 pub(crate) fn is_application_client(name: &str) -> bool {
-    name.starts_with(streams::APPLICATION) || name.starts_with(shore_sim::registry::NAME)
+    [streams::APPLICATION, shore_sim::registry::NAME, connect::PREFIX].iter().any(|prefix| name.starts_with(prefix))
 }
 
 /// Describes a partition whose replicas are not all in sync and equal.
@@ -399,7 +440,8 @@ fn find_unequal_replicas(views: &[NodeView]) -> Option<String> {
 }
 
 fn is_compacted(topic: &TopicView) -> bool {
-    topic.is_internal || topic.name.ends_with("-changelog") || &*topic.name == shore_sim::registry::TOPIC
+    let is_of_application = topic.name.ends_with("-changelog") || topic.name.starts_with("connect-");
+    topic.is_internal || is_of_application || &*topic.name == shore_sim::registry::TOPIC
 }
 
 /// The view of the first broker, with each partition's log as its leader has it.

@@ -15,7 +15,7 @@ use super::swarm::{FaultStep, Plan, TIME_WITH_FAULTS};
 use crate::ReadRecords;
 
 /// The application id, and the prefix of its clients and topics.
-pub(crate) const APPLICATION: &str = "pipeline";
+pub(super) const APPLICATION: &str = "pipeline";
 pub(super) const OUTPUT: &str = "pipeline-output";
 pub(super) const INVARIANT: &str = "53: Kafka Streams loses no input, and with exactly-once counts each one once";
 

@@ -539,6 +539,14 @@ mod tests {
             &["rolling-restart", "assign-racks", "cancel-rolling-restart"],
             "they consist of stop-node, set-rack and start-node, which the swarm takes without waiting for the ISR",
         ),
+        (
+            &["add-connect-worker", "put-connector", "pause-connector", "resume-connector", "restart-connector", "sql"],
+            "`connect` plans them",
+        ),
+        (
+            &["restart-connect-worker", "delete-connector", "append-line"],
+            "transcripts test the requests and the files behind them",
+        ),
         (&["advertise"], "it consists of a restart and of links that are cut for clients"),
         (&["send"], "it is a Produce request like those of the simulated producers"),
     ];

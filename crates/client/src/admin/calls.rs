@@ -14,6 +14,7 @@ use shore_wire::messages::incremental_alter_configs_request::{AlterConfigsResour
 use shore_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use shore_wire::messages::metadata_request::MetadataRequestTopic;
 use shore_wire::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
+use shore_wire::messages::offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
 use shore_wire::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use shore_wire::messages::*;
 
@@ -225,6 +226,14 @@ pub fn commit_offsets(
         group,
         message!(OffsetCommitRequest { group_id: group.into(), generation_id_or_member_epoch: -1, topics }),
     )
+}
+
+/// Deletes committed offsets.
+pub fn delete_offsets(group: &str, partitions: impl IntoIterator<Item = TopicPartition>) -> Call<OffsetDeleteRequest> {
+    let partition = |partition_index, ()| message!(OffsetDeleteRequestPartition { partition_index });
+    let topics = by_topic(partitions.into_iter().map(|tp| (tp, ())), partition);
+    let topics = topics.map(|(name, partitions)| message!(OffsetDeleteRequestTopic { name, partitions })).collect();
+    to_coordinator(group, message!(OffsetDeleteRequest { group_id: group.into(), topics }))
 }
 
 /// Finds the first offset at or after `timestamp` in partitions that have the same leader.

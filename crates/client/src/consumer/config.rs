@@ -16,6 +16,9 @@ pub struct ConsumerConfig {
     pub group_id: Option<String>,
     pub group_instance_id: Option<String>,
     pub protocol: GroupProtocol,
+    /// The protocol type in a classic group. With another type than "consumer", the member gets no partitions, and the
+    /// whole assignment is its [user data](crate::Consumer::assignment_user_data).
+    pub protocol_type: &'static str,
     /// `group.remote.assignor`, with the consumer protocol.
     pub remote_assignor: Option<String>,
     /// `share.acquire.mode=record_limit`: a fetch acquires at most `max_poll_records`, even within a batch.
@@ -61,6 +64,7 @@ impl Default for ConsumerConfig {
             group_id: None,
             group_instance_id: None,
             protocol: GroupProtocol::Classic,
+            protocol_type: "consumer",
             remote_assignor: None,
             has_record_limit: false,
             auto_offset_reset: OffsetReset::Latest,

@@ -61,7 +61,7 @@ impl Consumer {
         if version >= 5 {
             request.group_instance_id = self.instance_id();
         }
-        request.protocol_type = StrBytes::from("consumer");
+        request.protocol_type = StrBytes::from(self.config.protocol_type);
         for (name, metadata) in protocols {
             let mut protocol = JoinGroupRequestProtocol::default();
             protocol.name = StrBytes::from(name);
@@ -200,7 +200,7 @@ impl Consumer {
             request.group_instance_id = self.instance_id();
         }
         if version >= 5 {
-            request.protocol_type = Some(StrBytes::from("consumer"));
+            request.protocol_type = Some(StrBytes::from(self.config.protocol_type));
             request.protocol_name = Some(StrBytes::from(self.protocol.as_str()));
         }
         for (member, encoded) in assignments {
@@ -227,6 +227,11 @@ impl Consumer {
         };
         if response.error_code != 0 {
             return self.handle_group_error("joining the group", response.error_code);
+        }
+        if self.config.protocol_type != "consumer" {
+            self.assignment_user_data = Some(response.assignment);
+            self.membership = Membership::Assigned(Vec::new());
+            return self.apply_assignment();
         }
         let partitions = match protocol::decode_assignment(&response.assignment) {
             Ok(partitions) => partitions,

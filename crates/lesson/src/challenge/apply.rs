@@ -6,7 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use shore_base::Duration;
-use shore_sim::{Action, AdminAction, ClientAction, ClientSpec, ClockAction, ScriptLine, TerminalAction};
+use shore_sim::{
+    Action, AdminAction, ClientAction, ClientSpec, ClockAction, ConnectAction, ScriptLine, TerminalAction,
+};
 
 use super::change::{Change, Setting, Settings, changes_between, partition_count};
 
@@ -41,6 +43,7 @@ pub(super) fn script(start: &Settings, target: &Settings) -> Vec<ScriptLine> {
     }
     script.at += PHASE_TIME;
     script.add(consumers.into_iter().map(Action::Add), REBALANCE_TIME);
+    script.add(changes_between(start, target).into_iter().filter_map(connector_action), REBALANCE_TIME);
     script.add(producers.into_iter().map(Action::Add), PHASE_TIME);
     // This action has no effect, but makes the script include the last wait.
     script.add([Action::Clock(ClockAction::Resume)], Duration::ZERO);
@@ -132,8 +135,13 @@ fn action_for(Change { setting, from, to }: Change) -> Option<Action> {
             let target = format!("--group {} --topic {topic}:{partition}", quote(&group));
             command("kafka-consumer-groups", &format!("--reset-offsets {target} --to-offset {} --execute", to?))
         }
-        Setting::Client { .. } => return None,
+        Setting::Connector { .. } | Setting::Client { .. } => return None,
     })
+}
+
+fn connector_action(Change { setting, to, .. }: Change) -> Option<Action> {
+    let Setting::Connector { name } = setting else { return None };
+    to.map_or(Some(Action::Connect(ConnectAction::Delete { name })), |action| action.parse().ok())
 }
 
 fn command(tool: &str, options: &str) -> Action {

@@ -56,6 +56,10 @@ pub enum Setting {
         group: String,
         name: String,
     },
+    /// The value is the action that creates the connector.
+    Connector {
+        name: String,
+    },
 }
 
 pub(super) type Settings = BTreeMap<Setting, String>;
@@ -129,6 +133,7 @@ impl Change {
             Setting::GroupConfig { group, name } => format!("`{name}` of `{group}`"),
             Setting::DeletedOffsets { group } => format!("Offsets of `{group}`"),
             Setting::Offset { group, topic, partition } => format!("Offset of `{group}` in `{topic}-{partition}`"),
+            Setting::Connector { name } => format!("Connector `{name}`"),
             Setting::Client { name } => format!("Client `{name}`"),
         }
     }
@@ -137,9 +142,9 @@ impl Change {
     pub fn differences(&self) -> Vec<Difference> {
         let done = |what: &str| vec![Difference { lead: String::new(), value: what.to_owned() }];
         match (&self.setting, &self.from, &self.to) {
-            (Setting::Client { .. }, Some(from), Some(to)) => client_differences(from, to),
-            (Setting::Client { .. }, None, _) => done("added"),
-            (Setting::Client { .. }, _, None) => done("removed"),
+            (Setting::Client { .. } | Setting::Connector { .. }, Some(from), Some(to)) => client_differences(from, to),
+            (Setting::Client { .. } | Setting::Connector { .. }, None, _) => done("added"),
+            (Setting::Client { .. } | Setting::Connector { .. }, _, None) => done("removed"),
             (Setting::DeletedOffsets { .. }, ..) | (Setting::Topic { .. } | Setting::Replicas { .. }, _, None) => {
                 done("deleted")
             }

@@ -10,11 +10,12 @@ use shore_broker::event::Event as NodeEvent;
 use shore_broker::group::GroupEvent;
 use shore_history::recording::Setup;
 use shore_history::timeline::{Input, Timeline, Watcher};
+use shore_sim::connect::ConnectorView;
 use shore_sim::snapshot::ActorState;
 use shore_sim::streams::topology::is_internal_topic;
 use shore_sim::{
-    Acks, Action, ActorEvent, ClientAction, ClientSpec, ConsumerSpec, Event, EventKind, NodeAction, ProducerSpec,
-    RestartAction, ScriptLine, World,
+    Acks, Action, ActorEvent, ClientAction, ClientSpec, ConnectAction, ConsumerSpec, Event, EventKind, NodeAction,
+    ProducerSpec, RestartAction, ScriptLine, World,
 };
 use shore_wire::records::metadata::MetadataRecord;
 
@@ -31,6 +32,8 @@ pub struct Workbench {
     /// kill of all brokers.
     topics: Rc<Settings>,
     metadata_end: i64,
+    /// The connectors that the workers of the set-up have last known. They outlast a crash of all workers.
+    connectors: Rc<Settings>,
     /// The settings that only events reveal: broker configs, resets of offsets, and clients that have crashed.
     observed: Settings,
     /// The ids of all Kafka Streams applications that have run.
@@ -163,6 +166,9 @@ impl Workbench {
             Action::Client(name, ClientAction::Stop) if self.start_producer(name).is_some() => {
                 Err(format!("{FIXED_LOAD}, so {name} cannot be removed; change its settings instead"))
             }
+            Action::Connect(ConnectAction::Put { .. }) if !self.has_workers() => {
+                Err(format!("{FIXED_LOAD}, so no connectors can be added"))
+            }
             Action::Node(_, NodeAction::SetRack { .. }) | Action::RollingRestart(RestartAction::AssignRacks { .. }) => {
                 Err("the brokers of a challenge stay in their racks; move replicas instead".to_owned())
             }
@@ -186,6 +192,7 @@ impl Workbench {
             (ClientSpec::Streams(new), None) if apply::applications(&self.start).contains(&new.application_id) => {
                 Ok(())
             }
+            (ClientSpec::Worker(_), None) if self.has_workers() => Ok(()),
             (_, None) => Err(format!("{FIXED_LOAD}, so only consumers can be added")),
         }
     }
@@ -203,6 +210,10 @@ impl Workbench {
         Ok(())
     }
 
+    fn has_workers(&self) -> bool {
+        apply::clients(&self.start).any(|client| matches!(client, ClientSpec::Worker(_)))
+    }
+
     fn start_producer(&self, name: &str) -> Option<ProducerSpec> {
         apply::clients(&self.start).find_map(|client| match client {
             ClientSpec::Producer(spec) if spec.name == name => Some(spec),
@@ -213,6 +224,7 @@ impl Workbench {
     fn settings(&self, world: &World) -> Settings {
         let mut settings = Settings::clone(&self.topics);
         settings.extend(self.observed.clone());
+        settings.extend(Settings::clone(&self.connectors));
         settings.extend(running_clients(world));
         settings
     }
@@ -300,6 +312,9 @@ impl Watcher for Workbench {
     }
 
     fn check(&mut self, world: &World) {
+        if world.workers().any(|worker| worker.is_assigned()) && (self.start.is_empty() || self.has_workers()) {
+            self.connectors = Rc::new(connectors(world));
+        }
         self.applications.extend(world.streams_instances().map(|instance| instance.settings.application_id.clone()));
         let views = world.running_nodes().map(|node| (node, node.view_with(false)));
         let newer = views.filter(|(_, view)| view.is_ready && view.metadata_end > self.metadata_end);
@@ -329,6 +344,13 @@ impl Watcher for Workbench {
         self.topics = Rc::new(settings);
         self.metadata_end = view.metadata_end;
     }
+}
+
+fn connectors(world: &World) -> Settings {
+    let setting = |ConnectorView { name, config, .. }| {
+        (Setting::Connector { name: name.clone() }, Action::Connect(ConnectAction::Put { name, config }).to_string())
+    };
+    world.connectors().into_iter().map(setting).collect()
 }
 
 fn running_clients(world: &World) -> impl Iterator<Item = (Setting, String)> {

@@ -14,7 +14,7 @@ use shore_sim::snapshot::{ActorSnapshot, NodeState};
 use shore_wire::error::ErrorCode;
 
 use super::state::{Record, matches};
-use super::{ClusterState, Query, Value, delivery, schemas, streams};
+use super::{ClusterState, Query, Value, connect, delivery, schemas, streams};
 
 /// Something that can be measured, such as the number of records in a topic.
 pub struct Fact {
@@ -707,6 +707,62 @@ pub const FACTS: &[Fact] = &[
         options: &[],
         doc: "`lookups()`: how many requests the schema registry has received",
         evaluate: |cluster, _| Value::count(cluster.world.registry().activity().requests),
+    },
+    Fact {
+        name: "connector",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`connector(cdc)`: `running`, `unassigned`, `paused`, `stopped`, `failed` or `none`",
+        evaluate: connect::state,
+    },
+    Fact {
+        name: "worker",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`worker(cdc)`: the one that runs the first task of a connector, or `none`",
+        evaluate: connect::worker,
+    },
+    Fact {
+        name: "table",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`table(orders)`: how many rows it has",
+        evaluate: connect::rows,
+    },
+    Fact {
+        name: "deletions",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`deletions(orders)`: how many rows of a table were deleted",
+        evaluate: connect::deletions,
+    },
+    Fact {
+        name: "lines",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`lines(input.txt)`: how many a file has",
+        evaluate: connect::lines,
+    },
+    Fact {
+        name: "objects",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`objects(lake)`: how many a bucket has",
+        evaluate: connect::objects,
+    },
+    Fact {
+        name: "miscounts",
+        argument: Argument::Other,
+        options: &["table", "key", "sum", "missing"],
+        doc: "`miscounts(lake, table=t, key=item, sum=n, missing)`: keys whose last `total` in a bucket is wrong, or missing",
+        evaluate: |cluster, query| Value::count(connect::miscounts(cluster, query).len()),
+    },
+    Fact {
+        name: "miscount",
+        argument: Argument::Other,
+        options: &["table", "key", "sum", "missing"],
+        doc: "`miscount(lake, …)`: a sentence about the first of them",
+        evaluate: |cluster, query| Value::parse(connect::miscounts(cluster, query).first()),
     },
     Fact {
         name: "test",

@@ -7,6 +7,7 @@
 //! ```
 //! A comma means "and, at the same time". [`FACTS`] lists what a goal can compare.
 
+mod connect;
 mod delivery;
 mod facts;
 mod history;

@@ -237,7 +237,7 @@ fn check_config_names(text: &str) -> Result<(), String> {
             && !name.starts_with('.')
     };
     let is_known = |name: &str| {
-        ["producer", "consumer", "topic", "group", "broker", "streams"]
+        ["producer", "consumer", "topic", "group", "broker", "streams", "connect"]
             .iter()
             .any(|owner| default_of(owner, name).is_some())
     };

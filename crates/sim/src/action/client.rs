@@ -2,6 +2,7 @@
 
 use shore_app::{ClientId, Rate, Signal};
 use shore_client::{Acknowledgement, GroupProtocol, TopicPartition};
+use shore_tools::shell::ProcessId;
 use shore_wire::api::ApiKey;
 
 use super::Action;
@@ -51,6 +52,10 @@ impl World {
     }
 
     pub(crate) fn add_client(&mut self, client: ClientSpec) -> Result<(), String> {
+        self.start_client(client, None)
+    }
+
+    pub(super) fn start_client(&mut self, client: ClientSpec, process: Option<ProcessId>) -> Result<(), String> {
         check_spec(&client)?;
         let name = client.name().to_owned();
         if self.actors.find(&name).is_some() {
@@ -58,7 +63,7 @@ impl World {
         }
         let files = self.actors.orphaned_files.remove(&name).unwrap_or_default();
         let app = client.start(self.client_config(&name), &files, self.now);
-        self.add_actor(name, Body::of_app(app, files));
+        self.add_actor(name, Body::of_app(app, files, process));
         Ok(())
     }
 

@@ -6,6 +6,7 @@
 mod admin;
 mod client;
 mod clock;
+mod connect;
 mod link;
 mod node;
 mod record;
@@ -35,6 +36,7 @@ use verbs::Verbs;
 pub use admin::AdminAction;
 pub use client::ClientAction;
 pub use clock::{ClockAction, Speed};
+pub use connect::ConnectAction;
 pub use link::{LinkAction, LinkEnd};
 pub use node::NodeAction;
 pub use record::RecordSpec;
@@ -77,6 +79,7 @@ pub enum Action {
     Clock(ClockAction),
     /// Acts on a terminal.
     Terminal(TerminalAction),
+    Connect(ConnectAction),
 }
 
 impl Action {
@@ -130,6 +133,9 @@ impl Action {
         if let Some(action) = TerminalAction::read(fields)? {
             return Ok(Self::Terminal(action));
         }
+        if let Some(action) = ConnectAction::read(fields)? {
+            return Ok(Self::Connect(action));
+        }
         let verbs: Vec<&str> = Self::verbs().map(|(verb, _)| verb).collect();
         Err(fields.error(format!("no action \"{}\": it must be one of {}", fields.verb(), verbs.join(", "))))
     }
@@ -153,6 +159,7 @@ impl Action {
             (RecordSpec::VERBS, RecordSpec::DOCS),
             (ClockAction::VERBS, ClockAction::DOCS),
             (TerminalAction::VERBS, TerminalAction::DOCS),
+            (ConnectAction::VERBS, ConnectAction::DOCS),
         ];
         kinds.into_iter().flat_map(|(verbs, docs)| verbs.iter().copied().zip(docs.iter().copied()))
     }
@@ -190,6 +197,7 @@ impl Action {
             Self::Client(name, action) => action.write(Line::new(action.verb()).field("actor", name)),
             Self::Send(record) => record.write(Line::new(record.verb())),
             Self::Clock(action) => action.write(Line::new(action.verb())),
+            Self::Connect(action) => action.write(Line::new(action.verb())),
             Self::Terminal(action) => action.write(Line::new(action.verb())),
         }
     }
@@ -230,6 +238,7 @@ impl World {
             Action::Restart(client) => self.restart_client(client)?,
             Action::Client(name, action) => self.act_on_client(name, action)?,
             Action::Clock(action) => self.act_on_clock(action)?,
+            Action::Connect(action) => return self.act_on_connect(action),
             Action::Terminal(action) => self.act_on_terminal(action)?,
         }
         Ok(None)

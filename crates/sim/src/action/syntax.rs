@@ -208,9 +208,9 @@ impl Line {
     pub fn push(&mut self, name: &str, items: &[String]) {
         let longest = items.iter().map(String::len).max().unwrap_or(0);
         match name.split_once('.') {
-            // The contents of records, terminals, topologies and schemas have their own limits.
+            // The contents of records, terminals, topologies, schemas and SQL have their own limits.
             Some(("header", _)) => {}
-            None if ["key", "value", "line", "source", "schema"].contains(&name) => {}
+            None if ["key", "value", "line", "source", "schema", "text"].contains(&name) => {}
             Some((_, key)) => {
                 self.limit_length("the name of a config", key.len(), MAX_NAME_BYTES);
                 self.limit_length(name, longest, MAX_STRING_BYTES);

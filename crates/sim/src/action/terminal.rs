@@ -1,13 +1,12 @@
 //! Actions on the terminals of the page.
 
-use std::collections::BTreeMap;
-
-use bytes::Bytes;
+use shore_app::Program;
 use shore_tools::shell::{Completion, Names, ProcessId, Shell, TerminalInput};
 
 use super::verbs::actions;
 use crate::actor::{Actor, ActorId};
 use crate::world::World;
+use crate::{ClientSpec, StreamsSpec};
 
 actions! {
     /// The keyboard of a terminal. The first action with a number opens that terminal.
@@ -37,9 +36,31 @@ impl World {
         self.actors.app_mut(ActorId::SHELL).expect("the shell is built in")
     }
 
-    /// Gives the terminals the files of an earlier world.
-    pub fn restore_shell_files(&mut self, files: BTreeMap<String, Bytes>) {
-        self.shell_mut().restore_files(files);
+    pub(crate) fn start_in_terminal(&mut self, process: ProcessId, program: Program) {
+        let mut client: ClientSpec = match program {
+            Program::Streams { application_id, source, configs } => {
+                StreamsSpec { application_id, source: source.into(), configs, ..StreamsSpec::default() }.into()
+            }
+            Program::Connect { configs, standalone } => {
+                shore_connect::Settings { name: String::new(), configs, standalone }.into()
+            }
+        };
+        self.name_client(&mut client);
+        if let Err(reason) = self.start_client(client, Some(process)) {
+            self.report_to_terminal(process, Some(&reason), Some(1));
+        }
+    }
+
+    /// Prints a line in the terminal that has started an application.
+    pub(crate) fn log_in_terminal(&mut self, actor: ActorId, line: &str) {
+        if let Some(process) = self.actors.running_mut(actor).and_then(|running| running.process) {
+            self.report_to_terminal(process, Some(line), None);
+        }
+    }
+
+    /// Prints an error of a process, or ends it with a status.
+    pub(crate) fn report_to_terminal(&mut self, process: ProcessId, error: Option<&str>, status: Option<u8>) {
+        self.with_app(ActorId::SHELL, |shell: &mut Shell| shell.handle_program_output(process, error, true, status));
     }
 
     /// Returns the completions for the last word of `line`.
@@ -47,7 +68,7 @@ impl World {
         let topics = self.newest_view().into_iter().flat_map(|view| view.topics).map(|topic| topic.name.to_string());
         let groups = self.running_nodes().flat_map(|node| node.groups());
         let names = Names { topics: topics.collect(), groups: groups.map(|group| group.group.to_string()).collect() };
-        self.shell().complete(terminal, line, &names, &self.app_host())
+        self.shell().complete(terminal, line, &names, &self.external.files, &self.app_host())
     }
 
     pub(super) fn act_on_terminal(&mut self, action: TerminalAction) -> Result<(), String> {

@@ -9,7 +9,7 @@ use shore_app::{ActionId, ActorEvent};
 use shore_base::{Instant, NodeId};
 use shore_client::TopicPartition;
 
-use super::{Action, AdminAction, ClientAction, NodeAction};
+use super::{Action, AdminAction, ClientAction, ConnectAction, NodeAction};
 use crate::actor::ActorId;
 use crate::apps::consumer::ConsumerApp;
 use crate::node::Lifecycle;
@@ -103,6 +103,8 @@ impl World {
                 moves.chain([reported]).collect()
             }
             Action::Admin(_) | Action::Registry(_) | Action::Send(_) => vec![reported],
+            Action::Connect(ConnectAction::Sql { .. } | ConnectAction::AppendLine { .. }) => Vec::new(),
+            Action::Connect(_) => vec![reported],
             Action::Node(node, NodeAction::Start) => vec![Condition::NodeReady(*node)],
             Action::Node(node, NodeAction::Stop | NodeAction::Kill | NodeAction::LosePower) => {
                 vec![Condition::NodeDown(*node)]

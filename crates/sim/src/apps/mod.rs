@@ -2,6 +2,7 @@
 //! line in the list below.
 
 pub(crate) mod admin;
+mod connect;
 pub(crate) mod consumer;
 pub(crate) mod generator;
 pub(crate) mod processor;
@@ -28,6 +29,7 @@ applications! {
     "consumer" => Consumer(consumer::ConsumerSpec),
     "processor" => Processor(processor::ProcessorSpec),
     "streams-app" => Streams(streams::StreamsSpec),
+    "connect-worker" => Worker(shore_connect::Settings),
 }
 
 impl ClientSpec {
@@ -38,6 +40,7 @@ impl ClientSpec {
             Self::Consumer(spec) => Some(&spec.group),
             Self::Processor(spec) => Some(&spec.group),
             Self::Streams(spec) => Some(&spec.application_id),
+            Self::Worker(spec) => spec.group(),
         }
     }
 }

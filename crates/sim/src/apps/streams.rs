@@ -1,17 +1,14 @@
-//! The action that adds an instance of a Kafka Streams application, and instances that run in a terminal.
+//! The action that adds an instance of a Kafka Streams application.
 
-use shore_app::{LocalFiles, StreamsProgram};
+use shore_app::LocalFiles;
 use shore_base::Instant;
 use shore_client::ClientConfig;
 use shore_streams::Instance;
-use shore_tools::shell::{ProcessId, Shell};
 
-use super::ClientSpec;
 use super::spec::{AppSpec, read_name};
 use crate::World;
 use crate::action::ParseActionError;
 use crate::action::syntax::{Fields, Line};
-use crate::actor::ActorId;
 
 pub use shore_streams::Settings as StreamsSpec;
 
@@ -81,23 +78,5 @@ impl World {
     /// The instances of all Kafka Streams applications, oldest first.
     pub fn streams_instances(&self) -> impl Iterator<Item = &Instance> {
         self.actors.iter().filter_map(|(_, actor)| actor.app())
-    }
-
-    pub(crate) fn start_in_terminal(&mut self, process: ProcessId, program: StreamsProgram) {
-        let StreamsProgram { application_id, source, configs } = program;
-        let mut client =
-            ClientSpec::from(StreamsSpec { application_id, source: source.into(), configs, ..StreamsSpec::default() });
-        self.name_client(&mut client);
-        let id = self.actors.next_id();
-        if let Err(reason) = self.add_client(client) {
-            self.report_to_terminal(process, Some(&reason), Some(1));
-        } else if let Some(running) = self.actors.running_mut(id) {
-            running.process = Some(process);
-        }
-    }
-
-    /// Prints an error of a process, or ends it with a status.
-    pub(crate) fn report_to_terminal(&mut self, process: ProcessId, error: Option<&str>, status: Option<u8>) {
-        self.with_app(ActorId::SHELL, |shell: &mut Shell| shell.handle_program_output(process, error, true, status));
     }
 }

@@ -30,7 +30,7 @@ impl World {
 
     /// Starts an application that has no files yet.
     pub(crate) fn add_app(&mut self, name: &str, app: impl Application) -> ActorId {
-        self.add_actor(name.to_owned(), Body::of_app(Box::new(app), LocalFiles::default()))
+        self.add_actor(name.to_owned(), Body::of_app(Box::new(app), LocalFiles::default(), None))
     }
 
     pub(crate) fn add_actor(&mut self, name: String, body: Body) -> ActorId {
@@ -155,7 +155,8 @@ impl World {
             Output::CancelHttp(number) => self.cancel_requests(Sender::App(id), Some(number)),
             Output::HttpResponse(request, response) => self.send_http_response(request, response),
             Output::StartProgram(process, file) => self.report_terminal_program(ProcessId(process), Some(file)),
-            Output::StartStreams(process, program) => self.start_in_terminal(ProcessId(process), *program),
+            Output::StartApplication(process, program) => self.start_in_terminal(ProcessId(process), *program),
+            Output::Log(line) => self.log_in_terminal(id, &line),
             Output::StopProgram(process) => self.stop_process(ProcessId(process)),
         }
     }
@@ -195,10 +196,8 @@ impl World {
                 if let Some(Body::Client(card)) = self.actors.body_mut(id) {
                     card.observe(&event);
                 }
-                if let ActorEvent::Problem(problem) = &event
-                    && let Some(process) = self.actors.running_mut(id).and_then(|running| running.process)
-                {
-                    self.report_to_terminal(process, Some(problem), None);
+                if let ActorEvent::Problem(problem) = &event {
+                    self.log_in_terminal(id, problem);
                 }
                 self.track_actor_event(id, &event);
                 self.recorder.add(self.now, || EventKind::Actor { actor: id, event });

@@ -32,7 +32,10 @@ impl World {
             uplink: self.uplink.as_ref(),
         };
         if let Some(running) = self.actors.running_mut(id) {
-            call(&mut *running.app, &mut Context { clock, files: &mut running.files, host: &host });
+            call(
+                &mut *running.app,
+                &mut Context { clock, files: &mut running.files, external: &mut self.external, host: &host },
+            );
         }
     }
 

@@ -15,6 +15,8 @@ use crate::remote::ProgramId;
 
 /// Limits the requests that wait on slow or cut links. A service limits those that it has received.
 const MAX_EXCHANGES: usize = 2_000;
+const NO_WORKER: &str = "No worker of Kafka Connect is running. Press Add connector in the Flow view, or run \
+    connect-distributed.sh config/connect-distributed.properties in another terminal.";
 
 #[derive(Clone, Default)]
 pub(super) struct Http {
@@ -49,6 +51,7 @@ enum Phase {
 pub(crate) enum Sender {
     /// A client of the host's HTTP port.
     Host,
+
     App(ActorId),
     Program(ProgramId),
 }
@@ -76,11 +79,14 @@ impl World {
         self.http.last_id += 1;
         let id = RequestId(self.http.last_id);
         let service = self.find_service(&request);
+        let is_for_worker = request.address().1 == Some(shore_connect::PORT) || request.path.starts_with("/connector");
         self.http
             .exchanges
             .insert(id, Exchange { sender, number, service, phase: Phase::Requesting(request), is_cancelled: false });
         if self.http.exchanges.len() > MAX_EXCHANGES {
             self.finish_exchange(id, HttpResponse::error(429, "Too many requests are pending; try again later."));
+        } else if is_for_worker && service == ActorId::REST_PROXY {
+            self.finish_exchange(id, HttpResponse::error(503, NO_WORKER));
         } else {
             self.transmit(id);
         }
@@ -158,6 +164,7 @@ impl World {
         let Some(Exchange { sender, number, .. }) = self.http.exchanges.remove(&id) else { return };
         match sender {
             Sender::Host => self.outputs.push_back(WorldOutput::Http { number, response }),
+
             Sender::App(actor) => {
                 if let Some(running) = self.actors.running_mut(actor) {
                     running.app.handle_http_response(number, &response);

@@ -15,6 +15,7 @@ mod tests;
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
+use shore_app::external::External;
 use shore_app::{Host, HttpResponse};
 use shore_base::{ConnId, Instant, NodeId, Random, WallTime};
 use shore_broker::{Input, Node, NodeConfig};
@@ -67,6 +68,7 @@ pub struct World {
     /// no network.
     peers: Option<BTreeMap<ConnId, (NodeId, ConnId)>>,
     pub(crate) actors: Actors,
+    pub(crate) external: External,
     http: Http,
     pub(crate) version_limits: app_host::VersionLimits,
     pub(crate) tracked: TrackedActions,
@@ -135,6 +137,7 @@ impl World {
             uplink: None,
             peers: None,
             actors: Actors::default(),
+            external: External::default(),
             http: Http::default(),
             version_limits: BTreeMap::new(),
             tracked: TrackedActions::default(),

@@ -60,7 +60,7 @@ fn run(steps: &str) -> String {
         match step {
             "start" => {
                 let files = world.actors.orphaned_files.remove("counter").unwrap_or_default();
-                world.add_actor("counter".into(), Body::of_app(Box::new(Counter::default()), files));
+                world.add_actor("counter".into(), Body::of_app(Box::new(Counter::default()), files, None));
             }
             "wait" => {}
             _ => {

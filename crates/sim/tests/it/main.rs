@@ -1,5 +1,6 @@
 //! Tests of whole simulated clusters. They share one binary, because each binary costs link time.
 
+mod connect;
 mod damage;
 mod extreme_configs;
 mod groups;

@@ -22,6 +22,12 @@ fn streams() {
     check("streams");
 }
 
+/// Step 6 of Kafka's quickstart, and the models.
+#[test]
+fn connect() {
+    check("connect");
+}
+
 #[test]
 fn curl() {
     check("curl");

@@ -5,9 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use shore_base::java::string_hash;
 use shore_client::{TopicPartition, calls};
 use shore_wire::error::ErrorCode;
-use shore_wire::message;
-use shore_wire::messages::OffsetDeleteRequest;
-use shore_wire::messages::offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
 
 use super::consumer_groups::{Committed, DEAD, chosen_groups, committed_offsets, describe_groups};
 use super::{Partitions, is_consumer_group, list_offsets, partitions, unknown_topic};
@@ -201,11 +198,7 @@ pub(super) fn delete_offsets(args: &Args, script: &mut Script) -> Result<(), Sto
     let group = args.required("group")?;
     args.values("topic").next().map_or_else(|| args.required("topic"), Ok)?;
     let (named, missing) = named_partitions(args, script)?;
-    let partition = |partition_index, ()| message!(OffsetDeleteRequestPartition { partition_index });
-    let topics = calls::by_topic(named.iter().map(|tp| (tp.clone(), ())), partition);
-    let topics = topics.map(|(name, partitions)| message!(OffsetDeleteRequestTopic { name, partitions })).collect();
-    let reply = script
-        .try_call(calls::to_coordinator(group, message!(OffsetDeleteRequest { group_id: group.into(), topics })))?;
+    let reply = script.try_call(calls::delete_offsets(group, named.iter().cloned()))?;
     script.print(match reply.errors().next() {
         None => format!("Request succeeded for deleting offsets from group {group}."),
         Some(error) if error.partition.is_none() => format!("\nError: {}", error.text()),

@@ -1,12 +1,12 @@
 //! Finds out what a command is, and runs the built-in ones.
 
 use bytes::Bytes;
-use shore_app::{HttpRequest, StreamsProgram};
+use shore_app::{HttpRequest, Program};
 
 use super::curl::{self, CurlOutput};
-use super::files::{HOME, View};
+use super::files::{self, HOME, View};
 use super::terminal::Terminal;
-use super::{Context, demos, filters, tutorials};
+use super::{Context, aws, connect, demos, filters, psql, tutorials};
 use crate::java::{format_time, join};
 use crate::options::Tool;
 use crate::process::{Files, Job};
@@ -25,15 +25,17 @@ pub(super) enum Launch {
     Job(Box<dyn Job>, Option<Bytes>),
     Http(HttpRequest, CurlOutput),
     Program(String),
-    Streams(StreamsProgram),
+    Application(Program),
 }
 
 /// The commands that `help` and the completion list, besides the tools.
-pub(super) const COMMANDS: [(&str, &str); 21] = [
+pub(super) const COMMANDS: [(&str, &str); 23] = [
     ("kcat", "Produce, consume and list topics. kcat -h shows its options."),
     ("node", "Run a file of the Code tab."),
     ("npm", "With run consume or run produce: run that file of the Code tab."),
-    ("curl", "Send a request to the schema registry (port 8081) or the REST proxy."),
+    ("curl", "Send a request to the schema registry (port 8081), the REST proxy (8082) or Kafka Connect (8083)."),
+    ("psql", "Run SQL in the model of a database."),
+    ("aws", "With s3 ls, s3 cp or s3 rm: use the model of an object store."),
     ("cat", "Print files or the input."),
     ("cd", "Change the directory."),
     ("clear", "Clear the terminal."),
@@ -98,13 +100,16 @@ fn run_builtin(
 ) -> Result<Launch, String> {
     let paths = arguments.iter().filter(|argument| !argument.starts_with('-'));
     Ok(Launch::print(match (name, arguments) {
-        ("cat" | "grep" | "head" | "tail" | "sort" | "wc" | "sleep", _) => {
+        ("cat" | "more" | "less" | "grep" | "head" | "tail" | "sort" | "wc" | "sleep", _) => {
             return filters::launch(name, arguments, &terminal.files(context));
         }
         ("kafka-run-class", [class, rest @ ..]) if class.starts_with(demos::PACKAGE) => {
             return demos::launch(class, rest, &terminal.files(context));
         }
         ("curl", _) => return curl::launch(arguments, &terminal.files(context)),
+        ("psql", _) => return psql::launch(arguments, &terminal.files(context)),
+        _ if connect::COMMANDS.contains(&name) => return connect::launch(name, arguments, &terminal.files(context)),
+        ("aws", _) => aws::run(arguments, &mut context.external.stores.objects)?,
         ("echo", _) => echo(arguments),
         ("seq", _) => seq(arguments)?,
         ("help", _) => help(),
@@ -133,9 +138,9 @@ fn run_builtin(
             for path in paths {
                 let absolute = terminal.files(context).absolute(path);
                 let result = match name {
-                    "mkdir" => context.files.write(&format!("{absolute}/"), &[], true),
-                    "touch" => context.files.write(&absolute, &[], true),
-                    _ => context.files.remove(&absolute),
+                    "mkdir" => files::write(&mut context.external.files, &format!("{absolute}/"), &[], true),
+                    "touch" => files::write(&mut context.external.files, &absolute, &[], true),
+                    _ => files::remove(&mut context.external.files, &absolute),
                 };
                 result.map_err(|reason| format!("{path}: {reason}"))?;
             }
@@ -222,10 +227,12 @@ fn seq(arguments: &[&str]) -> Result<String, String> {
 fn help() -> String {
     let tools = join(shell_tools().map(|tool| format!("  kafka-{:27}{}", tool.name, tool.about)), "\n");
     let run_class = format!("  kafka-{:27}Run WordCountDemo of the Kafka Streams quickstart.", "run-class");
+    let workers =
+        connect::COMMANDS.map(|name| format!("  {name:33}Start a worker, with config/{name}.properties.")).join("\n");
     let commands = join(COMMANDS.iter().map(|(name, about)| format!("  {name:7}{about}")), "\n");
     format!(
         "Kafka's tools, each with --help. Broker 1 is at localhost:9092, broker 2 at 9093, and so on.\n\
-         {tools}\n\nKafka Streams:\n{run_class}\n\nOther commands:\n{commands}\n\n\
+         {tools}\n\nKafka Streams:\n{run_class}\n\nKafka Connect:\n{workers}\n\nOther commands:\n{commands}\n\n\
          The shell knows quotes, variables, $(...), $((...)), *, for loops, | < > >> << && and ;\n\
          Tab completes, Ctrl+C stops a command, and Ctrl+D ends its input.\n"
     )

@@ -56,7 +56,9 @@ pub(super) fn complete(line: &str, names: &Names, files: &View) -> Completion {
     let all = match (&specs, last_option.map_or("", |spec| spec.value)) {
         _ if earlier.is_empty() && directory.is_empty() => {
             let tools = shell_tools().map(|tool| (format!("kafka-{}.sh", tool.name), tool.about));
-            tools.chain(COMMANDS.map(|(name, about)| (name.to_owned(), about))).collect()
+            let workers =
+                super::connect::COMMANDS.map(|name| (format!("{name}.sh"), "Start a worker of Kafka Connect."));
+            tools.chain(workers).chain(COMMANDS.map(|(name, about)| (name.to_owned(), about))).collect()
         }
         (_, "TOPIC" | "TOPICS") => plain(&mut names.topics.iter().cloned()),
         (_, "GROUP") => plain(&mut names.groups.iter().cloned()),

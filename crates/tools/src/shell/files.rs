@@ -1,69 +1,58 @@
 //! The files of the terminals: a few in memory, and the log directories of the brokers.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use shore_app::LogDirectories;
+pub(super) use shore_app::external::HOME;
+use shore_app::external::SharedFiles;
 
+use super::connect;
 use crate::TOOLS;
 use crate::process::Files;
 
-#[derive(Clone, Default)]
-pub(super) struct FileSystem {
-    /// By absolute path. A path that ends with a slash is a directory.
-    pub files: BTreeMap<String, Bytes>,
-}
-
 /// The files as a terminal sees them.
 pub(super) struct View<'a> {
-    pub files: &'a FileSystem,
+    pub files: &'a SharedFiles,
     pub logs: &'a dyn LogDirectories,
     pub directory: &'a str,
 }
 
-pub(super) const HOME: &str = "/opt/kafka";
 pub(super) const NULL: &str = "/dev/null";
 const NOT_FOUND: &str = "No such file or directory";
 /// Node 1 has this log directory, as in Kafka's sample config. Node 2 has `/tmp/kafka-logs-2`, and so on.
 const LOGS: &str = "/tmp/kafka-logs";
 /// The log directories of other tutorials.
 const LOG_ALIASES: [&str; 2] = ["/tmp/kraft-combined-logs", "/var/lib/kafka/data"];
-const MAX_BYTES: usize = 8 << 20;
-const MAX_FILES: usize = 200;
+const READ_ONLY: &str = "The files of the brokers are read-only";
 const MAX_GLOB_DIRECTORIES: usize = 200;
 
-impl FileSystem {
-    /// `path` is absolute.
-    pub fn write(&mut self, path: &str, bytes: &[u8], appends: bool) -> Result<(), String> {
-        if path == NULL {
-            return Ok(());
-        }
-        if path.starts_with(LOGS) {
-            return Err("The files of the brokers are read-only".to_owned());
-        }
-        let others = self.files.iter().filter(|(other, _)| appends || *other != path);
-        if others.clone().count() >= MAX_FILES
-            || others.map(|(_, file)| file.len()).sum::<usize>() + bytes.len() > MAX_BYTES
-        {
-            return Err(format!("No space left: the terminals keep at most {MAX_FILES} files and 8 MiB"));
-        }
-        let mut file = self.files.remove(path).filter(|_| appends).map(bytes::BytesMut::from).unwrap_or_default();
-        file.extend_from_slice(bytes);
-        self.files.insert(path.to_owned(), file.freeze());
-        Ok(())
+/// `path` is absolute.
+pub(super) fn write(files: &mut SharedFiles, path: &str, bytes: &[u8], appends: bool) -> Result<(), String> {
+    if path == NULL {
+        return Ok(());
     }
+    if path.starts_with(LOGS) {
+        return Err(READ_ONLY.to_owned());
+    }
+    if let Some(sample) = find_sample(path).filter(|_| !files.by_path.contains_key(path)) {
+        files.write(path, &sample, false)?;
+    }
+    files.write(path, bytes, appends)
+}
 
-    /// Removes a file, or a directory with its files.
-    pub fn remove(&mut self, path: &str) -> Result<(), String> {
-        let is_removed = |name: &String, _: &mut Bytes| {
-            name.strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-        };
-        match self.files.extract_if(.., is_removed).count() {
-            0 if path.starts_with(LOGS) => Err("The files of the brokers are read-only".to_owned()),
-            0 => Err(NOT_FOUND.to_owned()),
-            _ => Ok(()),
-        }
+pub(super) fn remove(files: &mut SharedFiles, path: &str) -> Result<(), String> {
+    match files.remove(path) {
+        true => Ok(()),
+        false if path.starts_with(LOGS) => Err(READ_ONLY.to_owned()),
+        false if find_sample(path).is_some() => Err("A sample config can be changed, but not removed".to_owned()),
+        false => Err(NOT_FOUND.to_owned()),
     }
+}
+
+fn find_sample(path: &str) -> Option<Bytes> {
+    let name = path.strip_prefix(HOME)?.strip_prefix("/config/")?;
+    connect::SAMPLES.into_iter().find(|(known, _)| *known == name).map(|(_, text)| text.into())
 }
 
 impl View<'_> {
@@ -75,18 +64,7 @@ impl View<'_> {
             Some((node, rest)) => format!("{}{rest}", log_directory_of(node)),
             None => path,
         };
-        let start = if path.starts_with('/') { "" } else { self.directory };
-        let mut parts = Vec::new();
-        for part in start.split('/').chain(path.split('/')) {
-            match part {
-                "" | "." => {}
-                ".." => parts.truncate(parts.len().saturating_sub(1)),
-                // Kafka's quickstart changes into the unpacked download.
-                _ if part.starts_with("kafka_2.") => parts = vec!["opt", "kafka"],
-                _ => parts.push(part),
-            }
-        }
-        let path = format!("/{}", parts.join("/"));
+        let path = SharedFiles::resolve(self.directory, &path);
         LOG_ALIASES.iter().fold(path, |path, alias| path.replacen(alias, LOGS, 1))
     }
 
@@ -148,7 +126,8 @@ impl View<'_> {
             let (suffix, path) = absolute.strip_prefix(LOGS)?.split_once('/')?;
             self.logs.read(if suffix.is_empty() { 1 } else { suffix.strip_prefix('-')?.parse().ok()? }, path)
         };
-        self.files.files.get(&absolute).cloned().or_else(log_file).or((absolute == NULL).then(Bytes::new))
+        let file = self.files.by_path.get(&absolute).cloned().or_else(|| find_sample(&absolute));
+        file.or_else(log_file).or((absolute == NULL).then(Bytes::new))
     }
 
     /// The names in a directory. Names of subdirectories end with a slash. `None` if `path` is not a directory.
@@ -159,14 +138,18 @@ impl View<'_> {
             self.logs.list().into_iter().flat_map(|(node, paths)| {
                 paths.into_iter().map(move |path| format!("{}/{path}", log_directory_of(node)))
             });
+        let scripts = connect::COMMANDS.map(|name| format!("{HOME}/bin/{name}.sh"));
+        let samples = connect::SAMPLES.map(|(name, _)| format!("{HOME}/config/{name}"));
         let all = self
             .files
-            .files
+            .by_path
             .keys()
             .cloned()
             .chain(tools)
             .chain(logs)
-            .chain([format!("{HOME}/config/"), "/tmp/".to_owned()]);
+            .chain(scripts)
+            .chain(samples)
+            .chain(["/tmp/".to_owned()]);
         let names = all.filter_map(|path| {
             Some(path.strip_prefix(&prefix)?.split_inclusive('/').next().unwrap_or_default().to_owned())
         });

@@ -2,21 +2,25 @@
 //!
 //! - `syntax` parses a command line, and `terminal` expands and runs it as `pipeline`s
 //! - `commands` has the built-in commands, `tutorials` the replies to commands that install or start Kafka
+//! - `psql` and `aws` use the models of a database and an object store; `connect` and `demos` start applications
 //! - `files` is the file system, `screen` the text of a terminal, and `completion` what the Tab key offers
 //!
-//! The shell is a part of the page's world, with the text of its terminals and its files. An entered line is an action,
+//! The shell is a part of the page's world, with the text of its terminals. An entered line is an action,
 //! so terminals rewind and are shared like everything else. The page keeps only the line that is being edited
 //! (`crates/view/src/state/terminals.rs`). For `node consumer.ts`, the page runs that file in the sandbox, and reports
 //! its output as actions.
 
 mod arithmetic;
+mod aws;
 mod commands;
 mod completion;
+mod connect;
 mod curl;
 mod demos;
 mod files;
 mod filters;
 mod pipeline;
+mod psql;
 mod screen;
 mod syntax;
 mod terminal;
@@ -24,12 +28,11 @@ mod tutorials;
 
 use std::collections::{BTreeMap, VecDeque};
 
-use bytes::Bytes;
+use shore_app::external::{External, HOME, SharedFiles};
 use shore_app::{Application, ClientId, ClientOutput, Environment, HttpResponse, LogDirectories, Output, Signal};
 use shore_base::Instant;
 use shore_client::{AnyClient, Input};
 
-use self::files::FileSystem;
 use self::pipeline::Stage;
 use self::terminal::Terminal;
 use crate::process::Process;
@@ -38,11 +41,11 @@ pub use self::completion::{Candidate, Completion, Names};
 pub use self::screen::{Line, LineKind, TerminalView};
 pub use crate::process::INTERRUPTED;
 
-/// All terminals of a page, with the files that they share.
+/// All terminals of a page.
 #[derive(Clone, Default)]
 pub struct Shell {
     terminals: BTreeMap<u32, Terminal>,
-    files: FileSystem,
+
     last_process: u32,
     /// The clients of all processes, each with its process and its id within that process.
     clients: BTreeMap<ClientId, (ProcessId, ClientId)>,
@@ -84,7 +87,7 @@ struct Host<'a> {
 /// The state that all terminals share while they run.
 struct Context<'a> {
     host: &'a Host<'a>,
-    files: &'a mut FileSystem,
+    external: &'a mut External,
     last_process: &'a mut u32,
     outputs: &'a mut VecDeque<ShellOutput>,
 }
@@ -126,25 +129,22 @@ impl Shell {
         open.map(|(number, terminal)| terminal.view(*number)).collect()
     }
 
-    /// The files that commands have written, by absolute path.
-    pub fn files(&self) -> &BTreeMap<String, Bytes> {
-        &self.files.files
-    }
-
-    /// Replaces the files with those that [`Self::files`] has returned.
-    pub fn restore_files(&mut self, files: BTreeMap<String, Bytes>) {
-        self.files.files = files;
-    }
-
     /// The lines of all terminals.
     pub fn lines(&self) -> impl Iterator<Item = &Line> {
         self.terminals.values().flat_map(|terminal| &terminal.screen.lines)
     }
 
     /// The ways to continue the last word of `line`.
-    pub fn complete(&self, terminal: u32, line: &str, names: &Names, logs: &dyn LogDirectories) -> Completion {
-        let directory = self.terminals.get(&terminal).map_or(files::HOME, |terminal| &terminal.directory);
-        completion::complete(line, names, &files::View { files: &self.files, logs, directory })
+    pub fn complete(
+        &self,
+        terminal: u32,
+        line: &str,
+        names: &Names,
+        files: &SharedFiles,
+        logs: &dyn LogDirectories,
+    ) -> Completion {
+        let directory = self.terminals.get(&terminal).map_or(HOME, |terminal| &terminal.directory);
+        completion::complete(line, names, &files::View { files, logs, directory })
     }
 
     /// Replaces the id that a client has within its process by one that is unique in the shell.
@@ -196,8 +196,9 @@ impl Application for Shell {
     /// Runs all terminals until they wait.
     fn run(&mut self, context: &mut shore_app::Context<'_>) {
         let host = &Host { environment: context.host.environment("tools"), logs: context.host };
-        let Self { terminals, files, last_process, outputs, .. } = self;
-        terminals.retain(|_, terminal| terminal.run(&mut Context { host, files, last_process, outputs }));
+        let Self { terminals, last_process, outputs, .. } = self;
+        let external = &mut *context.external;
+        terminals.retain(|_, terminal| terminal.run(&mut Context { host, external, last_process, outputs }));
     }
 
     fn poll(&mut self) -> Option<Output> {

@@ -3,12 +3,13 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
+use shore_app::external::External;
 use shore_app::{HttpResponse, Output};
 use shore_base::Instant;
 
 use super::curl::CurlOutput;
 use super::screen::{LineKind, Screen};
-use super::{Context, ProcessId, ShellOutput};
+use super::{Context, ProcessId, ShellOutput, files};
 use crate::process::{INTERRUPTED, Process, ProcessOutput};
 
 /// One command of a running pipeline.
@@ -30,7 +31,7 @@ pub(super) enum Work {
     /// A file of the Code tab.
     Program,
     /// An application of the host. It ends only when it has left its group.
-    Streams,
+    Application,
     /// All output is in [`Stage::outputs`].
     Finished,
     Exited(u8),
@@ -63,7 +64,7 @@ impl Stage {
     }
 
     pub fn handle_program_output(&mut self, line: Option<&str>, is_error: bool, status: Option<u8>) {
-        if matches!(self.work, Work::Program | Work::Streams) {
+        if matches!(self.work, Work::Program | Work::Application) {
             let stream = if is_error { ProcessOutput::Stderr } else { ProcessOutput::Stdout };
             self.outputs.extend(line.map(|line| stream(format!("{line}\n").into())));
             if let Some(status) = status {
@@ -79,7 +80,7 @@ impl Stage {
                 outputs.push_back(ShellOutput::Host(Output::StopProgram(self.id.0)));
                 self.finish(INTERRUPTED);
             }
-            Work::Streams => outputs.push_back(ShellOutput::Host(Output::StopProgram(self.id.0))),
+            Work::Application => outputs.push_back(ShellOutput::Host(Output::StopProgram(self.id.0))),
             Work::Http(_) => {
                 outputs.push_back(ShellOutput::Host(Output::CancelHttp(self.id.0)));
                 self.finish(INTERRUPTED);
@@ -100,7 +101,10 @@ impl Stage {
         self.outputs.push_back(ProcessOutput::Exit(status));
     }
 
-    fn poll(&mut self) -> Option<ProcessOutput> {
+    fn poll(&mut self, external: &mut External) -> Option<ProcessOutput> {
+        if let Some(process) = self.process_mut() {
+            process.use_external(external);
+        }
         self.outputs.pop_front().or_else(|| self.process_mut()?.poll())
     }
 }
@@ -110,7 +114,7 @@ pub(super) fn run(stages: &mut [Stage], screen: &mut Screen, context: &mut Conte
     let now = context.host.environment.now;
     // Later stages come first, so that a pipe holds only one piece of output at a time.
     while let Some((index, output)) =
-        stages.iter_mut().enumerate().rev().find_map(|(index, stage)| Some((index, stage.poll()?)))
+        stages.iter_mut().enumerate().rev().find_map(|(index, stage)| Some((index, stage.poll(context.external)?)))
     {
         let (earlier, rest) = stages.split_at_mut(index);
         let (stage, later) = rest.split_first_mut().expect("the stage exists");
@@ -141,7 +145,7 @@ pub(super) fn run(stages: &mut [Stage], screen: &mut Screen, context: &mut Conte
                 }
             }
             Target::File(path) => {
-                if let Err(reason) = context.files.write(path, &bytes, true) {
+                if let Err(reason) = files::write(&mut context.external.files, path, &bytes, true) {
                     screen.print(LineKind::Stderr, &format!("{path}: {reason}"));
                     stage.close_output(now, context.outputs);
                 }

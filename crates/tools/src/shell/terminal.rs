@@ -8,7 +8,7 @@ use shore_app::{Environment, Output};
 use shore_base::{Instant, Random};
 
 use super::commands::{self, Launch};
-use super::files::{HOME, View};
+use super::files::{self, HOME, View};
 use super::pipeline::{self, Stage, Target, Work};
 use super::screen::{LineKind, Screen, TerminalView};
 use super::syntax::{self, Command, List, Part, Pipeline, Redirection, Stream, SyntaxError, Word};
@@ -329,9 +329,9 @@ impl Terminal {
                 stage.work = Work::Http(output);
                 outputs.push(ShellOutput::Host(Output::HttpRequest(stage.id.0, request)));
             }
-            Launch::Streams(program) => {
-                stage.work = Work::Streams;
-                outputs.push(ShellOutput::Host(Output::StartStreams(stage.id.0, Box::new(program))));
+            Launch::Application(program) => {
+                stage.work = Work::Application;
+                outputs.push(ShellOutput::Host(Output::StartApplication(stage.id.0, Box::new(program))));
             }
             Launch::Program(file) => {
                 stage.work = Work::Program;
@@ -369,7 +369,7 @@ impl Terminal {
                         return Err(failed("Is a directory".to_owned()));
                     }
                     let path = self.files(context).absolute(&text);
-                    context.files.write(&path, &[], appends).map_err(failed)?;
+                    files::write(&mut context.external.files, &path, &[], appends).map_err(failed)?;
                     *(if stream == Stream::Stdout { &mut stage.stdout } else { &mut stage.stderr }) =
                         Target::File(path);
                 }
@@ -492,7 +492,7 @@ impl Terminal {
     }
 
     pub fn files<'a>(&'a self, context: &'a Context) -> View<'a> {
-        View { files: context.files, logs: context.host.logs, directory: &self.directory }
+        View { files: &context.external.files, logs: context.host.logs, directory: &self.directory }
     }
 }
 

@@ -7,7 +7,8 @@ use super::commands::Launch;
 const RUNNING: &str = "the cluster on the stage is already running at localhost:9092.";
 
 /// Kafka's tools that are not available.
-const MISSING_TOOLS: [&str; 7] = [
+const MISSING_TOOLS: [&str; 8] = [
+    "connect-",
     "kafka-acls",
     "kafka-delegation-tokens",
     "kafka-client-metrics",
@@ -88,9 +89,10 @@ pub(super) fn reply(name: &str, arguments: &[&str], random: &mut Random) -> Opti
         _ if name.starts_with("zookeeper-") || name.starts_with("zk") => {
             note("Kafka 4 needs no ZooKeeper: KRaft controllers keep the metadata, and they are already running.")
         }
-        _ if name.starts_with("connect-") => {
-            refuse("Kafka Connect needs a JVM, so it does not run in this page. It works with `shore serve`.")
+        _ if ["select", "insert", "update", "delete", "create", "begin"].contains(&&*name.to_lowercase()) => {
+            refuse("This is a shell. Start psql, and type the SQL there.")
         }
+        ("confluent-hub", _) => note("Nothing to install: curl localhost:8083/connector-plugins lists the connectors."),
         _ if MISSING_TOOLS.iter().any(|prefix| name.starts_with(prefix)) => {
             refuse(&format!("{name} is not available here. Type help for the tools that are."))
         }

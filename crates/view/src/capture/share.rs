@@ -18,7 +18,8 @@ pub fn script(world: &World, screen: &Screen) -> String {
     let topics = screen.topics.iter().filter(|topic| !topic.internal).flat_map(|topic| topic_actions(topic));
     let racks = world.broker_config_actions().into_iter().map(|action| ScriptLine { at: Duration::ZERO, action });
     let start = if racks.len() == 0 { Duration::ZERO } else { RESTART_TIME };
-    let actions = topics.chain(group_config_actions(world)).chain(world.client_actions());
+    let actions =
+        topics.chain(group_config_actions(world)).chain(world.client_actions()).chain(world.connect_actions());
     let setup = racks.chain(actions.map(|action| ScriptLine { at: start, action }));
     let faults = fault_actions(world).into_iter().map(|action| ScriptLine { at: start + FAULT_DELAY, action });
     let script = format_script(&setup.chain(faults).collect::<Vec<_>>());

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use serde::{Deserialize, Serialize};
 pub use shore_lesson::FlowFocus;
 
-use super::{BatchState, RecordText};
+use super::{BatchState, ConnectWorker, ConnectorNode, RecordText, SystemNode};
 
 /// The graph, with its nodes in the order in which they are drawn.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -16,6 +16,8 @@ pub struct Flow {
     pub layers: Layers,
     pub edges: Vec<Edge>,
     pub time: Option<TimeFigure>,
+    /// `None` unless the cluster uses Kafka Connect or the database.
+    pub workers: Option<Vec<ConnectWorker>>,
     /// The topics that do not fit.
     pub omitted_topics: usize,
     /// How many ancestors and descendants the traced record has. `None` if it is too old.
@@ -64,6 +66,9 @@ pub enum NodeContent {
         omitted_operators: usize,
     },
     Operator(OperatorNode),
+    /// With the system that is drawn next to it.
+    Connector(Rc<ConnectorNode>, Option<SystemNode>),
+    System(SystemNode),
     /// Keeps room for an edge that passes through this layer.
     Waypoint,
 }

@@ -97,6 +97,8 @@ pub struct Member {
     pub is_manual: bool,
     /// It is an instance of our Kafka Streams engine.
     pub is_streams: bool,
+    /// The tasks of a worker of Kafka Connect. `None` for other members.
+    pub connect_tasks: Option<Vec<String>>,
 }
 
 impl Member {

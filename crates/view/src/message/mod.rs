@@ -11,6 +11,7 @@
 
 mod application;
 mod challenge;
+mod connect;
 mod delta;
 mod event;
 mod exchange;
@@ -35,6 +36,7 @@ mod topic;
 
 use std::rc::Rc;
 
+pub use self::connect::*;
 use serde::{Deserialize, Serialize};
 pub use shore_ledger::{Counts, Handling, Outcome, RecordId};
 use shore_lesson::incident::{IncidentReport, IncidentText};

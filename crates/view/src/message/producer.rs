@@ -34,6 +34,12 @@ pub struct Producer {
 }
 
 impl Producer {
+    /// Whether a task of Kafka Connect has created the producer.
+    pub fn belongs_to_connector(&self) -> bool {
+        self.belongs_to_program()
+            && ["connector-producer-", "connector-dlq-producer-"].iter().any(|prefix| self.name.starts_with(prefix))
+    }
+
     /// Whether a program has created the client. The page cannot change its settings then.
     pub fn belongs_to_program(&self) -> bool {
         self.settings.is_empty()

@@ -3,12 +3,15 @@
 use std::collections::BTreeMap;
 
 use shore_client::GroupProtocol;
-use shore_sim::{Action, AdminAction, ClientSpec, ConsumerSpec, ProducerSpec, RecordSpec};
+use shore_sim::{Action, AdminAction, ClientSpec, ConnectAction, ConsumerSpec, ProducerSpec, RecordSpec, connect};
 
 /// The command line that does the same as the action. `None` if no tool does.
 pub fn equivalent(action: &Action) -> Option<String> {
     match action {
         Action::Admin(action) => admin(action),
+        Action::Connect(ConnectAction::Put { name, config }) => Some(curl(&connect::put_config_request(name, config))),
+        Action::Connect(ConnectAction::Delete { name }) => Some(curl(&connect::request("DELETE", name, ""))),
+        Action::Connect(ConnectAction::Sql { text }) => Some(psql(text)),
         Action::Send(record) => Some(send(record)),
         Action::Add(client) | Action::Restart(client) => match client {
             ClientSpec::Producer(producer) if producer.format.is_none() => Some(produce(producer)),
@@ -16,6 +19,29 @@ pub fn equivalent(action: &Action) -> Option<String> {
             _ => None,
         },
         _ => None,
+    }
+}
+
+/// The command that prints an object of a bucket.
+pub fn print_object(bucket: &str, key: &str) -> String {
+    format!("aws s3 cp {} -", quote(&format!("s3://{bucket}/{key}")))
+}
+
+fn curl(request: &shore_sim::rest::HttpRequest) -> String {
+    let command = format!("curl -X {} localhost:{}{}", request.method, connect::PORT, request.path);
+    if request.body.is_empty() {
+        return command;
+    }
+    let body: Vec<&str> = str::from_utf8(&request.body).unwrap_or_default().lines().map(str::trim).collect();
+    format!("{command} -H 'Content-Type: application/json' -d {}", quote(&body.join(" ")))
+}
+
+/// SQL has many single quotes, so double quotes are easier to read.
+fn psql(text: &str) -> String {
+    if text.contains(['"', '$', '`', '\\', '!']) {
+        format!("psql -c {}", quote(text))
+    } else {
+        format!("psql -c \"{text}\"")
     }
 }
 

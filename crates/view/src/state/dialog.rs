@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use crate::message::SchemaDraft;
+use crate::message::{ConnectorNode, SchemaDraft, TableRows};
 
 /// Which dialog is open, and for what. The dialog's component keeps the content of its form.
 #[derive(Clone, Debug, PartialEq)]
@@ -29,6 +29,11 @@ pub enum Dialog {
         partition: i32,
     },
     NewSchema(SchemaDraft),
+    /// Creates a connector, or changes this one.
+    Connector(Option<Rc<ConnectorNode>>),
+    DeleteConnector(String),
+    Sql,
+    InsertRow(Rc<TableRows>),
     NewProducer,
     NewConsumer,
     NewProcessor,
@@ -52,6 +57,7 @@ pub enum Dialog {
     RollingRestart,
     RunUntil,
     Share,
+    Examples,
     SaveToSandbox,
     Reset,
     Help,

@@ -3,7 +3,7 @@
 
 use std::rc::Rc;
 
-use crate::message::{Application, Flow, FlowFocus, FlowQuery, Health, TracedRecord};
+use crate::message::{Application, Flow, FlowFocus, FlowQuery, Health, NodeContent, TracedRecord};
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct FlowState {
@@ -24,6 +24,8 @@ pub struct FlowState {
     pub command: Option<u32>,
     pub result: Option<Result<Rc<str>, Rc<str>>>,
     pub is_edited_since_command: bool,
+    /// The id of the last other command. It may have changed a table or a file, which the screen does not have.
+    pub finished_command: u32,
 }
 
 #[derive(Clone, Debug)]
@@ -44,6 +46,16 @@ pub enum FlowMsg {
 impl FlowState {
     pub fn application(&self, id: &str) -> Option<&Application> {
         self.applications.iter().find(|application| *application.id == *id)
+    }
+
+    /// The ids of the nodes that begin with a prefix such as `table:`, without it.
+    pub fn node_names(&self, prefix: &str) -> Vec<String> {
+        let nodes = self.graph.iter().flat_map(|graph| graph.layers.iter().flatten());
+        let ids = nodes.flat_map(|node| match &node.content {
+            NodeContent::Connector(_, Some(attached)) => vec![&node.id, &attached.id],
+            _ => vec![&node.id],
+        });
+        ids.filter_map(|id| id.strip_prefix(prefix)).map(str::to_owned).collect()
     }
 
     /// The application in the editor, if it runs exactly that code. Only then do its line numbers apply.

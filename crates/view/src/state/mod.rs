@@ -5,6 +5,7 @@
 
 mod challenge;
 pub mod command_line;
+pub mod connector_form;
 mod dialog;
 mod filter;
 mod flow;
@@ -350,7 +351,10 @@ impl App {
             FromWorker::CommandResult { id, result } if self.flow.command == Some(id) => {
                 Rc::make_mut(&mut self.flow).result = Some(result);
             }
-            FromWorker::CommandResult { id, result } => self.handle_command_result(id, result),
+            FromWorker::CommandResult { id, result } => {
+                Rc::make_mut(&mut self.flow).finished_command = id;
+                self.handle_command_result(id, result);
+            }
             FromWorker::Details { id, details } => self.apply_details(id, *details),
             FromWorker::Crashed { trace } => {
                 let lost = self.screen.storage.memory_only.is_some() || self.header().is_some();

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use shore_sim::connect;
 use shore_sim::streams::Topology;
 use shore_sim::streams::topology::{TopicId, TopicKind};
 
@@ -24,6 +25,8 @@ impl Capture<'_> {
             TopicKind::Changelog(_) => Some("Changelog"),
             TopicKind::External => (topology.dead_letter_topic == Some(id)).then_some("Dead letters"),
         });
+        let has_dead_letters = self.connectors.iter().any(|it| it.dead_letter_topic.as_deref() == Some(name));
+        let special_kind = special_kind.or(has_dead_letters.then_some("Dead letters"));
         let partitions = self.screen.topic(name).map_or(0, |topic| topic.partitions.len());
         let lanes = if partitions > MAX_LANES { vec![None] } else { (0..partitions as i32).map(Some).collect() };
         NodeContent::Topic(Rc::new(TopicNode {
@@ -31,7 +34,7 @@ impl Capture<'_> {
             kind: special_kind.unwrap_or("Topic").into(),
             partitions,
             lanes: lanes.into_iter().map(|partition| self.lane(name, partition, user)).collect(),
-            is_input: special_kind.is_none() && !user.iter().any(is_written),
+            is_input: special_kind.is_none() && !user.iter().any(is_written) && !self.has_source(name),
         }))
     }
 
@@ -52,6 +55,7 @@ impl Capture<'_> {
         };
         let mut found = records::read(&query, self.world, self.nodes, self.recovered).unwrap_or_default().records;
         found.retain(|record| !record.is_marker());
+        let found = &found[found.len().saturating_sub(MAX_RECORDS)..];
         let describe = |record: &Rc<Record>| {
             let has_schema = record.key.iter().chain(&record.value).any(|content| content.decoded.is_some());
             let user = user.filter(|_| !has_schema);
@@ -66,6 +70,31 @@ impl Capture<'_> {
                 is_traced: self.traced.contains_key(&(topic, record.partition, record.offset)),
             }
         };
-        found[found.len().saturating_sub(MAX_RECORDS)..].iter().map(describe).collect()
+        let mut lane: Vec<LaneRecord> = found.iter().map(describe).collect();
+        let feeds_sink = user.is_some() && self.connectors.iter().any(|connector| connector.topics.contains(topic));
+        if feeds_sink || self.has_source(topic) {
+            for record in &mut lane {
+                self.summarize(topic, record);
+            }
+        }
+        lane
+    }
+
+    fn has_source(&self, topic: &str) -> bool {
+        self.connectors.iter().any(|connector| connector.is_source && connector.topics.contains(topic))
+    }
+
+    /// The JSON of a connector begins with its schema or with field names, which would take all the room.
+    fn summarize(&mut self, topic: &str, record: &mut LaneRecord) {
+        let Some(whole) =
+            records::record_at(topic, record.partition, record.offset, self.world, self.nodes, self.recovered)
+        else {
+            return;
+        };
+        for (content, text) in [(whole.key, &mut record.text.key), (whole.value, &mut record.text.value)] {
+            if let Some(summary) = content.and_then(|content| connect::summarize(&content.readable().bytes)) {
+                *text = values::value_text(&summary.into());
+            }
+        }
     }
 }

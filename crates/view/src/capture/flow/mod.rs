@@ -3,6 +3,7 @@
 //! The page repeats a query while the view is shown. The response has the nodes in *layers*, and the newest records of
 //! each partition as a *lane*. `src/ui/flow` lets the browser place the nodes, and then draws the edges between them.
 
+mod connect;
 mod lanes;
 mod layout;
 mod operators;
@@ -14,6 +15,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use shore_ledger::{Lag, Ledger, RecordEntry};
+use shore_sim::connect::ConnectorView;
 use shore_sim::streams::topology::{TopicKind, is_internal_topic};
 use shore_sim::{ClientSpec, World};
 
@@ -37,6 +39,7 @@ struct Capture<'a> {
     screen: &'a Screen,
     recovered: &'a mut RecoveredLogs,
     applications: &'a [LiveApplication<'a>],
+    connectors: &'a [ConnectorView],
     /// The traced record and its lineage, by topic, partition and offset.
     traced: BTreeMap<(&'a str, i32, i64), &'a RecordEntry>,
     graph: Graph,
@@ -46,6 +49,7 @@ struct Capture<'a> {
 pub(super) fn capture(query: &FlowQuery, world: &World, observer: &Observer, recovered: &mut RecoveredLogs) -> Flow {
     let (nodes, screen) = &observer.capture(world, false);
     let applications = &observer.applications.live(world);
+    let connectors = &world.connectors();
     let ledger = ledger(world);
     let mut capture = Capture {
         query,
@@ -55,6 +59,7 @@ pub(super) fn capture(query: &FlowQuery, world: &World, observer: &Observer, rec
         screen,
         recovered,
         applications,
+        connectors,
         traced: BTreeMap::new(),
         graph: Graph::default(),
         flow: Flow::default(),
@@ -87,9 +92,12 @@ impl<'a> Capture<'a> {
     }
 
     fn add_cluster(&mut self) {
+        self.add_connect();
         // The producer behind the forms has no topic.
         for producer in self.screen.producers.iter().filter(|it| !it.topic.is_empty() || it.belongs_to_program()) {
-            self.add_producer(producer);
+            if !producer.belongs_to_connector() {
+                self.add_producer(producer);
+            }
         }
         for application in self.applications {
             self.add_application(application, false);
@@ -99,7 +107,9 @@ impl<'a> Capture<'a> {
         let is_application =
             |group: &Group| !group.has_plain_consumers() && applications.iter().any(|it| it.id == group.id);
         for group in self.screen.groups.iter().filter(|group| !is_application(group)) {
-            self.add_group(group, &lags);
+            if !self.is_connect_group(&group.id) {
+                self.add_group(group, &lags);
+            }
         }
         let is_of_application =
             |name: &str| applications.iter().any(|application| is_internal_topic(name, &application.id));
@@ -141,11 +151,15 @@ impl<'a> Capture<'a> {
 
     fn add_producer(&mut self, producer: &Producer) {
         let id: Rc<str> = format!("client:{}", producer.name).into();
-        let summary = if producer.expects_acks() {
+        let mut summary = if producer.expects_acks() {
             format!("{} acknowledged", text::format_number(producer.counts.acknowledged))
         } else {
             format!("{} sent", text::format_number(producer.counts.sent))
         };
+        // With a steady rate, this figure would flicker.
+        if !producer.running && producer.counts.pending > 0 {
+            summary += &format!(", {} waiting", text::format_number(producer.counts.pending));
+        }
         let node = ClientNode {
             name: producer.name.clone(),
             kind: "Producer".into(),

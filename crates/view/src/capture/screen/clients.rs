@@ -277,6 +277,11 @@ fn simulated_member(actor: &ActorSnapshot) -> Member {
             member.read = *processed;
             (state, member_id, partitions)
         }
+        ActorState::Worker { state, member_id, tasks, .. } => {
+            member.running = true;
+            member.connect_tasks = Some(tasks.clone());
+            (state, member_id, &Vec::new())
+        }
         _ => return member,
     };
     member.member_id = member_id.as_str().into();

@@ -1,0 +1,148 @@
+//! A source task. It commits the position of a record only when Kafka has acknowledged that record and all before it.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::task::Poll;
+
+use shore_base::{Duration, Instant};
+use shore_client::SendId;
+use shore_client::calls::NewTopic;
+
+use super::{Common, TaskContext};
+use crate::config::{MAX_INT, Reader};
+use crate::connectors::{Source, SourceContext, SourceRecord};
+use crate::data::Value;
+use crate::error::Result;
+use crate::worker::{Topic, offset_key};
+
+const MAX_IN_FLIGHT: usize = 2_000;
+/// A large table is read over many instants, so that the host stays responsive.
+const MIN_POLL_DELAY: Duration = Duration::from_millis(20);
+
+#[derive(Clone)]
+pub(super) struct SourceTask {
+    source: Box<dyn Source>,
+    config: SourceConfig,
+    polled: VecDeque<SourceRecord>,
+    in_flight: VecDeque<Sent>,
+    /// By their key in the offsets topic.
+    committable: BTreeMap<String, Value>,
+    poll_at: Instant,
+    commit_at: Option<Instant>,
+}
+
+#[derive(Clone)]
+struct Sent {
+    /// `None` for a dropped or skipped record.
+    id: Option<SendId>,
+    position: Option<(Value, Value)>,
+}
+
+#[derive(Clone)]
+pub(crate) struct SourceConfig {
+    /// Without it, the brokers create topics with their defaults.
+    new_topic: Option<NewTopic>,
+}
+
+impl SourceConfig {
+    pub fn read(config: &mut Reader) -> Self {
+        config.choice("exactly.once.support", &["requested"]);
+        let new_topic = config.within("topic.creation.default", |config| {
+            let mut configs = Some(config.all()).filter(|configs| !configs.is_empty())?;
+            let mut take = |key, max| {
+                configs.remove(key);
+                config.require(key).number(key, -1, -1..=max)
+            };
+            let partitions = take("partitions", MAX_INT) as i32;
+            let replication = take("replication.factor", i16::MAX.into()) as i16;
+            Some(NewTopic { replication, configs: configs.into_iter().collect(), ..NewTopic::new("", partitions) })
+        });
+        Self { new_topic }
+    }
+}
+
+impl SourceTask {
+    pub fn new(source: Box<dyn Source>, config: SourceConfig) -> Self {
+        Self {
+            source,
+            config,
+            polled: VecDeque::new(),
+            in_flight: VecDeque::new(),
+            committable: BTreeMap::new(),
+            poll_at: Instant::ZERO,
+            commit_at: None,
+        }
+    }
+
+    pub fn run(&mut self, task: &mut Common, context: &mut TaskContext<'_>) -> Result<()> {
+        let now = context.clock.now;
+        self.collect_acknowledged(task);
+        let has_room = self.polled.is_empty() && self.in_flight.len() < MAX_IN_FLIGHT;
+        if has_room && !task.is_paused && self.poll_at <= now {
+            let state = &context.storage.state;
+            let offset_of =
+                &|partition: &Value| state.get(Topic::Offsets, &offset_key(&task.id.connector, partition)).clone();
+            let (records, delay) =
+                self.source.poll(&mut SourceContext { clock: context.clock, external: context.external, offset_of })?;
+            self.polled = records.into();
+            self.poll_at = now + delay.max(MIN_POLL_DELAY);
+        }
+        self.send(task, context)?;
+        if self.commit_at.is_none_or(|at| at <= now) {
+            self.commit(task, context);
+        }
+        Ok(())
+    }
+
+    pub fn commit(&mut self, task: &mut Common, context: &mut TaskContext<'_>) {
+        self.collect_acknowledged(task);
+        self.commit_at = Some(context.clock.now + context.worker.flush_interval);
+        while let Some((key, offset)) = self.committable.pop_first() {
+            context.storage.write(Topic::Offsets, key, offset);
+        }
+    }
+
+    pub fn timers(&self, task: &Common) -> Vec<Option<Instant>> {
+        vec![Some(self.poll_at), self.commit_at, task.pipeline.retry_at()]
+    }
+
+    fn send(&mut self, task: &mut Common, context: &mut TaskContext<'_>) -> Result<()> {
+        while let Some(SourceRecord { record, .. }) = self.polled.front()
+            && let Poll::Ready(result) =
+                record.as_ref().map_or(Poll::Ready(Ok(None)), |record| task.pipeline.encode(record, context))
+        {
+            let id = match result {
+                Ok(Some((topic, record))) => {
+                    let new_topic = self.config.new_topic.clone().map(|new| NewTopic { name: topic.clone(), ..new });
+                    if new_topic
+                        .is_some_and(|new| !task.writer.ensure_topic(new, "Could not create the topic ", context))
+                    {
+                        break;
+                    }
+                    let Some(id) = task.writer.send(&topic, record, context)? else { break };
+                    context.storage.track_topic(&task.id, &topic, context.clock);
+                    Some(id)
+                }
+                Ok(None) => None,
+                Err(failure) => {
+                    let topic = record.as_ref().map_or("", |record| &record.topic);
+                    task.pipeline.tolerate(failure, &format!("a record of the topic {topic}"), context)?;
+                    None
+                }
+            };
+            let position = self.polled.pop_front().and_then(|polled| polled.position);
+            self.in_flight.push_back(Sent { id, position });
+        }
+        Ok(())
+    }
+
+    fn collect_acknowledged(&mut self, task: &mut Common) {
+        while let Some(sent) =
+            self.in_flight.pop_front_if(|sent| sent.id.is_none_or(|id| task.writer.is_acknowledged(id)))
+        {
+            task.copied += u64::from(sent.id.is_some());
+            if let Some((partition, offset)) = sent.position {
+                self.committable.insert(offset_key(&task.id.connector, &partition), offset);
+            }
+        }
+    }
+}

@@ -1,0 +1,120 @@
+//! A subset of PostgreSQL's SQL. Each statement is parsed and executed by one function.
+
+mod definitions;
+mod dump;
+mod expression;
+mod queries;
+mod tokens;
+
+use std::fmt;
+
+use shore_base::WallTime;
+
+use self::tokens::Tokens;
+pub use self::tokens::{quote_name, quote_text, split_statement};
+use super::{Database, Datum, Transaction};
+
+/// A connection to the database.
+#[derive(Clone, Default)]
+pub enum Session {
+    /// Each statement is a transaction.
+    #[default]
+    Idle,
+    /// After `BEGIN`.
+    Open(Transaction),
+    /// A statement of the open transaction has failed.
+    Aborted,
+}
+
+/// The result of a statement. It prints as in psql.
+pub enum Outcome {
+    /// A command tag, such as `INSERT 0 1`. It is empty for an empty statement.
+    Done(String),
+    /// The names of the columns, and the rows.
+    Rows(Vec<String>, Vec<Vec<Datum>>),
+}
+
+impl Session {
+    /// Runs one statement, without its semicolon.
+    pub fn execute(&mut self, database: &mut Database, statement: &str, now: WallTime) -> Result<Outcome, String> {
+        let result = Tokens::new(statement).and_then(|mut tokens| self.dispatch(database, &mut tokens, now));
+        if result.is_err() && self.is_in_transaction() {
+            *self = Self::Aborted;
+        }
+        result
+    }
+
+    /// Whether `COMMIT` or `ROLLBACK` is still to come.
+    pub fn is_in_transaction(&self) -> bool {
+        !matches!(self, Self::Idle)
+    }
+
+    fn dispatch(&mut self, database: &mut Database, tokens: &mut Tokens, now: WallTime) -> Result<Outcome, String> {
+        let done = |tag: &str| Ok(Outcome::Done(tag.to_owned()));
+        if tokens.is_at_end() {
+            return done("");
+        }
+        if let Some(verb) = tokens.accept_any(&["commit", "end", "rollback"]) {
+            tokens.accept("transaction");
+            tokens.expect_end()?;
+            return match (verb, core::mem::take(self)) {
+                ("rollback", _) | (_, Self::Aborted) => done("ROLLBACK"),
+                (_, Self::Idle) => done("COMMIT"),
+                (_, Self::Open(transaction)) => database.commit(transaction, now).and(done("COMMIT")),
+            };
+        }
+        if matches!(self, Self::Aborted) {
+            return Err("current transaction is aborted, commands ignored until end of transaction block".to_owned());
+        }
+        if let Some(verb) = tokens.accept_any(&["begin", "start transaction"]) {
+            tokens.accept("transaction");
+            tokens.expect_end()?;
+            if !self.is_in_transaction() {
+                *self = Self::Open(database.begin(now));
+            }
+            return done(&verb.to_uppercase());
+        }
+        if let Some(verb) = tokens.accept_any(&["create", "alter", "drop"]) {
+            if self.is_in_transaction() {
+                return Err(format!("this database cannot {verb} a table inside a transaction block"));
+            }
+            definitions::execute(verb, database, tokens, now)?;
+            return done(&format!("{} TABLE", verb.to_uppercase()));
+        }
+        if let Self::Open(transaction) = self {
+            return queries::execute(database, transaction, tokens);
+        }
+        let mut transaction = database.begin(now);
+        let outcome = queries::execute(database, &mut transaction, tokens)?;
+        database.commit(transaction, now)?;
+        Ok(outcome)
+    }
+}
+
+impl fmt::Display for Outcome {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (names, rows) = match self {
+            Self::Done(tag) if tag.is_empty() => return Ok(()),
+            Self::Done(tag) => return writeln!(f, "{tag}"),
+            Self::Rows(names, rows) => (names, rows),
+        };
+        let text = |value: &Datum| if value.is_null() { String::new() } else { value.to_string() };
+        let mut widths: Vec<usize> = names.iter().map(|name| name.chars().count()).collect();
+        for row in rows {
+            for (width, value) in widths.iter_mut().zip(row) {
+                *width = text(value).chars().count().max(*width);
+            }
+        }
+        let mut print = |cells: Vec<String>, separator| writeln!(f, "{}", cells.join(separator).trim_end());
+        print(names.iter().zip(&widths).map(|(name, width)| format!(" {name:^width$} ")).collect(), "|")?;
+        print(widths.iter().map(|width| "-".repeat(width + 2)).collect(), "+")?;
+        for row in rows {
+            let cell = |(value, width): (&Datum, &usize)| match value.to_float() {
+                Some(_) => format!(" {:>width$} ", text(value)),
+                None => format!(" {:width$} ", text(value)),
+            };
+            print(row.iter().zip(&widths).map(cell).collect(), "|")?;
+        }
+        writeln!(f, "({} {})\n", rows.len(), if rows.len() == 1 { "row" } else { "rows" })
+    }
+}

@@ -1,0 +1,31 @@
+//! Models of the systems around Kafka, which terminals and connectors share.
+//!
+//! They are plain data within a world, so they rewind with it. They never fail, and calls to them take no time.
+
+#![warn(missing_docs)]
+
+pub mod database;
+mod files;
+mod objects;
+
+use serde::{Deserialize, Serialize};
+
+pub use database::Database;
+pub use files::{HOME, SharedFiles};
+pub use objects::{Object, ObjectStore};
+
+/// Everything outside of Kafka.
+#[derive(Clone, Default)]
+#[expect(missing_docs, reason = "the names say it all")]
+pub struct External {
+    pub files: SharedFiles,
+    pub stores: Stores,
+}
+
+/// The database and the object store. A clone shares their data, and comparing shared data takes no time.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the names say it all")]
+pub struct Stores {
+    pub database: Database,
+    pub objects: ObjectStore,
+}

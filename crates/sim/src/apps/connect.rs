@@ -1,0 +1,53 @@
+//! The action that adds a worker of Kafka Connect.
+
+use shore_app::LocalFiles;
+use shore_base::Instant;
+use shore_client::ClientConfig;
+use shore_connect::{Settings, Worker};
+
+use super::spec::{AppSpec, read_name};
+use crate::action::ParseActionError;
+use crate::action::syntax::{Fields, Line};
+
+impl AppSpec for Settings {
+    type App = Worker;
+
+    const DOC: &'static str = "Starts a distributed worker of Kafka Connect. Its REST API is at `NAME:8083`, and that of \
+        the oldest worker also at `localhost:8083`.";
+    const EXAMPLES: &'static [&'static str] = &[
+        "add-connect-worker name=worker-1 config.offset.flush.interval.ms=1000",
+        "restart-connect-worker name=worker-1 config.group.id=other",
+    ];
+
+    fn name(&self) -> &str {
+        &self.name
+    }
+
+    fn set_name(&mut self, name: String) {
+        self.name = name;
+    }
+
+    fn name_prefix(&self) -> String {
+        "worker".to_owned()
+    }
+
+    fn start(self, client: ClientConfig, _files: &LocalFiles, now: Instant) -> Worker {
+        Worker::start(self, client, now).expect("the settings are checked")
+    }
+
+    fn of(app: &Worker) -> &Self {
+        &app.settings
+    }
+
+    fn check(&self) -> Result<(), String> {
+        Settings::check(self)
+    }
+
+    fn read(fields: &mut Fields) -> Result<Self, ParseActionError> {
+        Ok(Self { name: read_name(fields)?, configs: fields.require("config")?, standalone: None })
+    }
+
+    fn write(&self, line: Line) -> Line {
+        line.field("name", &self.name).field("config", &self.configs)
+    }
+}

@@ -1,0 +1,40 @@
+// Kafka Connect and the models in the Flow view.
+import { assertAccessible } from './accessibility.mjs';
+import { dialog, open, waitForDialogClose, waitForDialogError } from './page.mjs';
+
+const button = (within, name) => within.getByRole('button', { name, exact: true });
+const node = (page, id) => page.locator(`.flow [data-anchor="${id}"]`);
+
+export const connect = {
+  'a connector captures the edits of a table, also after a reload': async ({ browser, url, watch }) => {
+    const page = watch(await open(browser, url));
+    await button(page, 'Flow').click();
+    await button(page, 'Add connector').click();
+    await dialog(page).getByLabel('Kind').selectOption({ label: 'Sink: a file' });
+    await dialog(page)
+      .getByText(/connectors\/file-sink.*FileStreamSink/)
+      .waitFor();
+    await dialog(page).getByLabel('Kind').selectOption({ index: 0 });
+    await dialog(page).getByText('curl -X PUT localhost:8083/connectors/cdc/config').waitFor();
+    await dialog(page).getByLabel('Config').fill('{"config": {"connector.class": "PostgresConnector"}}');
+    await button(dialog(page), 'Add').click();
+    await waitForDialogError(page, "The 'topic.prefix' value is invalid");
+    await dialog(page).getByLabel('Config').fill('{"connector.class": "PostgresConnector", "topic.prefix": "db"}');
+    await button(dialog(page), 'Add').click();
+    await waitForDialogClose(page);
+    await node(page, 'connector:cdc').getByText('finds no table').waitFor();
+
+    await button(page, 'Run SQL').click();
+    await button(dialog(page), 'Run').click();
+    await page.getByLabel("country where id = '2'").fill("it's");
+    await page.keyboard.press('Enter');
+    const topic = node(page, 'topic:db.public.customers');
+    await topic.getByText("u: 2 bob it's").waitFor({ state: 'attached' });
+    await assertAccessible(page, 'a connector and its table');
+
+    await page.reload();
+    await node(page, 'connector:cdc').getByText('on worker-1').waitFor();
+    await button(page, "Delete the row with id = '1'").click();
+    await topic.getByText('d: 1').waitFor({ state: 'attached' });
+  },
+};
