@@ -24,7 +24,7 @@ struct TableSink {
     retries: (u32, Duration),
 }
 
-/// What a record asks of its table.
+/// The row that one record writes or deletes.
 struct Write {
     /// Has the columns of the record.
     table: Definition,

@@ -65,7 +65,7 @@ enum Work {
     Sink(Box<SinkTask>),
 }
 
-/// What source and sink tasks both have.
+/// The state that is common to source and sink tasks.
 #[derive(Clone)]
 pub(crate) struct Common {
     pub id: TaskId,
@@ -77,7 +77,7 @@ pub(crate) struct Common {
     writer: Writer,
 }
 
-/// What the worker lends to a task.
+/// The worker's resources that a running task can use.
 pub(crate) struct TaskContext<'a> {
     pub clock: Clock,
     pub clients: &'a mut Clients,

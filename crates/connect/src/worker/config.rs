@@ -11,7 +11,7 @@ use crate::{Config, Connector, PORT};
 
 const MAX_NAME_BYTES: usize = 200;
 
-/// What starts a worker.
+/// The startup settings of a worker.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Settings {
     /// Also the host name of its REST API.

@@ -46,10 +46,10 @@ pub(crate) const CALL_OPTIONS: CallOptions =
 pub(crate) const TOPIC_DISCOVERY_INTERVAL: Duration = Duration::from_secs(5);
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// A worker as an application. The clients of its tasks are actors of their own.
+/// A Kafka Connect worker. Each Kafka client of its tasks is a separate actor.
 #[derive(Clone)]
 pub struct Worker {
-    /// What the worker was started with.
+    /// The settings with which the worker has started.
     pub settings: Settings,
     pub(crate) config: Rc<WorkerConfig>,
     pub(crate) clock: Clock,
@@ -82,7 +82,7 @@ enum Life {
     Closing,
 }
 
-/// Who may write configs.
+/// The leader of the worker group, which writes the connector and task configs.
 pub(crate) enum Leader<'a> {
     This,
     Other(&'a str),

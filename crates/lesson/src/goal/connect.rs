@@ -35,7 +35,7 @@ pub(super) fn objects(cluster: &ClusterState, query: &Query) -> Value {
 }
 
 /// Compares the last `total` of each key in a bucket with the sum of a table's column. Returns a sentence for each key
-/// whose total is absent or wrong. With the option `missing`, only the absent ones count.
+/// whose total is missing or wrong. The option `missing` leaves out wrong totals.
 pub(super) fn miscounts(cluster: &ClusterState, query: &Query) -> Vec<String> {
     let [table, key, sum] = ["table", "key", "sum"].map(|name| query.option(name).unwrap_or_default());
     let mut expected = match sum_by_key(cluster, table, key, sum) {

@@ -156,7 +156,7 @@ fn parse_constant(token: &str) -> Option<Datum> {
     }
 }
 
-/// What an expression can refer to.
+/// The context in which an expression is evaluated.
 pub(super) struct Scope<'a> {
     pub database: &'a mut Database,
     pub now: WallTime,
