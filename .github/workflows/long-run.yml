@@ -15,7 +15,25 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [seeds, bugs, examples, lessons, kcat, fuzz, clients, suites, librdkafka, release]
+        part:
+          - seeds
+          - bugs
+          - streams
+          - schemas
+          - connect
+          - examples
+          - lessons
+          - challenges
+          - programs
+          - incidents
+          - damage
+          - kcat
+          - fuzz
+          - clients
+          - suites
+          - librdkafka
+          - librdkafka-groups
+          - release
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/setup
@@ -29,4 +47,6 @@ jobs:
           cache: false
       - if: matrix.part == 'kcat'
         run: sudo apt-get update && sudo apt-get install --yes kcat
+      - if: matrix.part == 'connect'
+        run: pg_config --bindir >> "$GITHUB_PATH"
       - run: cargo xtask test --long --strict ${{ matrix.part }}

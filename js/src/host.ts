@@ -36,6 +36,18 @@ export interface HostEvents {
   failed(error: CoreFailedError): void;
 }
 
+/** A request to the service in its Host header. */
+export interface HttpRequest {
+  readonly method: string;
+  readonly path: string;
+  /** Names and values in turn. */
+  readonly headers: string[];
+  readonly body: Uint8Array;
+  readonly signal?: AbortSignal | null;
+  /** The sender lives in real time, so the clock must not skip. */
+  readonly isFromSocket?: boolean;
+}
+
 /** A response of the REST proxy or the schema registry. */
 export interface HttpResponse {
   readonly status: number;
@@ -95,7 +107,7 @@ export class ClusterHost implements ClusterCallbacks {
   #clientsClosed: Deferred | undefined;
   readonly #timers = new Map<number, Deferred>();
   #lastTimer = 0;
-  readonly #httpRequests = new Map<number, (response: HttpResponse) => void>();
+  readonly #httpRequests = new Map<number, { request: HttpRequest; response: Deferred<HttpResponse> }>();
   #lastHttpRequest = 0;
   /** Pending from the start of a shutdown until the nodes run again. */
   #outage: Deferred | undefined;
@@ -309,22 +321,20 @@ export class ClusterHost implements ClusterCallbacks {
     return { done: expired.promise, finish };
   }
 
-  /** Sends a request to the service in its Host header. `headers` has names and values in turn. */
-  requestHttp(
-    method: string,
-    path: string,
-    headers: string[],
-    body: Uint8Array,
-    signal?: AbortSignal,
-  ): Promise<HttpResponse> {
-    return new Promise((resolve) => {
-      const number = ++this.#lastHttpRequest;
-      this.use((cluster) => cluster.requestHttp(number, method, path, headers, body));
-      this.#httpRequests.set(number, resolve);
-      signal?.addEventListener('abort', () => {
-        if (this.#httpRequests.has(number)) this.use((cluster) => cluster.cancelHttp(number));
-      });
-    });
+  async requestHttp(request: HttpRequest): Promise<HttpResponse> {
+    const { method, path, headers, body, signal } = request;
+    await this.whenRunning();
+    signal?.throwIfAborted();
+    const number = ++this.#lastHttpRequest;
+    const response = new Deferred<HttpResponse>();
+    this.use((cluster) => cluster.requestHttp(number, method, path, headers, body));
+    this.#httpRequests.set(number, { request, response });
+    const abort = () => {
+      if (this.#httpRequests.delete(number)) this.use((cluster) => cluster.cancelHttp(number));
+      response.reject(signal?.reason);
+    };
+    signal?.addEventListener('abort', abort);
+    return response.promise.finally(() => signal?.removeEventListener('abort', abort));
   }
 
   get hasHttpRequests(): boolean {
@@ -428,7 +438,7 @@ export class ClusterHost implements ClusterCallbacks {
   }
 
   httpResponse(number: number, status: number, body: string): void {
-    this.#httpRequests.get(number)?.({ status, body });
+    this.#httpRequests.get(number)?.response.resolve({ status, body });
     this.#httpRequests.delete(number);
   }
 
@@ -490,7 +500,8 @@ export class ClusterHost implements ClusterCallbacks {
       const isOutdated = this.#isIterationScheduled || iterations !== this.#iterations;
       if (isOutdated) return;
       const isAwaited = activity.maySkipTime || this.#stopping !== undefined;
-      const hasRealTimeClients = this.#connections.size > 0 || this.hasHttpRequests;
+      const hasSocketRequests = [...this.#httpRequests.values()].some(({ request }) => request.isFromSocket);
+      const hasRealTimeClients = this.#connections.size > 0 || hasSocketRequests;
       const maySkip = isAwaited && !hasRealTimeClients;
       if (maySkip && this.#call((cluster) => cluster.skip())) this.#runIteration();
       else this.#startSleep(millis);
@@ -536,7 +547,7 @@ export class ClusterHost implements ClusterCallbacks {
   /** Whether someone is waiting for the cluster, so that its timer must keep the process alive. */
   get #keepsProcessAlive(): boolean {
     const isInUse = this.#heldConnections + this.#clients.size + this.#timers.size + this.#actions.size > 0;
-    return isInUse || this.#booting !== undefined || this.#stopping !== undefined;
+    return isInUse || this.hasHttpRequests || this.#booting !== undefined || this.#stopping !== undefined;
   }
 
   /** Calls the core. A panic ends this cluster and no other. */

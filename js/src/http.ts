@@ -75,10 +75,17 @@ async function respond(
     return failure(413, `The body has more than ${MAX_BODY_BYTES} bytes.`);
   }
   const body = Buffer.concat(await request.toArray());
-  await host.whenRunning();
+
   // The first Host header selects the service, which the client must not choose.
   const headers = ['Host', service.name, ...request.rawHeaders];
-  return host.requestHttp(request.method!, request.url!, headers, body, closed);
+  return host.requestHttp({
+    method: request.method!,
+    path: request.url!,
+    headers,
+    body,
+    signal: closed,
+    isFromSocket: true,
+  });
 }
 
 function failure(status: number, error: string): HttpResponse {

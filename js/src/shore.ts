@@ -29,6 +29,7 @@ import {
   messageOf,
   type CoreFailedError,
 } from './errors.js';
+import { createFetch } from './fetch.js';
 import type { Actions, ApiName, ErrorName } from './generated/actions.js';
 import { ClusterHost } from './host.js';
 import { Inspector } from './inspector.js';
@@ -98,6 +99,11 @@ let configNames: string[] | undefined;
 export class KafkaShore implements AsyncDisposable {
   /** A method for each action of docs/actions.md. It resolves when the action is done. */
   readonly actions: Actions = actionMethods((action) => this.#hostOrThrow().track(() => this.#host.actAndWait(action)));
+  /**
+   * Reaches the cluster's HTTP services without a port, also in a browser and in `explore`. The schema registry is at
+   * `http://localhost:8081`, and a worker of Kafka Connect at `http://localhost:8083`.
+   */
+  readonly fetch: typeof fetch = async (input, init) => createFetch(this.#hostOrThrow())(input, init);
   #clusterId: string;
   readonly #platform: Platform;
   readonly #host: ClusterHost;
@@ -362,12 +368,13 @@ export class KafkaShore implements AsyncDisposable {
 
   /** Opens a port for the cluster's schema registry, and returns its URL. The URL stays valid until `close`. */
   async schemaRegistry(options: { readonly port?: number } = {}): Promise<string> {
-    this.#refuseIfSealed('schemaRegistry');
+    const remedy = 'Let the client use shore.fetch; see "A schema registry" in the README.';
+    this.#refuseIfSealed('schemaRegistry', remedy);
     const { port = 0 } = checkOptions(options, { port: PORT });
     return this.#exclusively(async () => {
       const service = { port, name: 'schema-registry', title: 'the schema registry' };
       this.#registry ??= await this.#platform.listenForHttp?.(this.#host, service);
-      if (!this.#registry) throw new UnsupportedError('A browser cannot listen on a port. Run the cluster in Node.');
+      if (!this.#registry) throw new UnsupportedError(`A browser cannot listen on a port. ${remedy}`);
       if (port !== 0 && port !== this.#registry.port) {
         throw new ListenError(`The schema registry already listens on ${this.#registry.url}; use that URL.`);
       }
@@ -589,9 +596,11 @@ export class KafkaShore implements AsyncDisposable {
     }
   }
 
-  #refuseIfSealed(method: string): void {
+  #refuseIfSealed(
+    method: string,
+    remedy = 'Each run gets a new cluster; use the clients of this package with it.',
+  ): void {
     if (!this.#options.isSealed) return;
-    const remedy = 'Each run gets a new cluster; use the clients of this package with it.';
     throw new UnsupportedError(`explore() cannot record a run that uses ${method}(). ${remedy}`);
   }
 

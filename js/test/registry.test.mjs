@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 
 import { SchemaRegistry } from '@kafkajs/confluent-schema-registry';
-import { KafkaShore } from 'kafka-shore';
+import { KafkaShore, explore } from 'kafka-shore';
 
 import { HOSTS } from './serve.mjs';
 
@@ -93,6 +93,38 @@ test('reset() and snapshots include the registry, and close() closes its port', 
   assert.equal(await shore.schemaRegistry(), host);
   await shore.close();
   await assert.rejects(subjectsOf(host));
+});
+
+const REGISTRATION = { method: 'POST', body: JSON.stringify({ schema: '"int"' }) };
+const VERSIONS_URL = 'http://localhost:8081/subjects/a/versions';
+
+test('shore.fetch reaches the registry in explore, on the clock of the cluster', async () => {
+  await explore({ runs: 2, faults: [] }, async (shore) => {
+    await assert.rejects(shore.schemaRegistry(), /shore\.fetch/);
+    const { id } = await (await shore.fetch(VERSIONS_URL, REGISTRATION)).json();
+    await send(shore, [{ value: Buffer.from([0, 0, 0, 0, id, 6]) }]);
+    const [record] = await shore.records('orders', { decode: true });
+    assert.equal(record.decodedValue.data, 3);
+  });
+});
+
+test('shore.fetch can be aborted, and fails after close()', async (t) => {
+  const { shore } = await open(t);
+  shore.pause();
+  const controller = new AbortController();
+  setImmediate(() => controller.abort());
+  await assert.rejects(shore.fetch(VERSIONS_URL, { ...REGISTRATION, signal: controller.signal }), /aborted/);
+  await shore.close();
+  await assert.rejects(shore.fetch(VERSIONS_URL), /closed/);
+});
+
+test('shore.fetch reaches Kafka Connect, whose responses can be empty', async (t) => {
+  const { shore } = await open(t, { clock: 'auto' });
+  shore.act('add-connect-worker');
+  const url = 'http://localhost:8083/connectors/a';
+  const body = JSON.stringify({ 'connector.class': 'FileStreamSource', file: 'in.txt', topic: 'lines' });
+  assert.equal((await shore.fetch(`${url}/config`, { method: 'PUT', body })).status, 201);
+  assert.equal((await shore.fetch(url, { method: 'DELETE' })).status, 204);
 });
 
 test('no depth of nesting overflows the stack of the WebAssembly', async (t) => {

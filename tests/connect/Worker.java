@@ -39,8 +39,6 @@ public class Worker {
             }
         } finally {
             connect.stop();
-            // This also deletes the committed offsets of the sinks.
-            admin.deleteTopics(admin.listTopics().names().get()).all().get();
         }
         System.exit(0);
     }

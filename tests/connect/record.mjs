@@ -1,8 +1,11 @@
-// Rewrites the outputs in the recordings with those of the real programs. See README.md.
+// Compares the outputs in the recordings with those of the real programs, or rewrites them. See README.md.
 import { appendFileSync, copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
+import { startKafka } from '../oracle/brokers.mjs';
+import { REFERENCE } from '../oracle/transcript.mjs';
 import { installOnce, run } from '../programs.mjs';
 import { startPostgres, startWorker } from './servers.mjs';
 
@@ -76,14 +79,14 @@ async function execute(step, { directory, worker, postgres, consumed }) {
   }
 }
 
-async function recordTranscript(name, bootstrap) {
-  const file = join(HERE, `${name}.txt`);
+async function recordTranscript(name, file) {
   const text = readFileSync(file, 'utf8');
   const directory = join(TARGET, name);
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory);
   const postgres = text.includes('$ sql ') ? startPostgres() : null;
-  const worker = name === 'sql' ? null : startWorker(directory, [...JAVA, join(HERE, 'Worker.java'), bootstrap]);
+  const broker = name === 'sql' ? null : await startKafka(REFERENCE, { 'offsets.topic.num.partitions': 1 });
+  const worker = broker && startWorker(directory, [...JAVA, join(HERE, 'Worker.java'), broker.address]);
   const context = { directory, worker, postgres, consumed: new Set() };
   const lines = [];
   try {
@@ -101,18 +104,24 @@ async function recordTranscript(name, bootstrap) {
     writeFileSync(file, lines.join('\n'));
   } finally {
     await worker?.stop();
+    await broker?.stop();
     await postgres?.stop();
   }
 }
 
-const [bootstrap, ...names] = process.argv.slice(2);
-if (!bootstrap?.includes(':')) throw new Error(`usage: record.mjs HOST:PORT [${RECORDINGS.join('|')}]...`);
+const { values, positionals: names } = parseArgs({ options: { update: { type: 'boolean' } }, allowPositionals: true });
 installOnce(join(TARGET, 'jars'), [join(HERE, 'pom.xml')], (directory) => {
   copyFileSync(join(HERE, 'pom.xml'), join(directory, 'pom.xml'));
   run(directory, 'mvn', ['-q', '-B', 'dependency:copy-dependencies', '-DoutputDirectory=lib']);
 });
 for (const name of names.length > 0 ? names : RECORDINGS) {
-  if (name === 'transforms') run(HERE, 'java', [...JAVA, 'Transforms.java', 'transforms.txt']);
-  else await recordTranscript(name, bootstrap);
-  console.log(`recorded ${name}.txt`);
+  const committed = join(HERE, `${name}.txt`);
+  const fresh = join(TARGET, `${name}.txt`);
+  copyFileSync(committed, fresh);
+  if (name === 'transforms') run(HERE, 'java', [...JAVA, 'Transforms.java', fresh]);
+  else await recordTranscript(name, fresh);
+  if (values.update) copyFileSync(fresh, committed);
+  const isEqual = readFileSync(fresh).equals(readFileSync(committed));
+  console.log(isEqual ? `${name}.txt is current` : `${committed} differs from ${fresh}; --update replaces it`);
+  if (!isEqual) process.exitCode = 1;
 }

@@ -1,4 +1,4 @@
-// Lets Apache Avro's Java library judge random pairs of schemas, and encode values. See README.md.
+// Lets Apache Avro's Java library judge random pairs of schemas, and lets it and Google's Protobuf library encode values.
 import assert from 'node:assert/strict';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -29,8 +29,22 @@ console.log(`Apache Avro has judged ${pairs.length} pairs, of which ${compatible
 const values = run(TARGET, 'java', ['-cp', 'jars/lib/*', join(HERE, 'RoundTrip.java'), join(HERE, 'avro-values.txt')]);
 checkRecording('avro-values.txt', `${values.trimEnd()}\n`);
 
+installOnce(join(TARGET, 'venv'), [join(HERE, 'requirements.txt')], (directory) => {
+  run(directory, 'python3', ['-m', 'venv', '.']);
+  run(directory, 'bin/pip', ['install', '--quiet', '-r', join(HERE, 'requirements.txt')]);
+});
+for (const name of ['protobuf-values.txt', 'protobuf-decoding.txt']) {
+  checkRecording(
+    name,
+    `${run(TARGET, 'venv/bin/python', [join(HERE, 'round_trip.py'), join(HERE, name)]).trimEnd()}\n`,
+  );
+}
+
 function checkRecording(name, expected) {
   const file = join(HERE, name);
   if (process.argv.includes('--update')) writeFileSync(file, expected);
-  assert.ok(readFileSync(file, 'utf8') === expected, `${file} differs from Java's results; run this with --update`);
+  assert.ok(
+    readFileSync(file, 'utf8') === expected,
+    `${file} differs from the library's results; run this with --update`,
+  );
 }

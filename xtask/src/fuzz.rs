@@ -82,6 +82,8 @@ fn write_corpus() -> Outcome {
     add_records()?;
     add_faults()?;
     add_topologies()?;
+    add_connect_recordings()?;
+    add_registry_requests()?;
     add_found_inputs()
 }
 
@@ -201,6 +203,46 @@ fn add_topologies() -> Outcome {
                 format!("long wide = 7; String none = null; builder.stream(\"in\").mapValues(text -> {expression});");
             add_input("topologies", &format!("expression-{number}"), format!("{source}{VALUES}").as_bytes())?;
         }
+    }
+    Ok(())
+}
+
+/// The first byte of an input of `connect` selects SQL, a transform or a worker.
+fn add_connect_recordings() -> Outcome {
+    let read = |name: &str| text(&root().join(format!("tests/connect/{name}.txt")));
+    for (kind, name, prefix) in
+        [('0', "sql", "$ sql "), ('0', "debezium", "$ sql "), ('2', "rest", "$ "), ('2', "errors", "$ ")]
+    {
+        for (number, section) in read(name)?.split("\n\n").enumerate() {
+            let steps = section.lines().filter_map(|line| line.strip_prefix(prefix));
+            let lines: String = steps.map(|step| format!("{} \n", step.trim_end_matches(';'))).collect();
+            add_input("connect", &format!("{name}-{number}"), format!("{kind}{lines}").as_bytes())?;
+        }
+    }
+    for (number, case) in read("transforms")?.split("\ntransform ").enumerate().skip(1) {
+        let (title, records) = case.split_once('\n').unwrap_or_default();
+        let (class, config) = title.split_once(' ').unwrap_or_default();
+        let pairs = config.trim_matches(['{', '"', '}']).replace("\":\"", "=").replace("\",\"", "\n");
+        let inputs: Vec<&str> = records.lines().filter_map(|line| line.strip_prefix("< ")).collect();
+        add_input(
+            "connect",
+            &format!("transform-{number}"),
+            format!("1type={class}\n{pairs}\n{}", inputs.join("\n")).as_bytes(),
+        )?;
+    }
+    Ok(())
+}
+
+fn add_registry_requests() -> Outcome {
+    const HEADERS: &str = "HTTP/1.1\r\nHost: localhost:8081\r\nAuthorization: Basic dTpw\r\nContent-Length:";
+    for (number, section) in text(&root().join("crates/sim/tests/it/registry.txt"))?.split("\n==").enumerate() {
+        let mut stream = String::new();
+        for line in section.lines().filter(|line| line.starts_with(char::is_uppercase)) {
+            let (target, body) = line.split_at(line.find('{').unwrap_or(line.len()));
+            let body = body.replace('\'', "\\\"");
+            stream += &format!("{} {HEADERS} {}\r\n\r\n{body}", target.trim_end(), body.len());
+        }
+        add_input("http_requests", &format!("registry-{number}"), stream.as_bytes())?;
     }
     Ok(())
 }

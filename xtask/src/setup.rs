@@ -68,6 +68,10 @@ pub fn kcat() -> Outcome {
     require("kcat", "install kcat 1.7 (https://github.com/edenhill/kcat)")
 }
 
+pub fn postgres() -> Outcome {
+    require("initdb", "install PostgreSQL, and add the directory of `pg_config --bindir` to PATH")
+}
+
 pub fn cmake() -> Outcome {
     require("cmake", "install CMake and a C++ compiler")
 }

@@ -99,14 +99,17 @@ pub const LONG_RUN: &[Part] = &[
     Part {
         name: "schemas",
         about: "5,000 pairs of schemas beside Apache Avro, and 200 runs of the registry with faults",
-        needs: &[setup::node, setup::java],
+        needs: &[setup::node, setup::java, setup::python],
         run: schemas,
     },
     Part {
         name: "connect",
-        about: "200 runs of Kafka Connect with faults",
-        needs: &[],
-        run: || native::simulator().args(["connect-runs", "200"]).go(),
+        about: "The recordings of Kafka Connect, Debezium and PostgreSQL are current, and 200 runs with faults pass",
+        needs: &[setup::node, setup::java, setup::postgres],
+        run: || {
+            Run::line("node tests/connect/record.mjs").go()?;
+            native::simulator().args(["connect-runs", "200"]).go()
+        },
     },
     Part {
         name: "examples",
@@ -367,6 +370,14 @@ mod tests {
         assert_eq!(chosen(LONG_RUN, "--long bugs"), Ok(vec!["bugs"]));
         assert!(chosen(GATE, "bugs").unwrap_err().starts_with("unknown part or option `bugs`"));
         assert!(chosen(GATE, "--lnog").unwrap_err().starts_with("unknown part or option `--lnog`"));
+    }
+
+    #[test]
+    fn the_weekly_workflow_has_each_part_of_the_long_run() {
+        let workflow = include_str!("../../.github/workflows/long-run.yml");
+        for Part { name, .. } in LONG_RUN {
+            assert!(workflow.contains(&format!("- {name}\n")), "{name} is missing");
+        }
     }
 
     #[test]

@@ -1,13 +1,14 @@
 // Runs one program in the worker of a sandbox, and replies to the ticks of its cluster.
 import { Buffer } from 'buffer';
 
+import { createFetch } from '../../../js/src/fetch.js';
 import { browser } from '../../../js/src/browser.js';
 import { ClusterHost } from '../../../js/src/host.js';
 import { onlyCluster, provideCluster } from '../../../js/src/kafka/kafka.js';
 import { Store, initSync } from '../../../js/src/wasm/kafka_shore.js';
 import { startSystem } from '../challenge/system.js';
 import { FILE, compile } from './compile.js';
-import { createFetch, upstashModule } from './fetch.js';
+import { upstashModule } from './upstash.js';
 import { kafkaNode } from './kafka-node/index.js';
 import { kafkaModule } from './kafka.js';
 import type { Start } from './messages.js';

@@ -92,7 +92,7 @@ pub enum Output {
     /// Run a file of the user's code as the process with this number.
     StartProgram(u32, String),
     /// Run an application as the process with this number.
-    StartApplication(u32, Box<Program>),
+    StartApplication(u32, Box<ApplicationSpec>),
     /// End the process of an [`Output::StartProgram`] or an [`Output::StartApplication`].
     StopProgram(u32),
     /// Print a line in the terminal that has started the application, if there is one.
@@ -102,7 +102,7 @@ pub enum Output {
 /// An application that a command starts.
 #[derive(Clone, Debug)]
 #[expect(missing_docs, reason = "the names say it all")]
-pub enum Program {
+pub enum ApplicationSpec {
     Streams {
         application_id: String,
         source: &'static str,

@@ -16,7 +16,7 @@ mod host;
 mod http;
 mod state;
 
-pub use application::{Application, Output, Program, Signal};
+pub use application::{Application, ApplicationSpec, Output, Signal};
 pub use clients::{ClientId, ClientOutput, Clients};
 pub use event::{ActionId, ActorEvent, SendFailure, Source, TransactionStep, consumer_event, producer_event};
 pub use files::LocalFiles;

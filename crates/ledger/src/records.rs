@@ -26,6 +26,8 @@ const MAX_UNFINISHED: i64 = 500_000;
 /// A consumer that reads a record again and again must not grow its history for ever.
 const MAX_EVENTS: usize = 40;
 const MAX_PREVIEW_BYTES: usize = 256;
+/// For bytes that begin like a schema id. They can be decoded only as a whole.
+const MAX_ENCODED_PREVIEW_BYTES: usize = 1_024;
 
 /// The records that producers have sent. Old ones are dropped, but remain in the counts of their streams.
 #[derive(Clone, Default)]
@@ -520,13 +522,18 @@ impl AddAssign for Counts {
 impl Preview {
     /// Copies the first bytes, so that the ledger does not keep whole batches in memory.
     pub fn new(bytes: &[u8]) -> Self {
-        Self { bytes: bytes[..bytes.len().min(MAX_PREVIEW_BYTES)].into(), len: bytes.len() }
+        let keeps_all = bytes.starts_with(&[0, 0]) && bytes.len() <= MAX_ENCODED_PREVIEW_BYTES;
+        Self { bytes: if keeps_all { bytes } else { beginning(bytes) }.into(), len: bytes.len() }
     }
 
     /// Whether `bytes` have this preview. Ignores the full length, so `bytes` can be a preview too.
     pub(crate) fn is_of(&self, bytes: &[u8]) -> bool {
-        *self.bytes == bytes[..bytes.len().min(MAX_PREVIEW_BYTES)]
+        beginning(&self.bytes) == beginning(bytes)
     }
+}
+
+fn beginning(bytes: &[u8]) -> &[u8] {
+    &bytes[..bytes.len().min(MAX_PREVIEW_BYTES)]
 }
 
 #[cfg(test)]

@@ -1,9 +1,9 @@
 //! Decodes records by their schema ids, for observers that read `_schemas` themselves.
 
-#![expect(clippy::disallowed_types, reason = "the cell is a cache, and no world contains it")]
+#![expect(clippy::disallowed_types, reason = "the cells are caches, and no world contains them")]
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use shore_schema::{Data, Schema, split_schema_id};
@@ -14,7 +14,9 @@ use crate::Catalog;
 #[derive(Clone, Default)]
 pub struct Decoder {
     catalog: Catalog,
-    parsed: RefCell<BTreeMap<i32, Rc<Schema>>>,
+    parsed: RefCell<BTreeMap<i32, Result<Rc<Schema>, String>>>,
+    /// With these schemas, a few bytes have decoded to a huge value, such as an array of nulls.
+    expanding_ids: RefCell<BTreeSet<i32>>,
 }
 
 impl Decoder {
@@ -32,14 +34,26 @@ impl Decoder {
         Ok((id, data))
     }
 
+    /// Like [`Self::decode`], for callers that repeat it for each frame. It gives up on a schema whose values are too
+    /// expensive for that.
+    pub fn preview(&self, bytes: &[u8]) -> Option<String> {
+        let (id, _) = split_schema_id(bytes).filter(|(id, _)| !self.expanding_ids.borrow().contains(id))?;
+        let (_, data) = self.decode(bytes).ok()?;
+        let json = data.to_json();
+        if json.len() > 100 * bytes.len() + 20_000 {
+            self.expanding_ids.borrow_mut().insert(id);
+        }
+        Some(json)
+    }
+
     /// The schema with this id.
     pub fn schema(&self, id: i32) -> Result<Rc<Schema>, String> {
         if let Some(schema) = self.parsed.borrow().get(&id) {
-            return Ok(schema.clone());
+            return schema.clone();
         }
         let version = self.catalog.find_id(id).ok_or_else(|| format!("the registry has no schema with the id {id}"))?;
-        let schema = self.catalog.parse(version).map_err(|reason| format!("schema {id} is invalid: {reason}"))?;
-        Ok(self.parsed.borrow_mut().entry(id).or_insert(Rc::new(schema)).clone())
+        let schema = self.catalog.parse(version).map_err(|reason| format!("schema {id} is invalid: {reason}"));
+        self.parsed.borrow_mut().entry(id).or_insert(schema.map(Rc::new)).clone()
     }
 
     /// The result of all applied records.

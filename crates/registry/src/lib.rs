@@ -68,7 +68,7 @@ pub struct Registry {
 pub struct Activity {
     /// The number of HTTP requests.
     pub requests: u64,
-    /// The last ones, newest first.
+    /// The last rejections, newest first.
     pub rejections: VecDeque<(Instant, Arc<Rejection>)>,
 }
 
@@ -113,7 +113,8 @@ impl Registry {
     /// Why the registry cannot use its topic at the moment.
     pub fn failure(&self) -> Option<&str> {
         let has_recovered = self.store.as_ref().and_then(Store::catalog_if_idle).is_some();
-        self.failure.as_deref().filter(|_| !has_recovered)
+        let is_trying = self.store.is_some() || self.connect_at.is_some();
+        self.failure.as_deref().filter(|_| is_trying && !has_recovered)
     }
 
     /// The requests so far.
@@ -202,7 +203,7 @@ impl Application for Registry {
         }
         self.activity.requests += 1;
         let served = self.catalog.as_ref().map(|catalog| api::serve(catalog, request));
-        // So a producer whose schema is registered can start during an outage of `_schemas`.
+        // A request without a write is served from memory, so that producers can start during an outage of `_schemas`.
         if let Some(served) = served.filter(|served| served.changes.is_empty()) {
             self.activity.add_rejection(now, served.rejection);
             self.responses.push_back((id, served.response));

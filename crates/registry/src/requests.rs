@@ -32,6 +32,6 @@ pub(crate) fn schema_body(format: Format, schema: &str) -> String {
 }
 
 pub(crate) fn escape(subject: &str) -> String {
-    const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-');
+    const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
     utf8_percent_encode(subject, ESCAPED).to_string()
 }

@@ -25,6 +25,24 @@ fn avro_encodings_equal_those_of_java() {
 }
 
 #[test]
+fn protobuf_encodings_equal_those_of_google() {
+    for (name, is_encoded) in [("protobuf-values.txt", true), ("protobuf-decoding.txt", false)] {
+        for row in read_table(name).lines() {
+            let [schema, json, hex] = split(row, "\t");
+            let schema = parse(Format::Protobuf, &with_syntax(Format::Protobuf, schema));
+            let bytes = (0..hex.len()).step_by(2).map(|at| u8::from_str_radix(&hex[at..at + 2], 16).unwrap());
+            let first_message_index = [0];
+            let payload: Vec<u8> = first_message_index.into_iter().chain(bytes).collect();
+            let value: serde_json::Value = serde_json::from_str(json).unwrap();
+            assert_eq!(schema.decode(&payload).unwrap().to_value(), value, "{row}");
+            if is_encoded {
+                assert_eq!(schema.encode_fields(json.as_bytes()).unwrap(), payload, "{row}");
+            }
+        }
+    }
+}
+
+#[test]
 fn an_encoding_error_names_the_field() {
     let cases = [
         (r#""int""#, r#"{"f0":2147483648}"#, "R.f0 must be an int"),

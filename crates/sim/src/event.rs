@@ -4,7 +4,7 @@ use bytes::Bytes;
 use shore_app::ActorEvent;
 use shore_base::{ConnId, Instant, NodeId};
 use shore_log::storage::Token;
-use shore_tools::rest::HttpResponse;
+
 use shore_tools::shell::ProcessId;
 use shore_wire::api::ApiKey;
 use shore_wire::frame::Frame;
@@ -88,11 +88,11 @@ pub enum EventKind {
     /// The actor that was just added is a consumer of a program, or a consumer that an application has opened.
     ProgramConsumerAdded { name: String, group: String },
     /// A network event has reached a proxy. The host forwards it to the program.
+    /// For an HTTP response, `client` is the number of the request.
     Arrived { program: ProgramId, client: u32, arrival: Arrival },
     /// An action has killed a client of a program, and the program with it.
     ProgramCrashed { program: ProgramId },
-    /// An HTTP endpoint, such as the REST proxy, has responded to a program's request with this number.
-    HttpResponded { program: ProgramId, number: u32, response: HttpResponse },
+
     /// A terminal wants the page to run a file of the Code tab. Without a file, it wants that run to stop.
     TerminalProgram { process: ProcessId, file: Option<String> },
 }

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use bytes::{Buf, Bytes, BytesMut};
 use shore_app::external::External;
-use shore_app::{ClientId, ClientOutput, Clients, Environment};
+use shore_app::{ClientId, ClientOutput, Clients, Environment, HttpRequest, HttpResponse};
 use shore_base::{Duration, Instant};
 use shore_client::{AnyClient, AnyEvent, Input, ReportKind, ReportLevel};
 use shore_registry::RegistryClient;
@@ -52,6 +52,15 @@ pub(crate) trait Job: dyn_clone::DynClone {
 
     /// In a terminal, this is called before [`Self::run`].
     fn use_external(&mut self, _io: &mut Io, _external: &mut External) {}
+
+    /// Takes the next HTTP request. Only a terminal calls this.
+    fn next_request(&mut self, io: &mut Io) -> Option<HttpRequest> {
+        io.registry.next_request()
+    }
+
+    fn handle_response(&mut self, io: &mut Io, response: &HttpResponse) {
+        io.registry.handle_response(response);
+    }
 
     /// Called once if the process ends early, before its clients close.
     fn interrupt(&mut self, _io: &mut Io) {}
@@ -131,9 +140,14 @@ impl Process {
         &self.io.clients
     }
 
-    /// The shell carries the requests of this client.
-    pub(crate) fn registry(&mut self) -> &mut RegistryClient {
-        &mut self.io.registry
+    pub(crate) fn next_request(&mut self) -> Option<HttpRequest> {
+        self.job.as_mut().filter(|_| self.status.is_none())?.next_request(&mut self.io)
+    }
+
+    pub(crate) fn handle_response(&mut self, response: &HttpResponse) {
+        if let Some(job) = &mut self.job {
+            job.handle_response(&mut self.io, response);
+        }
     }
 
     /// Passes a network event to one of the clients.
@@ -341,6 +355,12 @@ impl Io {
         self.scanned = 0;
         self.stdin.advance(self.stdin.len().min(delimiter.len()));
         Some(text.freeze())
+    }
+
+    /// Takes the input that has arrived so far.
+    pub fn read_available(&mut self) -> Bytes {
+        self.scanned = 0;
+        self.stdin.split().freeze()
     }
 
     pub fn is_at_end_of_input(&self) -> bool {

@@ -269,12 +269,15 @@ impl Host {
     }
 
     /// Runs scheduled events without waiting. Returns early if the store is busy, if the iteration takes too long, or
-    /// if JavaScript has to handle a client event or a timer.
+    /// if JavaScript has to handle a client event, an HTTP response or a timer.
     fn run_until(&mut self, until: Instant) {
         let start = now_micros();
         for step in 1_u64.. {
             self.collect_outputs();
-            if self.outputs.iter().any(|output| matches!(output, WorldOutput::Program { .. } | WorldOutput::Timer(_))) {
+            let is_for_program = |output: &WorldOutput| {
+                matches!(output, WorldOutput::Program { .. } | WorldOutput::Http { .. } | WorldOutput::Timer(_))
+            };
+            if self.outputs.iter().any(is_for_program) {
                 return;
             }
             let until = self.busy_since.map_or(until, |since| until.min(since + MAX_STORE_TIME));

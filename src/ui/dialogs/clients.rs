@@ -397,13 +397,12 @@ fn consumer_fields(spec: &ConsumerSpec) -> Html {
     let error_policies = ERROR_POLICIES.map(|(name, _, text)| (name, text));
     let policy = ERROR_POLICIES.iter().find(|(_, policy, _)| *policy == spec.on_error).map_or("", |(name, ..)| name);
     let commit_seconds = spec.auto_commit.map_or(DEFAULT_COMMIT_SECONDS, |interval| interval.as_secs());
+    let schema = spec.schema.as_deref().map(|text| SchemaFormat::Avro.indent(text));
     html! {
         <>
-            if let Some(text) = &spec.schema {
-                <div data-protocols="classic consumer">
-                    { schema_field("Reader schema", SchemaFormat::Avro.indent(text), None) }
-                </div>
-            }
+            <div data-protocols="classic consumer">
+                { schema_field("Reader schema", schema.unwrap_or_default(), Some("none: values are not decoded")) }
+            </div>
             <div class="pair">
                 <div data-protocols="classic consumer">
                     { select_field("isolation", "Isolation level", &isolation, &spec.isolation.to_string()) }

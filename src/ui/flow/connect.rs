@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_sim::external::database::{quote_name, quote_text};
+use shore_sim::external::database::{quote_name, quote_table, quote_text};
 use shore_sim::{Action, ClientAction, ConnectAction, connect};
 use shore_view::message::{ConnectWorker, ConnectorNode, SystemContent, SystemNode, TableRows};
 use shore_view::state::{Dialog, Msg, TerminalMsg, command_line};
@@ -109,7 +109,7 @@ fn table(ui: &Ui, table: &Rc<TableRows>) -> Html {
                     value={value.clone().unwrap_or_default()} />
             }
         });
-        let onclick = ui.on_command(sql(format!("DELETE FROM {} WHERE {condition}", quote_name(&table.name))));
+        let onclick = ui.on_command(sql(format!("DELETE FROM {} WHERE {condition}", quote_table(&table.name))));
         let label = format!("Delete the row with {condition}");
         html! {
             <tr key={condition.clone()}>
@@ -150,7 +150,7 @@ fn Cell(props: &CellProps) -> Html {
         move |event: InputEvent| draft.set(Some(event.target_unchecked_into::<HtmlInputElement>().value()))
     };
     let value = (*draft).clone().unwrap_or_else(|| props.value.clone());
-    let start = format!("UPDATE {} SET {}", quote_name(&props.table), quote_name(&props.column));
+    let start = format!("UPDATE {} SET {}", quote_table(&props.table), quote_name(&props.column));
     let condition = props.condition.clone();
     let onchange = move |event: Event| {
         let text = event.target_unchecked_into::<HtmlInputElement>().value();

@@ -17,6 +17,8 @@ use crate::ui::stage::share_group::{acknowledge_button, acknowledge_buttons};
 pub fn record(app: &App, topic: &Rc<str>, partition: i32, offset: i64) -> Html {
     let details = app.details.as_deref();
     let format = app.format;
+    // In a lesson, the panel is short, and the stage already shows a key and a value that are plain text.
+    let is_history_first = app.lesson.is_some() && app.screen.registry.is_none();
     let history = |is_hidden: bool| {
         (!is_hidden).then(|| history::section(app, RecordRef::Stored { topic: topic.clone(), partition, offset }))
     };
@@ -24,10 +26,9 @@ pub fn record(app: &App, topic: &Rc<str>, partition: i32, offset: i64) -> Html {
         Some(Details::Record(record)) if (record.partition, record.offset) == (partition, offset) => html! {
             <>
                 <>{ for locks(app, topic, partition, offset) }</>
-                // The history comes first in a lesson: the panel is short, and the stage shows the key and the value.
-                { history(record.is_marker() || app.lesson.is_none()) }
+                { history(record.is_marker() || !is_history_first) }
                 <RecordView topic={topic.clone()} record={record.clone()} {format} />
-                { history(record.is_marker() || app.lesson.is_some()) }
+                { history(record.is_marker() || is_history_first) }
             </>
         },
         other => {

@@ -22,22 +22,21 @@ pub fn Inspector(props: &InspectorProps) -> Html {
     let chosen = use_state_eq(String::new);
     let Some(layout) = &props.content.layout else { return Html::default() };
     let json = format::full(&props.content, Format::Json);
-    let mut field = "";
-    let lines = json.lines().map(|line| {
-        if let Some(rest) = line.strip_prefix("  \"") {
-            field = rest.split('"').next().unwrap_or_default();
-        } else if !line.starts_with(' ') {
-            field = "";
-        }
-        let (class, onpointerenter) = highlight(field, &chosen);
-        html! { <span {class} {onpointerenter}>{ format!("{line}\n") }</span> }
+    let all_lines: Vec<&str> = json.lines().collect();
+    let continues_field = |line: &str| line.starts_with(' ') && !line.starts_with("  \"");
+    let fields = all_lines.chunk_by(|_, next| continues_field(next)).map(|lines| {
+        let (class, onpointerenter) = highlight(lines[0].split('"').nth(1).unwrap_or_default(), &chosen);
+        html! { <span {class} {onpointerenter}>{ lines.join("\n") + "\n" }</span> }
     });
     html! {
         <div class="inspector">
             if let Some(error) = &layout.error {
                 <p class="error">{ format!("This cannot be decoded, because {error}") }</p>
             } else {
-                <pre class="content" tabindex="0" aria-label="Content">{ for lines }</pre>
+                <pre class="content" tabindex="0" aria-label="Content">{ for fields }</pre>
+                if props.content.readable().is_truncated() {
+                    <p class="small muted">{ "The decoded value is too long to show completely." }</p>
+                }
             }
             { byte_layout(layout, &chosen) }
         </div>
@@ -54,6 +53,9 @@ pub struct SampleProps {
 pub fn SampleCard(props: &SampleProps) -> Html {
     let wanted_index = use_state(|| usize::MAX);
     let Samples { topic, shows_keys, records } = &*props.samples;
+    if topic.is_empty() {
+        return html! { <p class="muted">{ "Records appear here only for the subjects TOPIC-key and TOPIC-value." }</p> };
+    }
     let Some(last_index) = records.len().checked_sub(1) else {
         return html! { <p class="muted">{ "No recent record has this version." }</p> };
     };

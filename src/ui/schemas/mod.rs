@@ -5,7 +5,7 @@ mod subject;
 
 use std::rc::Rc;
 
-use shore_view::message::{Query, RegistryCard, SchemaDraft, SchemaFormat, SchemaPage, SchemaQuery};
+use shore_view::message::{Query, SchemaDraft, SchemaFormat, SchemaPage, SchemaQuery};
 use shore_view::state::{App, Dialog, RefreshKey};
 use yew::prelude::*;
 use yew_router::hooks::use_location;
@@ -24,15 +24,19 @@ pub fn schemas(app: &App, only_subject: Option<String>) -> Html {
     let subject = app.schemas.as_ref().and_then(|page| page.selected.as_ref());
     // Once there are records, they stay, so that the visitor can study them.
     let awaits_records = subject.is_some_and(|subject| subject.samples.records.is_empty());
-    let refresh = (app.screen.registry.clone(), app.jumps, awaits_records.then(|| app.refresh_key(REFRESH_MILLIS)));
+    let revision = app.screen.registry.as_ref().map(|card| (card.next_offset, card.last_rejection_micros));
+    let refresh = (revision, app.jumps, awaits_records.then(|| app.refresh_key(REFRESH_MILLIS)));
     html! { <Schemas page={app.schemas.clone()} {only_subject} {refresh} /> }
 }
+
+/// The end of `_schemas`, and the time of the last rejection.
+type Revision = (i64, Option<u64>);
 
 #[derive(PartialEq, Properties)]
 struct Props {
     page: Option<Rc<SchemaPage>>,
     only_subject: Option<String>,
-    refresh: (Option<RegistryCard>, u32, Option<RefreshKey>),
+    refresh: (Option<Revision>, u32, Option<RefreshKey>),
 }
 
 #[component]
@@ -48,7 +52,10 @@ fn Schemas(props: &Props) -> Html {
     use_query(Query::Schemas(query), props.refresh.clone());
     let Some(page) = &props.page else { return Html::default() };
     let Some(selected) = &page.selected else { return introduction(&ui) };
-    if props.only_subject.is_some() {
+    if let Some(wanted) = &props.only_subject {
+        if *wanted != selected.latest.subject {
+            return html! { <p class="muted">{ format!("The subject {wanted} does not exist.") }</p> };
+        }
         return html! { <div class="subject">{ subject::details(&ui, selected) }</div> };
     }
     let link = |(name, summary): &(String, String)| {

@@ -116,7 +116,7 @@ fn rejection(ui: &Ui, change: &RejectedChange) -> Html {
         <section class="card schema-card rejected-change" aria-label="Rejected change" data-anchor="figure:rejection">
             <header><h3>{ "Rejected change" }</h3><p class="tag">{ "not compatible" }</p></header>
             <div>
-                <h4>{ format!("At {time}, a client tried to change version {}", change.base_version) }</h4>
+                <h4>{ format!("At {time}, a client proposed a successor of version {}", change.base_version) }</h4>
                 { diff(&change.changed_lines) }
                 <h4>{ "The registry responded with HTTP 409" }</h4>
                 <>{ for change.reasons.iter().map(|reason| html! { <p>{ reason }</p> }) }</>

@@ -37,7 +37,7 @@ pub fn Registry(Props { card }: &Props) -> Html {
             if let Some(error) = &card.error {
                 <p class="small error">{ format!("Cannot use _schemas: {error}") }</p>
             } else if !card.is_running {
-                <p class="small muted">{ "starts with the next request" }</p>
+                <p class="small muted">{ "loads _schemas on demand" }</p>
             } else if ui.guide.shows(Control::Faults) {
                 <p>{ slim_button("Crash", on_crash) }</p>
             }

@@ -194,13 +194,6 @@ impl Programs {
                     program.arrivals.push((*client, arrival.clone()));
                 }
             }
-            EventKind::HttpResponded { program, number, response } => {
-                if let Some(program) = self.find(*program) {
-                    program
-                        .arrivals
-                        .push((*number, Arrival::Http { status: response.status, body: response.body.clone() }));
-                }
-            }
             EventKind::ProgramCrashed { program } => {
                 if let Some(program) = self.find(*program) {
                     program.end_reason = Some("a client of the program has crashed".into());

@@ -11,7 +11,7 @@ use shore_base::Duration;
 
 use super::columns::to_data;
 use super::{MAX_BATCH, Source, SourceContext, SourceRecord, System, check_offset_field};
-use crate::config::{MAX_INT, Reader, simple_name};
+use crate::config::{MAX_INT, Reader};
 use crate::data::{Data, Kind, Record, Value, object};
 use crate::error::{Error, Result};
 
@@ -21,6 +21,7 @@ struct PollingSource {
     whitelist: Vec<String>,
     blacklist: Vec<String>,
     include: Option<Regex>,
+    schema: Option<String>,
     /// An empty name stands for the serial column.
     id_column: Option<String>,
     time_column: Option<String>,
@@ -45,6 +46,7 @@ pub(super) fn read(config: &mut Reader) -> Box<dyn Source> {
         whitelist: config.list("table.whitelist"),
         blacklist: config.list("table.blacklist"),
         include: config.regex_list("table.include.list"),
+        schema: config.optional("schema.pattern"),
         id_column: mode.contains("incrementing").then(|| config.text("incrementing.column.name", "")),
         time_column: mode.contains("timestamp").then(|| config.required("timestamp.column.name")),
         delay_millis: config.number("timestamp.delay.interval.ms", 0, 0..=MAX_INT),
@@ -60,7 +62,7 @@ impl Source for PollingSource {
     fn poll(&mut self, context: &mut SourceContext<'_>) -> Result<(Vec<SourceRecord>, Duration)> {
         if self.selected.is_empty() {
             for table in context.external.stores.database.tables() {
-                if self.reads(&table.definition.name) {
+                if self.reads(&table.definition) {
                     self.select(table, context)?;
                 }
             }
@@ -83,8 +85,8 @@ impl Source for PollingSource {
     }
 
     fn systems(&self, external: &External) -> Vec<System> {
-        let names = external.stores.database.tables().map(|table| table.definition.name.clone());
-        names.filter(|name| self.reads(name)).map(System::Table).collect()
+        let tables = external.stores.database.tables().filter(|table| self.reads(&table.definition));
+        tables.map(|table| System::Table(table.definition.name.clone())).collect()
     }
 }
 
@@ -149,13 +151,19 @@ impl PollingSource {
             };
             (column.name.as_str().into(), data.optional_if(!column.is_required))
         };
-        let value = Data::structure(table.columns.iter().zip(&**row).map(field).collect()).named(&table.name, None);
-        Record { topic: format!("{}{}", self.prefix, table.name), value, ..Record::default() }
+        let (_, name) = table.split_name();
+        let value = Data::structure(table.columns.iter().zip(&**row).map(field).collect()).named(name, None);
+        Record { topic: format!("{}{name}", self.prefix), value, ..Record::default() }
     }
 
-    fn reads(&self, table: &str) -> bool {
-        let is_in = |list: &[String]| list.iter().any(|name| simple_name(name) == table);
-        let is_included = self.include.as_ref().is_none_or(|regex| regex.is_match(&format!("public.{table}")));
+    fn reads(&self, table: &Definition) -> bool {
+        let (schema, name) = table.split_name();
+        let qualified = table.qualified_name();
+        // A name can begin with the database.
+        let is_meant = |listed: &String| listed == name || format!(".{listed}").ends_with(&format!(".{qualified}"));
+        let is_in = |list: &[String]| list.iter().any(is_meant);
+        let is_in_schema = self.schema.as_ref().is_none_or(|wanted| wanted == schema);
+        let is_included = is_in_schema && self.include.as_ref().is_none_or(|regex| regex.is_match(&qualified));
         is_included && (self.whitelist.is_empty() || is_in(&self.whitelist)) && !is_in(&self.blacklist)
     }
 
@@ -165,7 +173,7 @@ impl PollingSource {
 }
 
 fn partition_of(table: &Definition) -> Value {
-    object! { "protocol": "1", "table": format!("public.{}", table.name) }
+    object! { "protocol": "1", "table": table.qualified_name() }
 }
 
 fn write_position((micros, id): Position) -> Value {

@@ -7,7 +7,7 @@ use shore_base::Duration;
 
 use super::columns::to_column;
 use super::{Sink, System};
-use crate::config::{MAX_INT, Reader, simple_name};
+use crate::config::{MAX_INT, Reader};
 use crate::data::{Data, Fields, Kind, Record, fields};
 use crate::error::{Error, Result};
 
@@ -77,9 +77,9 @@ impl Sink for TableSink {
 }
 
 impl TableSink {
-    /// In a name with dots, the last part is the table.
     fn table_name(&self, topic: &str) -> String {
-        simple_name(&self.name_format.replace("${topic}", topic)).to_owned()
+        let name = self.name_format.replace("${topic}", topic);
+        name.strip_prefix("public.").unwrap_or(&name).to_owned()
     }
 
     fn plan(&self, record: &Record) -> Result<Write> {
@@ -103,6 +103,13 @@ impl TableSink {
             fields.extend(record.value.fields().into_iter().filter(|(name, _)| is_written(&name.to_string())));
         }
         let mut table = Definition { name: self.table_name(&record.topic), primary_key, ..Definition::default() };
+        // Dropping the first part of Debezium's topic would write each change back into the captured table.
+        if table.name.matches('.').count() > 1 {
+            return Err(Error::connect(format!(
+                "\"{}\" would be a table of another database. Set table.name.format to TABLE or SCHEMA.TABLE.",
+                table.name
+            )));
+        }
         let mut values = Vec::new();
         for (name, field) in fields {
             let (column, value) = to_column(&name, &field)?;

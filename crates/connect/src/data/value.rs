@@ -1,4 +1,5 @@
 //! Values. They also serve as JSON documents, because they keep the order of their fields.
+#![expect(missing_docs, reason = "the names say it all")]
 
 use std::fmt;
 use std::sync::Arc;
@@ -41,6 +42,11 @@ impl Value {
 
     pub fn to_json(&self) -> String {
         serde_json::to_string(self).expect("all keys are strings")
+    }
+
+    /// JSON, except that a string has no quotes.
+    pub fn to_text(&self) -> String {
+        self.as_str().map_or_else(|| self.to_json(), str::to_owned)
     }
 
     /// The value of a field, or null.

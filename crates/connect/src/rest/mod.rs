@@ -252,21 +252,8 @@ fn match_path(pattern: &str, path: &str) -> Option<Vec<String>> {
 }
 
 /// Applies a JSON object to a config. Null removes a key.
-fn merge_config(mut config: Config, json: &Value) -> Result<Config, HttpResponse> {
-    let Value::Map(entries) = json else { return Err(error(400, "The config must be a JSON object")) };
-    for (key, value) in entries {
-        match value {
-            Value::Null => config.remove(&**key),
-            Value::Array(_) | Value::Map(_) => {
-                return Err(error(
-                    400,
-                    format!("The value of \"{key}\" must be a string. A config is a flat JSON object."),
-                ));
-            }
-            scalar => config.insert(key.to_string(), scalar.as_str().map_or_else(|| scalar.to_json(), str::to_owned)),
-        };
-    }
-    Ok(config)
+fn merge_config(config: Config, json: &Value) -> Result<Config, HttpResponse> {
+    crate::config::merge_json(config, json).map_err(|message| error(400, message))
 }
 
 fn describe_worker(mut responses: Vec<Response>) -> HttpResponse {

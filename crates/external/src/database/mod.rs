@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use shore_base::WallTime;
 
 pub use self::datum::{Datum, Decimal, Type};
-pub use self::sql::{Outcome, Session, quote_name, quote_text, split_statement};
+pub use self::sql::{Outcome, Session, quote_name, quote_table, quote_text, split_statement};
 pub use self::table::{Column, ColumnDefault, Definition, Row, Table};
 
 const MAX_TABLES: usize = 20;

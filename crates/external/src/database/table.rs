@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{Datum, Type};
 
+/// The schema of a table whose name has none.
+pub(super) const PUBLIC: &str = "public";
 const MAX_NAME_BYTES: usize = 63;
 const MAX_COLUMNS: usize = 50;
 pub(super) const MAX_ROW_BYTES: usize = 4_096;
@@ -25,6 +27,7 @@ pub type Row = Arc<[Datum]>;
 
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Definition {
+    /// `SCHEMA.TABLE`, or only `TABLE` in the schema `public`.
     pub name: String,
     pub columns: Vec<Column>,
     pub primary_key: Vec<String>,
@@ -54,7 +57,8 @@ impl Table {
         if !(1..=MAX_COLUMNS).contains(&definition.columns.len()) {
             return Err(format!("a table must have 1 to {MAX_COLUMNS} columns here"));
         }
-        check_name(&definition.name)?;
+        let (schema, name) = definition.split_name();
+        check_table_name(schema, name)?;
         for (index, column) in definition.columns.iter().enumerate() {
             check_name(&column.name)?;
             if definition.position(&column.name) != Some(index) {
@@ -71,7 +75,8 @@ impl Table {
 
     /// After an error, the table must be dropped.
     pub(super) fn insert(&mut self, key: &Row, row: &Row) -> Result<(), String> {
-        let Definition { name: table, columns, primary_key, .. } = &*self.definition;
+        let Definition { columns, primary_key, .. } = &*self.definition;
+        let (_, table) = self.definition.split_name();
         let duplicate = |constraint: &str, names: &str, values: &[Datum]| {
             let detail = format!("DETAIL:  Key ({names})=({}) already exists.", list(values));
             Err(format!("duplicate key value violates unique constraint \"{table}_{constraint}\"\n{detail}"))
@@ -114,6 +119,17 @@ impl Table {
 }
 
 impl Definition {
+    /// The schema, and the name within it.
+    pub fn split_name(&self) -> (&str, &str) {
+        self.name.split_once('.').unwrap_or((PUBLIC, &self.name))
+    }
+
+    /// `SCHEMA.TABLE`, also in the schema `public`.
+    pub fn qualified_name(&self) -> String {
+        let (schema, name) = self.split_name();
+        format!("{schema}.{name}")
+    }
+
     pub fn position(&self, column: &str) -> Option<usize> {
         self.columns.iter().position(|known| known.name == column)
     }
@@ -146,6 +162,16 @@ impl Column {
             format!("column \"{}\" is of type {} but expression is of type {given}", self.name, self.kind.name())
         })
     }
+}
+
+pub(super) fn check_table_name(schema: &str, table: &str) -> Result<(), String> {
+    for name in [schema, table] {
+        check_name(name)?;
+        if name.contains('.') {
+            return Err(format!("the name \"{name}\" cannot contain a dot here"));
+        }
+    }
+    Ok(())
 }
 
 pub(super) fn check_name(name: &str) -> Result<(), String> {

@@ -39,10 +39,18 @@ fn missing_field(name: &str, available: &Map<String, Json>) -> String {
     format!("there is no value for {name}; give it a default, or use only {}", names.join(", "))
 }
 
-/// In a union, chooses the first branch that is not null.
+/// In a union, chooses the first branch of the value's kind, or else the first that is not null.
 fn name_branch(schema: &Schema, value: &Json) -> Json {
     let Schema::Union(union) = schema else { return value.clone() };
-    match union.variants().iter().find(|branch| !matches!(branch, Schema::Null)) {
+    let fits = |branch: &&Schema| match branch {
+        Schema::String => value.is_string(),
+        Schema::Boolean => value.is_boolean(),
+        Schema::Int | Schema::Long => value.is_i64(),
+        Schema::Float | Schema::Double => value.is_number(),
+        _ => false,
+    };
+    let mut branches = union.variants().iter().filter(|branch| !matches!(branch, Schema::Null));
+    match branches.clone().find(fits).or(branches.next()) {
         Some(branch) if !value.is_null() => json!({ type_name(branch): value }),
         _ => value.clone(),
     }

@@ -1,6 +1,6 @@
 //! Actions on the terminals of the page.
 
-use shore_app::Program;
+use shore_app::ApplicationSpec;
 use shore_tools::shell::{Completion, Names, ProcessId, Shell, TerminalInput};
 
 use super::verbs::actions;
@@ -36,12 +36,12 @@ impl World {
         self.actors.app_mut(ActorId::SHELL).expect("the shell is built in")
     }
 
-    pub(crate) fn start_in_terminal(&mut self, process: ProcessId, program: Program) {
-        let mut client: ClientSpec = match program {
-            Program::Streams { application_id, source, configs } => {
+    pub(crate) fn start_in_terminal(&mut self, process: ProcessId, spec: ApplicationSpec) {
+        let mut client: ClientSpec = match spec {
+            ApplicationSpec::Streams { application_id, source, configs } => {
                 StreamsSpec { application_id, source: source.into(), configs, ..StreamsSpec::default() }.into()
             }
-            Program::Connect { configs, standalone } => {
+            ApplicationSpec::Connect { configs, standalone } => {
                 shore_connect::Settings { name: String::new(), configs, standalone }.into()
             }
         };

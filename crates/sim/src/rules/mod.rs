@@ -276,7 +276,7 @@ impl RuleState {
 /// Refuses a rule that could never hit.
 fn check(rule: &Rule) -> Result<(), String> {
     if let RuleEffect::Http(HttpEffect::Status(status @ (..400 | 600..))) = rule.effect {
-        return Err(format!("the status {status} is no error; use one from 400 to 599"));
+        return Err(format!("the status {status} is not an error; use one from 400 to 599"));
     }
     let found = rule.api.and_then(errors::find);
     if matches!(rule.effect, RuleEffect::Error { .. }) && found.is_none() {

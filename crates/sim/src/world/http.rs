@@ -11,7 +11,7 @@ use crate::actor::ActorId;
 use crate::event::EventKind;
 use crate::links::{Endpoint, Route, connects};
 use crate::queue::Pending;
-use crate::remote::ProgramId;
+use crate::remote::{Arrival, ProgramId};
 
 /// Limits the requests that wait on slow or cut links. A service limits those that it has received.
 const MAX_EXCHANGES: usize = 2_000;
@@ -51,7 +51,6 @@ enum Phase {
 pub(crate) enum Sender {
     /// A client of the host's HTTP port.
     Host,
-
     App(ActorId),
     Program(ProgramId),
 }
@@ -164,7 +163,6 @@ impl World {
         let Some(Exchange { sender, number, .. }) = self.http.exchanges.remove(&id) else { return };
         match sender {
             Sender::Host => self.outputs.push_back(WorldOutput::Http { number, response }),
-
             Sender::App(actor) => {
                 if let Some(running) = self.actors.running_mut(actor) {
                     running.app.handle_http_response(number, &response);
@@ -172,7 +170,8 @@ impl World {
                 self.drive_actor(actor);
             }
             Sender::Program(program) => {
-                self.recorder.add(self.now, || EventKind::HttpResponded { program, number, response });
+                let arrival = Arrival::Http { status: response.status, body: response.body };
+                self.recorder.add(self.now, || EventKind::Arrived { program, client: number, arrival });
             }
         }
     }

@@ -99,8 +99,9 @@ fn the_end_of_a_program_cancels_its_http_requests() {
     world.apply_reports(PROGRAM, &[(1, request)]).unwrap();
     world.end_program(PROGRAM);
     world.advance(world.now() + Duration::from_secs(6));
-    let succeeded =
-        |kind: &EventKind| matches!(kind, EventKind::HttpResponded { response, .. } if response.status == 200);
+    let succeeded = |kind: &EventKind| {
+        matches!(kind, EventKind::Arrived { arrival: shore_sim::remote::Arrival::Http { status: 200, .. }, .. })
+    };
     assert!(!world.events().iter().any(|event| succeeded(&event.kind)));
 }
 

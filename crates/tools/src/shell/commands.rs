@@ -1,12 +1,11 @@
 //! Finds out what a command is, and runs the built-in ones.
 
 use bytes::Bytes;
-use shore_app::{HttpRequest, Program};
+use shore_app::ApplicationSpec;
 
-use super::curl::{self, CurlOutput};
 use super::files::{self, HOME, View};
 use super::terminal::Terminal;
-use super::{Context, aws, connect, demos, filters, psql, tutorials};
+use super::{Context, aws, connect, curl, demos, filters, jq, psql, tutorials};
 use crate::java::{format_time, join};
 use crate::options::Tool;
 use crate::process::{Files, Job};
@@ -23,13 +22,13 @@ pub(super) enum Launch {
     Kcat(Vec<String>),
     /// A built-in command that keeps running, and the contents of the files that replace its standard input.
     Job(Box<dyn Job>, Option<Bytes>),
-    Http(HttpRequest, CurlOutput),
+
     Program(String),
-    Application(Program),
+    Application(ApplicationSpec),
 }
 
 /// The commands that `help` and the completion list, besides the tools.
-pub(super) const COMMANDS: [(&str, &str); 23] = [
+pub(super) const COMMANDS: [(&str, &str); 24] = [
     ("kcat", "Produce, consume and list topics. kcat -h shows its options."),
     ("node", "Run a file of the Code tab."),
     ("npm", "With run consume or run produce: run that file of the Code tab."),
@@ -45,13 +44,14 @@ pub(super) const COMMANDS: [(&str, &str); 23] = [
     ("grep", "Print the lines that match a regular expression."),
     ("head", "Print the first lines."),
     ("help", "List the commands."),
+    ("jq", "Format JSON, or select parts of it."),
     ("ls", "List files. The logs are in /tmp/kafka-logs for broker 1, /tmp/kafka-logs-2 for broker 2, and so on."),
     ("mkdir", "Create a directory."),
     ("pwd", "Print the directory."),
     ("rm", "Remove a file."),
     ("seq", "Print numbers."),
     ("sort", "Sort lines."),
-    ("tail", "Print the last lines."),
+    ("tail", "Print the last lines. With -f: also print the lines that a file gets later."),
     ("wc", "With -l: count lines."),
 ];
 
@@ -107,6 +107,7 @@ fn run_builtin(
             return demos::launch(class, rest, &terminal.files(context));
         }
         ("curl", _) => return curl::launch(arguments, &terminal.files(context)),
+        ("jq", _) => return jq::launch(arguments, &terminal.files(context)),
         ("psql", _) => return psql::launch(arguments, &terminal.files(context)),
         _ if connect::COMMANDS.contains(&name) => return connect::launch(name, arguments, &terminal.files(context)),
         ("aws", _) => aws::run(arguments, &mut context.external.stores.objects)?,

@@ -1,9 +1,7 @@
 //! `connect-standalone` and `connect-distributed`, and their sample configs.
 
-use std::collections::BTreeMap;
-
-use serde_json::Value;
-use shore_app::Program;
+use shore_app::ApplicationSpec;
+use shore_connect::{Config, parse_json_config};
 
 use super::commands::Launch;
 use crate::Files;
@@ -58,7 +56,10 @@ pub(super) fn launch(command: &str, arguments: &[&str], files: &dyn Files) -> Re
         [worker, connectors @ ..] if !worker.starts_with('-') && (is_standalone || connectors.is_empty()) => {
             let configs = read(worker)?;
             let connectors = connectors.iter().map(read).collect::<Result<_, _>>()?;
-            Ok(Launch::Application(Program::Connect { configs, standalone: is_standalone.then_some(connectors) }))
+            Ok(Launch::Application(ApplicationSpec::Connect {
+                configs,
+                standalone: is_standalone.then_some(connectors),
+            }))
         }
         _ => {
             let connectors = if is_standalone { " [CONNECTOR_FILE ...]" } else { "" };
@@ -68,16 +69,10 @@ pub(super) fn launch(command: &str, arguments: &[&str], files: &dyn Files) -> Re
 }
 
 /// Reads properties, a JSON object with the configs, or the JSON of a request that creates a connector.
-fn read_config(path: &str, files: &dyn Files) -> Result<BTreeMap<String, String>, String> {
+fn read_config(path: &str, files: &dyn Files) -> Result<Config, String> {
     let text = String::from_utf8_lossy(&files.read(path)?).into_owned();
     if !text.trim_start().starts_with('{') {
         return Ok(Properties::parse(&text).0);
     }
-    let mut fields: BTreeMap<String, Value> = serde_json::from_str(&text).map_err(|error| error.to_string())?;
-    if let Some(Value::Object(config)) = fields.remove("config") {
-        fields.extend(config);
-    }
-    fields.retain(|_, value| !value.is_null());
-    let to_text = |value: Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-    Ok(fields.into_iter().map(|(key, value)| (key, to_text(value))).collect())
+    parse_json_config(&text)
 }

@@ -1,6 +1,6 @@
 //! The example applications of Kafka Streams that its quickstart runs with `kafka-run-class`.
 
-use shore_app::Program;
+use shore_app::ApplicationSpec;
 
 use super::commands::Launch;
 use crate::Files;
@@ -38,5 +38,5 @@ pub(super) fn launch(class: &str, arguments: &[&str], files: &dyn Files) -> Resu
     // Any address leads to this cluster.
     properties.take("bootstrap.servers");
     let application_id = properties.take("application.id").unwrap_or_else(|| default_id.to_owned());
-    Ok(Launch::Application(Program::Streams { application_id, source, configs: properties.0 }))
+    Ok(Launch::Application(ApplicationSpec::Streams { application_id, source, configs: properties.0 }))
 }

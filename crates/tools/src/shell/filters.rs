@@ -4,9 +4,11 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 use regex_lite::{Regex, RegexBuilder};
+use shore_app::external::External;
 use shore_base::{Duration, Instant};
 
 use super::commands::Launch;
+use super::files::View;
 use crate::process::{Files, Io, Job};
 
 #[derive(Clone)]
@@ -36,15 +38,27 @@ struct Sleep {
     until: Option<Instant>,
 }
 
-const MAX_COLLECTED_LINES: usize = 200_000;
+/// `tail -f`
+#[derive(Clone)]
+struct Follow {
+    /// An absolute path.
+    path: String,
+    /// The bytes before this position have been printed or skipped.
+    position: usize,
+    next_check: Option<Instant>,
+}
 
-pub(super) fn launch(name: &str, arguments: &[&str], files: &dyn Files) -> Result<Launch, String> {
+const MAX_COLLECTED_LINES: usize = 200_000;
+const FOLLOW_INTERVAL: Duration = Duration::from_millis(500);
+
+pub(super) fn launch(name: &str, arguments: &[&str], files: &View) -> Result<Launch, String> {
     let (options, mut operands): (Vec<&str>, Vec<&str>) =
         arguments.iter().partition(|word| word.starts_with('-') && word.len() > 1);
     let flags: String = options.iter().map(|option| &option[1..]).collect();
     let allowed = match name {
         "grep" => "ivcEF",
-        "head" | "tail" => "n0123456789",
+        "head" => "n0123456789",
+        "tail" => "fFn0123456789",
         "wc" => "l",
         _ => "",
     };
@@ -77,12 +91,17 @@ pub(super) fn launch(name: &str, arguments: &[&str], files: &dyn Files) -> Resul
             Filter::Grep { pattern, is_inverted: flags.contains('v'), only_counts: flags.contains('c'), count: 0 }
         }
         "head" | "tail" => {
-            let count = match flags.as_str() {
+            let count_flags = flags.replace(['f', 'F'], "");
+            let count = match count_flags.as_str() {
                 "" => "10",
                 "n" => take_operand("the number of lines")?,
                 flags => flags.trim_start_matches('n'),
             };
-            let count = count.parse().map_err(|_| format!("{count} is not a number of lines"))?;
+            let number = count.parse().ok().filter(|_| !count.starts_with('+'));
+            let count = number.ok_or_else(|| format!("{count} is not a number of lines"))?;
+            if flags.contains(['f', 'F']) {
+                return follow(&operands, count, files);
+            }
             if name == "head" {
                 Filter::Head { remaining: count }
             } else {
@@ -100,6 +119,17 @@ pub(super) fn launch(name: &str, arguments: &[&str], files: &dyn Files) -> Resul
         return Err("too many files".to_owned());
     }
     Ok(Launch::Job(Box::new(filter), (!contents.is_empty()).then(|| contents.concat().into())))
+}
+
+fn follow(paths: &[&str], lines: usize, files: &View) -> Result<Launch, String> {
+    let [name] = paths else { return Err("-f needs exactly one file".to_owned()) };
+    let content = files.read(name).map_err(|reason| format!("{name}: {reason}"))?;
+    let path = files.absolute(name);
+    if !files.files.by_path.contains_key(&path) {
+        return Err("-f follows only the files of commands and connectors; read a log with kafka-dump-log".to_owned());
+    }
+    let skipped = content.split_inclusive(|byte| *byte == b'\n').rev().skip(lines);
+    Ok(Launch::Job(Box::new(Follow { path, position: skipped.map(<[u8]>::len).sum(), next_check: None }), None))
 }
 
 /// In a basic regular expression, some characters are operators only after a backslash.
@@ -174,6 +204,30 @@ impl Job for Filter {
 
     fn reads_input(&self) -> bool {
         true
+    }
+}
+
+impl Job for Follow {
+    fn use_external(&mut self, io: &mut Io, external: &mut External) {
+        if self.next_check.is_some_and(|due| io.now < due) {
+            return;
+        }
+        self.next_check = Some(io.now + FOLLOW_INTERVAL);
+        let content = external.files.by_path.get(&self.path).cloned().unwrap_or_default();
+        if content.len() < self.position {
+            io.print_error(&format!("tail: {}: file truncated", self.path));
+            self.position = 0;
+        }
+        io.write(content.slice(self.position..));
+        self.position = content.len();
+    }
+
+    fn run(&mut self, _io: &mut Io) -> Option<u8> {
+        None
+    }
+
+    fn next_wake(&self) -> Option<Instant> {
+        self.next_check
     }
 }
 

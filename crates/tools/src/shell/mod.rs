@@ -19,6 +19,8 @@ mod curl;
 mod demos;
 mod files;
 mod filters;
+mod flags;
+mod jq;
 mod pipeline;
 mod psql;
 mod screen;
@@ -233,8 +235,8 @@ impl Application for Shell {
     }
 
     fn handle_http_response(&mut self, number: u32, response: &HttpResponse) {
-        if let Some(stage) = self.stage_mut(ProcessId(number)) {
-            stage.handle_response(response);
+        if let Some(process) = self.process_mut(ProcessId(number)) {
+            process.handle_response(response);
         }
     }
 }

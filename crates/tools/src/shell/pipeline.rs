@@ -3,11 +3,10 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
+use shore_app::Output;
 use shore_app::external::External;
-use shore_app::{HttpResponse, Output};
 use shore_base::Instant;
 
-use super::curl::CurlOutput;
 use super::screen::{LineKind, Screen};
 use super::{Context, ProcessId, ShellOutput, files};
 use crate::process::{INTERRUPTED, Process, ProcessOutput};
@@ -27,7 +26,7 @@ pub(super) struct Stage {
 #[derive(Clone)]
 pub(super) enum Work {
     Process(Box<Process>),
-    Http(CurlOutput),
+
     /// A file of the Code tab.
     Program,
     /// An application of the host. It ends only when it has left its group.
@@ -54,15 +53,6 @@ impl Stage {
         if let Work::Process(process) = &mut self.work { Some(process) } else { None }
     }
 
-    pub fn handle_response(&mut self, response: &HttpResponse) {
-        if let Work::Http(output) = self.work {
-            self.outputs.push_back(ProcessOutput::Stdout(output.format(response).into()));
-            self.finish(output.status(response));
-        } else if let Some(process) = self.process_mut() {
-            process.registry().handle_response(response);
-        }
-    }
-
     pub fn handle_program_output(&mut self, line: Option<&str>, is_error: bool, status: Option<u8>) {
         if matches!(self.work, Work::Program | Work::Application) {
             let stream = if is_error { ProcessOutput::Stderr } else { ProcessOutput::Stdout };
@@ -81,10 +71,7 @@ impl Stage {
                 self.finish(INTERRUPTED);
             }
             Work::Application => outputs.push_back(ShellOutput::Host(Output::StopProgram(self.id.0))),
-            Work::Http(_) => {
-                outputs.push_back(ShellOutput::Host(Output::CancelHttp(self.id.0)));
-                self.finish(INTERRUPTED);
-            }
+
             Work::Finished | Work::Exited(_) => {}
         }
     }
@@ -127,6 +114,9 @@ pub(super) fn run(stages: &mut [Stage], screen: &mut Screen, context: &mut Conte
                 continue;
             }
             ProcessOutput::Exit(status) => {
+                if stage.process().is_some() {
+                    context.outputs.push_back(ShellOutput::Host(Output::CancelHttp(stage.id.0)));
+                }
                 stage.work = Work::Exited(status);
                 if let Some(next) = next {
                     next.close_input(now);
@@ -153,7 +143,7 @@ pub(super) fn run(stages: &mut [Stage], screen: &mut Screen, context: &mut Conte
         }
     }
     for stage in &mut *stages {
-        if let Some(request) = stage.process_mut().and_then(|process| process.registry().next_request()) {
+        if let Some(request) = stage.process_mut().and_then(Process::next_request) {
             context.outputs.push_back(ShellOutput::Host(Output::HttpRequest(stage.id.0, request)));
         }
     }

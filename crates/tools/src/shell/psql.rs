@@ -1,10 +1,11 @@
 //! `psql`, the client of the model database.
 
 use shore_app::external::External;
-use shore_app::external::database::{Database, Datum, Outcome, Session, split_statement};
+use shore_app::external::database::{Database, Datum, Outcome, Session, Table, split_statement};
 use shore_base::WallTime;
 
 use super::commands::Launch;
+use super::flags::Flags;
 use crate::process::{Files, Io, Job};
 
 const MAX_STATEMENT_BYTES: usize = 256 << 10;
@@ -23,11 +24,10 @@ struct Psql {
 
 pub(super) fn launch(arguments: &[&str], files: &dyn Files) -> Result<Launch, String> {
     let mut script = None::<String>;
-    let mut rest = arguments.iter().copied();
-    while let Some(word) = rest.next() {
-        let (option, attached) = word.split_once('=').map_or((word, None), |(option, value)| (option, Some(value)));
-        let mut value = || attached.or_else(|| rest.next()).ok_or_else(|| format!("{option} needs a value"));
-        let statements = match option {
+    let mut flags = Flags::new(arguments);
+    while let Some(option) = flags.next() {
+        let mut value = || flags.value(&option);
+        let statements = match &*option {
             "-c" | "--command" => value()?.to_owned(),
             "-f" | "--file" => {
                 let path = value()?;
@@ -38,6 +38,8 @@ pub(super) fn launch(arguments: &[&str], files: &dyn Files) -> Result<Launch, St
                 value()?;
                 continue;
             }
+            // The database needs no password.
+            "-W" | "-w" => continue,
             _ if option.starts_with('-') => {
                 return Err(format!("{option} is not supported here; the options are -c, -f, -h, -p, -U and -d"));
             }
@@ -85,8 +87,12 @@ impl Psql {
         let words: Vec<&str> = line.trim_end().trim_end_matches(';').split_whitespace().collect();
         match words[..] {
             ["\\q" | "quit" | "exit"] => self.status = Some(0),
-            ["\\dt" | "\\d"] => self.report(Ok(list_tables(database)), io),
-            ["\\d", table] => self.report(describe_table(database, table), io),
+            ["\\dt" | "\\d"] => self.report(Ok(list_tables(database, "*")), io),
+            ["\\dt", pattern] if let Some(schema) = pattern.strip_suffix(".*") => {
+                self.report(Ok(list_tables(database, schema)), io)
+            }
+            ["\\c" | "\\connect", ..] => io.print("In this model, every name leads to the same database."),
+            ["\\d", table] => self.report(self.session.find_table(database, table).map(describe_table), io),
             [command, ..] if command.starts_with('\\') => {
                 self.report(Err(format!("invalid command {command}; this psql has \\dt, \\d TABLE and \\q")), io);
             }
@@ -126,28 +132,30 @@ impl Psql {
 
     fn prompt(&self) -> String {
         let continuation = if self.unfinished.is_empty() { '=' } else { '-' };
-        let transaction = match self.session {
-            Session::Idle => "",
-            Session::Open(_) => "*",
-            Session::Aborted => "!",
+        let transaction = match (self.session.is_aborted(), self.session.is_in_transaction()) {
+            (true, _) => "!",
+            (_, true) => "*",
+            _ => "",
         };
         format!("postgres{continuation}{transaction}# ")
     }
 }
 
-fn list_tables(database: &Database) -> Outcome {
-    let rows = database.tables().map(|table| text_row(["public", &table.definition.name, "table"]));
+fn list_tables(database: &Database, wanted_schema: &str) -> Outcome {
+    let names = database.tables().map(|table| table.definition.split_name());
+    let names = names.filter(|(schema, _)| ["*", schema].contains(&wanted_schema));
+    let rows = names.map(|(schema, name)| text_row([schema, name, "table"]));
     Outcome::Rows(["Schema", "Name", "Type"].map(str::to_owned).into(), rows.collect())
 }
 
-fn describe_table(database: &Database, name: &str) -> Result<Outcome, String> {
-    let table = &database.table(name)?.definition;
+fn describe_table(table: &Table) -> Outcome {
+    let table = &table.definition;
     let rows = table.columns.iter().map(|column| {
         let nullable = if column.is_required { "not null" } else { "" };
         let key = if table.primary_key.contains(&column.name) { "primary key" } else { "" };
         text_row([&column.name, &column.kind.to_string(), nullable, key])
     });
-    Ok(Outcome::Rows(["Column", "Type", "Nullable", "Key"].map(str::to_owned).into(), rows.collect()))
+    Outcome::Rows(["Column", "Type", "Nullable", "Key"].map(str::to_owned).into(), rows.collect())
 }
 
 fn text_row<const N: usize>(texts: [&str; N]) -> Vec<Datum> {

@@ -325,13 +325,10 @@ impl Terminal {
                 input = files.or(input);
                 stage.work = Work::Process(Box::new(Process::launch(environment, |_| Ok(job))));
             }
-            Launch::Http(request, output) => {
-                stage.work = Work::Http(output);
-                outputs.push(ShellOutput::Host(Output::HttpRequest(stage.id.0, request)));
-            }
-            Launch::Application(program) => {
+
+            Launch::Application(spec) => {
                 stage.work = Work::Application;
-                outputs.push(ShellOutput::Host(Output::StartApplication(stage.id.0, Box::new(program))));
+                outputs.push(ShellOutput::Host(Output::StartApplication(stage.id.0, Box::new(spec))));
             }
             Launch::Program(file) => {
                 stage.work = Work::Program;

@@ -75,7 +75,7 @@ impl AvroWriter {
         if args.tool.name != PRODUCER.name {
             return Ok(None);
         }
-        connect(properties, io);
+        take_registry_url(properties, io);
         let key = match properties.take("key.serializer").as_deref() {
             None if peek_flag(properties, "parse.key")? => Some(SchemaSource::take("key", args, properties)?),
             None | Some(STRING_SERIALIZER) => None,
@@ -141,14 +141,15 @@ impl AvroReader {
         if args.tool.name != CONSUMER.name {
             return Ok(None);
         }
-        connect(properties, io);
+        take_registry_url(properties, io);
         let separator = properties.take("schema.id.separator").unwrap_or_else(|| "\t".to_owned());
         let id_separator = properties.flag("print.schema.ids")?.unwrap_or(false).then_some(separator);
         let has_deserializer = |part: &str| {
             args.has(&format!("{part}-deserializer")) || properties.0.contains_key(&format!("{part}.deserializer"))
         };
         let decodes_keys = peek_flag(properties, "print.key")? && !has_deserializer("key");
-        Ok(Some(Self { decodes_keys, decodes_values: !has_deserializer("value"), id_separator }))
+        let prints_values = properties.clone().flag("print.value")?.unwrap_or(true);
+        Ok(Some(Self { decodes_keys, decodes_values: prints_values && !has_deserializer("value"), id_separator }))
     }
 
     pub fn decode(&self, io: &mut Io, record: &ConsumedRecord) -> Converted<ConsumedRecord> {
@@ -179,7 +180,7 @@ impl AvroReader {
     }
 }
 
-fn connect(properties: &mut Properties, io: &mut Io) {
+fn take_registry_url(properties: &mut Properties, io: &mut Io) {
     if let Some(url) = properties.take("schema.registry.url") {
         io.registry = RegistryClient::new(&url);
     }

@@ -102,7 +102,9 @@ impl Observer {
         let mut screen = screen::screen(&snapshot, &nodes, ledger(world), &self.errors);
         screen.registry = nodes.schemas.card(world);
         screen.transactions.retain(|transaction| &*transaction.id != shore_sim::registry::NAME);
-        for topic in screen.topics.iter_mut().filter(|topic| world.is_connect_storage(&topic.name)) {
+        // To Kafka, these are ordinary topics. But they sort early, so each form would suggest one.
+        let is_storage = |topic: &str| topic == shore_sim::registry::TOPIC || world.is_connect_storage(topic);
+        for topic in screen.topics.iter_mut().filter(|topic| is_storage(&topic.name)) {
             Rc::make_mut(topic).internal = true;
         }
         self.stored_batches.add_to_screen(&mut screen);

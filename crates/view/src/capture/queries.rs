@@ -70,7 +70,7 @@ pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromWorker {
         }
         Query::Exchange { id } => observer.exchanges.details(*id),
         Query::Batch { topic, partition, offset } => match batch_at(world, &nodes(), topic, *partition, *offset) {
-            Some(bytes) => Details::Batch(decode::batch_details(&bytes, &observer.nodes(world).schemas)),
+            Some(bytes) => Details::Batch(decode::batch_details(&bytes, &nodes().schemas)),
             None => unavailable("The log no longer has this batch."),
         },
         // Without the topic, there are no records either.

@@ -87,7 +87,7 @@ pub(super) fn entry_text(entry: &RecordEntry, ledger: &Ledger, nodes: &Nodes) ->
     let (key, value) = entry.details.as_ref()?.content.as_ref()?;
     let content = |preview: &Preview| {
         let mut content = Content { bytes: preview.bytes.to_vec(), len: preview.len, ..Content::default() };
-        nodes.schemas.decode(&mut content, usize::MAX);
+        nodes.schemas.decode_and_truncate(&mut content, usize::MAX);
         content
     };
     let key = key.as_ref().map(content);

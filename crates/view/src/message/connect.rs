@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
-use shore_sim::external::database::{quote_name, quote_text};
+use shore_sim::external::database::{quote_name, quote_table, quote_text};
 
 use super::Health;
 
@@ -70,7 +70,7 @@ impl TableRows {
     /// The statement that inserts a row. A column without a value gets its default.
     pub fn insert(&self, values: impl Iterator<Item = Option<String>>) -> String {
         let values: Vec<_> = values.map(|value| value.as_deref().map_or("DEFAULT".to_owned(), quote_text)).collect();
-        format!("INSERT INTO {} VALUES ({})", quote_name(&self.name), values.join(", "))
+        format!("INSERT INTO {} VALUES ({})", quote_table(&self.name), values.join(", "))
     }
 
     /// The condition that selects a row. `None` in a table without a primary key.

@@ -18,6 +18,7 @@ pub struct RegistryCard {
     pub requests: u64,
     /// Changes with the contents of `_schemas`.
     pub next_offset: i64,
+    pub last_rejection_micros: Option<u64>,
 }
 
 /// Selects a version of a subject. The defaults are the first subject and its latest version.
@@ -43,13 +44,13 @@ pub struct SchemaPage {
 pub struct SubjectDetails {
     pub latest: SchemaDraft,
     pub compatibility: String,
-    /// The newest ones, oldest first.
+    /// The newest versions, oldest first.
     pub versions: Vec<VersionSummary>,
     pub selected_version: i32,
     pub previous_version: Option<i32>,
     /// From the previous version to the selected one.
     pub diff: Vec<DiffLine>,
-    /// Whether each of the two can read the other's data.
+    /// Whether each of the two can read the other's data, unless they cannot be compared.
     pub verdicts: Vec<Verdict>,
     pub rejection: Option<RejectedChange>,
     pub samples: Rc<Samples>,

@@ -1,7 +1,6 @@
 //! The form that creates or changes a connector.
 
-use serde_json::Value;
-use shore_sim::connect::Config;
+use shore_sim::connect::{Config, parse_json_config};
 
 /// The suggested name, the label and the config of each kind of connector. `TOPIC` and `TABLE` are placeholders.
 pub const TEMPLATES: [(&str, &str, &str); 6] = [
@@ -62,17 +61,13 @@ pub fn format(config: &Config) -> String {
 
 /// Reads a config, or the whole request of a tutorial. The name in the form replaces the one in the text.
 pub fn parse(text: &str) -> Result<Config, String> {
-    let json: Value = serde_json::from_str(text).map_err(|error| format!("This is not valid JSON: {error}."))?;
-    let fields = json.get("config").unwrap_or(&json).as_object().ok_or("Write a JSON object.")?;
-    let pair = |(key, value): (&String, &Value)| match value {
-        _ if key.is_empty() || key.contains(|next: char| next.is_whitespace() || "=\"".contains(next)) => {
-            Err(format!("\"{key}\" is not the name of a config."))
-        }
-        Value::String(text) => Ok((key.clone(), text.clone())),
-        Value::Bool(_) | Value::Number(_) => Ok((key.clone(), value.to_string())),
-        _ => Err(format!("The value of {key} must be a string.")),
-    };
-    fields.iter().filter(|(key, _)| *key != "name").map(pair).collect()
+    let mut config = parse_json_config(text)?;
+    config.remove("name");
+    let breaks_an_action = |character: char| character.is_whitespace() || "=\"".contains(character);
+    match config.keys().find(|key| key.is_empty() || key.contains(breaks_an_action)) {
+        Some(key) => Err(format!("\"{key}\" is not the name of a config.")),
+        None => Ok(config),
+    }
 }
 
 #[cfg(test)]

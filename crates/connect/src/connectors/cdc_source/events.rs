@@ -64,14 +64,14 @@ impl EventFormat {
 
     pub fn record(&self, event: Event<'_>) -> Record {
         let Event { table, before, after, now, .. } = event;
-        let topic = format!("{}.public.{}", self.prefix, table.name);
+        let topic = format!("{}.{}", self.prefix, table.qualified_name());
         let namespace = if self.has_avro_names { topic.replace('-', "_") } else { topic.clone() };
         let key = match after.or(before).filter(|_| !table.primary_key.is_empty()) {
             Some(row) => self.row(table, Some(row), table.key_columns()).named(&format!("{namespace}.Key"), None),
             None => Data::default(),
         };
         let is_included =
-            |index: &usize| self.columns.accepts(&format!("public.{}.{}", table.name, table.columns[*index].name));
+            |index: &usize| self.columns.accepts(&format!("{}.{}", table.qualified_name(), table.columns[*index].name));
         let row = |row| {
             self.row(table, row, (0..table.columns.len()).filter(is_included))
                 .named(&format!("{namespace}.Value"), None)
@@ -97,6 +97,7 @@ impl EventFormat {
 
     fn source(&self, event: Event<'_>) -> Data {
         let Origin { lsn, transaction, millis } = event.origin;
+        let (schema, table) = event.table.split_name();
         let marker = Kind::String.of(event.marker).named("io.debezium.data.Enum", Some(1)).with_schema(|schema| {
             schema.parameters = object! { "allowed": SNAPSHOT_MARKERS };
             schema.default = "false".into();
@@ -111,8 +112,8 @@ impl EventFormat {
             "sequence": Kind::String.of(format!("[null,\"{lsn}\"]")).optional(),
             "ts_us": optional_long(millis * 1_000),
             "ts_ns": optional_long(millis.saturating_mul(1_000_000)),
-            "schema": Kind::String.of("public"),
-            "table": Kind::String.of(&event.table.name),
+            "schema": Kind::String.of(schema),
+            "table": Kind::String.of(table),
             "txId": optional_long(transaction),
             "lsn": optional_long(lsn),
             "xmin": optional_long(Value::Null),

@@ -223,7 +223,8 @@ impl CdcSource {
     }
 
     fn captures(&self, table: &Definition) -> bool {
-        self.schemas.accepts("public") && self.tables.accepts(&format!("public.{}", table.name))
+        let (schema, _) = table.split_name();
+        self.schemas.accepts(schema) && self.tables.accepts(&table.qualified_name())
     }
 
     fn partition(&self) -> Value {

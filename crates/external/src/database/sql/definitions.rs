@@ -50,7 +50,8 @@ fn alter(database: &mut Database, tokens: &mut Tokens, now: WallTime) -> Result<
         let dropped = table.columns.remove(old.find(&tokens.name()?)?);
         table.primary_key.retain(|name| *name != dropped.name);
     } else if tokens.accept_any(&["alter column", "alter"]).is_some() {
-        return restart_sequence(&table, database, tokens);
+        let column = &table.columns[table.find(&tokens.name()?)?];
+        return restart_sequence(&table, column, database, tokens);
     } else {
         tokens.expect("replica identity")?;
         let identity = tokens.accept_any(&["full", "default"]).ok_or_else(|| tokens.syntax_error())?;
@@ -63,8 +64,24 @@ fn alter(database: &mut Database, tokens: &mut Tokens, now: WallTime) -> Result<
     database.alter_table(table, now)
 }
 
-fn restart_sequence(table: &Definition, database: &mut Database, tokens: &mut Tokens) -> Result<(), String> {
-    let column = &table.columns[table.find(&tokens.name()?)?];
+pub(super) fn alter_sequence(database: &mut Database, tokens: &mut Tokens) -> Result<(), String> {
+    let name = tokens.table_name()?;
+    let tables: Vec<_> = database.tables().map(|table| table.definition.clone()).collect();
+    for table in tables {
+        if let Some(column) = table.columns.iter().find(|column| name == format!("{}_{}_seq", table.name, column.name))
+        {
+            return restart_sequence(&table, column, database, tokens);
+        }
+    }
+    Err(format!("relation \"{name}\" does not exist"))
+}
+
+fn restart_sequence(
+    table: &Definition,
+    column: &Column,
+    database: &mut Database,
+    tokens: &mut Tokens,
+) -> Result<(), String> {
     tokens.expect("restart with")?;
     let next = i64::from(tokens.number()?);
     tokens.expect_end()?;

@@ -1,6 +1,6 @@
 //! Writes the database as SQL.
 
-use super::{quote_name, quote_text};
+use super::{quote_name, quote_table, quote_text};
 use crate::database::{Column, ColumnDefault, Database, Datum, Definition};
 
 impl Database {
@@ -9,7 +9,7 @@ impl Database {
         let mut sql = String::new();
         for table in self.tables() {
             let Definition { name, columns, primary_key, has_full_identity } = &*table.definition;
-            let quoted = quote_name(name);
+            let quoted = quote_table(name);
             let key = (!primary_key.is_empty())
                 .then(|| format!("PRIMARY KEY {}", tuple(primary_key.iter().map(|name| quote_name(name)))));
             sql += &format!("CREATE TABLE {quoted} {};", tuple(columns.iter().map(define).chain(key)));

@@ -11,12 +11,28 @@ use std::fmt;
 use shore_base::WallTime;
 
 use self::tokens::Tokens;
-pub use self::tokens::{quote_name, quote_text, split_statement};
-use super::{Database, Datum, Transaction};
+pub use self::tokens::{quote_name, quote_table, quote_text, split_statement};
+use super::table::PUBLIC;
+use super::{Database, Datum, Table, Transaction};
+
+/// Statements with which tutorials prepare a server, and why the model does not need them.
+const UNNEEDED: [(&[&str], &str); 5] = [
+    (&["create schema"], "a schema appears with its first table"),
+    (&["create database"], "every name leads to the same database"),
+    (&["create user", "create role", "alter user", "alter role", "grant"], "every user may do everything"),
+    (&["create publication", "alter system set wal_level"], "connectors can read the changes of all tables"),
+    (&["create index"], "the tables are small"),
+];
 
 /// A connection to the database.
 #[derive(Clone, Default)]
-pub enum Session {
+pub struct Session {
+    state: State,
+    search_path: Option<String>,
+}
+
+#[derive(Clone, Default)]
+enum State {
     /// Each statement is a transaction.
     #[default]
     Idle,
@@ -37,16 +53,32 @@ pub enum Outcome {
 impl Session {
     /// Runs one statement, without its semicolon.
     pub fn execute(&mut self, database: &mut Database, statement: &str, now: WallTime) -> Result<Outcome, String> {
-        let result = Tokens::new(statement).and_then(|mut tokens| self.dispatch(database, &mut tokens, now));
+        let search_path = self.search_path().to_owned();
+        let result =
+            Tokens::new(statement, &search_path).and_then(|mut tokens| self.dispatch(database, &mut tokens, now));
         if result.is_err() && self.is_in_transaction() {
-            *self = Self::Aborted;
+            self.state = State::Aborted;
         }
         result
     }
 
     /// Whether `COMMIT` or `ROLLBACK` is still to come.
     pub fn is_in_transaction(&self) -> bool {
-        !matches!(self, Self::Idle)
+        !matches!(self.state, State::Idle)
+    }
+
+    /// Whether a statement of the open transaction has failed.
+    pub fn is_aborted(&self) -> bool {
+        matches!(self.state, State::Aborted)
+    }
+
+    /// Finds a table by its name in SQL.
+    pub fn find_table<'a>(&self, database: &'a Database, name: &str) -> Result<&'a Table, String> {
+        Ok(database.table(&Tokens::new(name, self.search_path())?.table_name()?)?)
+    }
+
+    fn search_path(&self) -> &str {
+        self.search_path.as_deref().unwrap_or(PUBLIC)
     }
 
     fn dispatch(&mut self, database: &mut Database, tokens: &mut Tokens, now: WallTime) -> Result<Outcome, String> {
@@ -57,22 +89,37 @@ impl Session {
         if let Some(verb) = tokens.accept_any(&["commit", "end", "rollback"]) {
             tokens.accept("transaction");
             tokens.expect_end()?;
-            return match (verb, core::mem::take(self)) {
-                ("rollback", _) | (_, Self::Aborted) => done("ROLLBACK"),
-                (_, Self::Idle) => done("COMMIT"),
-                (_, Self::Open(transaction)) => database.commit(transaction, now).and(done("COMMIT")),
+            return match (verb, core::mem::take(&mut self.state)) {
+                ("rollback", _) | (_, State::Aborted) => done("ROLLBACK"),
+                (_, State::Idle) => done("COMMIT"),
+                (_, State::Open(transaction)) => database.commit(transaction, now).and(done("COMMIT")),
             };
         }
-        if matches!(self, Self::Aborted) {
+        if self.is_aborted() {
             return Err("current transaction is aborted, commands ignored until end of transaction block".to_owned());
         }
         if let Some(verb) = tokens.accept_any(&["begin", "start transaction"]) {
             tokens.accept("transaction");
             tokens.expect_end()?;
             if !self.is_in_transaction() {
-                *self = Self::Open(database.begin(now));
+                self.state = State::Open(database.begin(now));
             }
             return done(&verb.to_uppercase());
+        }
+        if tokens.accept_any(&["set search_path to", "set search_path ="]).is_some() {
+            let schema = tokens.name()?;
+            tokens.expect_end().map_err(|_| "the search path can have only one schema here")?;
+            self.search_path = Some(schema);
+            return done("SET");
+        }
+        if tokens.accept("show wal_level") {
+            return Ok(Outcome::Rows(vec!["wal_level".to_owned()], vec![vec![Datum::Text("logical".into())]]));
+        }
+        if let Some((_, reason)) = UNNEEDED.iter().find(|(phrases, _)| tokens.accept_any(phrases).is_some()) {
+            return done(&format!("NOTICE:  This statement has no effect in this model, because {reason}."));
+        }
+        if tokens.accept("alter sequence") {
+            return definitions::alter_sequence(database, tokens).and(done("ALTER SEQUENCE"));
         }
         if let Some(verb) = tokens.accept_any(&["create", "alter", "drop"]) {
             if self.is_in_transaction() {
@@ -81,7 +128,7 @@ impl Session {
             definitions::execute(verb, database, tokens, now)?;
             return done(&format!("{} TABLE", verb.to_uppercase()));
         }
-        if let Self::Open(transaction) = self {
+        if let State::Open(transaction) = &mut self.state {
             return queries::execute(database, transaction, tokens);
         }
         let mut transaction = database.begin(now);

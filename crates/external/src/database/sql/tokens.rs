@@ -1,6 +1,6 @@
 //! Splits SQL into tokens, and reads names and lists.
 
-use crate::database::table::check_name;
+use crate::database::table::{PUBLIC, check_name, check_table_name};
 
 const RESERVED: [&str; 20] = [
     "and",
@@ -31,10 +31,12 @@ const HINT: &str = "HINT:  This database is a model. It has CREATE, ALTER and DR
 pub(super) struct Tokens<'a> {
     tokens: Vec<&'a str>,
     pub position: usize,
+    /// The schema of a table whose name has none.
+    search_path: &'a str,
 }
 
 impl<'a> Tokens<'a> {
-    pub fn new(mut text: &'a str) -> Result<Self, String> {
+    pub fn new(mut text: &'a str, search_path: &'a str) -> Result<Self, String> {
         let mut tokens = Vec::new();
         while !text.is_empty() {
             let token;
@@ -44,7 +46,7 @@ impl<'a> Tokens<'a> {
                 tokens.push(token);
             }
         }
-        Ok(Self { tokens, position: 0 })
+        Ok(Self { tokens, position: 0, search_path })
     }
 
     /// The next token, or an empty string at the end.
@@ -81,6 +83,9 @@ impl<'a> Tokens<'a> {
     pub fn syntax_error(&self) -> String {
         match self.peek() {
             "" => format!("syntax error at or near \";\"\n{HINT}"),
+            token if ["foreign", "references", "check"].contains(&&*token.to_lowercase()) => {
+                "this database has no foreign keys and no checks; leave the constraint out".to_owned()
+            }
             token => format!("syntax error at or near \"{token}\"\n{HINT}"),
         }
     }
@@ -104,12 +109,11 @@ impl<'a> Tokens<'a> {
     }
 
     pub fn table_name(&mut self) -> Result<String, String> {
-        self.accept("public .");
-        let name = self.name()?;
-        if self.accept(".") {
-            return Err(format!("schema \"{name}\" does not exist\nHINT:  This database has only the schema public."));
-        }
-        Ok(name)
+        let first = self.name()?;
+        let (schema, table) =
+            if self.accept(".") { (first, self.name()?) } else { (self.search_path.to_owned(), first) };
+        check_table_name(&schema, &table)?;
+        Ok(if schema == PUBLIC { table } else { format!("{schema}.{table}") })
     }
 
     /// Reads items that commas separate.
@@ -139,7 +143,12 @@ pub fn split_statement(text: &str) -> Option<(&str, &str)> {
     Some((&text[..end], &text[end + 1..]))
 }
 
-/// Writes the name of a table or a column in SQL.
+/// Writes the name of a table in SQL.
+pub fn quote_table(name: &str) -> String {
+    name.split('.').map(quote_name).collect::<Vec<_>>().join(".")
+}
+
+/// Writes the name of a column in SQL.
 pub fn quote_name(name: &str) -> String {
     if is_plain_name(name) { name.to_owned() } else { format!("\"{}\"", name.replace('"', "\"\"")) }
 }

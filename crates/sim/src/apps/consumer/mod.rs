@@ -141,6 +141,10 @@ impl ConsumerApp {
             Some(Poll::Ready(Err(reason))) => {
                 let problem = format!("cannot read offset {} of {at}: {reason}", record.offset);
                 self.events.push_back(ActorEvent::Problem(problem));
+                // The registry has failed, and the record may be valid.
+                if reason.is_retriable {
+                    return false;
+                }
             }
             _ if self.fails_on(record) => self.report_failure(at, record),
             _ => return true,

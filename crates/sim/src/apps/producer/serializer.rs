@@ -44,7 +44,8 @@ impl Serializer {
         if let Err(error) = &result {
             self.phase = if error.is_retriable { Phase::RetryAt(now + RETRY_BACKOFF) } else { Phase::Rejected };
         }
-        Some(result.map_err(|error| error.message))
+        let advice = if matches!(self.phase, Phase::Rejected) { ". Restart the producer to try again" } else { "" };
+        Some(result.map_err(|error| error.message + advice))
     }
 
     fn try_to_register(&mut self, topic: &str) -> Poll<Result<(), RegistryError>> {
@@ -78,7 +79,13 @@ pub(super) fn check(spec: &ProducerSpec) -> Result<(), String> {
     let schema = Schema::parse(format, &text, &[]).map_err(|reason| format!("the schema is invalid: {reason}"))?;
     let (_, sample) = spec.generator.record(&mut Random::stream(0, "sample"), &spec.name, 0, spec.keys);
     let encoded = schema.encode_fields(&spec.generator.to_object(sample));
-    encoded.map(drop).map_err(|reason| format!("the schema does not fit the records: {reason}"))
+    encoded.map_err(|reason| format!("the schema does not fit the records: {reason}"))?;
+    let generated: Vec<&str> =
+        spec.generator.record_type().iter().flat_map(|(_, fields)| fields.iter().map(|(name, _)| *name)).collect();
+    if !schema.field_names().iter().any(|name| generated.contains(&name.as_str())) {
+        return Err(format!("the schema needs at least one of the fields {}", generated.join(", ")));
+    }
+    Ok(())
 }
 
 impl ProducerSpec {

@@ -76,6 +76,11 @@ fn workers_take_over_from_each_other() {
     play("workers");
 }
 
+#[test]
+fn the_commands_of_tutorials_work() {
+    play("tutorials");
+}
+
 fn replay(name: &str) {
     let mut player = Player::new();
     player.step("! add-connect-worker name=localhost config.offset.flush.interval.ms=1000");

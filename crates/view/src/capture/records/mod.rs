@@ -84,7 +84,7 @@ pub fn record_at(
     let mut record = cursor.buffer.pop_front().filter(|record| record.offset == offset)?;
     for content in record.key.iter_mut().chain(&mut record.value) {
         content.layout = nodes.schemas.layout(content).map(Box::new);
-        nodes.schemas.decode(content, MAX_DETAIL_BYTES);
+        nodes.schemas.decode_and_truncate(content, MAX_DETAIL_BYTES);
     }
     Some(record)
 }
@@ -105,7 +105,7 @@ pub(super) fn read_first_partition(topic: &str, from: i64, world: &World, nodes:
 fn decode_page(mut page: RecordPage, nodes: &Nodes) -> RecordPage {
     for record in page.records.iter_mut().map(Rc::make_mut) {
         for content in record.key.iter_mut().chain(&mut record.value) {
-            nodes.schemas.decode(content, MAX_PREVIEW_BYTES);
+            nodes.schemas.decode_and_truncate(content, MAX_PREVIEW_BYTES);
         }
     }
     page

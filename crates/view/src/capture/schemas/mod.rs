@@ -63,17 +63,18 @@ impl Schemas {
             subjects: subjects.len(),
             requests,
             next_offset: self.next_offset,
+            last_rejection_micros: registry.activity().rejections.front().map(|(at, _)| at.as_micros()),
         })
     }
 
     /// `None` unless the bytes match a schema of the registry.
     pub fn to_json(&self, bytes: &[u8]) -> Option<String> {
         self.topic_id?;
-        self.decoder.decode(bytes).ok().map(|(_, data)| data.to_json())
+        self.decoder.preview(bytes)
     }
 
     /// Adds the JSON to a complete key or value, and then truncates both forms.
-    pub fn decode(&self, content: &mut Content, max_len: usize) {
+    pub fn decode_and_truncate(&self, content: &mut Content, max_len: usize) {
         if !content.is_truncated() {
             content.decoded = self.to_json(&content.bytes).map(|json| Box::new(Content::new(json.as_bytes(), max_len)));
         }

@@ -90,9 +90,10 @@ fn describe_subject(
         let change = versions[..index].last().map(|old| describe_change(old, new, decoder));
         VersionSummary { number: new.version, id: new.id, change: change.unwrap_or_else(|| "first version".to_owned()) }
     };
-    let verdicts =
-        previous.map(|old| vec![judge("backward", selected, old, decoder), judge("forward", old, selected, decoder)]);
-    let (topic, part) = selected.subject.rsplit_once('-').unwrap_or_default();
+    let directions = previous.into_iter().flat_map(|old| [("backward", selected, old), ("forward", old, selected)]);
+    let verdicts = directions.filter_map(|(name, reader, writer)| check_compatibility(name, reader, writer, decoder));
+    let topic_and_part = selected.subject.rsplit_once('-').filter(|(_, part)| ["key", "value"].contains(part));
+    let (topic, part) = topic_and_part.unwrap_or_default();
     let shows_keys = part == "key";
     let has_schema = |record: &Record| {
         let content = if shows_keys { &record.key } else { &record.value };
@@ -105,8 +106,8 @@ fn describe_subject(
         selected_version: selected.version,
         previous_version: previous.map(|old| old.version),
         diff: diff::compare(&draft(previous.unwrap_or(selected)).text, &draft(selected).text),
-        verdicts: verdicts.unwrap_or_default(),
-        rejection: find_rejection(&selected.subject, world),
+        verdicts: verdicts.collect(),
+        rejection: find_rejection(versions[last_index], world),
         samples: Rc::new(Samples { shows_keys, ..find_samples(topic, world, nodes, recovered, has_schema) }),
     }
 }
@@ -130,19 +131,18 @@ fn describe_change(old: &Version, new: &Version, decoder: &Decoder) -> String {
     text::join_non_empty([&added, &removed])
 }
 
-fn judge(direction: &str, reader: &Version, writer: &Version, decoder: &Decoder) -> Verdict {
-    let check = || {
-        let checked = decoder.schema(reader.id)?.check_reading(&*decoder.schema(writer.id)?);
-        let conflicts = checked.map_err(|_| "The schemas are too complex to compare.")?;
-        let roles = format!("Version {} cannot read data of version {}", reader.version, writer.version);
-        conflicts.first().map_or(Ok(()), |first| Err(format!("{roles}: {} {}.", first.path, first.problem)))
-    };
-    Verdict { direction: direction.to_owned(), conflict: check().err() }
+fn check_compatibility(direction: &str, reader: &Version, writer: &Version, decoder: &Decoder) -> Option<Verdict> {
+    let conflicts = decoder.schema(reader.id).ok()?.check_reading(&*decoder.schema(writer.id).ok()?).ok()?;
+    let roles = format!("Version {} cannot read data of version {}", reader.version, writer.version);
+    let conflict = conflicts.first().map(|first| format!("{roles}: {} {}.", first.path, first.problem));
+    Some(Verdict { direction: direction.to_owned(), conflict })
 }
 
-fn find_rejection(subject: &str, world: &World) -> Option<RejectedChange> {
+/// A later version makes a rejection obsolete.
+fn find_rejection(latest: &Version, world: &World) -> Option<RejectedChange> {
     let rejections = &world.registry().activity().rejections;
-    let (at, rejection) = rejections.iter().find(|(_, rejection)| rejection.rejected.subject == subject)?;
+    let is_latest = |version: &Version| version.subject == latest.subject && version.schema == latest.schema;
+    let (at, rejection) = rejections.iter().find(|(_, rejection)| is_latest(&rejection.latest))?;
     let rejected = draft(&rejection.rejected);
     let mut changed_lines = diff::compare(&draft(&rejection.latest).text, &rejected.text);
     changed_lines.retain(|line| !matches!(line, DiffLine::Kept(_)));

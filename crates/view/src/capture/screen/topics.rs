@@ -15,8 +15,7 @@ pub(super) fn topic(view: &TopicView, nodes: &Nodes, ledger: &Ledger, now: Insta
     Topic {
         name: view.name.as_ref().into(),
         id: view.id.to_string().into(),
-        // To Kafka, `_schemas` is an ordinary topic. But it sorts first, so each form would suggest it.
-        internal: view.is_internal || &*view.name == shore_sim::registry::TOPIC,
+        internal: view.is_internal,
         min_isr: view.min_isr,
         configs: view.configs.iter().map(|(name, value)| (name.as_str().into(), value.as_str().into())).collect(),
         partitions: view
