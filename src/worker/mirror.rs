@@ -12,7 +12,7 @@ use shore_sim::external::{External, SharedFiles, Stores};
 use shore_sim::{Action, World};
 use shore_view::capture::restore;
 use shore_view::message::{decode, encode};
-use shore_web::store::Store;
+use shore_web::store::{Notes, Store};
 
 use super::start::wall_time_now;
 
@@ -46,10 +46,7 @@ struct Content {
 pub struct Changes {
     ops: Vec<StoreOp>,
     content: Content,
-    has_new_clients: bool,
-    has_new_shell_files: bool,
-    has_new_stores: bool,
-    has_new_wall_clock: bool,
+    pub notes: Notes,
 }
 
 impl Mirror {
@@ -118,18 +115,28 @@ impl Mirror {
             disks.insert(node, files.clone());
         }
         let clients: String = restore::actions(world).iter().map(|action| format!("{action}\n")).collect();
-        let has_new_clients = clients != self.stored.clients;
         let External { files: SharedFiles { by_path: shell_files }, stores } = world.external().clone();
-        let has_new_stores = stores != self.stored.stores;
-        let has_new_shell_files = !identities(&shell_files).eq(identities(&self.stored.shell_files));
+        let mut notes = Notes::new();
+        if clients != self.stored.clients {
+            notes.push((CLIENTS, clients.clone().into()));
+        }
+        if !identities(&shell_files).eq(identities(&self.stored.shell_files)) {
+            let files: Vec<_> = shell_files.iter().map(|(path, bytes)| (path, &bytes[..])).collect();
+            notes.push((SHELL_FILES, encode(&files)));
+        }
+        if stores != self.stored.stores {
+            notes.push((EXTERNAL_STORES, encode(&stores)));
+        }
+        if ops.is_empty() && notes.is_empty() {
+            return None;
+        }
         let seconds = world.wall().as_millis() / 1_000;
         let is_ahead = seconds * 1_000 > wall_time_now().as_millis();
         let ahead_until_millis = if is_ahead { (seconds + 1) * 1_000 } else { 0 };
-        let has_new_wall_clock = ahead_until_millis != self.stored.ahead_until_millis;
-        let content = Content { disks, clients, shell_files, stores, ahead_until_millis };
-        let changes =
-            Changes { ops, content, has_new_clients, has_new_shell_files, has_new_stores, has_new_wall_clock };
-        (has_new_clients || has_new_shell_files || has_new_stores || !changes.ops.is_empty()).then_some(changes)
+        if ahead_until_millis != self.stored.ahead_until_millis {
+            notes.push((WALL_CLOCK, encode(&ahead_until_millis)));
+        }
+        Some(Changes { ops, notes, content: Content { disks, clients, shell_files, stores, ahead_until_millis } })
     }
 
     pub fn mark_written(&mut self, changes: Changes) {
@@ -143,27 +150,8 @@ fn identities(files: &ShellFiles) -> impl Iterator<Item = (&String, *const u8, u
 }
 
 impl Changes {
+    /// This is one transaction. Otherwise a killed tab could keep a connector's offsets, but not the data before them.
     pub async fn write(&mut self, store: &Store) -> Result<(), StoreError> {
-        if self.has_new_clients {
-            store.put_note(CLIENTS, self.content.clients.as_bytes()).await?;
-        }
-        if self.has_new_shell_files {
-            let files: Vec<_> = self.content.shell_files.iter().map(|(path, bytes)| (path, &bytes[..])).collect();
-            store.put_note(SHELL_FILES, &encode(&files)).await?;
-        }
-        if self.has_new_stores {
-            store.put_note(EXTERNAL_STORES, &encode(&self.content.stores)).await?;
-        }
-        if self.has_new_wall_clock {
-            store.put_note(WALL_CLOCK, &encode(&self.content.ahead_until_millis)).await?;
-        }
-        if self.ops.is_empty() {
-            return Ok(());
-        }
-        let call = StoreCall::Store { token: Token(0), ops: std::mem::take(&mut self.ops) };
-        match store.execute(vec![call]).await.pop() {
-            Some(StoreReply::Stored { result, .. }) => result,
-            _ => Ok(()),
-        }
+        store.write_with_notes(std::mem::take(&mut self.ops), std::mem::take(&mut self.notes)).await
     }
 }

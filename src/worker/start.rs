@@ -101,11 +101,9 @@ pub async fn replace_stored_cluster(name: &str, world: &World) -> Result<(), Str
     }
     let write = async || {
         let store = mirror.store();
-        if let Some(mut changes) = mirror.changes(world) {
-            changes.write(store).await?;
-        }
-        // This comes last, because the old disks cannot start with the new id.
-        store.put_note(CLUSTER_ID, cluster_id.to_string().as_bytes()).await
+        let Some(mut changes) = mirror.changes(world) else { return Ok(()) };
+        changes.notes.push((CLUSTER_ID, cluster_id.to_string().into()));
+        changes.write(store).await
     };
     let written = write().await.map_err(|error| error.to_string());
     let _ = mirror.store().close().await;

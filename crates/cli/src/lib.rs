@@ -55,7 +55,7 @@ impl Host {
             Self::Npm => "kafka-shore",
         };
         let example = format!("{program} topics --bootstrap-server localhost:9092 --list");
-        let tools: String = TOOLS.iter().map(|tool| format!("  {:24}{}\n", tool.name, tool.about)).collect();
+        let tools: String = TOOLS.iter().map(|tool| format!("  {:27}{}\n", tool.name, tool.about)).collect();
         format!("Kafka's tools, for any cluster, as in `{example}`:\n{tools}\n{AFTER_HELP}")
     }
 

@@ -1,11 +1,11 @@
 //! The contents of `_schemas` in memory.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::Deserialize;
 use serde_json::{Value, json};
-use shore_schema::{Format, Import, Schema};
+use shore_schema::{Import, Schema};
 
 use crate::records::{Change, Key, Reference, Version};
 
@@ -121,23 +121,37 @@ impl Catalog {
 
     /// Parses a version together with its references.
     pub fn parse(&self, version: &Version) -> Result<Schema, String> {
-        let mut imports = Vec::new();
-        self.collect_imports(version.schema_type, &version.references, &mut Vec::new(), &mut imports)?;
+        let imports = self.find_imports(version)?;
         if imports.iter().map(|import| import.text.len()).sum::<usize>() > MAX_IMPORTED_BYTES {
             return Err(format!("its references have more than {MAX_IMPORTED_BYTES} bytes"));
         }
         Schema::parse(version.schema_type, &version.schema, &imports)
     }
 
-    /// Adds the direct and indirect references, each after those that it uses. The first one with a name wins.
+    /// How many bytes [`Self::parse`] reads.
+    pub(crate) fn size_with_imports(&self, version: &Version) -> usize {
+        let imports = self.find_imports(version).unwrap_or_default();
+        version.schema.len() + imports.iter().map(|import| import.text.len()).sum::<usize>()
+    }
+
+    fn find_imports<'a>(&'a self, version: &'a Version) -> Result<Vec<Import<'a>>, String> {
+        let mut imports = Vec::new();
+        self.collect_imports(version, &version.references, &mut Vec::new(), &mut imports)?;
+        Ok(imports)
+    }
+
+    /// Adds the direct and indirect references, each after those that it uses. If several have the same name, that of
+    /// `root` wins. Their order must not matter, because it does not affect the id.
     fn collect_imports<'a>(
         &'a self,
-        format: Format,
+        root: &'a Version,
         references: &'a [Reference],
         names: &mut Vec<&'a str>,
         imports: &mut Vec<Import<'a>>,
     ) -> Result<(), String> {
-        for Reference { name, subject, version } in references {
+        for reference in BTreeSet::from_iter(references) {
+            let direct = root.references.iter().filter(|direct| direct.name == reference.name).min();
+            let Reference { name, subject, version } = direct.unwrap_or(reference);
             if names.contains(&name.as_str()) {
                 continue;
             }
@@ -145,11 +159,13 @@ impl Catalog {
             if names.len().max(references.len()) > MAX_IMPORTS {
                 return Err(format!("it has more than {MAX_IMPORTS} direct and indirect references"));
             }
-            let found =
-                self.versions.get(&(subject.as_str().into(), *version)).filter(|found| found.schema_type == format);
+            let found = self
+                .versions
+                .get(&(subject.as_str().into(), *version))
+                .filter(|found| found.schema_type == root.schema_type);
             let found = found
                 .ok_or_else(|| format!("version {version} of '{subject}' is missing, or has another schemaType"))?;
-            self.collect_imports(format, &found.references, names, imports)?;
+            self.collect_imports(root, &found.references, names, imports)?;
             imports.push(Import { name, text: &found.schema });
         }
         Ok(())

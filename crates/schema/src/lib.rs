@@ -194,6 +194,12 @@ impl Format {
     pub fn normalize(self, text: &str) -> String {
         let normalized = match self {
             Self::Avro => avro::normalize(text).ok(),
+            // Parsing could round different numbers to the same one.
+            Self::Json
+                if text.split(|next: char| !next.is_ascii_digit() && next != '.').any(|digits| digits.len() > 16) =>
+            {
+                None
+            }
             Self::Json => parse_json(text).ok(),
             Self::Protobuf => None,
         };

@@ -52,6 +52,10 @@ pub enum Change {
     DeleteChunksFrom {
         key: ChunkKey,
     },
+    PutMeta {
+        key: String,
+        bytes: Bytes,
+    },
 }
 
 /// The changes of one transaction, in order.

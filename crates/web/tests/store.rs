@@ -88,6 +88,10 @@ async fn an_owner_without_a_lock_cannot_write_after_another_has_opened_the_store
     let replies = store.execute(vec![append(2, 6, "after")]).await;
     assert!(matches!(&replies[0], StoreReply::Stored { result: Err(StoreError::Failed(_)), .. }), "{replies:?}");
     assert_eq!(loaded(&store.execute(vec![load(3)]).await[0]), "before");
+    // A note shares the fate of the files.
+    let ops = vec![StoreOp::DeleteDirectory { directory: "n1".into() }];
+    assert!(store.write_with_notes(ops, vec![("offsets", vec![1])]).await.is_err());
+    assert_eq!(store.get_note("offsets").await, Ok(None));
 }
 
 #[wasm_bindgen_test]
@@ -120,7 +124,7 @@ async fn notes_survive_a_reopening_and_are_not_files() {
     let name = fresh_name();
     let store = open(&name).await;
     assert_eq!(store.get_note("clients").await, Ok(None));
-    store.put_note("clients", b"two of them").await.unwrap();
+    store.write_with_notes(Vec::new(), vec![("clients", b"two of them".to_vec())]).await.unwrap();
     store.close();
     let store = open(&name).await;
     assert_eq!(store.get_note("clients").await, Ok(Some(b"two of them".to_vec())));

@@ -18,7 +18,7 @@ use crate::records::{Change, Version};
 
 pub(crate) fn serve(catalog: &Catalog, request: &HttpRequest) -> Served {
     let (path, query) = request.path.split_once('?').unwrap_or((&request.path, ""));
-    let segments: Vec<String> = path.split('/').filter(|segment| !segment.is_empty()).map(decode).collect();
+    let segments: Vec<String> = path.trim_start_matches('/').split_terminator('/').map(decode).collect();
     let segments: Vec<&str> = segments.iter().map(String::as_str).collect();
     let mut call = Call { catalog, query, body: &request.body, changes: Vec::new(), rejection: None };
     match call.route(&request.method, &segments) {
@@ -54,6 +54,9 @@ type Outcome<T = HttpResponse> = Result<T, ApiError>;
 impl<'a> Call<'a> {
     fn route(&mut self, method: &str, path: &[&str]) -> Outcome {
         match (method, path) {
+            _ if path.iter().any(|segment| segment.is_empty() || segment.contains(char::REPLACEMENT_CHARACTER)) => {
+                Err(ApiError::new(404, "A part of the path is empty, or is not UTF-8. Check the name of the subject."))
+            }
             ("GET" | "POST", []) => ok(&json!({})),
             ("GET", ["contexts"]) => ok(&["."]),
             ("GET", ["schemas"]) => self.list_schemas(),
@@ -127,6 +130,22 @@ impl<'a> Call<'a> {
         if self.catalog.size_in_bytes() > MAX_MIB << 20 {
             let message = format!("The registry is full ({MAX_MIB} MiB). Delete some subjects permanently.");
             return Err(ApiError::new(42205, message));
+        }
+        Ok(())
+    }
+
+    /// A request is served in one step, during which the brokers wait.
+    fn check_workload(&self, versions: &[&Version], advice: &str) -> Outcome<()> {
+        const MAX_MIB: usize = 4;
+        let mut bytes = 0;
+        for version in versions {
+            bytes += self.catalog.size_with_imports(version);
+            if bytes > MAX_MIB << 20 {
+                return Err(ApiError::new(
+                    42205,
+                    format!("The request needs more than {MAX_MIB} MiB of schemas and references. {advice}"),
+                ));
+            }
         }
         Ok(())
     }

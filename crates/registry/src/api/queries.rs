@@ -62,7 +62,9 @@ impl<'a> Call<'a> {
             let subjects = versions.chunk_by(|one, next| one.subject == next.subject);
             versions = subjects.filter_map(|versions| versions.last().copied()).collect();
         }
-        let bodies = self.page(versions).into_iter().map(|version| self.describe_version(version));
+        let versions = self.page(versions);
+        self.check_workload(&versions, "Use the parameters offset and limit.")?;
+        let bodies = versions.into_iter().map(|version| self.describe_version(version));
         ok(&bodies.collect::<Outcome<Vec<_>>>()?)
     }
 

@@ -23,12 +23,16 @@ impl<'a> Call<'a> {
         check_subject_name(subject)?;
         let (mut new, schema) = self.read_schema(subject)?;
         let active = self.find_subject(subject, false).unwrap_or_default();
-        let is_same = |version: &Version| version.guid == new.guid && [0, version.id].contains(&new.id);
+        let is_import = self.catalog.effective(Setting::Mode, Some(subject)) == "IMPORT";
+        let is_same = |version: &Version| {
+            let has_number = !is_import || [0, version.version].contains(&new.version);
+            version.guid == new.guid && [0, version.id].contains(&new.id) && has_number
+        };
         if let Some(existing) = active.iter().find(|version| is_same(version)) {
             return self.get_version(existing);
         }
         self.check_writable(Some(subject))?;
-        if self.catalog.effective(Setting::Mode, Some(subject)) == "IMPORT" {
+        if is_import {
             self.check_import(&new)?;
         } else {
             self.check_next_version(&new, &schema)?;
@@ -158,8 +162,12 @@ impl<'a> Call<'a> {
     /// Describes the conflicts with the first version that has any.
     fn find_incompatibilities(&self, subject: &str, new: &Schema, earlier: &[&Version]) -> Outcome<Vec<String>> {
         let level = self.catalog.effective(Setting::Compatibility, Some(subject)).trim_end_matches("_TRANSITIVE");
+        if level == "NONE" {
+            return Ok(Vec::new());
+        }
+        self.check_workload(earlier, "Delete old versions, or use a level that is not transitive.")?;
         let mut messages = Vec::new();
-        for version in earlier.iter().filter(|_| level != "NONE") {
+        for version in earlier {
             let name = format!("version {}", version.version);
             let old =
                 self.catalog.parse(version).map_err(|reason| ApiError::invalid_schema(format!("{name}: {reason}")))?;

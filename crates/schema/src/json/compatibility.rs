@@ -206,39 +206,39 @@ impl Check {
         let properties = reader.entries("properties").chain(writer.entries("properties"));
         for name in properties.map(|(name, _)| name).collect::<BTreeSet<_>>() {
             let path = format!("{path}/properties/{name}");
-            let read = self.find_property(reader, name)?;
-            let written = self.find_property(writer, name)?;
-            let reasons = self.compare(read, written, &path)?;
-            if reasons.is_empty() {
-                continue;
-            }
-            let is_new = writer.value["properties"].get(name).is_none();
-            if read.value == false {
-                let problem = "is allowed in the writer, but forbidden in the reader";
-                found.add("PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL", &path, problem);
-            } else if is_new && !written.value.is_object() {
-                let problem =
-                    "is only in the reader, but can have any value in the writer, which allows other properties";
-                found.add("PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL", &path, problem);
-            } else {
-                found.merge(reasons);
+            let all_written = self.find_property(writer, name)?;
+            let written = all_written[0];
+            for read in self.find_property(reader, name)? {
+                let reasons = self.compare(read, written, &path)?;
+                if reasons.is_empty() || self.find_reader(&[read], &all_written[1..], &path)?.is_some() {
+                    continue;
+                }
+                let is_new = writer.value["properties"].get(name).is_none();
+                if read.value == false {
+                    let problem = "is allowed in the writer, but forbidden in the reader";
+                    found.add("PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL", &path, problem);
+                } else if is_new && !written.value.is_object() {
+                    let problem =
+                        "is only in the reader, but can have any value in the writer, which allows other properties";
+                    found.add("PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL", &path, problem);
+                } else {
+                    found.merge(reasons);
+                }
             }
         }
         Ok(found)
     }
 
-    /// The schema that applies to the property with this name.
-    fn find_property<'a>(&mut self, object: Node<'a>, name: &str) -> Result<Node<'a>, TooComplex> {
-        if let Some(declared) = object.value["properties"].get(name) {
-            return Ok(object.at(declared));
-        }
+    /// The schemas that apply to the property with this name. There is at least one.
+    fn find_property<'a>(&mut self, object: Node<'a>, name: &str) -> Result<Vec<Node<'a>>, TooComplex> {
+        let mut schemas = Vec::from_iter(object.value["properties"].get(name).map(|declared| object.at(declared)));
         for (pattern, schema) in object.entries("patternProperties") {
             self.budget.spend(100 + 10 * name.len())?;
             if compile(pattern).is_some_and(|regex| regex.is_match(name)) {
-                return Ok(schema);
+                schemas.push(schema);
             }
         }
-        Ok(object.other_properties())
+        Ok(if schemas.is_empty() { vec![object.other_properties()] } else { schemas })
     }
 
     /// Compares the schemas for properties that neither object lists.

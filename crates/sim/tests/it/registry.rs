@@ -21,6 +21,26 @@ fn an_observer_changes_no_response() {
     });
 }
 
+#[test]
+fn one_request_cannot_read_all_large_schemas() {
+    let mut world = start_cluster();
+    let mut status = |method, rest: &str| send(&mut world, method, rest).status;
+    let title = "x".repeat(390_000);
+    status("POST", &format!(r#"/subjects/large/versions {{"schemaType":"JSON","schema":"{{'title':'{title}'}}"}}"#));
+    let references = r#"[{"name":"large","subject":"large","version":1}]"#;
+    let version = |number| {
+        format!(
+            r#"/subjects/a/versions {{"schemaType":"JSON","schema":"{{'maximum':{number}}}","references":{references}}}"#
+        )
+    };
+    for number in 0..11 {
+        assert_eq!(status("POST", &version(number)), 200);
+    }
+    assert_eq!([status("GET", "/schemas"), status("GET", "/schemas?limit=5")], [422, 200]);
+    status("PUT", r#"/config {"compatibility":"BACKWARD_TRANSITIVE"}"#);
+    assert_eq!(status("POST", &version(11)), 422);
+}
+
 #[expect(clippy::disallowed_methods, reason = "the transcript is a file")]
 fn check_transcript(start_cluster: fn() -> World) {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/registry.txt");

@@ -120,6 +120,9 @@ fn issue(transaction: &IdbTransaction, changes: &[Change]) -> Result<(), JsValue
                 chunks.delete(&rest_of_file(*key)?)?;
             }
             Change::TruncateChunk { key, len } => truncate_chunk(&chunks, *key, *len)?,
+            Change::PutMeta { key, bytes } => {
+                transaction.object_store(META)?.put_with_key(&Uint8Array::from(&bytes[..]), &key.into())?;
+            }
         }
     }
     Ok(())

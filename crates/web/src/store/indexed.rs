@@ -13,9 +13,10 @@ use shore_log::storage::{FileEntry, FileName, ReadRange, StoreCall, StoreError, 
 use wasm_bindgen::{JsCast, JsValue};
 use web_sys::DomException;
 
+use super::Notes;
 use super::connection::{CHUNKS, Connection, EPOCH, META, NAMES, js_key, last_key, store_error, to_store_error};
 use super::lock::StoreLock;
-use crate::file_table::{ChunkKey, FileTable, WriteSet};
+use crate::file_table::{Change, ChunkKey, FileTable, WriteSet};
 
 /// The version of the layout that `file_table.rs` describes. Stores with a higher version are refused.
 const FORMAT: u32 = 1;
@@ -217,9 +218,9 @@ impl IndexedStore {
         get_note(&self.connections()?.reader, key).await
     }
 
-    /// Writes a key-value entry next to the files, in a transaction of its own.
-    pub async fn put_note(&self, key: &str, bytes: &[u8]) -> Result<(), StoreError> {
-        self.open_connections().await?.writer.put_meta(&[(&note_key(key), Uint8Array::from(bytes).into())]).await
+    /// Changes files and writes notes in one transaction.
+    pub async fn write_with_notes(&self, ops: Vec<StoreOp>, notes: Notes) -> Result<(), StoreError> {
+        self.store_in_one_transaction(&[(Token(0), ops)], notes).await.remove(0)
     }
 
     /// The files below a directory.
@@ -232,12 +233,12 @@ impl IndexedStore {
             return;
         }
         let stores = std::mem::take(stores);
-        let mut results = self.store_in_one_transaction(&stores).await;
+        let mut results = self.store_in_one_transaction(&stores, Notes::new()).await;
         // In a full store, calls that free space must not fail because they share a transaction with a write.
         if stores.len() > 1 && results.iter().any(|result| matches!(result, Err(StoreError::Full(_)))) {
             results.clear();
             for store in &stores {
-                results.extend(self.store_in_one_transaction(std::slice::from_ref(store)).await);
+                results.extend(self.store_in_one_transaction(std::slice::from_ref(store), Notes::new()).await);
             }
         }
         let completed = stores.iter().zip(results);
@@ -245,7 +246,11 @@ impl IndexedStore {
     }
 
     /// Executes calls in one transaction. If the transaction fails, nothing is written and all calls fail.
-    async fn store_in_one_transaction(&self, stores: &[(Token, Vec<StoreOp>)]) -> Vec<Result<(), StoreError>> {
+    async fn store_in_one_transaction(
+        &self,
+        stores: &[(Token, Vec<StoreOp>)],
+        notes: Notes,
+    ) -> Vec<Result<(), StoreError>> {
         let mut set = WriteSet::default();
         let planned: Vec<_> = {
             let mut table = self.table.borrow_mut();
@@ -259,6 +264,8 @@ impl IndexedStore {
                 })
                 .collect()
         };
+        set.changes
+            .extend(notes.into_iter().map(|(key, bytes)| Change::PutMeta { key: note_key(key), bytes: bytes.into() }));
         if set.changes.is_empty() && !set.sync {
             return planned;
         }

@@ -30,6 +30,9 @@ pub struct Store {
     work: RefCell<Option<Promise>>,
 }
 
+/// Keys and values for [`Store::get_note`].
+pub type Notes = Vec<(&'static str, Vec<u8>)>;
+
 enum Backend {
     Memory(RefCell<MemoryStore>),
     Indexed(IndexedStore),
@@ -136,11 +139,14 @@ impl Store {
         }
     }
 
-    /// Writes a note for [`Store::get_note`]. Does nothing unless the store is in IndexedDB.
-    pub async fn put_note(&self, key: &str, bytes: &[u8]) -> Result<(), StoreError> {
-        match &self.backend {
-            Backend::Indexed(store) => store.put_note(key, bytes).await,
-            Backend::Memory(_) | Backend::Files(_) => Ok(()),
+    /// Changes files. In IndexedDB, the same transaction also writes the notes.
+    pub async fn write_with_notes(&self, ops: Vec<StoreOp>, notes: Notes) -> Result<(), StoreError> {
+        if let Backend::Indexed(store) = &self.backend {
+            return store.write_with_notes(ops, notes).await;
+        }
+        match self.execute(vec![StoreCall::Store { token: Token(0), ops }]).await.pop() {
+            Some(StoreReply::Stored { result, .. }) => result,
+            _ => Ok(()),
         }
     }
 
@@ -186,11 +192,7 @@ impl Store {
 
     /// Deletes every file below a directory.
     pub async fn delete_directory(&self, directory: FileName) -> Result<(), StoreError> {
-        let call = StoreCall::Store { token: Token(0), ops: vec![StoreOp::DeleteDirectory { directory }] };
-        match self.execute(vec![call]).await.pop() {
-            Some(StoreReply::Stored { result, .. }) => result,
-            _ => Ok(()),
-        }
+        self.write_with_notes(vec![StoreOp::DeleteDirectory { directory }], Notes::new()).await
     }
 
     /// Returns one reply for each call, in the same order.
