@@ -51,10 +51,12 @@ export function actionMethods(execute: (action: string) => Promise<void>): Actio
 /** The action that adds a rule. `clientId`, `broker` and `probability` become `client`, `node` and `chance`. */
 export function ruleText(method: keyof Actions, options: RuleOptions, name: string): string {
   const { client, node, chance, name: _, ...otherChecks } = checksOf(method);
-  const checks = { ...otherChecks, clientId: client, broker: node, probability: PROBABILITY };
+  const kafkaChecks = client && { clientId: client, broker: node };
+  const checks = { ...otherChecks, ...kafkaChecks, probability: PROBABILITY };
   const { clientId, broker, probability, ...fields } = checkOptions(options, checks as never);
   const percent = probability === undefined ? undefined : `${Math.round(probability * 100)}%`;
-  return actionText(method, { ...fields, client: clientId, node: broker, chance: percent, name });
+  const kafkaFields = client && { client: clientId, node: broker };
+  return actionText(method, { ...fields, ...kafkaFields, chance: percent, name });
 }
 
 export function actionText(method: string, fields: object): string {

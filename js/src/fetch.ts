@@ -4,7 +4,8 @@ import type { ClusterHost } from './host.js';
 /** `Response` refuses a body with these statuses. */
 const EMPTY_STATUSES = [204, 205, 304];
 
-export function createFetch(host: ClusterHost): typeof fetch {
+/** jsdom lacks the classes of `fetch`, so the caller can supply them. */
+export function createFetch(host: ClusterHost, { Headers, Request, Response } = globalThis): typeof fetch {
   return async (input, init) => {
     const { method = 'GET', headers, body, signal } = init ?? {};
     // Reading a body from a `Request` takes real time, during which the program would seem to have ended.

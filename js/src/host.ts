@@ -324,14 +324,16 @@ export class ClusterHost implements ClusterCallbacks {
   async requestHttp(request: HttpRequest): Promise<HttpResponse> {
     const { method, path, headers, body, signal } = request;
     await this.whenRunning();
-    signal?.throwIfAborted();
+    // Older versions of jsdom have neither `throwIfAborted` nor `reason`.
+    const abortReason = () => signal?.reason ?? new Error('The request was aborted.');
+    if (signal?.aborted) throw abortReason();
     const number = ++this.#lastHttpRequest;
     const response = new Deferred<HttpResponse>();
     this.use((cluster) => cluster.requestHttp(number, method, path, headers, body));
     this.#httpRequests.set(number, { request, response });
     const abort = () => {
       if (this.#httpRequests.delete(number)) this.use((cluster) => cluster.cancelHttp(number));
-      response.reject(signal?.reason);
+      response.reject(abortReason());
     };
     signal?.addEventListener('abort', abort);
     return response.promise.finally(() => signal?.removeEventListener('abort', abort));

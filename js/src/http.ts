@@ -88,6 +88,7 @@ async function respond(
   });
 }
 
+/** Has the fields that the clients of the REST proxy and those of the registry read. */
 function failure(status: number, error: string): HttpResponse {
-  return { status, body: JSON.stringify({ error, status }) };
+  return { status, body: JSON.stringify({ error, status, message: error, error_code: status }) };
 }

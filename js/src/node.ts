@@ -38,6 +38,7 @@ export const node: Platform = {
   },
   listen: (host, broker, options) => listen(net, host, broker, options),
   listenForHttp,
+  globals: runInThisContext('globalThis'),
   soon: (callback) => void setImmediate(callback),
   // When called from a microtask, `process.nextTick` runs its callback after the microtask queue is empty.
   afterMicrotasks: (callback) => void Promise.resolve(callback).then(nextTick),

@@ -13,6 +13,8 @@ export interface Platform {
   /** Listens on a port for the clients of one broker. */
   listen(host: ClusterHost, broker: number, options: ListenOptions): Promise<Listener>;
   listenForHttp?(host: ClusterHost, service: HttpService): Promise<HttpListener>;
+  /** The global object outside of a test runner's sandbox. */
+  readonly globals?: typeof globalThis;
   /** Calls back once the event loop has handled the events that are pending now. */
   soon(callback: () => void): void;
   /** Calls back once the microtask queue is empty, before the next task. Browsers cannot do that. */

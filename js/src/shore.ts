@@ -45,6 +45,7 @@ import type {
   CreateOptions,
   Fault,
   GroupControl,
+  HttpRuleOptions,
   KafkaShoreEvents,
   Listener,
   ListenOptions,
@@ -103,7 +104,8 @@ export class KafkaShore implements AsyncDisposable {
    * Reaches the cluster's HTTP services without a port, also in a browser and in `explore`. The schema registry is at
    * `http://localhost:8081`, and a worker of Kafka Connect at `http://localhost:8083`.
    */
-  readonly fetch: typeof fetch = async (input, init) => createFetch(this.#hostOrThrow())(input, init);
+  readonly fetch: typeof fetch = async (input, init) =>
+    createFetch(this.#hostOrThrow(), this.#platform.globals)(input, init);
   #clusterId: string;
   readonly #platform: Platform;
   readonly #host: ClusterHost;
@@ -301,6 +303,16 @@ export class KafkaShore implements AsyncDisposable {
   /** Executes requests, but loses their responses. The client waits for its `requestTimeout`. */
   dropResponse(rule: RuleOptions): Fault {
     return this.#addRule('dropResponse', rule);
+  }
+
+  /** Responds to HTTP requests with `status`, without executing them. */
+  failHttp(rule: HttpRuleOptions & { readonly status: number }): Fault {
+    return this.#addRule('failHttp', rule);
+  }
+
+  /** Holds HTTP requests back for `delay` milliseconds. */
+  delayHttp(rule: HttpRuleOptions & { readonly delay: number }): Fault {
+    return this.#addRule('delayHttp', rule);
   }
 
   /** Breaks the connections of requests. With `applied`, the broker executes them first. */

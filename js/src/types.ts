@@ -116,6 +116,15 @@ export interface RuleOptions {
   readonly skip?: number;
 }
 
+/** Selects the HTTP requests that a rule hits. */
+export interface HttpRuleOptions extends Pick<RuleOptions, 'times' | 'probability' | 'skip'> {
+  /** `schema-registry`, or the name of a worker of Kafka Connect. */
+  readonly service: string;
+  readonly method?: string;
+  /** The beginning of the path. */
+  readonly path?: string;
+}
+
 /** A rule that makes requests fail. */
 export interface Fault {
   /** The number of requests that the rule has hit. */

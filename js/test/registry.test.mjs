@@ -108,6 +108,15 @@ test('shore.fetch reaches the registry in explore, on the clock of the cluster',
   });
 });
 
+test('an HTTP rule counts its hits, also for the URL of a production registry', async (t) => {
+  const { shore } = await open(t, { clock: 'auto' });
+  const statusOf = async (path) => (await shore.fetch(`https://registry.example${path}`)).status;
+  const outage = shore.failHttp({ service: 'schema-registry', path: '/sub', status: 503, times: Infinity });
+  assert.deepEqual([await statusOf('/subjects'), await statusOf('/config'), outage.hits], [503, 200, 1]);
+  outage.remove();
+  assert.equal(await statusOf('/subjects'), 200);
+});
+
 test('shore.fetch can be aborted, and fails after close()', async (t) => {
   const { shore } = await open(t);
   shore.pause();

@@ -26,6 +26,7 @@ const testsWith = (useFakeTimers, advance) => `
     await shore.waitUntilConsumed('g', { timeout: 30_000 });
     await consumer.disconnect();
     await shore.restore(await shore.snapshot());
+    if (await (await shore.fetch('http://localhost:8081/subjects')).text() !== '[]') throw new Error('the registry is not empty');
     const [{ value }] = await shore.waitForRecords('t');
     if (String(value) !== 'a' || Math.abs(shore.now() - before) > 600_000) throw new Error('the fake timers have moved the cluster');
     await shore.close();

@@ -38,6 +38,8 @@ pub use shore_schema as schema;
 pub const NAME: &str = "schema-registry";
 /// The default of `schema.registry.url`.
 pub const URL: &str = "http://localhost:8081";
+/// The port in [`URL`].
+pub const PORT: u16 = 8081;
 /// The topic with all schemas and configs.
 pub const TOPIC: &str = "_schemas";
 
@@ -193,7 +195,7 @@ impl Activity {
 
 impl Application for Registry {
     fn http_port(&self) -> Option<u16> {
-        Some(8081)
+        Some(PORT)
     }
 
     fn serve_http(&mut self, context: &mut Context<'_>, id: RequestId, request: &HttpRequest) {

@@ -52,7 +52,9 @@ pub enum Change {
     DeleteChunksFrom {
         key: ChunkKey,
     },
-    PutMeta {
+    /// Writes an entry that is not a file.
+#[cfg(target_arch = "wasm32")]
+PutMeta {
         key: String,
         bytes: Bytes,
     },

@@ -8,6 +8,7 @@ export type {
   Fault,
   GroupControl,
   RuleOptions,
+  HttpRuleOptions,
   WaitForRecordsOptions,
   WaitOptions,
   CreateOptions,

@@ -98,7 +98,7 @@ export interface Actions {
   addProcessor(fields: { group: string; from: string; to: string; name?: string; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number; pace?: number; sessionTimeout?: number }): Promise<void>;
   /** Starts an instance of a Kafka Streams application. `source` has the Java statements that build its topology (docs/STREAMS.md). Instances with the same `application-id` share the work; its default is the name. */
   addStreamsApp(fields: { source: string; name?: string; applicationId?: string; config?: Readonly<Record<string, string | number | boolean>>; pace?: number; restorePace?: number }): Promise<void>;
-  /** Starts a distributed worker of Kafka Connect. Its REST API is at `NAME:8083`, and that of the oldest worker also at `localhost:8083`. */
+  /** Starts a distributed worker of Kafka Connect. Its REST API is at `NAME:8083`, and that of the oldest worker also at `localhost:8083`. Without configs, it gets those of the previous worker. */
   addConnectWorker(fields?: { name?: string; config?: Readonly<Record<string, string | number | boolean>> }): Promise<void>;
   /** Stops the client with this name, and adds it again with these settings. */
   restartProducer(fields: { topic: string; name?: string; rate?: number; generator?: string; format?: string; schema?: string; keys?: number; limit?: number; acks?: string; idempotence?: boolean; linger?: number; batch?: number; compression?: string; requestTimeout?: number; deliveryTimeout?: number; retries?: number; inFlight?: number; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number }): Promise<void>;

@@ -398,11 +398,15 @@ fn consumer_fields(spec: &ConsumerSpec) -> Html {
     let policy = ERROR_POLICIES.iter().find(|(_, policy, _)| *policy == spec.on_error).map_or("", |(name, ..)| name);
     let commit_seconds = spec.auto_commit.map_or(DEFAULT_COMMIT_SECONDS, |interval| interval.as_secs());
     let schema = spec.schema.as_deref().map(|text| SchemaFormat::Avro.indent(text));
+    let schema = html! {
+        <div data-protocols="classic consumer">
+            { schema_field("Reader schema", schema.unwrap_or_default(), Some("none: values are not decoded")) }
+        </div>
+    };
     html! {
         <>
-            <div data-protocols="classic consumer">
-                { schema_field("Reader schema", schema.unwrap_or_default(), Some("none: values are not decoded")) }
-            </div>
+            // An empty schema field matters least, so it comes last.
+            if spec.schema.is_some() { { schema.clone() } }
             <div class="pair">
                 <div data-protocols="classic consumer">
                     { select_field("isolation", "Isolation level", &isolation, &spec.isolation.to_string()) }
@@ -444,6 +448,7 @@ fn consumer_fields(spec: &ConsumerSpec) -> Html {
                 { "With an instance id of its own, the consumer is a static member: it can restart without a \
                    rebalance." }
             </p>
+            if spec.schema.is_none() { { schema } }
         </>
     }
 }

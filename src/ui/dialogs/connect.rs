@@ -46,8 +46,8 @@ pub fn NewConnector(props: &NewConnectorProps) -> Html {
     let options = TEMPLATES.iter().enumerate().map(|(index, (_, label, _))| {
         html! { <option selected={index == *chosen}>{ *label }</option> }
     });
-    // A new key replaces the fields, and with them their contents.
-    let key = *chosen;
+    // A new key replaces the fields, and with them their contents. The tables can arrive after the dialog has opened.
+    let key = format!("{} {}", *chosen, props.tables.is_empty());
     html! {
         <Frame title="Add a connector" action="Add" wide=true onsubmit={on_put(None)}>
             if preset.is_none() {

@@ -41,8 +41,8 @@ pub fn ShareDialog(props: &ShareProps) -> Html {
                 } }
                 <h3>{ "A new cluster like this one" }</h3>
                 <p>
-                    { "It has the same topics, simulated clients, node faults, tables and connectors, \
-                       and the running Kafka Streams code. \
+                    { "It has the same topics, simulated clients, node faults and tables, \
+                       the connectors of running workers, and the running Kafka Streams code. \
                        It lacks your programs and commands, records, history, broker configs, quotas, \
                        clock drift, and client or request faults. " }
                     { "Its replicas may be on other brokers, so a fault may have a different effect." }

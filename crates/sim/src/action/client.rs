@@ -55,11 +55,14 @@ impl World {
         self.start_client(client, None)
     }
 
-    pub(super) fn start_client(&mut self, client: ClientSpec, process: Option<ProcessId>) -> Result<(), String> {
+    pub(super) fn start_client(&mut self, mut client: ClientSpec, process: Option<ProcessId>) -> Result<(), String> {
         check_spec(&client)?;
         let name = client.name().to_owned();
         if self.actors.find(&name).is_some() {
             return Err(format!("there is a client called {name} already"));
+        }
+        if let ClientSpec::Worker(settings) = &mut client {
+            self.share_worker_configs(settings);
         }
         let files = self.actors.orphaned_files.remove(&name).unwrap_or_default();
         let app = client.start(self.client_config(&name), &files, self.now);

@@ -102,6 +102,19 @@ impl World {
         Ok(Some(id))
     }
 
+    /// With other converters, a worker would change the format of each task that it takes over.
+    pub(super) fn share_worker_configs(&mut self, settings: &mut Settings) {
+        if settings.standalone.is_some() {
+            return;
+        }
+        if settings.configs.is_empty() {
+            settings.configs = self.worker_configs.clone();
+        } else {
+            self.worker_configs = settings.configs.clone();
+            self.worker_configs.remove("listeners");
+        }
+    }
+
     fn ensure_worker(&mut self) -> Result<(), String> {
         if self.workers().any(|worker| !worker.is_stopping()) {
             return Ok(());

@@ -13,7 +13,7 @@ impl AppSpec for Settings {
     type App = Worker;
 
     const DOC: &'static str = "Starts a distributed worker of Kafka Connect. Its REST API is at `NAME:8083`, and that of \
-        the oldest worker also at `localhost:8083`.";
+        the oldest worker also at `localhost:8083`. Without configs, it gets those of the previous worker.";
     const EXAMPLES: &'static [&'static str] = &[
         "add-connect-worker name=worker-1 config.offset.flush.interval.ms=1000",
         "restart-connect-worker name=worker-1 config.group.id=other",

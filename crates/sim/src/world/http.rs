@@ -78,7 +78,7 @@ impl World {
         self.http.last_id += 1;
         let id = RequestId(self.http.last_id);
         let service = self.find_service(&request);
-        let is_for_worker = request.address().1 == Some(shore_connect::PORT) || request.path.starts_with("/connector");
+        let is_for_worker = [request.address().1, guess_port(&request.path)].contains(&Some(shore_connect::PORT));
         self.http
             .exchanges
             .insert(id, Exchange { sender, number, service, phase: Phase::Requesting(request), is_cancelled: false });
@@ -91,21 +91,18 @@ impl World {
         }
     }
 
-    /// The service with the request's host name, or else with its port. All other addresses lead to the REST proxy,
-    /// because code for a hosted Kafka has that provider's URL.
+    /// The service with the request's host name, or else with its port. For other addresses, the path decides, because
+    /// code for a hosted Kafka has that provider's URLs.
     fn find_service(&self, request: &HttpRequest) -> ActorId {
         let (host, port) = request.address();
-        let mut by_port = None;
-        for (id, actor) in self.actors.built_in().chain(self.actors.iter()) {
-            let Some(own_port) = actor.http_port() else { continue };
-            if actor.name == host {
-                return id;
-            }
-            if port == Some(own_port) {
-                by_port.get_or_insert(id);
-            }
-        }
-        by_port.unwrap_or(ActorId::REST_PROXY)
+        let services =
+            || self.actors.built_in().chain(self.actors.iter()).filter(|(_, actor)| actor.http_port().is_some());
+        let find_port = |port| services().find(|(_, actor)| actor.http_port() == port);
+        let found = services().find(|(_, actor)| actor.name == host).or_else(|| find_port(port));
+        // A local name with another port is a mistake, or a worker that is down.
+        let is_remote = host.contains('.') && host != "127.0.0.1";
+        let guessed = || find_port(guess_port(&request.path)).filter(|_| is_remote);
+        found.or_else(guessed).map_or(ActorId::REST_PROXY, |(id, _)| id)
     }
 
     pub(super) fn send_http_response(&mut self, id: RequestId, response: HttpResponse) {
@@ -213,6 +210,15 @@ impl World {
         let Some(service) = self.http.exchanges.get(&id).map(|exchange| exchange.service) else { return };
         self.finish_exchange(id, HttpResponse::error(503, "The connection broke. The request may have been executed."));
         self.cancel_in_service(service, id);
+    }
+}
+
+/// The usual port of the service that has this path.
+fn guess_port(path: &str) -> Option<u16> {
+    match path.split(['/', '?']).nth(1)? {
+        "subjects" | "schemas" | "compatibility" | "config" | "mode" => Some(shore_registry::PORT),
+        "connectors" | "connector-plugins" => Some(shore_connect::PORT),
+        _ => None,
     }
 }
 

@@ -69,6 +69,8 @@ pub struct World {
     peers: Option<BTreeMap<ConnId, (NodeId, ConnId)>>,
     pub(crate) actors: Actors,
     pub(crate) external: External,
+    /// The configs of the last distributed worker that was added, which may have crashed since.
+    pub(crate) worker_configs: shore_connect::Config,
     http: Http,
     pub(crate) version_limits: app_host::VersionLimits,
     pub(crate) tracked: TrackedActions,
@@ -138,6 +140,7 @@ impl World {
             peers: None,
             actors: Actors::default(),
             external: External::default(),
+            worker_configs: BTreeMap::new(),
             http: Http::default(),
             version_limits: BTreeMap::new(),
             tracked: TrackedActions::default(),

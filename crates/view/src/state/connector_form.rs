@@ -51,7 +51,9 @@ pub const TEMPLATES: [(&str, &str, &str); 6] = [
 /// The config of one of the [`TEMPLATES`].
 pub fn fill_template(pairs: &str, topic: &str, table: &str) -> Config {
     let pairs = pairs.split(' ').filter_map(|pair| pair.split_once('='));
-    pairs.map(|(key, value)| (key.to_owned(), value.replace("TOPIC", topic).replace("TABLE", table))).collect()
+    let qualified = if table.contains('.') { table } else { "public.TABLE" };
+    let fill = |value: &str| value.replace("public.TABLE", qualified).replace("TABLE", table).replace("TOPIC", topic);
+    pairs.map(|(key, value)| (key.to_owned(), fill(value))).collect()
 }
 
 /// The text of the form.

@@ -49,6 +49,7 @@ impl EventFormat {
     pub fn read(config: &mut Reader) -> Self {
         if config.optional("topic.prefix").is_none() {
             config.fail("topic.prefix", "The 'topic.prefix' value is invalid: A value is required");
+            config.reject(&["database.server.name"], "Debezium 2 has renamed it to topic.prefix");
         }
         Self {
             prefix: config.required("topic.prefix"),

@@ -127,7 +127,7 @@ fn describe_connector(connector: &ConnectorView) -> ConnectorNode {
     let workers: BTreeSet<&str> = connector.tasks.iter().filter_map(|task| task.worker.as_deref()).collect();
     let (health, activity) = match state {
         "running" if connector.is_source && connector.systems.is_empty() => {
-            (Health::Idle, "finds no table; create one with Run SQL".to_owned())
+            (Health::Idle, "finds no table; check its config, or use Run SQL".to_owned())
         }
         "running" => (Health::Running, format!("on {}", Vec::from_iter(workers).join(", "))),
         "unassigned" => (Health::Busy, "waits for a worker".to_owned()),
