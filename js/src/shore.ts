@@ -104,8 +104,13 @@ export class KafkaShore implements AsyncDisposable {
    * Reaches the cluster's HTTP services without a port, also in a browser and in `explore`. The schema registry is at
    * `http://localhost:8081`, and a worker of Kafka Connect at `http://localhost:8083`.
    */
-  readonly fetch: typeof fetch = async (input, init) =>
-    createFetch(this.#hostOrThrow(), this.#platform.globals)(input, init);
+  readonly fetch: typeof fetch = async (input, init) => {
+    // The world does not know the real port.
+    const portUrl = this.#registry && `${this.#registry.url}/`;
+    const isForPort = portUrl !== undefined && String(input).startsWith(portUrl);
+    const target = isForPort ? String(input).replace(portUrl, 'http://schema-registry/') : input;
+    return createFetch(this.#hostOrThrow(), this.#platform.globals)(target, init);
+  };
   #clusterId: string;
   readonly #platform: Platform;
   readonly #host: ClusterHost;

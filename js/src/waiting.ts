@@ -171,7 +171,7 @@ export function describeProgram(host: ClusterHost): string {
   for (const consumer of host.consumers) {
     if (consumer.phase() === 'in-handler') busyGroups.add(consumer.groupId);
   }
-  const hint = 'Does it wait for a lock, a fake timer, or a call of a crashed handler?';
+  const hint = 'Does it wait for a lock, a real or fake timer, or a call of a crashed handler?';
   let text = '';
   for (const group of busyGroups) text += `\nA handler of the group '${group}' is still running. ${hint}`;
   for (const [source, message] of host.programErrors) text += `\n${source} last threw: ${message}`;

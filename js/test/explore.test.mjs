@@ -20,7 +20,7 @@ test('a failure without faults is reported at once, with its cause and its file'
   const error = await explore(() => send(1).then(() => Promise.reject(cause))).catch((error) => error);
   assert.match(
     error.message,
-    /^Run 1 of 100 has failed, without any fault:\nThen the test threw: wrong\n.*replay: 'seed=1'/,
+    /^Run 1 of 100 has failed, without any fault from explore:\nThen the test threw: wrong\n.*replay: 'seed=1'/,
   );
   assert.match(error.message, /cargo xtask serve.*http:\/\/localhost:8080.*Share.*Open a run from a file/s);
   assert.ok(error.message.endsWith(error.file));
@@ -206,7 +206,7 @@ test('a fault that has hit nothing is neither reported nor counted, and its repl
   const message = /never fired: lose-commit-response@handler:1, time-out@send:9\./;
   await assert.rejects(explore({ replay }, neverCommits), { code: 'INVALID_OPTION', message });
   const report = await reportOf(replay, (shore) => neverCommits(shore).then(() => assert.fail('wrong')));
-  assert.match(report, /without any fault:\nThen the test threw: wrong/);
+  assert.match(report, /without any fault from explore:\nThen the test threw: wrong/);
 });
 
 test('a send error that nothing handles crashes its service, or else fails the run', async () => {

@@ -20,6 +20,7 @@ export class Project {
     for (const name of [
       'kafkajs',
       '@kafkajs',
+      'mappersmith',
       'typescript',
       '@types',
       'jest',

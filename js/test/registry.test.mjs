@@ -91,6 +91,7 @@ test('reset() and snapshots include the registry, and close() closes its port', 
   await shore.restore(snapshot);
   assert.deepEqual(await subjectsOf(host), ['AVRO']);
   assert.equal(await shore.schemaRegistry(), host);
+  assert.deepEqual(await (await shore.fetch(`${host}/subjects`)).json(), ['AVRO']);
   await shore.close();
   await assert.rejects(subjectsOf(host));
 });

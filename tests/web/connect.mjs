@@ -16,7 +16,10 @@ export const connect = {
       .waitFor();
     await dialog(page).getByLabel('Kind').selectOption({ index: 0 });
     await dialog(page).getByText('curl -X PUT localhost:8083/connectors/cdc/config').waitFor();
-    await dialog(page).getByLabel('Config').fill('{"config": {"connector.class": "PostgresConnector"}}');
+    await dialog(page)
+      .getByLabel('Config')
+      .fill('{"name": "pasted", "config": {"connector.class": "PostgresConnector"}}');
+    await dialog(page).getByText('curl -X PUT localhost:8083/connectors/pasted/config').waitFor();
     await button(dialog(page), 'Add').click();
     await waitForDialogError(page, "The 'topic.prefix' value is invalid");
     await dialog(page).getByLabel('Config').fill('{"connector.class": "PostgresConnector", "topic.prefix": "db"}');
@@ -31,6 +34,8 @@ export const connect = {
     const topic = node(page, 'topic:db.public.customers');
     await topic.getByText("u: 2 bob it's").waitFor({ state: 'attached' });
     await assertAccessible(page, 'a connector and its table');
+    await topic.getByText("u: 2 bob it's").click();
+    await page.getByText(/^Offset .* not followed through connectors/).waitFor();
 
     await page.reload();
     await node(page, 'connector:cdc').getByText('on worker-1').waitFor();

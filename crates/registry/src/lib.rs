@@ -155,6 +155,12 @@ impl Registry {
             self.catalog = None;
         }
         self.clients.abort_all();
+        if let Some(waiting) =
+            self.waiting.pop_front_if(|waiting| store.is_write_too_large && waiting.response.is_some())
+        {
+            let message = format!("The schema is too large for the topic {TOPIC}. Raise its max.message.bytes.");
+            self.responses.push_back((waiting.id, ApiError::new(42209, message).into()));
+        }
         if let Some(waiting) = self.waiting.front_mut()
             && waiting.response.take().is_some()
             && store.is_committing()
@@ -177,8 +183,9 @@ impl Registry {
                 Some(reason) => (50001, format!("Error in the backend data store ({reason})")),
                 None => (50002, "Operation timed out".to_owned()),
             };
-            let advice = "It may still take effect. Check the brokers, and try again.";
-            let message = format!("{problem}: the request needs the topic {TOPIC}. {advice}");
+            let warning = if waiting.request.method == "GET" { "" } else { " It may still take effect." };
+            let message =
+                format!("{problem}: the request needs the topic {TOPIC}.{warning} Check the brokers, and try again.");
             self.responses.push_back((waiting.id, ApiError::new(code, message).into()));
         }
     }

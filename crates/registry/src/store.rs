@@ -36,6 +36,8 @@ pub(crate) struct Store {
     topic_id: Option<Uuid>,
     /// The topic was deleted, or truncated by an unclean election, so the catalog is wrong.
     pub has_lost_records: bool,
+    /// The topic has refused a record, and would refuse it again.
+    pub is_write_too_large: bool,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -90,6 +92,7 @@ impl Store {
             next_offset: 0,
             topic_id: None,
             has_lost_records: false,
+            is_write_too_large: false,
         }
     }
 
@@ -196,6 +199,7 @@ impl Store {
     fn continue_write(&mut self, clients: &mut Clients, clock: Clock, event: ProducerEvent) -> Result<(), String> {
         match (event, self.phase) {
             (ProducerEvent::Failed { error, .. } | ProducerEvent::Transaction { result: Err(error), .. }, _) => {
+                self.is_write_too_large = error.code() == Some(ErrorCode::MessageTooLarge);
                 return Err(describe(error));
             }
             (ProducerEvent::Transaction { .. }, Phase::Fencing) => {

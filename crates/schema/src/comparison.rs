@@ -13,7 +13,7 @@ pub struct Incompatibility {
     pub problem: String,
 }
 
-/// Comparing two schemas would take too much time or stack.
+/// Comparing two schemas would take too much time or stack, or needs a pattern that we cannot compile.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TooComplex;
 
@@ -21,16 +21,16 @@ pub struct TooComplex;
 #[derive(Clone, Default)]
 pub(crate) struct Findings(pub Vec<Incompatibility>);
 
-/// Limits a recursive comparison.
+/// Limits the work of recursive comparisons.
 #[derive(Default)]
-pub(crate) struct Budget {
+pub struct Budget {
     depth: u32,
     steps: u64,
 }
 
 const MAX_FINDINGS: usize = 10;
 const MAX_DEPTH: u32 = 100;
-const MAX_STEPS: u64 = 1_000_000;
+const MAX_STEPS: u64 = 3_000_000;
 
 impl Incompatibility {
     /// Shortens long texts, because they quote the schemas.
@@ -64,17 +64,17 @@ impl Findings {
 }
 
 impl Budget {
-    pub fn enter(&mut self) -> Result<(), TooComplex> {
+    pub(crate) fn enter(&mut self) -> Result<(), TooComplex> {
         self.depth += 1;
         // A step can keep findings in memory.
         self.spend(10)
     }
 
-    pub fn leave(&mut self) {
+    pub(crate) fn leave(&mut self) {
         self.depth -= 1;
     }
 
-    pub fn spend(&mut self, steps: usize) -> Result<(), TooComplex> {
+    pub(crate) fn spend(&mut self, steps: usize) -> Result<(), TooComplex> {
         self.steps += steps as u64;
         if self.depth > MAX_DEPTH || self.steps > MAX_STEPS { Err(TooComplex) } else { Ok(()) }
     }

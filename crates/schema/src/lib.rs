@@ -14,7 +14,7 @@ mod protobuf;
 
 use serde::{Deserialize, Serialize};
 
-pub use comparison::{Incompatibility, TooComplex};
+pub use comparison::{Budget, Incompatibility, TooComplex};
 pub use data::{Data, Span};
 pub use json_text::locate_json_fields;
 
@@ -88,9 +88,14 @@ impl Schema {
 
     /// Returns the first reasons why this schema cannot read all data of `writer`, or none if it can.
     pub fn check_reading(&self, writer: &Self) -> Result<Vec<Incompatibility>, TooComplex> {
+        self.check_reading_within(writer, &mut Budget::default())
+    }
+
+    /// Like [`Self::check_reading`], with a limit that several checks share.
+    pub fn check_reading_within(&self, writer: &Self, budget: &mut Budget) -> Result<Vec<Incompatibility>, TooComplex> {
         match (&self.parsed, &writer.parsed) {
-            (Parsed::Avro(reader), Parsed::Avro(writer)) => avro::check_reading(reader, writer),
-            (Parsed::Json(reader), Parsed::Json(writer)) => json::check_reading(reader, writer),
+            (Parsed::Avro(reader), Parsed::Avro(writer)) => avro::check_reading(reader, writer, budget),
+            (Parsed::Json(reader), Parsed::Json(writer)) => json::check_reading(reader, writer, budget),
             (Parsed::Protobuf(reader), Parsed::Protobuf(writer)) => Ok(protobuf::check_reading(reader, writer)),
             _ => Ok(vec![Incompatibility::new("SCHEMA_TYPE_CHANGED", "the schema", "has another format")]),
         }
@@ -192,18 +197,15 @@ impl Format {
 
     /// Maps all results of [`Schema::text`] that spell the same schema to the same text.
     pub fn normalize(self, text: &str) -> String {
+        // Parsing could round different long numbers to the same one.
+        let long_numbers =
+            text.split(|next: char| !next.is_ascii_digit() && next != '.').filter(|digits| digits.len() > 16);
         let normalized = match self {
             Self::Avro => avro::normalize(text).ok(),
-            // Parsing could round different numbers to the same one.
-            Self::Json
-                if text.split(|next: char| !next.is_ascii_digit() && next != '.').any(|digits| digits.len() > 16) =>
-            {
-                None
-            }
             Self::Json => parse_json(text).ok(),
             Self::Protobuf => None,
         };
-        normalized.map_or_else(|| text.to_owned(), |value| value.to_string())
+        normalized.map_or_else(|| text.to_owned(), |value| format!("{value}{}", Vec::from_iter(long_numbers).join(" ")))
     }
 }
 

@@ -1,6 +1,6 @@
 //! Checks the tables in `tests/schemas`, whose README describes them.
 
-use shore_schema::{Format, Schema, TooComplex};
+use shore_schema::{Budget, Format, Schema, TooComplex};
 
 #[test]
 fn avro_verdicts_equal_those_of_java() {
@@ -115,6 +115,7 @@ fn a_hostile_schema_gets_an_error() {
         (Format::Avro, record(&"N".repeat(600), &[]), "more than 500 bytes"),
         (Format::Json, nested(r#"{"not":"#, "}"), "recursion limit"),
         (Format::Json, r##"{"$ref":"#"}"##.to_owned(), "only to other $refs"),
+        (Format::Json, format!(r#"{{"$id":"{}"}}"#, ".".repeat(600)), "more than 500 bytes"),
         (Format::Protobuf, nested("message M {", "}"), "nest"),
         (Format::Protobuf, format!("option (a) = {{ {} }};", nested("a {", "}")), "nested parts"),
         (Format::Protobuf, format!("option (a){} = 1;", ".a".repeat(10_000)), "nested parts"),
@@ -157,6 +158,20 @@ fn a_long_chain_of_types_is_too_complex_to_compare() {
     let links = (0..2_000).map(|index| format!(r##""{index}":{{"items":{{"$ref":"#/$defs/{}"}}}},"##, index + 1));
     let chain = format!(r##"{{"$ref":"#/$defs/0","$defs":{{{}"2000":true}}}}"##, links.collect::<String>());
     assert_eq!(find_rules(Format::Json, &chain, &chain), Err(TooComplex));
+}
+
+#[test]
+fn an_unsupported_pattern_gives_no_verdict() {
+    let reader = r#"{"patternProperties":{"^(?!x)":false}}"#;
+    assert_eq!(find_rules(Format::Json, r#"{"properties":{"a":{}}}"#, reader), Err(TooComplex));
+}
+
+#[test]
+fn checks_can_share_a_budget() {
+    let schema = parse(Format::Json, &format!(r#"{{"title":"{}"}}"#, "x".repeat(300_000)));
+    let mut budget = Budget::default();
+    assert!(schema.check_reading_within(&schema, &mut budget).is_ok());
+    assert!((0..1_000).any(|_| schema.check_reading_within(&schema, &mut budget).is_err()));
 }
 
 #[test]

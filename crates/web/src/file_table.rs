@@ -53,8 +53,8 @@ pub enum Change {
         key: ChunkKey,
     },
     /// Writes an entry that is not a file.
-#[cfg(target_arch = "wasm32")]
-PutMeta {
+    #[cfg(target_arch = "wasm32")]
+    PutMeta {
         key: String,
         bytes: Bytes,
     },

@@ -310,7 +310,7 @@ class Search {
     const { seed, faults, fired, error, heading, log, recording } = failure;
     const replay = formatRun(seed, faults);
     const { file, problem } = this.#save(failure);
-    const faultCount = fired.length > 0 ? `with ${plural(fired.length, 'fault')}` : 'without any fault';
+    const faultCount = fired.length > 0 ? `with ${plural(fired.length, 'fault')}` : 'without any fault from explore';
     const lines = [
       `${title}, ${faultCount}:`,
       ...log.map(formatLine),

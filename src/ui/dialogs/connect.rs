@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use shore_sim::connect::parse_json_config;
 use shore_sim::{Action, ConnectAction};
 use shore_view::message::{Command, ConnectorNode, TableColumn, TableRows};
 use shore_view::state::Dialog;
@@ -37,9 +38,21 @@ pub fn NewConnector(props: &NewConnectorProps) -> Html {
         let topic = props.topics.last().map_or("orders", |topic| topic);
         (name, connector_form::fill_template(pairs, topic, props.tables.first().map_or("customers", |table| table)))
     });
+    let pasted_name = use_state_eq(|| None::<String>);
+    let name = (*pasted_name).clone().unwrap_or(name);
+    let oninput = {
+        let pasted_name = pasted_name.setter();
+        move |event: InputEvent| {
+            let config = event.target_dyn_into::<HtmlTextAreaElement>().map(|field| parse_json_config(&field.value()));
+            if let Some(Ok(mut config)) = config {
+                pasted_name.set(config.remove("name"));
+            }
+        }
+    };
     let onchange = {
         let chosen = chosen.setter();
         move |event: Event| {
+            pasted_name.set(None);
             chosen.set(event.target_unchecked_into::<HtmlSelectElement>().selected_index().max(0) as usize)
         }
     };
@@ -53,8 +66,10 @@ pub fn NewConnector(props: &NewConnectorProps) -> Html {
             if preset.is_none() {
                 <label class="field"><span>{ "Kind" }</span><select {onchange}>{ for options }</select></label>
             }
-            <div {key} class="connector-fields">
-                <label class="field"><span>{ "Name" }</span><Input name="name" value={name} /></label>
+            <div {key} class="connector-fields" {oninput}>
+                <label class="field"><span>{ "Name" }</span>
+                    <Input key={name.clone()} name="name" value={name.clone()} />
+                </label>
                 { config_field(connector_form::format(&config)) }
             </div>
             <p class="small muted">

@@ -78,17 +78,22 @@ fn choice(ui: &Ui, label: &str, is_pressed: bool, message: FlowMsg) -> Html {
 }
 
 fn lineage(ui: &Ui, record: &TracedRecord, flow: &Flow) -> Html {
+    let has_connect = flow.workers.is_some();
     let summary = match flow.lineage {
         None => "The lineage of this record is not known at this time".to_owned(),
+        Some((0, 0)) if has_connect => {
+            format!("Offset {} of {}", record.offset, text::partition(&record.topic, record.partition))
+        }
         Some((0, results)) => format!("Led to {}", text::count(results, "record")),
         Some((sources, 0)) => format!("Came from {}", text::count(sources, "record")),
         Some((sources, results)) => format!("Came from {}, led to {results}", text::count(sources, "record")),
     };
+    let limit = if has_connect { " Records are not followed through connectors." } else { "" };
     let selection =
         Selection::Record { topic: record.topic.clone(), partition: record.partition, offset: record.offset };
     html! {
         <>
-            <p class="small lineage" role="status">{ summary }{ ". Newer records may be hidden." }</p>
+            <p class="small lineage" role="status">{ format!("{summary}.{limit} Newer records may be hidden.") }</p>
             { slim_button("Details", ui.on_select(selection)) }
             { slim_button("Clear", ui.on_send(Msg::Flow(FlowMsg::Trace(None)))) }
         </>

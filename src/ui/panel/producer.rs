@@ -46,7 +46,10 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
         ("Lost", number(counts.lost())),
         ("Duplicated", number(counts.duplicated)),
         ("Retried", number(counts.retried)),
-        ("Records per batch", number(producer.batching.0.into())),
+        (
+            "Records per batch",
+            if producer.batching.0 == 0 { "no recent batch".into() } else { number(producer.batching.0.into()) },
+        ),
         ("Current error", producer.last_error.as_deref().unwrap_or("none").to_owned()),
     ];
     let spec = match props.client.as_deref() {

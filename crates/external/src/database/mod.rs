@@ -274,7 +274,11 @@ impl Transaction {
 }
 
 fn find_table<'a>(tables: &'a Tables, name: &str) -> Result<&'a Arc<Table>, String> {
-    tables.get(name).ok_or_else(|| format!("relation \"{name}\" does not exist"))
+    tables.get(name).ok_or_else(|| {
+        let elsewhere = tables.keys().find(|known| known.ends_with(&format!(".{name}")));
+        let hint = elsewhere.map(|known| format!("\nHINT:  Write {known}, or use SET search_path."));
+        format!("relation \"{name}\" does not exist{}", hint.unwrap_or_default())
+    })
 }
 
 fn apply(tables: &mut Tables, definition: &Arc<Definition>, write: &Write) -> Result<(), String> {

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 use serde_json::json;
-use shore_schema::{Format, Schema, TooComplex};
+use shore_schema::{Budget, Format, Schema, TooComplex};
 
 use super::{ApiError, Call, Outcome, check_subject_name, check_unsupported, ok, parse_version};
 use crate::Rejection;
@@ -167,15 +167,16 @@ impl<'a> Call<'a> {
         }
         self.check_workload(earlier, "Delete old versions, or use a level that is not transitive.")?;
         let mut messages = Vec::new();
+        let mut budget = Budget::default();
         for version in earlier {
             let name = format!("version {}", version.version);
             let old =
                 self.catalog.parse(version).map_err(|reason| ApiError::invalid_schema(format!("{name}: {reason}")))?;
             if level != "FORWARD" {
-                messages.extend(describe_conflicts(("the new schema", new), (&name, &old))?);
+                messages.extend(describe_conflicts(("the new schema", new), (&name, &old), &mut budget)?);
             }
             if level != "BACKWARD" {
-                messages.extend(describe_conflicts((&name, &old), ("the new schema", new))?);
+                messages.extend(describe_conflicts((&name, &old), ("the new schema", new), &mut budget)?);
             }
             if !messages.is_empty() {
                 break;
@@ -188,14 +189,19 @@ impl<'a> Call<'a> {
 fn describe_conflicts(
     (reader_name, reader): (&str, &Schema),
     (writer_name, writer): (&str, &Schema),
+    budget: &mut Budget,
 ) -> Outcome<Vec<String>> {
-    let conflicts = reader.check_reading(writer).map_err(|TooComplex| {
-        ApiError::new(42201, "The schemas are too complex to compare. Simplify them, or set the compatibility to NONE.")
+    let conflicts = reader.check_reading_within(writer, budget).map_err(|TooComplex| {
+        ApiError::new(
+            42201,
+            "The schemas are too complex to compare, or a key of patternProperties has a lookaround or \\p. \
+ Simplify them, or set the compatibility to NONE.",
+        )
     })?;
     let roles = format!("With {reader_name} as the reader and {writer_name} as the writer");
     Ok(conflicts.iter().map(|conflict| format!("{roles}, {conflict}.")).collect())
 }
 
 fn number_overflow() -> ApiError {
-    ApiError::new(42205, "An import has used the highest possible id or version.")
+    ApiError::new(42205, "An import has used the highest possible id or version. Choose lower ones in the mode IMPORT.")
 }

@@ -10,13 +10,13 @@ use super::rewrite::{ALIASES, DEFAULT};
 use super::{Avro, definition};
 use crate::comparison::{Budget, Findings, Incompatibility, TooComplex};
 
-pub(crate) fn check_reading(reader: &Avro, writer: &Avro) -> Result<Vec<Incompatibility>, TooComplex> {
-    let mut check = Check {
-        reader_names: reader.names(),
-        writer_names: writer.names(),
-        records: BTreeMap::new(),
-        budget: Budget::default(),
-    };
+pub(crate) fn check_reading(
+    reader: &Avro,
+    writer: &Avro,
+    budget: &mut Budget,
+) -> Result<Vec<Incompatibility>, TooComplex> {
+    let mut check =
+        Check { reader_names: reader.names(), writer_names: writer.names(), records: BTreeMap::new(), budget };
     Ok(check.compare(reader.root(), writer.root(), "the schema")?.0)
 }
 
@@ -25,7 +25,7 @@ struct Check<'a> {
     writer_names: ResolvedSchema<'a>,
     /// The results by the names of both records. A pair counts as compatible while it is being compared.
     records: BTreeMap<(&'a str, &'a str), Findings>,
-    budget: Budget,
+    budget: &'a mut Budget,
 }
 
 type Outcome = Result<Findings, TooComplex>;

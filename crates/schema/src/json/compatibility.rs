@@ -11,28 +11,31 @@ use serde_json::Value;
 use super::{JsonSchema, Node, constraints};
 use crate::comparison::{Budget, Findings, Incompatibility, TooComplex};
 
-pub(crate) fn check_reading(reader: &JsonSchema, writer: &JsonSchema) -> Result<Vec<Incompatibility>, TooComplex> {
-    Ok(Check::default().compare(reader.root(), writer.root(), "#")?.0)
+pub(crate) fn check_reading(
+    reader: &JsonSchema,
+    writer: &JsonSchema,
+    budget: &mut Budget,
+) -> Result<Vec<Incompatibility>, TooComplex> {
+    Ok(Check { known: BTreeMap::new(), budget }.compare(reader.root(), writer.root(), "#")?.0)
 }
 
-#[derive(Default)]
-struct Check {
+struct Check<'b> {
     /// The results for the targets of `$ref`s. A pair counts as compatible while it is being compared.
     known: BTreeMap<Pair, Findings>,
-    budget: Budget,
+    budget: &'b mut Budget,
 }
 
 /// The addresses of a reader and a writer, and the type or the value to which the writer is narrowed.
 type Pair = (*const Value, *const Value, Option<&'static str>, Option<*const Value>);
 type Outcome = Result<Findings, TooComplex>;
 
-impl Check {
+impl Check<'_> {
     fn compare(&mut self, reader: Node<'_>, writer: Node<'_>, path: &str) -> Outcome {
         let has_ref = [reader, writer].iter().any(|node| node.value.get("$ref").is_some());
         let may_recur = has_ref || path == "#";
         let reader = reader.resolve().unwrap_or(reader);
         let writer = writer.resolve().unwrap_or(writer);
-        self.budget.spend(1)?;
+        self.budget.spend(1 + path.len() / 100)?;
         if reader.value.is_null() || reader.value == true || writer.value == false {
             return Ok(Findings::default());
         }
@@ -233,8 +236,8 @@ impl Check {
     fn find_property<'a>(&mut self, object: Node<'a>, name: &str) -> Result<Vec<Node<'a>>, TooComplex> {
         let mut schemas = Vec::from_iter(object.value["properties"].get(name).map(|declared| object.at(declared)));
         for (pattern, schema) in object.entries("patternProperties") {
-            self.budget.spend(100 + 10 * name.len())?;
-            if compile(pattern).is_some_and(|regex| regex.is_match(name)) {
+            self.budget.spend(100 + 10 * (name.len() + pattern.len()))?;
+            if compile(pattern).ok_or(TooComplex)?.is_match(name) {
                 schemas.push(schema);
             }
         }

@@ -1,5 +1,6 @@
 //! Compares the keywords that need no recursion. The reader may only be less strict than the writer.
 
+use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
 use serde_json::Value;
@@ -89,12 +90,14 @@ fn compare_types(reader: Node<'_>, writer: Node<'_>, path: &str) -> Findings {
 }
 
 fn is_tighter(keyword: &str, read: &Value, written: &Value) -> bool {
+    let exact_order = read.as_i64().zip(written.as_i64()).map(|(read, written)| read.cmp(&written));
     let (Some(read), Some(written)) = (read.as_f64(), written.as_f64()) else { return read != written };
+    let order = exact_order.or(read.partial_cmp(&written));
     match keyword {
         // 0.3 is not an exact multiple of 0.1 in binary.
         "multipleOf" => ((written / read).round() * read - written).abs() > written.abs() * 1e-12,
-        _ if keyword.starts_with("min") || keyword == "exclusiveMinimum" => read > written,
-        _ => read < written,
+        _ if keyword.starts_with("min") || keyword == "exclusiveMinimum" => order == Some(Ordering::Greater),
+        _ => order == Some(Ordering::Less),
     }
 }
 

@@ -35,6 +35,9 @@ impl JsonSchema {
         for import in imports {
             documents.push((import.name.to_owned(), parse_json(import.text)?));
         }
+        for (_, document) in &documents {
+            check_name_length(document["$id"].as_str().unwrap_or_default())?;
+        }
         let schema = Self { documents };
         schema.root().validate("#")?;
         Ok(schema)

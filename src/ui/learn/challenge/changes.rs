@@ -67,7 +67,7 @@ pub fn Changes(props: &ChangesProps) -> Html {
             }
             <ul>{ for props.changes.iter().map(item).chain(props.crashed.iter().map(crashed_item)) }</ul>
             if !props.changes.is_empty() {
-                <button class="button plain slim" title="Starts the cluster again with your changes"
+                <button class="button slim" title="Starts the cluster again with your changes"
                     disabled={!props.can_undo} onclick={restart_without(&[])}>{ "Rerun" }</button>
             }
             <button class="button plain slim" onclick={restart_without(&props.changes)}>{ "Start over" }</button>

@@ -51,6 +51,10 @@ pub(super) fn read(config: &mut Reader) -> Box<dyn Source> {
     config.within("database", |config| config.accept(&["hostname", "port", "user", "password"]));
     config.accept(&["plugin.name", "slot.name", "publication.name"]);
     config.reject(&["message.key.columns"], "use the transform ValueToKey");
+    config.reject(
+        &["table.whitelist", "schema.whitelist", "table.blacklist", "schema.blacklist"],
+        "since Debezium 2, the names end with include.list and exclude.list",
+    );
     Box::new(CdcSource {
         format: Rc::new(EventFormat::read(config)),
         tables: NameFilter::read(config, "table"),

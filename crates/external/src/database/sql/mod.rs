@@ -118,6 +118,9 @@ impl Session {
         if let Some((_, reason)) = UNNEEDED.iter().find(|(phrases, _)| tokens.accept_any(phrases).is_some()) {
             return done(&format!("NOTICE:  This statement has no effect in this model, because {reason}."));
         }
+        if tokens.accept("drop schema") {
+            return Err("a schema of this model disappears with its last table; use DROP TABLE".to_owned());
+        }
         if tokens.accept("alter sequence") {
             return definitions::alter_sequence(database, tokens).and(done("ALTER SEQUENCE"));
         }
