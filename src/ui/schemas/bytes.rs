@@ -54,7 +54,7 @@ pub fn SampleCard(props: &SampleProps) -> Html {
     let wanted_index = use_state(|| usize::MAX);
     let Samples { topic, shows_keys, records } = &*props.samples;
     if topic.is_empty() {
-        return html! { <p class="muted">{ "Records appear here only for the subjects TOPIC-key and TOPIC-value." }</p> };
+        return html! { <p class="muted">{ "Only these subjects show records: TOPIC-key and TOPIC-value." }</p> };
     }
     let Some(last_index) = records.len().checked_sub(1) else {
         return html! { <p class="muted">{ "No recent record has this version." }</p> };
