@@ -10,6 +10,20 @@ pub(crate) fn minify(text: &str) -> String {
     kept.map(|(_, character, _)| character).collect()
 }
 
+/// Turns the numbers that a parser could round into strings that begin with a null character.
+pub(crate) fn quote_long_numbers(text: &str) -> String {
+    const EXACT_DIGITS: usize = 15;
+    let is_in_number =
+        |&(_, character, is_in_string): &(usize, char, bool)| !is_in_string && "0123456789+-.eE".contains(character);
+    let mut quoted = String::new();
+    for run in Vec::from_iter(scan(text)).chunk_by(|one, next| is_in_number(one) == is_in_number(next)) {
+        let part: String = run.iter().map(|(_, character, _)| character).collect();
+        let may_be_rounded = is_in_number(&run[0]) && part.len() > EXACT_DIGITS && part.parse::<i64>().is_err();
+        quoted += &if may_be_rounded { format!(r#""\u0000{part}""#) } else { part };
+    }
+    quoted
+}
+
 /// Lays out a schema with one line for each field.
 pub(crate) fn indent(text: &str) -> String {
     let mut indented = String::new();

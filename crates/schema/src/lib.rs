@@ -197,15 +197,12 @@ impl Format {
 
     /// Maps all results of [`Schema::text`] that spell the same schema to the same text.
     pub fn normalize(self, text: &str) -> String {
-        // Parsing could round different long numbers to the same one.
-        let long_numbers =
-            text.split(|next: char| !next.is_ascii_digit() && next != '.').filter(|digits| digits.len() > 16);
         let normalized = match self {
-            Self::Avro => avro::normalize(text).ok(),
-            Self::Json => parse_json(text).ok(),
+            Self::Avro => avro::normalize(&json_text::quote_long_numbers(text)).ok(),
+            Self::Json => parse_json(&json_text::quote_long_numbers(text)).ok(),
             Self::Protobuf => None,
         };
-        normalized.map_or_else(|| text.to_owned(), |value| format!("{value}{}", Vec::from_iter(long_numbers).join(" ")))
+        normalized.map_or_else(|| text.to_owned(), |value| value.to_string())
     }
 }
 

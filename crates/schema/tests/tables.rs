@@ -167,6 +167,18 @@ fn an_unsupported_pattern_gives_no_verdict() {
 }
 
 #[test]
+fn long_numbers_stay_with_their_keys() {
+    let normalize = |first: &str, second: &str| {
+        Format::Json.normalize(&format!("{{{first}00000000000000000001,{second}00000000000000000002}}"))
+    };
+    assert_ne!(normalize(r#""a":1"#, r#""b":1"#), normalize(r#""b":1"#, r#""a":1"#));
+    assert_eq!(
+        normalize(r#""a":1"#, r#""b":1"#),
+        Format::Json.normalize(r#"{"b":100000000000000000002,"a":100000000000000000001}"#)
+    );
+}
+
+#[test]
 fn checks_can_share_a_budget() {
     let schema = parse(Format::Json, &format!(r#"{{"title":"{}"}}"#, "x".repeat(300_000)));
     let mut budget = Budget::default();

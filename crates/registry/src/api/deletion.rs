@@ -76,6 +76,10 @@ impl Call<'_> {
     fn delete_permanently(&mut self, versions: &[&Version]) {
         self.changes.push(self.catalog.save_highest_id());
         self.changes.extend(versions.iter().map(|version| version.key().tombstone()));
+        let subject = versions[0].subject.clone();
+        if self.catalog.versions_of(&subject).count() == versions.len() {
+            self.changes.push(Key::DeleteSubject { subject }.tombstone());
+        }
     }
 
     fn delete_settings(&mut self, subject: &str) {

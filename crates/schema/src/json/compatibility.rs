@@ -16,12 +16,14 @@ pub(crate) fn check_reading(
     writer: &JsonSchema,
     budget: &mut Budget,
 ) -> Result<Vec<Incompatibility>, TooComplex> {
-    Ok(Check { known: BTreeMap::new(), budget }.compare(reader.root(), writer.root(), "#")?.0)
+    Ok(Check { known: BTreeMap::new(), compatible: Vec::new(), budget }.compare(reader.root(), writer.root(), "#")?.0)
 }
 
 struct Check<'b> {
     /// The results for the targets of `$ref`s. A pair counts as compatible while it is being compared.
     known: BTreeMap<Pair, Findings>,
+    /// The pairs that were found compatible, in that order.
+    compatible: Vec<Pair>,
     budget: &'b mut Budget,
 }
 
@@ -33,8 +35,8 @@ impl Check<'_> {
     fn compare(&mut self, reader: Node<'_>, writer: Node<'_>, path: &str) -> Outcome {
         let has_ref = [reader, writer].iter().any(|node| node.value.get("$ref").is_some());
         let may_recur = has_ref || path == "#";
-        let reader = reader.resolve().unwrap_or(reader);
-        let writer = writer.resolve().unwrap_or(writer);
+        let reader = self.resolve(reader)?;
+        let writer = self.resolve(writer)?;
         self.budget.spend(1 + path.len() / 100)?;
         if reader.value.is_null() || reader.value == true || writer.value == false {
             return Ok(Findings::default());
@@ -52,19 +54,34 @@ impl Check<'_> {
             self.known.insert(pair, Findings::default());
         }
         self.budget.enter()?;
+        let compatible_before = self.compatible.len();
         let mut found = self.compare_with_parts(reader, writer, path)?;
         found.merge(self.compare_combinations(reader, writer, path)?);
         self.budget.leave();
         if may_recur {
             self.known.insert(pair, found.clone());
+            if found.is_empty() {
+                self.compatible.push(pair);
+            } else {
+                // These results may rest on the assumption that this pair is compatible.
+                for dependent in self.compatible.drain(compatible_before..) {
+                    self.known.remove(&dependent);
+                }
+            }
         }
         Ok(found)
+    }
+
+    fn resolve<'a>(&mut self, node: Node<'a>) -> Result<Node<'a>, TooComplex> {
+        let mut steps = 0;
+        let resolved = node.resolve(&mut steps).unwrap_or(node);
+        self.budget.spend(steps).map(|()| resolved)
     }
 
     /// The reader's own keywords must follow from those of the writer, from one schema of its `allOf`, or from each of
     /// its alternatives.
     fn compare_with_parts(&mut self, reader: Node<'_>, writer: Node<'_>, path: &str) -> Outcome {
-        let writer = writer.resolve().unwrap_or(writer);
+        let writer = self.resolve(writer)?;
         let mut found = self.compare_keywords(reader, writer, path)?;
         if found.is_empty() {
             return Ok(found);
@@ -124,7 +141,8 @@ impl Check<'_> {
                 alternatives.rotate_left(index + 1);
                 continue;
             }
-            let is_nested = !std::ptr::eq(written.value, writer.value) && has_alternatives(written);
+            let is_nested =
+                !std::ptr::eq(written.value, writer.value) && has_alternatives(self.resolve(written)?.value);
             if is_nested && self.compare(reader, written, path)?.is_empty() {
                 continue;
             }
@@ -159,7 +177,7 @@ impl Check<'_> {
     /// If only one alternative has the writer's types, its reasons name the property to change.
     fn explain_alternative(&mut self, alternatives: &[Node<'_>], writer: Node<'_>, path: &str) -> Outcome {
         let mut types = |node: Node<'_>| {
-            let node = node.resolve().unwrap_or(node);
+            let node = self.resolve(node)?;
             self.budget.spend(constraints::cost(node.value)).map(|()| node.types())
         };
         let written_types = types(writer)?;
@@ -307,8 +325,7 @@ fn split_alternatives<'a>(node: Node<'a>, preferred_keyword: &str) -> Vec<Node<'
     lists.find(|list| !list.is_empty()).unwrap_or_else(by_type)
 }
 
-fn has_alternatives(node: Node<'_>) -> bool {
-    let value = node.resolve().unwrap_or(node).value;
+fn has_alternatives(value: &Value) -> bool {
     ["anyOf", "oneOf", "enum", "type"].iter().any(|keyword| value[keyword].is_array())
 }
 

@@ -90,10 +90,13 @@ fn compare_types(reader: Node<'_>, writer: Node<'_>, path: &str) -> Findings {
 }
 
 fn is_tighter(keyword: &str, read: &Value, written: &Value) -> bool {
-    let exact_order = read.as_i64().zip(written.as_i64()).map(|(read, written)| read.cmp(&written));
+    let to_integer = |value: &Value| value.as_number()?.as_i128();
+    let integers = to_integer(read).zip(to_integer(written));
+    let exact_order = integers.map(|(read, written)| read.cmp(&written));
     let (Some(read), Some(written)) = (read.as_f64(), written.as_f64()) else { return read != written };
     let order = exact_order.or(read.partial_cmp(&written));
     match keyword {
+        "multipleOf" if let Some((read @ 1.., written)) = integers => written % read != 0,
         // 0.3 is not an exact multiple of 0.1 in binary.
         "multipleOf" => ((written / read).round() * read - written).abs() > written.abs() * 1e-12,
         _ if keyword.starts_with("min") || keyword == "exclusiveMinimum" => order == Some(Ordering::Greater),

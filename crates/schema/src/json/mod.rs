@@ -68,7 +68,7 @@ impl<'a> Node<'a> {
             return Ok(());
         }
         let keywords = self.value.as_object().ok_or_else(|| format!("{path} must be an object or a boolean"))?;
-        self.resolve()?;
+        self.resolve(&mut 0)?;
         for (keyword, value) in keywords {
             if let Some(expected) = find_expected_value(keyword, value) {
                 return Err(format!("{path}/{keyword} must be {expected}"));
@@ -95,10 +95,12 @@ impl<'a> Node<'a> {
     }
 
     /// Follows `$ref`. As in draft 7, the keywords beside it have no effect.
-    fn resolve(mut self) -> Result<Self, String> {
+    /// Adds the work to `steps`.
+    fn resolve(mut self, steps: &mut usize) -> Result<Self, String> {
         for _ in 0..MAX_REF_CHAIN {
             let Some(target) = self.value["$ref"].as_str() else { return Ok(self) };
             check_name_length(target)?;
+            *steps += target.len() / 8 + self.schema.documents.len();
             let (url, pointer) = target.split_once('#').unwrap_or((target, ""));
             if !url.is_empty() {
                 let unknown =
