@@ -49,7 +49,7 @@ fn Schemas(props: &Props) -> Html {
         subject: props.only_subject.clone().or(params.remove(SUBJECT)),
         version: params.get(VERSION).and_then(|number| number.parse().ok()),
     };
-    use_query(Query::Schemas(query), props.refresh.clone());
+    use_query(Query::Schemas(query), props.refresh);
     let Some(page) = &props.page else { return Html::default() };
     let Some(selected) = &page.selected else { return introduction(&ui) };
     if let Some(wanted) = &props.only_subject {
