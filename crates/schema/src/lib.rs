@@ -93,6 +93,8 @@ impl Schema {
 
     /// Like [`Self::check_reading`], with a limit that several checks share.
     pub fn check_reading_within(&self, writer: &Self, budget: &mut Budget) -> Result<Vec<Incompatibility>, TooComplex> {
+        // A check can begin with a pass over both schemas.
+        budget.spend((self.text().len() + writer.text().len()) / 32)?;
         match (&self.parsed, &writer.parsed) {
             (Parsed::Avro(reader), Parsed::Avro(writer)) => avro::check_reading(reader, writer, budget),
             (Parsed::Json(reader), Parsed::Json(writer)) => json::check_reading(reader, writer, budget),

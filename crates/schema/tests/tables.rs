@@ -109,12 +109,16 @@ fn a_protobuf_file_is_the_same_as_text_and_as_a_descriptor() {
 #[test]
 fn a_hostile_schema_gets_an_error() {
     let nested = |open: &str, close: &str| format!("{}{}", open.repeat(10_000), close.repeat(10_000));
+    let long = "x".repeat(490);
+    let refs = r##"{"$ref":"#/a"},"##.repeat(10_000);
     let cases = [
         (Format::Avro, " ".repeat(500_000), "more than 400000 bytes"),
         (Format::Avro, nested("[", "]"), "recursion limit"),
         (Format::Avro, record(&"N".repeat(600), &[]), "more than 500 bytes"),
         (Format::Json, nested(r#"{"not":"#, "}"), "recursion limit"),
         (Format::Json, r##"{"$ref":"#"}"##.to_owned(), "only to other $refs"),
+        (Format::Json, r#"{"multipleOf":0}"#.to_owned(), "above 0"),
+        (Format::Json, format!(r##"{{"a":{{"$ref":"#/{long}"}},"{long}":{{}},"allOf":[{refs}{{}}]}}"##), "too long"),
         (Format::Json, format!(r#"{{"$id":"{}"}}"#, ".".repeat(600)), "more than 500 bytes"),
         (Format::Protobuf, nested("message M {", "}"), "nest"),
         (Format::Protobuf, format!("option (a) = {{ {} }};", nested("a {", "}")), "nested parts"),

@@ -137,13 +137,17 @@ impl<'a> Call<'a> {
     /// A request is served in one step, during which the brokers wait.
     fn check_workload(&self, versions: &[&Version], advice: &str) -> Outcome<()> {
         const MAX_MIB: usize = 4;
+        // Even a tiny schema can import built-in files.
+        const MIN_BYTES: usize = 2_000;
         let mut bytes = 0;
         for version in versions {
-            bytes += self.catalog.size_with_imports(version);
+            bytes += self.catalog.size_with_imports(version).max(MIN_BYTES);
             if bytes > MAX_MIB << 20 {
                 return Err(ApiError::new(
                     42205,
-                    format!("The request needs more than {MAX_MIB} MiB of schemas and references. {advice}"),
+                    format!(
+                        "The request needs more than {MAX_MIB} MiB of schemas and references, or too many versions. {advice}"
+                    ),
                 ));
             }
         }

@@ -60,7 +60,7 @@ impl<'a> Call<'a> {
         self.get_version(found.ok_or_else(|| ApiError::new(40403, "Schema not found"))?)
     }
 
-    /// Without a version, gives the verdict of a registration.
+    /// Without a version, checks the versions that the registration of a new schema would check.
     pub(super) fn test_compatibility(&self, subject: &str, number: Option<&str>) -> Outcome {
         let earlier = match number {
             None => self.versions_to_check(subject),

@@ -11,6 +11,7 @@ use crate::{Import, check_name_length, parse_json};
 
 const TYPES: [&str; 7] = ["null", "boolean", "integer", "number", "string", "array", "object"];
 const MAX_REF_CHAIN: usize = 20;
+const MAX_VALIDATION_STEPS: usize = 500_000;
 
 pub(crate) struct JsonSchema {
     /// The schema itself and then its imports, with their names.
@@ -39,13 +40,20 @@ impl JsonSchema {
             check_name_length(document["$id"].as_str().unwrap_or_default())?;
         }
         let schema = Self { documents };
-        schema.root().validate("#")?;
+        schema.root().validate("#", &mut 0)?;
         Ok(schema)
     }
 
     fn root(&self) -> Node<'_> {
         let (_, document) = &self.documents[0];
         Node { schema: self, document, value: document, only_type: None, only_value: None }
+    }
+
+    /// The work of [`Self::find_document`].
+    fn search_cost(&self, url: &str) -> usize {
+        let compared_bytes =
+            |(name, document): &(String, Value)| url.len() + name.len() + document["$id"].as_str().map_or(0, str::len);
+        self.documents.iter().map(|entry| 1 + compared_bytes(entry) / 32).sum()
     }
 
     /// Either the URL or the name may be relative.
@@ -63,12 +71,15 @@ impl JsonSchema {
 }
 
 impl<'a> Node<'a> {
-    fn validate(self, path: &str) -> Result<(), String> {
+    fn validate(self, path: &str, steps: &mut usize) -> Result<(), String> {
         if self.value.is_boolean() {
             return Ok(());
         }
         let keywords = self.value.as_object().ok_or_else(|| format!("{path} must be an object or a boolean"))?;
-        self.resolve(&mut 0)?;
+        self.resolve(steps)?;
+        if *steps > MAX_VALIDATION_STEPS {
+            return Err("its $refs take too long to resolve; use fewer or shorter chains of them".to_owned());
+        }
         for (keyword, value) in keywords {
             if let Some(expected) = find_expected_value(keyword, value) {
                 return Err(format!("{path}/{keyword} must be {expected}"));
@@ -77,16 +88,16 @@ impl<'a> Node<'a> {
                 ("properties" | "patternProperties" | "definitions" | "$defs", _) => {
                     for (name, child) in self.entries(keyword) {
                         check_name_length(name)?;
-                        child.validate(&format!("{path}/{keyword}/{name}"))?;
+                        child.validate(&format!("{path}/{keyword}/{name}"), steps)?;
                     }
                 }
                 ("allOf" | "anyOf" | "oneOf" | "items" | "prefixItems", Value::Array(_)) => {
                     for (index, child) in self.list(keyword).into_iter().enumerate() {
-                        child.validate(&format!("{path}/{keyword}/{index}"))?;
+                        child.validate(&format!("{path}/{keyword}/{index}"), steps)?;
                     }
                 }
                 ("items" | "additionalItems" | "additionalProperties" | "not", _) => {
-                    self.at(value).validate(&format!("{path}/{keyword}"))?;
+                    self.at(value).validate(&format!("{path}/{keyword}"), steps)?;
                 }
                 _ => {}
             }
@@ -100,9 +111,10 @@ impl<'a> Node<'a> {
         for _ in 0..MAX_REF_CHAIN {
             let Some(target) = self.value["$ref"].as_str() else { return Ok(self) };
             check_name_length(target)?;
-            *steps += target.len() / 8 + self.schema.documents.len();
+            *steps += 1 + target.len() / 8;
             let (url, pointer) = target.split_once('#').unwrap_or((target, ""));
             if !url.is_empty() {
+                *steps += self.schema.search_cost(url);
                 let unknown =
                     || format!("the $ref {url} is unknown; register that schema, and add it to the references");
                 self.document = self.schema.find_document(url).ok_or_else(unknown)?;
@@ -169,7 +181,8 @@ fn find_expected_value(keyword: &str, value: &Value) -> Option<&'static str> {
         "allOf" | "anyOf" | "oneOf" | "prefixItems" | "enum" => (value.is_array(), "an array"),
         "required" => (value.is_array() && as_list(value).iter().all(Value::is_string), "an array of names"),
         "pattern" | "$ref" => (value.is_string(), "a string"),
-        "minimum" | "maximum" | "multipleOf" => (value.is_number(), "a number"),
+        "multipleOf" => (value.as_f64().is_some_and(|factor| factor > 0.0), "a number above 0"),
+        "minimum" | "maximum" => (value.is_number(), "a number"),
         "minLength" | "maxLength" | "minItems" | "maxItems" | "minProperties" | "maxProperties" => {
             (value.is_u64(), "a whole number of at least 0")
         }
