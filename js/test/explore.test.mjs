@@ -446,7 +446,7 @@ test('the report mentions a handler that has outlived its session, and names who
     /worker was still handling offset 0 of orders-0 after 40.\d s without a heartbeat, and lost its/,
   );
   assert.match(report, /the group billing got offset 0 of orders-0 again, in the service worker\n/);
-  assert.match(await reportOf('seed=1', worksFor40Seconds(true)), /any fault:\nThen the test threw: handled 1/);
+  assert.match(await reportOf('seed=1', worksFor40Seconds(true)), /from explore:\nThen the test threw: handled 1/);
 });
 
 test('a wait that times out mentions a handler that is stuck', async () => {
