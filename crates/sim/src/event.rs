@@ -4,7 +4,6 @@ use bytes::Bytes;
 use shore_app::ActorEvent;
 use shore_base::{ConnId, Instant, NodeId};
 use shore_log::storage::Token;
-
 use shore_tools::shell::ProcessId;
 use shore_wire::api::ApiKey;
 use shore_wire::frame::Frame;
@@ -92,7 +91,6 @@ pub enum EventKind {
     Arrived { program: ProgramId, client: u32, arrival: Arrival },
     /// An action has killed a client of a program, and the program with it.
     ProgramCrashed { program: ProgramId },
-
     /// A terminal wants the page to run a file of the Code tab. Without a file, it wants that run to stop.
     TerminalProgram { process: ProcessId, file: Option<String> },
 }

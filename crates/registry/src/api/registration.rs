@@ -195,7 +195,7 @@ fn describe_conflicts(
         ApiError::new(
             42201,
             "The schemas are too complex to compare, or a key of patternProperties has a lookaround or \\p. \
- Simplify them, or set the compatibility to NONE.",
+             Simplify them, or set the compatibility to NONE.",
         )
     })?;
     let roles = format!("With {reader_name} as the reader and {writer_name} as the writer");

@@ -102,7 +102,7 @@ impl World {
         Ok(Some(id))
     }
 
-    /// With other converters, a worker would change the format of each task that it takes over.
+    /// A worker without configs inherits the previous worker's. Otherwise a failover could change a task's converters.
     pub(super) fn share_worker_configs(&mut self, settings: &mut Settings) {
         if settings.standalone.is_some() {
             return;

@@ -91,7 +91,7 @@ impl World {
         }
     }
 
-    /// The service with the request's host name, or else with its port. For other addresses, the path decides, because
+    /// The service with the request's host name, or else with its port. For a remote host, the path decides, because
     /// code for a hosted Kafka has that provider's URLs.
     fn find_service(&self, request: &HttpRequest) -> ActorId {
         let (host, port) = request.address();

@@ -3,9 +3,9 @@
 /// Yields each option, with its dashes, and each operand.
 pub(super) struct Flags<'a> {
     words: std::slice::Iter<'a, &'a str>,
-    /// What follows a short option within its word: more options, or its value.
+    /// The unread characters of a word like `-sXPOST`.
     letters: &'a str,
-    /// What follows the `=` of a long option.
+    /// The value in a word like `--request=POST`.
     attached_value: Option<&'a str>,
 }
 

@@ -26,7 +26,6 @@ pub(super) struct Stage {
 #[derive(Clone)]
 pub(super) enum Work {
     Process(Box<Process>),
-
     /// A file of the Code tab.
     Program,
     /// An application of the host. It ends only when it has left its group.
@@ -71,7 +70,6 @@ impl Stage {
                 self.finish(INTERRUPTED);
             }
             Work::Application => outputs.push_back(ShellOutput::Host(Output::StopProgram(self.id.0))),
-
             Work::Finished | Work::Exited(_) => {}
         }
     }
