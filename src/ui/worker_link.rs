@@ -38,13 +38,46 @@ pub struct WorkerLink {
 struct RunningWorker {
     worker: Worker,
     start: Start,
-    ready: bool,
-    /// Its cluster is running.
-    is_open: bool,
+    phase: Phase,
+    /// What the visitor has asked for before the worker could handle it.
+    deferred: Vec<ToWorker>,
     /// Its crash was reported. Further errors are ignored.
     crashed: bool,
     _on_message: Closure<dyn Fn(MessageEvent)>,
     _on_error: Closure<dyn Fn(Event)>,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Phase {
+    /// The worker's program is loading, and would miss any message.
+    Loading,
+    StartingCluster,
+    ClusterOpen,
+    WithoutCluster,
+}
+
+impl RunningWorker {
+    fn is_open(&self) -> bool {
+        self.phase == Phase::ClusterOpen
+    }
+
+    fn send(&mut self, message: &ToWorker) {
+        let must_wait = match message {
+            // These must also work if the cluster never starts.
+            ToWorker::Command { command: Command::Export | Command::Reset, .. } => self.phase == Phase::Loading,
+            ToWorker::Command { .. } | ToWorker::Query { .. } => {
+                matches!(self.phase, Phase::Loading | Phase::StartingCluster)
+            }
+            // The page repeats its settings when the cluster is open.
+            _ => false,
+        };
+        if must_wait {
+            self.deferred.push(message.clone());
+        } else {
+            let buffer = Uint8Array::from(encode(message).as_slice()).buffer();
+            let _ = self.worker.post_message_with_transfer(&buffer, &Array::of1(&buffer));
+        }
+    }
 }
 
 impl WorkerLink {
@@ -80,7 +113,7 @@ impl WorkerLink {
 
     /// Whether the worker has a cluster for [`Self::start`] to resume.
     pub fn has_open_cluster(&self) -> bool {
-        self.worker.borrow().as_ref().is_some_and(|running| running.is_open)
+        self.worker.borrow().as_ref().is_some_and(RunningWorker::is_open)
     }
 
     /// The page no longer shows this cluster. The Sandbox is suspended, and any other cluster ends.
@@ -88,7 +121,7 @@ impl WorkerLink {
         *self.on_message.borrow_mut() = Box::new(|_| {});
         self.is_taking_over.set(false);
         let is_sandbox =
-            |running: &RunningWorker| running.is_open && matches!(running.start, Start::Stored | Start::InMemory);
+            |running: &RunningWorker| running.is_open() && matches!(running.start, Start::Stored | Start::InMemory);
         if self.worker.borrow().as_ref().is_some_and(is_sandbox) {
             code::set_cluster(None);
             self.send(&ToWorker::Suspend);
@@ -113,7 +146,7 @@ impl WorkerLink {
     }
 
     fn handle_other_tab(&self, message: TabMessage) {
-        let is_owner = self.worker.borrow().as_ref().is_some_and(|it| it.is_open && it.start == Start::Stored);
+        let is_owner = self.worker.borrow().as_ref().is_some_and(|it| it.is_open() && it.start == Start::Stored);
         match message {
             // Everything that the visitor has seen is stored, so the worker can end at any time.
             TabMessage::TakeOver if is_owner => {
@@ -153,11 +186,19 @@ impl WorkerLink {
     }
 
     pub fn send(&self, message: &ToWorker) {
-        let worker = self.worker.borrow();
-        let Some(running) = worker.as_ref().filter(|running| running.ready) else { return };
-        let bytes = Uint8Array::from(encode(message).as_slice());
-        let buffer = bytes.buffer();
-        let _ = running.worker.post_message_with_transfer(&buffer, &Array::of1(&buffer));
+        if let Some(running) = &mut *self.worker.borrow_mut() {
+            running.send(message);
+        }
+    }
+
+    /// Also sends the messages that have waited for this phase.
+    fn enter(&self, phase: Phase) {
+        if let Some(running) = &mut *self.worker.borrow_mut() {
+            running.phase = phase;
+            for message in std::mem::take(&mut running.deferred) {
+                running.send(&message);
+            }
+        }
     }
 
     fn spawn(&self, start: Start) {
@@ -183,8 +224,8 @@ impl WorkerLink {
         *self.worker.borrow_mut() = Some(RunningWorker {
             worker: worker.clone(),
             start,
-            ready: false,
-            is_open: false,
+            phase: Phase::Loading,
+            deferred: Vec::new(),
             crashed: false,
             _on_message: on_message,
             _on_error: on_error,
@@ -197,7 +238,7 @@ impl WorkerLink {
     fn stop(&self) {
         if let Some(running) = self.worker.borrow_mut().take() {
             // Workers that test a challenge have no cluster, and must leave the programs of the page running.
-            if running.is_open {
+            if running.is_open() {
                 code::set_cluster(None);
             }
             running.worker.set_onmessage(None);
@@ -211,22 +252,25 @@ impl WorkerLink {
     fn receive(&self, bytes: &[u8]) {
         match decode::<FromWorker>(bytes) {
             Some(FromWorker::Ready) => {
-                let Some(start) = self.worker.borrow_mut().as_mut().map(|running| {
-                    running.ready = true;
-                    running.start.clone()
-                }) else {
-                    return;
-                };
+                let Some(start) = self.worker.borrow().as_ref().map(|running| running.start.clone()) else { return };
                 self.send(&ToWorker::Start { store: self.store.clone(), start: start.clone() });
                 if start == Start::WithoutCluster {
+                    self.enter(Phase::WithoutCluster);
                     self.deliver(Msg::WorkerState(WorkerState::CrashLoop));
+                } else {
+                    self.enter(Phase::StartingCluster);
                 }
+            }
+            Some(failure @ FromWorker::StartFailed(_)) => {
+                // If only the replay of a test run has failed, the worker still has the challenge's cluster.
+                if !self.has_open_cluster() {
+                    self.enter(Phase::WithoutCluster);
+                }
+                self.deliver(Msg::FromWorker(failure));
             }
             None => self.handle_crash("the worker sent a malformed message".into()),
             Some(FromWorker::Opened) => {
-                if let Some(running) = self.worker.borrow_mut().as_mut() {
-                    running.is_open = true;
-                }
+                self.enter(Phase::ClusterOpen);
                 self.is_taking_over.set(false);
                 code::set_cluster(self.worker.borrow().as_ref().map(|running| &running.worker));
                 self.deliver(Msg::FromWorker(FromWorker::Opened));
@@ -240,7 +284,7 @@ impl WorkerLink {
             Some(FromWorker::Program { process, file }) => {
                 let link = self.weak_self.clone();
                 code::run_in_terminal(process, file.as_deref(), move |output| {
-                    if let Some(link) = link.upgrade() {
+                    if let Some(link) = link.upgrade().filter(|link| link.has_open_cluster()) {
                         link.command(Action::Terminal(output).into());
                     }
                 });
@@ -269,15 +313,14 @@ impl WorkerLink {
 
     /// The worker threw an error, or its script could not be loaded.
     fn handle_error(&self, reason: &str) {
-        let Some((ready, crashed)) = self.worker.borrow().as_ref().map(|running| (running.ready, running.crashed))
-        else {
-            return;
-        };
-        if ready && !crashed {
-            self.handle_crash(reason.into());
-        } else if !ready {
+        let state = self.worker.borrow().as_ref().map(|running| (running.phase, running.crashed));
+        let Some((phase, crashed)) = state else { return };
+        if phase == Phase::Loading {
             self.stop();
+            self.deliver(Msg::SetDialog(None));
             self.deliver(Msg::WorkerState(WorkerState::NotLoaded));
+        } else if !crashed {
+            self.handle_crash(reason.into());
         }
     }
 

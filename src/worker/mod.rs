@@ -27,6 +27,8 @@ use wasm_bindgen_futures::spawn_local;
 
 use cluster::Cluster;
 
+const NO_CLUSTER: &str = "No cluster is running.";
+
 pub fn start() {
     std::panic::set_hook(Box::new(|panic| {
         let trace = format!("{panic}\n{}", stack());
@@ -112,9 +114,12 @@ impl Worker {
             }
             (ToWorker::Command { id, command: Command::Reset }, _) => spawn_local(self.clone().reset(id)),
             (ToWorker::Command { id, command }, Some(cluster)) => cluster.command(id, command),
+            (ToWorker::Command { id, .. }, None) => {
+                port::post(&FromWorker::CommandResult { id, result: Err(NO_CLUSTER.into()) });
+            }
             (ToWorker::Query { id, query }, Some(cluster)) => cluster.handle_query(id, &query),
             (ToWorker::Query { id, .. }, None) => {
-                let details = Details::Unavailable { reason: "No cluster is running.".into() };
+                let details = Details::Unavailable { reason: NO_CLUSTER.into() };
                 port::post(&FromWorker::Details { id, details: Box::new(details) });
             }
             (ToWorker::RequestFrame, Some(cluster)) => cluster.request_frame(),
@@ -129,8 +134,7 @@ impl Worker {
                 cluster.set_storage_estimate(used, quota, persisted);
             }
             (
-                ToWorker::Command { .. }
-                | ToWorker::RequestFrame
+                ToWorker::RequestFrame
                 | ToWorker::ShowInternal(_)
                 | ToWorker::ShowNodeRequests(_)
                 | ToWorker::OpenRun(_)

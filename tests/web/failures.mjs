@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { serveExport } from './serve-export.mjs';
 import {
   download,
+  fill,
   highWatermarks,
   open,
   reset,
@@ -14,6 +15,8 @@ import {
   sendRecord,
   showTab,
   until,
+  waitForDialogClose,
+  waitForDialogError,
   waitForFreeStore,
   waitForNewRecords,
   waitUntilCaughtUp,
@@ -115,6 +118,28 @@ export const browserFailures = {
     await browser.unrouteAll();
     await page.getByRole('button', { name: 'Reload' }).click();
     await waitForNewRecords(page, seen);
+  },
+
+  'commands wait until the cluster has started, and fail if it cannot start': async ({ browser, url, watch }) => {
+    const openWithHeldDownload = async () => {
+      const request = new Promise((resolve) => browser.route('**/worker_bg.wasm', resolve, { times: 1 }));
+      const page = watch(await open(browser, url));
+      await showTab(page, 'Terminal');
+      await page.getByRole('textbox', { name: 'Command in terminal 1' }).fill('echo early');
+      await page.keyboard.press('Enter');
+      await page.getByRole('button', { name: 'Flow', exact: true }).click();
+      await page.getByRole('button', { name: 'Add connector' }).click();
+      await fill(page, {}, 'Add');
+      await (await request).continue();
+      return page;
+    };
+    const owner = await openWithHeldDownload();
+    await waitForDialogClose(owner);
+    await owner.getByRole('log').getByText('early', { exact: true }).waitFor();
+    await owner.getByText('finds no table').waitFor();
+
+    const secondTab = await openWithHeldDownload();
+    await waitForDialogError(secondTab, 'No cluster is running.');
   },
 
   'a failed download of the cluster program can be retried': async ({ browser, url }) => {
