@@ -73,6 +73,15 @@ impl Schema {
         Ok(Self { text, parsed })
     }
 
+    /// The language of this schema.
+    pub fn format(&self) -> Format {
+        match self.parsed {
+            Parsed::Avro(_) => Format::Avro,
+            Parsed::Json(_) => Format::Json,
+            Parsed::Protobuf(_) => Format::Protobuf,
+        }
+    }
+
     /// The text to store, in a standard layout.
     pub fn text(&self) -> &str {
         &self.text

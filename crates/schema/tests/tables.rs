@@ -111,10 +111,12 @@ fn a_hostile_schema_gets_an_error() {
     let nested = |open: &str, close: &str| format!("{}{}", open.repeat(10_000), close.repeat(10_000));
     let long = "x".repeat(490);
     let refs = r##"{"$ref":"#/a"},"##.repeat(10_000);
+    let aliases = r#""a","#.repeat(10_000);
     let cases = [
         (Format::Avro, " ".repeat(500_000), "more than 400000 bytes"),
         (Format::Avro, nested("[", "]"), "recursion limit"),
         (Format::Avro, record(&"N".repeat(600), &[]), "more than 500 bytes"),
+        (Format::Avro, format!(r#"{{"type":"fixed","size":1,"name":"{long}.F","aliases":[{aliases}"b"]}}"#), "in all"),
         (Format::Json, nested(r#"{"not":"#, "}"), "recursion limit"),
         (Format::Json, r##"{"$ref":"#"}"##.to_owned(), "only to other $refs"),
         (Format::Json, r#"{"multipleOf":0}"#.to_owned(), "above 0"),

@@ -192,11 +192,12 @@ fn describe_conflicts(
     budget: &mut Budget,
 ) -> Outcome<Vec<String>> {
     let conflicts = reader.check_reading_within(writer, budget).map_err(|TooComplex| {
-        ApiError::new(
-            42201,
-            "The schemas are too complex to compare, or a key of patternProperties has a lookaround or \\p. \
-             Simplify them, or set the compatibility to NONE.",
-        )
+        let other_cause = match reader.format() {
+            Format::Json => ", or a key of patternProperties has a lookaround, \\p or a large repeat count",
+            Format::Avro | Format::Protobuf => "",
+        };
+        let advice = "Simplify them, or set the compatibility to NONE.";
+        ApiError::new(42201, format!("The schemas are too complex to compare{other_cause}. {advice}"))
     })?;
     let roles = format!("With {reader_name} as the reader and {writer_name} as the writer");
     Ok(conflicts.iter().map(|conflict| format!("{roles}, {conflict}.")).collect())

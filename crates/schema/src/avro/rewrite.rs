@@ -16,12 +16,16 @@ pub(super) const DEFAULT: &str = "shore:default";
 pub(super) const ALIASES: &str = "shore:aliases";
 
 const PRIMITIVES: [&str; 8] = ["null", "boolean", "int", "long", "float", "double", "bytes", "string"];
+/// Each full name repeats its namespace, so a small schema could otherwise expand a hundredfold.
+const MAX_TOTAL_NAME_BYTES: usize = 1_000_000;
 
 #[derive(Default)]
 pub(super) struct Rewriter {
     is_for_parser: bool,
     /// The definitions so far, by full name. A name without a namespace begins with a dot.
     defined: BTreeMap<String, String>,
+    /// The total length of the full names in the current schema.
+    name_bytes: usize,
 }
 
 pub(crate) fn normalize(text: &str) -> Result<Value, String> {
@@ -35,6 +39,7 @@ impl Rewriter {
 
     pub fn rewrite(&mut self, text: &str) -> Result<Value, String> {
         let mut schema = parse_json(text)?;
+        self.name_bytes = 0;
         self.rewrite_type(&mut schema, "")?;
         Ok(schema)
     }
@@ -76,7 +81,7 @@ impl Rewriter {
     fn rewrite_definition(&mut self, object: &mut Map<String, Value>, outer: &str) -> Result<(), String> {
         let declared = object.remove("namespace").unwrap_or_default();
         let name = object.get("name").and_then(Value::as_str).ok_or(r#"each record, enum and fixed needs a "name""#)?;
-        let name = qualify(name, declared.as_str().unwrap_or(outer))?;
+        let name = self.qualify(name, declared.as_str().unwrap_or(outer))?;
         let (namespace, _) = name.rsplit_once('.').expect("a full name has a dot");
         object.insert("name".to_owned(), name.as_str().into());
         let definition = serde_json::to_string(object).expect("it was parsed from JSON");
@@ -90,7 +95,7 @@ impl Rewriter {
             Some(_) => return Err(format!("{} has two different definitions; rename one", name.trim_matches('.'))),
         }
         for alias in list(object, "aliases") {
-            *alias = qualify(alias.as_str().ok_or("an alias must be a string")?, namespace)?.into();
+            *alias = self.qualify(alias.as_str().ok_or("an alias must be a string")?, namespace)?.into();
         }
         self.hide(object, "aliases", ALIASES);
         for symbol in list(object, "symbols") {
@@ -107,18 +112,19 @@ impl Rewriter {
     }
 
     /// Like Java, falls back to a type without a namespace.
-    fn resolve(&self, name: &str, namespace: &str) -> Result<String, String> {
+    fn resolve(&mut self, name: &str, namespace: &str) -> Result<String, String> {
         if PRIMITIVES.contains(&name) {
             return Ok(name.to_owned());
         }
-        let candidates = [qualify(name, namespace)?, qualify(name, "")?];
+        let full_name = self.qualify(name, namespace)?;
+        let candidates = [full_name.clone(), format!(".{name}")];
         match candidates.into_iter().find(|candidate| self.defined.contains_key(candidate)) {
-            Some(full_name) => Ok(full_name),
+            Some(known) => Ok(known),
             None if self.is_for_parser => Err(format!(
                 "the type {name} is unknown; define it first, add a reference, or use one of {}",
                 PRIMITIVES.join(", ")
             )),
-            None => qualify(name, namespace),
+            None => Ok(full_name),
         }
     }
 
@@ -129,12 +135,18 @@ impl Rewriter {
             object.insert(hidden_key.to_owned(), value);
         }
     }
-}
 
-fn qualify(name: &str, namespace: &str) -> Result<String, String> {
-    let full_name = if name.contains('.') { name.to_owned() } else { format!("{namespace}.{name}") };
-    check_name_length(&full_name)?;
-    Ok(full_name)
+    fn qualify(&mut self, name: &str, namespace: &str) -> Result<String, String> {
+        let full_name = if name.contains('.') { name.to_owned() } else { format!("{namespace}.{name}") };
+        check_name_length(&full_name)?;
+        self.name_bytes += full_name.len();
+        if self.name_bytes > MAX_TOTAL_NAME_BYTES {
+            return Err(format!(
+                "its full names have more than {MAX_TOTAL_NAME_BYTES} bytes in all; shorten the namespaces"
+            ));
+        }
+        Ok(full_name)
+    }
 }
 
 fn list<'a>(object: &'a mut Map<String, Value>, key: &str) -> impl Iterator<Item = &'a mut Value> {

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use protox::file::{File, FileResolver, GoogleFileResolver};
 use protox::prost::Message;
+use protox::prost_reflect::prost_types::FileDescriptorProto;
 use protox::prost_reflect::{DynamicMessage, FileDescriptor, ReflectMessage, Value};
 
 pub(crate) use self::compatibility::check_reading;
@@ -24,6 +25,8 @@ const MAIN_FILE: &str = "default";
 const BUILT_IN: &str = include_str!("built_in.txt");
 /// prost-reflect follows each chain of public imports separately, and their number can grow exponentially.
 const MAX_IMPORT_CHAINS: u32 = 500;
+/// Enough for about 500 fields. An error in a later one has no line number.
+const MAX_LOCATIONS: usize = 2_500;
 
 pub(crate) struct Protobuf {
     pub text: String,
@@ -92,8 +95,10 @@ fn read_file(&Import { name, text }: &Import<'_>) -> Result<File, String> {
         }
         Err(_) => {
             let parsed = File::from_source(name, text.trim_start_matches('\u{feff}')).map_err(describe_error)?;
-            // Drop the source text, because the library would scan it once per error.
-            File::from_file_descriptor_proto(parsed.into())
+            // The library scans the source text and the locations once per error, and collects all errors.
+            let mut descriptor = FileDescriptorProto::from(parsed);
+            descriptor.source_code_info.get_or_insert_default().location.truncate(MAX_LOCATIONS);
+            File::from_file_descriptor_proto(descriptor)
         }
     };
     validate::check_file(file.file_descriptor_proto())?;
