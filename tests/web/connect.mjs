@@ -39,7 +39,7 @@ export const connect = {
 
     await page.reload();
     await node(page, 'connector:cdc').getByText('on worker-1').waitFor();
-    await button(page, "Delete the row with id = '1'").click();
+    await button(page, "Delete the row of customers with id = '1'").click();
     await topic.getByText('d: 1').waitFor({ state: 'attached' });
   },
 };

@@ -110,7 +110,7 @@ fn table(ui: &Ui, table: &Rc<TableRows>) -> Html {
             }
         });
         let onclick = ui.on_command(sql(format!("DELETE FROM {} WHERE {condition}", quote_table(&table.name))));
-        let label = format!("Delete the row with {condition}");
+        let label = format!("Delete the row of {} with {condition}", table.name);
         html! {
             <tr key={condition.clone()}>
                 { for cells }

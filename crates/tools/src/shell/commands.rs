@@ -22,7 +22,6 @@ pub(super) enum Launch {
     Kcat(Vec<String>),
     /// A built-in command that keeps running, and the contents of the files that replace its standard input.
     Job(Box<dyn Job>, Option<Bytes>),
-
     Program(String),
     Application(ApplicationSpec),
 }

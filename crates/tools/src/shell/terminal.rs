@@ -325,7 +325,6 @@ impl Terminal {
                 input = files.or(input);
                 stage.work = Work::Process(Box::new(Process::launch(environment, |_| Ok(job))));
             }
-
             Launch::Application(spec) => {
                 stage.work = Work::Application;
                 outputs.push(ShellOutput::Host(Output::StartApplication(stage.id.0, Box::new(spec))));

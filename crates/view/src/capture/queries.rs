@@ -69,10 +69,13 @@ pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromWorker {
             Details::Completion { terminal: *terminal, line: line.clone(), completion: world.complete(*terminal, line) }
         }
         Query::Exchange { id } => observer.exchanges.details(*id),
-        Query::Batch { topic, partition, offset } => match batch_at(world, &nodes(), topic, *partition, *offset) {
-            Some(bytes) => Details::Batch(decode::batch_details(&bytes, &nodes().schemas)),
-            None => unavailable("The log no longer has this batch."),
-        },
+        Query::Batch { topic, partition, offset } => {
+            let nodes = nodes();
+            match batch_at(world, &nodes, topic, *partition, *offset) {
+                Some(bytes) => Details::Batch(decode::batch_details(&bytes, &nodes.schemas)),
+                None => unavailable("The log no longer has this batch."),
+            }
+        }
         // Without the topic, there are no records either.
         Query::Records(query) => Details::Records(records::read(query, world, &nodes(), recovered).unwrap_or_default()),
         Query::Record { topic, partition, offset } => {
