@@ -112,17 +112,22 @@ fn a_hostile_schema_gets_an_error() {
     let long = "x".repeat(490);
     let refs = r##"{"$ref":"#/a"},"##.repeat(10_000);
     let aliases = r#""a","#.repeat(10_000);
+    let large = format!(r#"{{"type":"int","x":{:?}}}"#, vec![0; 20_000]);
+    let large_and_deep = (0..30).fold(large, |inner, level| record(&format!("R{level}"), &[inner]));
     let cases = [
         (Format::Avro, " ".repeat(500_000), "more than 400000 bytes"),
         (Format::Avro, nested("[", "]"), "recursion limit"),
         (Format::Avro, record(&"N".repeat(600), &[]), "more than 500 bytes"),
         (Format::Avro, format!(r#"{{"type":"fixed","size":1,"name":"{long}.F","aliases":[{aliases}"b"]}}"#), "in all"),
+        (Format::Avro, large_and_deep, "too large for their nesting depth"),
         (Format::Json, nested(r#"{"not":"#, "}"), "recursion limit"),
         (Format::Json, r##"{"$ref":"#"}"##.to_owned(), "only to other $refs"),
         (Format::Json, r#"{"multipleOf":0}"#.to_owned(), "above 0"),
         (Format::Json, format!(r##"{{"a":{{"$ref":"#/{long}"}},"{long}":{{}},"allOf":[{refs}{{}}]}}"##), "too long"),
         (Format::Json, format!(r#"{{"$id":"{}"}}"#, ".".repeat(600)), "more than 500 bytes"),
         (Format::Protobuf, nested("message M {", "}"), "nest"),
+        (Format::Protobuf, format!("option a = '//'; extend {long} /* ; */ .{long} {{}}"), "more than 500 bytes"),
+        (Format::Protobuf, "message M { extensions 1, 2, 3, 4, 5, 6 [(a) = 1]; }".to_owned(), "share options"),
         (Format::Protobuf, format!("option (a) = {{ {} }};", nested("a {", "}")), "nested parts"),
         (Format::Protobuf, format!("option (a){} = 1;", ".a".repeat(10_000)), "nested parts"),
         (Format::Protobuf, "message E { option map_entry = true; }".to_owned(), "not a valid map entry"),

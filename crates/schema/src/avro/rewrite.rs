@@ -18,6 +18,8 @@ pub(super) const ALIASES: &str = "shore:aliases";
 const PRIMITIVES: [&str; 8] = ["null", "boolean", "int", "long", "float", "double", "bytes", "string"];
 /// Each full name repeats its namespace, so a small schema could otherwise expand a hundredfold.
 const MAX_TOTAL_NAME_BYTES: usize = 1_000_000;
+/// The parser keeps a copy of each named type, with all the types within it.
+const MAX_COPIED_VALUES: usize = 500_000;
 
 #[derive(Default)]
 pub(super) struct Rewriter {
@@ -26,6 +28,8 @@ pub(super) struct Rewriter {
     defined: BTreeMap<String, String>,
     /// The total length of the full names in the current schema.
     name_bytes: usize,
+    /// The number of JSON values in all definitions so far.
+    copied_values: usize,
 }
 
 pub(crate) fn normalize(text: &str) -> Result<Value, String> {
@@ -94,6 +98,10 @@ impl Rewriter {
             }
             Some(_) => return Err(format!("{} has two different definitions; rename one", name.trim_matches('.'))),
         }
+        self.copied_values += object.values().map(count_values).sum::<usize>();
+        if self.copied_values > MAX_COPIED_VALUES {
+            return Err("its types are too large for their nesting depth; remove fields or attributes".to_owned());
+        }
         for alias in list(object, "aliases") {
             *alias = self.qualify(alias.as_str().ok_or("an alias must be a string")?, namespace)?.into();
         }
@@ -147,6 +155,15 @@ impl Rewriter {
         }
         Ok(full_name)
     }
+}
+
+fn count_values(value: &Value) -> usize {
+    let nested = match value {
+        Value::Array(items) => items.iter().map(count_values).sum(),
+        Value::Object(object) => object.values().map(count_values).sum(),
+        _ => 0,
+    };
+    1 + nested
 }
 
 fn list<'a>(object: &'a mut Map<String, Value>, key: &str) -> impl Iterator<Item = &'a mut Value> {

@@ -94,6 +94,7 @@ fn read_file(&Import { name, text }: &Import<'_>) -> Result<File, String> {
             file.ok_or("it is neither a .proto file nor a file descriptor in Base64")?
         }
         Err(_) => {
+            validate::check_source(text)?;
             let parsed = File::from_source(name, text.trim_start_matches('\u{feff}')).map_err(describe_error)?;
             // The library scans the source text and the locations once per error, and collects all errors.
             let mut descriptor = FileDescriptorProto::from(parsed);

@@ -1,17 +1,41 @@
-//! Refuses files on which prost-reflect would panic, overflow the stack, or collect millions of errors.
+//! Refuses files on which the libraries would panic, overflow the stack, or exhaust the memory.
 
 use protox::prost::Message;
 use protox::prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
 use protox::prost_reflect::prost_types::{DescriptorProto, FileDescriptorProto};
 use protox::prost_reflect::{DynamicMessage, FileDescriptor, ReflectMessage, Value};
+use regex_lite::Regex;
 
 use super::items_of;
 use crate::check_name_length;
 
 const MAX_OPTION_PARTS: usize = 32;
 const MAX_DECLARATIONS: usize = 10_000;
-
 const MAX_MESSAGE_DEPTH: usize = 32;
+const MAX_RANGES_WITH_OPTIONS: usize = 5;
+
+const COMMENT_OR_STRING: &str = r#"(?://|#).*|(?s:/\*.*?(?:\*/|$))|"(?:[^"\\]|\\.)*"?|'(?:[^'\\]|\\.)*'?"#;
+
+/// Checks a text before it is parsed. The parser copies the name after `extend` into each field, and the options of
+/// `extensions` into each range.
+pub(super) fn check_source(text: &str) -> Result<(), String> {
+    if !text.contains("extend") && !text.contains("extensions") {
+        return Ok(());
+    }
+    let regex = |pattern| Regex::new(pattern).expect("the pattern is valid");
+    let code = regex(COMMENT_OR_STRING).replace_all(text, " ");
+    for extend in regex(r"\bextend\b([\w\s.]*)\{").captures_iter(&code) {
+        check_name_length(extend[1].trim())?;
+    }
+    for ranges in regex(r"\bextensions\b[\w\s,-]*\[").find_iter(&code) {
+        if ranges.as_str().split(',').count() > MAX_RANGES_WITH_OPTIONS {
+            return Err(format!(
+                "more than {MAX_RANGES_WITH_OPTIONS} extension ranges share options; split the statement"
+            ));
+        }
+    }
+    Ok(())
+}
 
 /// Checks a file before it is compiled.
 pub(super) fn check_file(file: &FileDescriptorProto) -> Result<(), String> {
