@@ -62,6 +62,7 @@ pub struct Registry {
     connect_at: Option<Instant>,
     /// Why the last store has failed, unless a write has succeeded since.
     failure: Option<String>,
+    failed_stores: usize,
     activity: Activity,
 }
 
@@ -169,6 +170,7 @@ impl Registry {
             waiting.deadline = now;
         }
         self.failure = Some(reason);
+        self.failed_stores += 1;
         self.connect_at = match (self.waiting.is_empty(), &self.catalog) {
             (false, _) => Some(now + RECONNECT_BACKOFF),
             // Without a store, the catalog would become stale.
@@ -225,7 +227,11 @@ impl Application for Registry {
     fn run(&mut self, context: &mut Context<'_>) {
         let now = context.clock.now;
         if self.connect_at.take_if(|at| *at <= now).is_some() {
-            self.store = Some(Store::open(&mut self.clients, now, context.host.environment(NAME).client));
+            let mut config = context.host.environment(NAME).client;
+            // Clients keep asking the first server that responds. If that one is isolated, its metadata stays stale.
+            let first_server = self.failed_stores % config.bootstrap.len().max(1);
+            config.bootstrap.rotate_left(first_server);
+            self.store = Some(Store::open(&mut self.clients, now, config));
         }
         if let Err(reason) = self.run_store(context) {
             self.drop_store(now, reason);

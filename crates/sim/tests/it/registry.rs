@@ -1,10 +1,10 @@
 //! Plays `registry.txt` against the schema registry. `UPDATE=1` rewrites its responses.
 
-use shore_base::Duration;
+use shore_base::{Duration, NodeId};
 use shore_broker::Durability;
 use shore_ledger::WithLedger;
 use shore_sim::rest::{HttpRequest, HttpResponse};
-use shore_sim::testing::node_config;
+use shore_sim::testing::{cluster_config, node_config};
 use shore_sim::{Disk, DiskModel, World, WorldOutput};
 
 #[test]
@@ -39,6 +39,24 @@ fn one_request_cannot_read_all_large_schemas() {
     assert_eq!([status("GET", "/schemas"), status("GET", "/schemas?limit=5")], [422, 200]);
     status("PUT", r#"/config {"compatibility":"BACKWARD_TRANSITIVE"}"#);
     assert_eq!(status("POST", &version(11)), 422);
+}
+
+/// An isolated broker keeps naming itself as the leader or the coordinator. The seeds vary its roles.
+#[test]
+fn writes_continue_while_the_first_bootstrap_server_is_isolated() {
+    for seed in 0..6 {
+        let mut world = World::new(seed);
+        for config in cluster_config(seed, Durability::Written, 3, &[1, 2, 3].map(NodeId)) {
+            world.boot(config, Disk::Model(DiskModel::default()));
+        }
+        let can_register = |world: &mut World, subject: &str| {
+            let request = format!(r#"/subjects/{subject}/versions {{"schema":"'int'"}}"#);
+            (0..20).any(|_| send(world, "POST", &request).status == 200)
+        };
+        assert!(can_register(&mut world, "before"), "seed {seed}");
+        world.act("isolate of=1".parse().unwrap()).unwrap();
+        assert!(can_register(&mut world, "after"), "seed {seed}");
+    }
 }
 
 #[expect(clippy::disallowed_methods, reason = "the transcript is a file")]
