@@ -30,6 +30,7 @@ use self::api::{ApiError, Served};
 pub use self::catalog::{COMPATIBILITY_LEVELS, Catalog};
 pub use self::client::{RegistryClient, RegistryError};
 pub use self::decoder::Decoder;
+use self::records::Change;
 pub use self::records::Version;
 use self::store::Store;
 pub use shore_schema as schema;
@@ -55,6 +56,8 @@ pub struct Registry {
     store: Option<Store>,
     /// `None` until the topic has been loaded. It outlives a failed store.
     catalog: Option<Arc<Catalog>>,
+    /// The last write, until the catalog shows whether it has taken effect.
+    unconfirmed: Vec<Change>,
     /// Oldest first.
     waiting: VecDeque<Waiting>,
     responses: VecDeque<(RequestId, HttpResponse)>,
@@ -125,6 +128,25 @@ impl Registry {
         &self.activity
     }
 
+    /// Serves a request that needs no write, so that producers can start during an outage of `_schemas`.
+    fn serve_from_memory(&self, request: &HttpRequest) -> Option<Served> {
+        let catalog = self.catalog.as_deref()?;
+        let served = api::serve(catalog, request);
+        if !served.changes.is_empty() {
+            return None;
+        }
+        if request.method == "GET" || self.unconfirmed.is_empty() {
+            return Some(served);
+        }
+        // The response must hold whether or not the last write takes effect.
+        let mut changed = catalog.clone();
+        for Change { key, value } in &self.unconfirmed {
+            changed.apply(key, value.as_deref());
+        }
+        let after_write = api::serve(&changed, request);
+        (after_write.changes.is_empty() && after_write.response == served.response).then_some(served)
+    }
+
     /// Serves requests until one of them waits for the store.
     fn run_store(&mut self, context: &Context<'_>) -> Result<(), String> {
         let Some(store) = &mut self.store else { return Ok(()) };
@@ -132,6 +154,7 @@ impl Registry {
             store.run(&mut self.clients, context.clock)?;
             let Some(catalog) = store.catalog_if_idle() else { return Ok(()) };
             self.catalog = Some(catalog.clone());
+            self.unconfirmed.clear();
             let Some(mut waiting) = self.waiting.pop_front() else { return Ok(()) };
             if let Some(response) = waiting.response {
                 self.failure = None;
@@ -146,6 +169,7 @@ impl Registry {
             }
             waiting.response = Some(response);
             self.waiting.push_front(waiting);
+            self.unconfirmed.clone_from(&changes);
             store.write(&mut self.clients, context.clock, changes)?;
         }
     }
@@ -213,9 +237,7 @@ impl Application for Registry {
             self.connect_at = Some(now);
         }
         self.activity.requests += 1;
-        let served = self.catalog.as_ref().map(|catalog| api::serve(catalog, request));
-        // A request without a write is served from memory, so that producers can start during an outage of `_schemas`.
-        if let Some(served) = served.filter(|served| served.changes.is_empty()) {
+        if let Some(served) = self.serve_from_memory(request) {
             self.activity.add_rejection(now, served.rejection);
             self.responses.push_back((id, served.response));
         } else {

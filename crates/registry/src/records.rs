@@ -57,6 +57,7 @@ pub(crate) struct Reference {
 }
 
 /// A record to write.
+#[derive(Clone)]
 pub(crate) struct Change {
     pub key: Bytes,
     pub value: Option<Bytes>,

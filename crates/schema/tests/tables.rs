@@ -158,6 +158,14 @@ fn an_avro_type_may_be_repeated_but_not_changed() {
 }
 
 #[test]
+fn a_repeated_avro_type_may_be_spelled_differently() {
+    let currency = record("Currency", &[]);
+    let inline = record("Money", &[currency.clone(), r#""int""#.to_owned()]);
+    let by_name = record("Money", &[r#""Currency""#.to_owned(), r#"{"type":"int"}"#.to_owned()]);
+    parse(Format::Avro, &record("R", &[inline, currency, by_name]));
+}
+
+#[test]
 fn a_union_of_many_events_can_be_compared() {
     let events: Vec<_> = (0..500).map(|kind| format!(r#"{{"properties":{{"kind":{{"const":{kind}}}}}}}"#)).collect();
     let union = format!(r#"{{"oneOf":[{}]}}"#, events.join(","));

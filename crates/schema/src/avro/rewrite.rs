@@ -24,7 +24,7 @@ const MAX_COPIED_VALUES: usize = 500_000;
 #[derive(Default)]
 pub(super) struct Rewriter {
     is_for_parser: bool,
-    /// The definitions so far, by full name. A name without a namespace begins with a dot.
+    /// The [`outline`] of each definition so far, by full name. A name without a namespace begins with a dot.
     defined: BTreeMap<String, String>,
     /// The total length of the full names in the current schema.
     name_bytes: usize,
@@ -88,16 +88,23 @@ impl Rewriter {
         let name = self.qualify(name, declared.as_str().unwrap_or(outer))?;
         let (namespace, _) = name.rsplit_once('.').expect("a full name has a dot");
         object.insert("name".to_owned(), name.as_str().into());
-        let definition = serde_json::to_string(object).expect("it was parsed from JSON");
-        match self.defined.insert(name.clone(), definition) {
+        // The fields can refer to the type itself.
+        let earlier = self.defined.insert(name.clone(), String::new());
+        self.rewrite_members(object, namespace)?;
+        let definition = outline(object).to_string();
+        match earlier {
             None => {}
             // Two references can each contain the same type.
-            Some(earlier) if earlier == self.defined[&name] => {
-                *object = Map::from_iter([("type".to_owned(), name.into())]);
-                return Ok(());
+            Some(earlier) if earlier == definition => {
+                *object = Map::from_iter([("type".to_owned(), name.as_str().into())])
             }
             Some(_) => return Err(format!("{} has two different definitions; rename one", name.trim_matches('.'))),
         }
+        self.defined.insert(name, definition);
+        Ok(())
+    }
+
+    fn rewrite_members(&mut self, object: &mut Map<String, Value>, namespace: &str) -> Result<(), String> {
         self.copied_values += object.values().map(count_values).sum::<usize>();
         if self.copied_values > MAX_COPIED_VALUES {
             return Err("its types are too large for their nesting depth; remove fields or attributes".to_owned());
@@ -154,6 +161,24 @@ impl Rewriter {
             ));
         }
         Ok(full_name)
+    }
+}
+
+/// A copy that has only the names of nested types. A type is defined at its first use, which differs between schemas.
+fn outline(object: &Map<String, Value>) -> Value {
+    let entries = object.iter().map(|(key, value)| match key.as_str() {
+        "fields" | "type" | "items" | "values" => (key, outline_nested(value)),
+        _ => (key, value.clone()),
+    });
+    entries.collect()
+}
+
+fn outline_nested(value: &Value) -> Value {
+    match value {
+        _ if matches!(value["type"].as_str(), Some("record" | "enum" | "fixed")) => value["name"].clone(),
+        Value::Object(object) => outline(object),
+        Value::Array(items) => items.iter().map(outline_nested).collect(),
+        _ => value.clone(),
     }
 }
 

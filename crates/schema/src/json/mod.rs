@@ -122,7 +122,7 @@ impl<'a> Node<'a> {
             let value = self.document.pointer(&percent_decode_str(pointer).decode_utf8_lossy());
             self.value = value.ok_or_else(|| format!("the $ref {target} is not the JSON pointer of a schema"))?;
         }
-        Err("a $ref leads only to other $refs".to_owned())
+        Err("a $ref leads only to other $refs, in a cycle or a long chain".to_owned())
     }
 
     fn at(self, value: &'a Value) -> Self {
