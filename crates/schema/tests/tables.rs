@@ -128,6 +128,7 @@ fn a_hostile_schema_gets_an_error() {
         (Format::Protobuf, nested("message M {", "}"), "nest"),
         (Format::Protobuf, format!("option a = '//'; extend {long} /* ; */ .{long} {{}}"), "more than 500 bytes"),
         (Format::Protobuf, "message M { extensions 1, 2, 3, 4, 5, 6 [(a) = 1]; }".to_owned(), "share options"),
+        (Format::Protobuf, format!("message M {{ optional string a = 1 [default = '{long}{long}']; }}"), "the default"),
         (Format::Protobuf, format!("option (a) = {{ {} }};", nested("a {", "}")), "nested parts"),
         (Format::Protobuf, format!("option (a){} = 1;", ".a".repeat(10_000)), "nested parts"),
         (Format::Protobuf, "message E { option map_entry = true; }".to_owned(), "not a valid map entry"),

@@ -13,6 +13,8 @@ const MAX_OPTION_PARTS: usize = 32;
 const MAX_DECLARATIONS: usize = 10_000;
 const MAX_MESSAGE_DEPTH: usize = 32;
 const MAX_RANGES_WITH_OPTIONS: usize = 5;
+/// Each use of a custom option keeps a copy of its default.
+const MAX_DEFAULT_BYTES: usize = 500;
 
 const COMMENT_OR_STRING: &str = r#"(?://|#).*|(?s:/\*.*?(?:\*/|$))|"(?:[^"\\]|\\.)*"?|'(?:[^'\\]|\\.)*'?"#;
 
@@ -102,8 +104,12 @@ fn check_limits(part: &DynamicMessage, declarations: &mut usize) -> Result<(), S
         if option_parts > MAX_OPTION_PARTS {
             return Err(format!("an option has more than {MAX_OPTION_PARTS} nested parts; simplify it"));
         }
-        if let ("name" | "package", Value::String(name)) = (field.name(), value) {
-            check_name_length(name)?;
+        match (field.name(), value) {
+            ("name" | "package", Value::String(name)) => check_name_length(name)?,
+            ("default_value", Value::String(text)) if text.len() > MAX_DEFAULT_BYTES => {
+                return Err(format!("the default of a field has more than {MAX_DEFAULT_BYTES} bytes; shorten it"));
+            }
+            _ => {}
         }
         for child in items_of(value).iter().filter_map(Value::as_message) {
             check_limits(child, declarations)?;
