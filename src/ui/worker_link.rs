@@ -39,7 +39,7 @@ struct RunningWorker {
     worker: Worker,
     start: Start,
     phase: Phase,
-    /// What the visitor has asked for before the worker could handle it.
+    /// Commands and queries that the worker cannot handle yet, oldest first.
     deferred: Vec<ToWorker>,
     /// Its crash was reported. Further errors are ignored.
     crashed: bool,
@@ -191,7 +191,7 @@ impl WorkerLink {
         }
     }
 
-    /// Also sends the messages that have waited for this phase.
+    /// Sets the phase, and sends the deferred messages that the worker can now handle.
     fn enter(&self, phase: Phase) {
         if let Some(running) = &mut *self.worker.borrow_mut() {
             running.phase = phase;

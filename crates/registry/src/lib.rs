@@ -65,6 +65,7 @@ pub struct Registry {
     connect_at: Option<Instant>,
     /// Why the last store has failed, unless a write has succeeded since.
     failure: Option<String>,
+    /// The number of failed stores selects the first bootstrap server of the next store.
     failed_stores: usize,
     activity: Activity,
 }

@@ -164,7 +164,8 @@ impl Rewriter {
     }
 }
 
-/// A copy that has only the names of nested types. A type is defined at its first use, which differs between schemas.
+/// Copies a definition, and replaces each nested definition with its name. Equal types then have equal outlines,
+/// wherever their nested types are defined.
 fn outline(object: &Map<String, Value>) -> Value {
     let entries = object.iter().map(|(key, value)| match key.as_str() {
         "fields" | "type" | "items" | "values" => (key, outline_nested(value)),

@@ -25,7 +25,7 @@ const MAIN_FILE: &str = "default";
 const BUILT_IN: &str = include_str!("built_in.txt");
 /// prost-reflect follows each chain of public imports separately, and their number can grow exponentially.
 const MAX_IMPORT_CHAINS: u32 = 500;
-/// Enough for about 500 fields. An error in a later one has no line number.
+/// The source locations of about 500 fields. An error in a later field has no line number.
 const MAX_LOCATIONS: usize = 2_500;
 
 pub(crate) struct Protobuf {
@@ -96,7 +96,7 @@ fn read_file(&Import { name, text }: &Import<'_>) -> Result<File, String> {
         Err(_) => {
             validate::check_source(text)?;
             let parsed = File::from_source(name, text.trim_start_matches('\u{feff}')).map_err(describe_error)?;
-            // The library scans the source text and the locations once per error, and collects all errors.
+            // Drop the source text and limit the locations, because the library scans both once per error.
             let mut descriptor = FileDescriptorProto::from(parsed);
             descriptor.source_code_info.get_or_insert_default().location.truncate(MAX_LOCATIONS);
             File::from_file_descriptor_proto(descriptor)
