@@ -114,6 +114,11 @@ fn a_hostile_schema_gets_an_error() {
     let aliases = r#""a","#.repeat(10_000);
     let large = format!(r#"{{"type":"int","x":{:?}}}"#, vec![0; 20_000]);
     let large_and_deep = (0..30).fold(large, |inner, level| record(&format!("R{level}"), &[inner]));
+    let repeated_option = format!(
+        "import 'google/protobuf/descriptor.proto'; message M {{ repeated int32 {long} = 1; }}
+        extend google.protobuf.FileOptions {{ optional M m = 5000; }} option (m) = {{ {long}: {:?} }};",
+        [1; 1_000]
+    );
     let cases = [
         (Format::Avro, " ".repeat(500_000), "more than 400000 bytes"),
         (Format::Avro, nested("[", "]"), "recursion limit"),
@@ -131,6 +136,7 @@ fn a_hostile_schema_gets_an_error() {
         (Format::Protobuf, format!("message M {{ optional string a = 1 [default = '{long}{long}']; }}"), "the default"),
         (Format::Protobuf, format!("option (a) = {{ {} }};", nested("a {", "}")), "nested parts"),
         (Format::Protobuf, format!("option (a){} = 1;", ".a".repeat(10_000)), "nested parts"),
+        (Format::Protobuf, repeated_option, "its options have more than"),
         (Format::Protobuf, "message E { option map_entry = true; }".to_owned(), "not a valid map entry"),
         (Format::Protobuf, "package google.protobuf; message FileOptions {}".to_owned(), "is built in"),
         (Format::Protobuf, "message M { reserved 1 to 5, 5; }".to_owned(), "reserved twice"),
@@ -164,6 +170,12 @@ fn a_repeated_avro_type_may_be_spelled_differently() {
     let inline = record("Money", &[currency.clone(), r#""int""#.to_owned()]);
     let by_name = record("Money", &[r#""Currency""#.to_owned(), r#"{"type":"int"}"#.to_owned()]);
     parse(Format::Avro, &record("R", &[inline, currency, by_name]));
+}
+
+#[test]
+fn a_custom_attribute_is_not_a_default() {
+    let reader = record("R", &[r#""int","shore:default":1"#.to_owned()]);
+    assert_eq!(find_rules(Format::Avro, &record("R", &[]), &reader).unwrap(), "READER_FIELD_MISSING_DEFAULT_VALUE");
 }
 
 #[test]

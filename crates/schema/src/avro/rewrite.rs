@@ -144,9 +144,12 @@ impl Rewriter {
     }
 
     fn hide(&self, object: &mut Map<String, Value>, key: &str, hidden_key: &str) {
-        if self.is_for_parser
-            && let Some(value) = object.remove(key)
-        {
+        if !self.is_for_parser {
+            return;
+        }
+        // The schema could have a custom attribute of that name.
+        object.remove(hidden_key);
+        if let Some(value) = object.remove(key) {
             object.insert(hidden_key.to_owned(), value);
         }
     }

@@ -8,9 +8,10 @@ use protox::prost_reflect::{
 };
 
 use super::items_of;
+use crate::MAX_SCHEMA_BYTES;
 
 pub(super) fn print_file(file: &FileDescriptor) -> Result<String, String> {
-    let mut printer = Printer { text: String::new(), depth: 0, is_proto2: file.syntax() == Syntax::Proto2 };
+    let mut printer = Printer { is_proto2: file.syntax() == Syntax::Proto2, ..Printer::default() };
     printer.line(&format!("syntax = \"proto{}\";", if printer.is_proto2 { 2 } else { 3 }));
     if !file.package_name().is_empty() {
         printer.line(&format!("package {};", file.package_name()));
@@ -20,18 +21,18 @@ pub(super) fn print_file(file: &FileDescriptor) -> Result<String, String> {
         let visibility = if descriptor.public_dependency.contains(&index) { "public " } else { "" };
         printer.line(&format!("import {visibility}{};", quote(path)));
     }
-    printer.options(&file.options());
+    printer.options(&file.options())?;
     for message in file.messages() {
         printer.message(&message)?;
     }
     for values in file.enums() {
-        printer.enumeration(&values);
+        printer.enumeration(&values)?;
     }
     for extension in file.extensions() {
         printer.extension(&extension)?;
     }
     for service in file.services() {
-        printer.service(&service);
+        printer.service(&service)?;
     }
     Ok(printer.text)
 }
@@ -49,15 +50,17 @@ pub(super) fn type_name(kind: &Kind) -> String {
     }
 }
 
+#[derive(Default)]
 struct Printer {
     text: String,
     depth: usize,
     is_proto2: bool,
+    option_printer: OptionPrinter,
 }
 
 impl Printer {
     fn message(&mut self, message: &MessageDescriptor) -> Result<(), String> {
-        self.open(&format!("message {}", message.name()), &message.options());
+        self.open(&format!("message {}", message.name()), &message.options())?;
         let mut children = message.child_messages();
         let declared = message.descriptor_proto().field.iter();
         let fields: Vec<_> = declared.filter_map(|field| message.get_field_by_name(field.name())).collect();
@@ -76,7 +79,7 @@ impl Printer {
             self.message(&child)?;
         }
         for values in message.child_enums() {
-            self.enumeration(&values);
+            self.enumeration(&values)?;
         }
         for extension in message.child_extensions() {
             self.extension(&extension)?;
@@ -98,7 +101,7 @@ impl Printer {
     fn fields(&mut self, fields: &[FieldDescriptor]) -> Result<(), String> {
         let oneof = declared_oneof(&fields[0]);
         if let Some(oneof) = &oneof {
-            self.open(&format!("oneof {}", oneof.name()), &oneof.options());
+            self.open(&format!("oneof {}", oneof.name()), &oneof.options())?;
         }
         for field in fields {
             self.field(field.field_descriptor_proto(), &field.kind(), &field.options())?;
@@ -127,7 +130,7 @@ impl Printer {
             }
             None => format!("{label}{}", type_name(kind)),
         };
-        let mut settings = list_options(options);
+        let mut settings = self.option_printer.list(options)?;
         settings.extend(field.default_value.as_ref().map(|default| match kind {
             Kind::String => format!("default = {}", quote(default)),
             Kind::Bytes => format!("default = \"{default}\""),
@@ -140,11 +143,12 @@ impl Printer {
         crate::check_size(&self.text)
     }
 
-    fn enumeration(&mut self, values: &EnumDescriptor) {
-        self.open(&format!("enum {}", values.name()), &values.options());
+    fn enumeration(&mut self, values: &EnumDescriptor) -> Result<(), String> {
+        self.open(&format!("enum {}", values.name()), &values.options())?;
         let declared = values.enum_descriptor_proto().value.iter();
         for value in declared.filter_map(|value| values.get_value_by_name(value.name())) {
-            self.numbered(value.name(), value.number(), &list_options(&value.options()));
+            let options = self.option_printer.list(&value.options())?;
+            self.numbered(value.name(), value.number(), &options);
         }
         for range in values.reserved_ranges() {
             self.range("reserved", (*range.start()).into(), (*range.end()).into());
@@ -153,6 +157,7 @@ impl Printer {
             self.line(&format!("reserved {};", quote(name)));
         }
         self.close();
+        Ok(())
     }
 
     fn extension(&mut self, extension: &ExtensionDescriptor) -> Result<(), String> {
@@ -163,18 +168,19 @@ impl Printer {
         Ok(())
     }
 
-    fn service(&mut self, service: &ServiceDescriptor) {
+    fn service(&mut self, service: &ServiceDescriptor) -> Result<(), String> {
         let argument = |is_stream, message: MessageDescriptor| {
             format!("({}.{})", if is_stream { "stream " } else { "" }, message.full_name())
         };
-        self.open(&format!("service {}", service.name()), &service.options());
+        self.open(&format!("service {}", service.name()), &service.options())?;
         for method in service.methods() {
             let input = argument(method.is_client_streaming(), method.input());
             let output = argument(method.is_server_streaming(), method.output());
-            self.open(&format!("rpc {} {input} returns {output}", method.name()), &method.options());
+            self.open(&format!("rpc {} {input} returns {output}", method.name()), &method.options())?;
             self.close();
         }
         self.close();
+        Ok(())
     }
 
     fn numbered(&mut self, declaration: &str, number: i32, options: &[String]) {
@@ -187,13 +193,14 @@ impl Printer {
         self.line(&format!("{keyword} {first}{end};"));
     }
 
-    fn open(&mut self, head: &str, options: &DynamicMessage) {
+    fn open(&mut self, head: &str, options: &DynamicMessage) -> Result<(), String> {
         if self.depth == 0 {
             self.line("");
         }
         self.line(&format!("{head} {{"));
         self.depth += 1;
-        self.options(options);
+        self.options(options)?;
+        crate::check_size(&self.text)
     }
 
     fn close(&mut self) {
@@ -201,10 +208,11 @@ impl Printer {
         self.line("}");
     }
 
-    fn options(&mut self, options: &DynamicMessage) {
-        for option in list_options(options) {
+    fn options(&mut self, options: &DynamicMessage) -> Result<(), String> {
+        for option in self.option_printer.list(options)? {
             self.line(&format!("option {option};"));
         }
+        Ok(())
     }
 
     fn line(&mut self, line: &str) {
@@ -212,39 +220,67 @@ impl Printer {
     }
 }
 
-/// Each option as `name = value`.
-fn list_options(options: &DynamicMessage) -> Vec<String> {
-    list_fields(options, " =", ("(", ")"))
+/// One byte of a descriptor can expand to two long names. So all options of a file share a size limit.
+#[derive(Default)]
+struct OptionPrinter {
+    name_bytes: usize,
 }
 
-/// The library can print messages too, but has the entries of maps in a random order.
-fn list_fields(message: &DynamicMessage, separator: &str, (open, close): (&str, &str)) -> Vec<String> {
-    let fields = message.fields().map(|(field, value)| (field.name().to_owned(), field.kind(), value));
-    let extensions =
-        message.extensions().map(|(field, value)| (format!("{open}{}{close}", field.full_name()), field.kind(), value));
-    let mut list = Vec::new();
-    for (name, kind, value) in fields.chain(extensions) {
-        list.extend(items_of(value).iter().map(|item| format!("{name}{separator} {}", print_value(item, Some(&kind)))));
+impl OptionPrinter {
+    /// Each option as `name = value`.
+    fn list(&mut self, options: &DynamicMessage) -> Result<Vec<String>, String> {
+        self.list_fields(options, " =", ("(", ")"))
     }
-    list
-}
 
-fn print_value(value: &Value, kind: Option<&Kind>) -> String {
-    match value {
-        Value::EnumNumber(number) => {
-            let known = kind.and_then(|kind| kind.as_enum()?.get_value(*number));
-            known.map_or_else(|| number.to_string(), |known| known.name().to_owned())
-        }
-        Value::Message(message) => format!("{{ {} }}", list_fields(message, ":", ("[", "]")).join(", ")),
-        Value::Map(map) => {
-            let mut entries = Vec::new();
-            for (key, value) in map {
-                entries.push(format!("{{ key: {}, value: {} }}", Value::from(key.clone()), print_value(value, None)));
+    /// The library can print messages too, but has the entries of maps in a random order.
+    fn list_fields(
+        &mut self,
+        message: &DynamicMessage,
+        separator: &str,
+        (open, close): (&str, &str),
+    ) -> Result<Vec<String>, String> {
+        let fields = message.fields().map(|(field, value)| (field.name().to_owned(), field.kind(), value));
+        let extensions = message
+            .extensions()
+            .map(|(field, value)| (format!("{open}{}{close}", field.full_name()), field.kind(), value));
+        let mut list = Vec::new();
+        for (name, kind, value) in fields.chain(extensions) {
+            for item in items_of(value) {
+                self.count_name(&name)?;
+                list.push(format!("{name}{separator} {}", self.print_value(item, Some(&kind))?));
             }
-            entries.sort();
-            format!("[{}]", entries.join(", "))
         }
-        _ => value.to_string(),
+        Ok(list)
+    }
+
+    fn print_value(&mut self, value: &Value, kind: Option<&Kind>) -> Result<String, String> {
+        Ok(match value {
+            Value::EnumNumber(number) => {
+                let known = kind.and_then(|kind| kind.as_enum()?.get_value(*number));
+                let name = known.map_or_else(|| number.to_string(), |known| known.name().to_owned());
+                self.count_name(&name)?;
+                name
+            }
+            Value::Message(message) => format!("{{ {} }}", self.list_fields(message, ":", ("[", "]"))?.join(", ")),
+            Value::Map(map) => {
+                let mut entries = Vec::new();
+                for (key, value) in map {
+                    let value = self.print_value(value, None)?;
+                    entries.push(format!("{{ key: {}, value: {value} }}", Value::from(key.clone())));
+                }
+                entries.sort();
+                format!("[{}]", entries.join(", "))
+            }
+            _ => value.to_string(),
+        })
+    }
+
+    fn count_name(&mut self, name: &str) -> Result<(), String> {
+        self.name_bytes += name.len();
+        if self.name_bytes > MAX_SCHEMA_BYTES {
+            return Err(format!("its options have more than {MAX_SCHEMA_BYTES} bytes as text; remove some values"));
+        }
+        Ok(())
     }
 }
 
