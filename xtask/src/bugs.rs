@@ -3,6 +3,7 @@
 //! All bugs of `crates/check/bugs.txt` are planted in one copy of the sources, each behind a switch. So one build is
 //! enough.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
@@ -42,6 +43,17 @@ impl<'a> Bug<'a> {
         let edits = lines.chunks(3).map(Edit::parse).collect::<Option<_>>().ok_or_else(malformed)?;
         Ok(Self { description, edits })
     }
+
+    /// The command of `shore-check` whose runs execute the bug's code.
+    fn hunt_command(&self) -> &'static str {
+        let crate_name = self.edits[0].file.split('/').nth(1);
+        match crate_name {
+            Some("streams") => "pipeline-hunt",
+            Some("registry") => "registry-run-hunt",
+            Some("connect") => "connect-run-hunt",
+            _ => "hunt",
+        }
+    }
 }
 
 impl<'a> Edit<'a> {
@@ -74,18 +86,22 @@ pub fn run(words: &[String]) -> Outcome {
     let build = Run::line("cargo build --locked --quiet --profile sim -p shore-check --target-dir target").within(COPY);
     build.env("RUSTFLAGS", "--allow warnings").go()?;
     let program = root().join(COPY).join("target/sim/shore-check");
-    let hunt =
-        |seeds, bug: &str| Run::new(&program.to_string_lossy()).args(["hunt", seeds]).env("PLANTED_BUG", bug).output();
+    let hunt = |command, seeds, bug: &str| {
+        Run::new(&program.to_string_lossy()).args([command, seeds]).env("PLANTED_BUG", bug).output()
+    };
     let is_found = |result: &str| {
         ["seed ", "cluster ", "pipeline ", "registry-run ", "connect-run "].iter().any(|kind| result.starts_with(kind))
     };
-    let control = hunt(CONTROL_SEEDS, "none")?;
-    if is_found(&control) {
-        return Err(format!("a run fails although no bug is switched on: {control}"));
+    let commands: BTreeSet<_> = bugs.iter().filter(|bug| is_chosen(bug)).map(Bug::hunt_command).collect();
+    for command in commands {
+        let control = hunt(command, CONTROL_SEEDS, "none")?;
+        if is_found(&control) {
+            return Err(format!("a run fails although no bug is switched on: {control}"));
+        }
     }
     let mut missed = Vec::new();
     for (number, bug) in bugs.iter().enumerate().filter(|(_, bug)| is_chosen(bug)) {
-        let result = hunt(SEEDS, &number.to_string())?;
+        let result = hunt(bug.hunt_command(), SEEDS, &number.to_string())?;
         println!("{}\n    {}", bug.description, result.trim().chars().take(300).collect::<String>());
         if !is_found(&result) {
             missed.push(bug.description);

@@ -20,11 +20,12 @@ usage: cargo xtask sim COMMAND
   seeds COUNT [FROM]  clusters COUNT [FROM]  runs many seeds, and prints those that fail
   trace N             cluster-trace N        prints the trace of a run
   events N            cluster-events N       prints the events of a run
+                      cluster-hunt COUNT     runs seeds until one fails
 
 With `pipeline` in place of `cluster`, the brokers also serve a Kafka Streams application.
 With `registry-run`, they serve the schema registry, and with `connect-run` Kafka Connect.
 
-  hunt COUNT  runs seeds of all scenarios until one fails
+  hunt COUNT  runs seeds with one node and with several brokers until one fails
   hashes      prints the table that the replay tests compare with";
 
 /// The longest line that `events` prints, in characters.
@@ -73,10 +74,11 @@ fn run_command(arguments: &[&str]) -> Result<bool, String> {
             Ok(report.has_passed())
         }
         ("hunt", &[count]) => {
-            match find_first_failure(count) {
-                Some(report) => println!("{}: {}", report.spec, report.violations[0]),
-                None => println!("nothing found"),
-            }
+            hunt(&[RunSpec::single_node, RunSpec::cluster], count);
+            Ok(true)
+        }
+        ("cluster-hunt", &[count]) => {
+            hunt(&[scenario], count);
             Ok(true)
         }
         ("hashes", []) => {
@@ -116,23 +118,20 @@ fn run_seeds(scenario: fn(u64) -> RunSpec, seeds: Range<u64>) -> bool {
     failed == 0
 }
 
-/// Alternates between the scenarios, because many bugs show in only one of them.
-fn find_first_failure(count: u64) -> Option<RunReport> {
+/// Prints the first failure. Alternates between the scenarios, because many bugs show in only one of them.
+fn hunt(scenarios: &[fn(u64) -> RunSpec], count: u64) {
     const BATCH_SIZE: u64 = 10;
     for from in (0..count).step_by(BATCH_SIZE as usize) {
-        // Runs with applications are slow, and find their bugs early.
-        const APPLICATION_SEEDS: u64 = 40;
-        let scenarios =
-            [RunSpec::single_node, RunSpec::cluster, RunSpec::pipeline, RunSpec::registry, RunSpec::connect];
-        for scenario in scenarios.into_iter().take(if from < APPLICATION_SEEDS { scenarios.len() } else { 2 }) {
+        for &scenario in scenarios {
             let mut reports = Vec::new();
             run_in_parallel(scenario, from..from + BATCH_SIZE, |report| reports.push(report));
             if let Some(failure) = reports.into_iter().find(|report| !report.has_passed()) {
-                return Some(failure);
+                println!("{}: {}", failure.spec, failure.violations[0]);
+                return;
             }
         }
     }
-    None
+    println!("nothing found");
 }
 
 /// Runs one seed on each core at a time. Reports are delivered in the order of their seeds, so that the output does not

@@ -46,7 +46,7 @@ pub(crate) trait Scenario: Sized {
     fn on_event(run: &mut Run<Self>, event: &Event) -> Outcome;
 
     /// Called for each response to an HTTP request of the scenario.
-    fn on_http_response(&mut self, _response: &HttpResponse) {}
+    fn on_http_response(&mut self, _number: u32, _response: &HttpResponse) {}
 
     /// The views of the running nodes.
     fn node_views(&self, world: &World) -> Vec<NodeView>;
@@ -166,8 +166,8 @@ impl<S: Scenario> Run<S> {
             self.observe(&event)?;
         }
         while let Some(output) = self.world.poll() {
-            if let WorldOutput::Http { response, .. } = output {
-                self.scenario.on_http_response(&response);
+            if let WorldOutput::Http { number, response } = output {
+                self.scenario.on_http_response(number, &response);
             }
         }
         self.stop_at_violation()

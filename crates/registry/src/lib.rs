@@ -43,8 +43,9 @@ pub const URL: &str = "http://localhost:8081";
 pub const PORT: u16 = 8081;
 /// The topic with all schemas and configs.
 pub const TOPIC: &str = "_schemas";
+/// How long a request waits for the topic.
+pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 const RECONNECT_BACKOFF: Duration = Duration::from_millis(250);
 const IDLE_RECONNECT_BACKOFF: Duration = Duration::from_secs(5);
 const MAX_REJECTIONS: usize = 20;

@@ -36,7 +36,7 @@ use agreement::AgreementChecker;
 use bit_flips::BitFlips;
 use coordinators::CoordinatorChecker;
 use in_sync::InSyncChecker;
-use registry::Registrations;
+use registry::{Registrations, RegistryRequest};
 use setup::{PARTITIONS, Setup};
 use swarm::{FaultStep, TIME_WITH_FAULTS};
 
@@ -166,9 +166,9 @@ impl Scenario for Cluster {
         Ok(())
     }
 
-    fn on_http_response(&mut self, response: &HttpResponse) {
+    fn on_http_response(&mut self, number: u32, response: &HttpResponse) {
         if let Some(registrations) = &mut self.registrations {
-            registrations.observe(response);
+            registrations.observe(number, response);
         }
     }
 
@@ -240,7 +240,7 @@ impl Run<Cluster> {
                     self.world.receive(conn, frame);
                 }
             }
-            FaultStep::Register { subject, field } => registry::register(&mut self.world, *subject, *field),
+            FaultStep::Registry(request) => request.send(&mut self.world),
             FaultStep::FlipBit { node, partition, seed } => self.flip_bit(*node, partition, *seed),
         }
         self.observe_events()
@@ -323,21 +323,30 @@ impl Run<Cluster> {
 
     /// Compares the responses with what a restarted registry loads, and then ends its clients.
     fn check_registry(&mut self) -> Outcome {
+        if self.scenario.registrations.is_none() || self.scenario.has_allowed_loss() {
+            return Ok(());
+        }
+        // The first bootstrap server then has stale metadata. The swarm's faults are too short to show a hang.
+        let isolated = LinkEnd::Node(self.scenario.setup.brokers[0]);
+        let has_isolation = self.scenario.setup.brokers.len() >= 3 && self.scenario.seed.is_multiple_of(3);
+        if has_isolation {
+            self.act(Action::Link(LinkAction::Isolate { of: isolated.clone() }))?;
+        }
+        self.act(registry::crash())?;
         let end = self.world.now() + MAX_RECOVERY_TIME;
-        while let Some(registrations) =
-            self.scenario.registrations.as_ref().filter(|_| !self.scenario.has_allowed_loss())
-        {
-            if registrations.listed.is_some() || self.world.now() >= end {
-                return match registrations.find_violation() {
-                    Some(details) => self.fail(registry::INVARIANT, details),
-                    None => self.act(registry::crash()),
-                };
-            }
-            self.act(registry::crash())?;
-            registry::request_list(&mut self.world);
+        while self.scenario.registrations.as_ref().is_some_and(Registrations::needs_list) && self.world.now() < end {
+            RegistryRequest::List.send(&mut self.world);
             self.advance_to(self.world.now() + Duration::from_secs(5))?;
         }
-        Ok(())
+        let violation = self.scenario.registrations.as_ref().and_then(Registrations::find_violation);
+        if let Some(details) = violation.filter(|_| !self.scenario.has_allowed_loss()) {
+            return self.fail(registry::INVARIANT, details);
+        }
+        if has_isolation {
+            self.act(Action::Link(LinkAction::Reconnect { of: isolated }))?;
+            self.wait_until(|_, views| find_unequal_replicas(views))?;
+        }
+        self.act(registry::crash())
     }
 
     /// Waits until the bucket has all changes, and then ends the workers.

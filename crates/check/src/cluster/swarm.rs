@@ -11,6 +11,7 @@ use shore_broker::Durability;
 use shore_explore::search::draw_faults;
 use shore_sim::{Action, AdminAction, LinkAction, LinkEnd, NodeAction, Speed};
 
+use super::registry::RegistryRequest;
 use super::requests::Request;
 use super::setup::{CHANGING, CLIENTS, COPY, PARTITIONS, SOURCE, Setup, one_of, shuffle};
 
@@ -57,11 +58,7 @@ const KINDS: [Kind; 29] = [
 #[expect(clippy::large_enum_variant, reason = "most values are actions")]
 pub(crate) enum FaultStep {
     Act(Action),
-    /// Registers a schema.
-    Register {
-        subject: u64,
-        field: u64,
-    },
+    Registry(RegistryRequest),
     Send(NodeId, Request),
     /// Flips a bit in a segment of a partition, such as `source-0`, if the broker is down. Flips with the same seed
     /// prefer the same batch.
@@ -77,7 +74,7 @@ impl fmt::Display for FaultStep {
         match self {
             Self::Act(action) => action.fmt(f),
             Self::Send(node, request) => write!(f, "send {request} to broker {node}"),
-            Self::Register { subject, field } => write!(f, "register the field f{field} in the subject s{subject}"),
+            Self::Registry(request) => write!(f, "send {request:?} to the registry"),
             Self::FlipBit { node, partition, seed } => write!(f, "flip a bit of {partition} on {node} (seed {seed})"),
         }
     }
