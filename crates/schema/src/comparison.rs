@@ -28,6 +28,7 @@ pub struct Budget {
     steps: u64,
 }
 
+pub(crate) const MAX_QUOTED_LENGTH: usize = 300;
 const MAX_FINDINGS: usize = 10;
 const MAX_DEPTH: u32 = 100;
 const MAX_STEPS: u64 = 3_000_000;
@@ -35,7 +36,7 @@ const MAX_STEPS: u64 = 3_000_000;
 impl Incompatibility {
     /// Shortens long texts, because they quote the schemas.
     pub(crate) fn new(rule: &'static str, path: &str, problem: &str) -> Self {
-        Self { rule, path: format!("{path:.300}"), problem: format!("{problem:.300}") }
+        Self { rule, path: format!("{path:.MAX_QUOTED_LENGTH$}"), problem: format!("{problem:.MAX_QUOTED_LENGTH$}") }
     }
 }
 

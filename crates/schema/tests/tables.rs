@@ -193,6 +193,22 @@ fn a_long_chain_of_types_is_too_complex_to_compare() {
 }
 
 #[test]
+fn large_keywords_use_up_the_budget() {
+    let names = format!("{:?}", vec![""; 10_000]);
+    let readers = [
+        format!(r#""unevaluatedItems":false,"anyOf":[{{"examples":{names}}}]"#),
+        format!(r#""required":{names}"#),
+        format!(r#""dependentRequired":{{"a":{names}}}"#),
+    ];
+    // The reader is compared with each of these parts.
+    let writer = format!(r#"{{"allOf":[{}{{}}]}}"#, "{},".repeat(850));
+    for keywords in readers {
+        let reader = format!(r#"{{"type":"string",{keywords}}}"#);
+        assert_eq!(find_rules(Format::Json, &writer, &reader), Err(TooComplex), "{keywords:.30}");
+    }
+}
+
+#[test]
 fn an_unsupported_pattern_gives_no_verdict() {
     let reader = r#"{"patternProperties":{"^(?!x)":false}}"#;
     assert_eq!(find_rules(Format::Json, r#"{"properties":{"a":{}}}"#, reader), Err(TooComplex));

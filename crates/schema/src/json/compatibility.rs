@@ -9,7 +9,7 @@ use regex_lite::{Regex, RegexBuilder};
 use serde_json::Value;
 
 use super::{JsonSchema, Node, constraints};
-use crate::comparison::{Budget, Findings, Incompatibility, TooComplex};
+use crate::comparison::{Budget, Findings, Incompatibility, MAX_QUOTED_LENGTH, TooComplex};
 
 pub(crate) fn check_reading(
     reader: &JsonSchema,
@@ -38,6 +38,8 @@ impl Check<'_> {
         let reader = self.resolve(reader)?;
         let writer = self.resolve(writer)?;
         self.budget.spend(1 + path.len() / 100)?;
+        // Each finding and each nested comparison copies the path.
+        let path = &path[..path.floor_char_boundary(MAX_QUOTED_LENGTH)];
         if reader.value.is_null() || reader.value == true || writer.value == false {
             return Ok(Findings::default());
         }
@@ -131,14 +133,16 @@ impl Check<'_> {
 
     fn compare_alternatives(&mut self, reader: Node<'_>, writer: Node<'_>, keyword: &str, path: &str) -> Outcome {
         let mut found = Findings::default();
-        let mut alternatives = reader.list(keyword);
+        let alternatives = reader.list(keyword);
         if alternatives.is_empty() {
             return Ok(found);
         }
+        // The order rarely changes, so each search begins after the last match, and wraps around.
+        let repeated = alternatives.repeat(2);
+        let mut start = 0;
         for written in split_alternatives(writer, keyword) {
-            if let Some(index) = self.find_reader(&alternatives, &[written], path)? {
-                // The order rarely changes, so the next search begins after this match.
-                alternatives.rotate_left(index + 1);
+            if let Some(index) = self.find_reader(&repeated[start..start + alternatives.len()], &[written], path)? {
+                start = (start + index + 1) % alternatives.len();
                 continue;
             }
             let is_nested =

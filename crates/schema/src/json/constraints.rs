@@ -59,14 +59,16 @@ pub(super) fn compare(reader: Node<'_>, writer: Node<'_>, path: &str) -> Finding
         }
     }
     // Which properties and items are evaluated also depends on these keywords.
-    let has_unevaluated =
-        ["unevaluatedProperties", "unevaluatedItems"].iter().any(|keyword| reader.value.get(keyword).is_some());
     for keyword in ["allOf", "anyOf", "oneOf", "then", "else"] {
-        if has_unevaluated && reader.value[keyword] != writer.value[keyword] {
+        if has_unevaluated(reader.value) && reader.value[keyword] != writer.value[keyword] {
             found.add("KEYWORD_CHANGED", path, &format!("has a changed '{keyword}' beside an 'unevaluated' keyword"));
         }
     }
     found
+}
+
+fn has_unevaluated(schema: &Value) -> bool {
+    ["unevaluatedProperties", "unevaluatedItems"].iter().any(|keyword| schema.get(keyword).is_some())
 }
 
 fn compare_types(reader: Node<'_>, writer: Node<'_>, path: &str) -> Findings {
@@ -117,9 +119,14 @@ fn subtract<'a>(values: &'a [Value], others: &[Value]) -> Vec<&'a Value> {
 /// A measure of the work on a schema, without that on the schemas within it.
 pub(super) fn cost(schema: &Value) -> usize {
     let cost_of = |(keyword, value): (&String, &Value)| match keyword.as_str() {
-        "properties" | "definitions" | "$defs" => value.as_object().map_or(0, |entries| entries.len()),
-        "items" | "additionalProperties" | "allOf" | "anyOf" | "oneOf" => as_list(value).len(),
-        "enum" | "required" => (as_list(value).len() + value.to_string().len() / 8) / 4,
+        "properties" | "definitions" | "$defs" => {
+            value.as_object().into_iter().flatten().map(|(name, _)| 1 + name.len() / 32).sum()
+        }
+        "allOf" | "anyOf" | "oneOf" if has_unevaluated(schema) => as_list(value).len() + value.to_string().len() / 8,
+        "dependencies" | "dependentRequired" | "dependentSchemas" => value.to_string().len() / 2,
+        "type" | "items" | "additionalProperties" | "allOf" | "anyOf" | "oneOf" => as_list(value).len(),
+        "required" => as_list(value).len() + value.to_string().len() / 32,
+        "enum" => (as_list(value).len() + value.to_string().len() / 8) / 4,
         _ => 1 + value.to_string().len() / 32,
     };
     schema.as_object().into_iter().flatten().map(cost_of).sum()
