@@ -14,6 +14,10 @@ use shore_tools::rest::http::parse_request;
 use shore_tools::rest::{Credentials, HttpRequest, HttpResponse};
 
 const MAX_CONNECTIONS: usize = 256;
+/// Without this limit, the connections of a port could buffer a gigabyte.
+const MAX_LARGE_REQUESTS: usize = 32;
+const LARGE_REQUEST_BYTES: usize = 512 << 10;
+const CHUNK_BYTES: usize = 64 << 10;
 /// How long a client may take to send a request, from the previous response on, and to read a response.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -49,6 +53,8 @@ struct Server {
     waker: Arc<Waker>,
     /// The connections that have not sent a request with the credentials, oldest first.
     anonymous: Mutex<VecDeque<Arc<TcpStream>>>,
+    /// Each large request holds a reference until its response.
+    large_requests: Arc<()>,
 }
 
 impl Http {
@@ -67,7 +73,13 @@ impl Http {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).map_err(failed)?;
         let port = listener.local_addr().map_err(failed)?.port();
         self.addresses += &format!(" {option}=http://127.0.0.1:{port}");
-        let server = Arc::new(Server { service, requests: self.sender.clone(), waker, anonymous: Mutex::default() });
+        let server = Arc::new(Server {
+            service,
+            requests: self.sender.clone(),
+            waker,
+            anonymous: Mutex::default(),
+            large_requests: Arc::default(),
+        });
         std::thread::spawn(move || {
             for socket in listener.incoming() {
                 accept(socket, &server);
@@ -106,6 +118,14 @@ impl Http {
 }
 
 impl Server {
+    fn admit_large_request(&self) -> Result<Arc<()>, HttpResponse> {
+        let permit = self.large_requests.clone();
+        if Arc::strong_count(&permit) > MAX_LARGE_REQUESTS + 1 {
+            return Err(HttpResponse::error(503, "There are too many large requests. Send fewer at a time."));
+        }
+        Ok(permit)
+    }
+
     fn anonymous(&self) -> MutexGuard<'_, VecDeque<Arc<TcpStream>>> {
         self.anonymous.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -141,42 +161,47 @@ fn serve(socket: Arc<TcpStream>, server: &Server) -> io::Result<()> {
     socket.set_nodelay(true)?;
     socket.set_write_timeout(Some(TIMEOUT))?;
     let mut buffer = Vec::new();
-    let mut chunk = vec![0; 64 << 10];
+    let mut chunk = vec![0; CHUNK_BYTES];
     let mut deadline = Instant::now() + TIMEOUT;
-    let mut read = |mut socket: &TcpStream, buffer: &mut Vec<u8>, deadline: Instant| {
-        // A timeout of zero is an error, which ends the connection too.
-        socket.set_read_timeout(Some(deadline.saturating_duration_since(Instant::now())))?;
-        match socket.read(&mut chunk)? {
-            0 => Err(io::Error::from(ErrorKind::UnexpectedEof)),
-            count => buffer.write_all(&chunk[..count]),
-        }
-    };
+
+    let mut permit = None;
     loop {
+        if buffer.len() > LARGE_REQUEST_BYTES && permit.is_none() {
+            match server.admit_large_request() {
+                Ok(granted) => permit = Some(granted),
+                Err(response) => return refuse(&socket, &response),
+            }
+        }
         match parse_request(&buffer, server.service.credentials.as_ref()) {
-            Ok(None) => read(&socket, &mut buffer, deadline)?,
+            Ok(None) => buffer.extend_from_slice(read(&socket, &mut chunk, deadline)?),
             Ok(Some((mut request, size))) => {
                 request.address_to(server.service.name);
                 server.remove_anonymous(&socket);
                 buffer.drain(..size);
+                buffer.shrink_to(LARGE_REQUEST_BYTES);
                 let closes = request.header("Connection").is_some_and(|value| value.eq_ignore_ascii_case("close"));
                 let response = exchange(&socket, request, server)?;
+                permit = None;
                 write(&socket, &response)?;
                 if closes {
                     return Ok(());
                 }
                 deadline = Instant::now() + TIMEOUT;
             }
-            Err(response) => {
-                write(&socket, &response)?;
-                socket.shutdown(Shutdown::Write)?;
-                // Closing a socket with unread bytes would reset it, and the client could lose the response.
-                let deadline = Instant::now() + Duration::from_secs(1);
-                loop {
-                    buffer.clear();
-                    read(&socket, &mut buffer, deadline)?;
-                }
-            }
+            Err(response) => return refuse(&socket, &response),
         }
+    }
+}
+
+/// Sends an error, and ends the connection.
+fn refuse(socket: &TcpStream, response: &HttpResponse) -> io::Result<()> {
+    write(socket, response)?;
+    socket.shutdown(Shutdown::Write)?;
+    // Closing a socket with unread bytes would reset it, and the client could lose the response.
+    let deadline = Instant::now() + Duration::from_secs(1);
+    let mut chunk = vec![0; CHUNK_BYTES];
+    loop {
+        read(socket, &mut chunk, deadline)?;
     }
 }
 
@@ -190,6 +215,45 @@ fn exchange(socket: &Arc<TcpStream>, request: HttpRequest, server: &Server) -> i
     socket.set_nonblocking(false).map(|()| response)
 }
 
+fn read<'a>(mut socket: &TcpStream, chunk: &'a mut [u8], deadline: Instant) -> io::Result<&'a [u8]> {
+    // A timeout of zero is an error, which ends the connection too.
+    socket.set_read_timeout(Some(deadline.saturating_duration_since(Instant::now())))?;
+    match socket.read(chunk)? {
+        0 => Err(ErrorKind::UnexpectedEof.into()),
+        count => Ok(&chunk[..count]),
+    }
+}
+
 fn write(mut socket: &TcpStream, response: &HttpResponse) -> io::Result<()> {
     socket.write_all([response.head().as_str(), &response.body].concat().as_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_port_limits_its_large_requests() {
+        let poll = mio::Poll::new().unwrap();
+        let waker = Arc::new(Waker::new(poll.registry(), mio::Token(0)).unwrap());
+        let mut http = Http::new();
+        http.listen(0, Service { name: "test", option: "test", credentials: None }, waker).unwrap();
+        let send = |length: usize| {
+            let mut socket = TcpStream::connect(http.addresses.split_once("//").unwrap().1).unwrap();
+            socket.set_read_timeout(Some(TIMEOUT)).unwrap();
+            write!(socket, "POST / HTTP/1.1\r\nContent-Length: {length}\r\n\r\n{}", " ".repeat(length)).unwrap();
+            socket
+        };
+        let admit = |length| (send(length), http.requests.recv_timeout(TIMEOUT).unwrap().1);
+        let read_status = |socket: &TcpStream| io::read_to_string(socket.take(12)).unwrap();
+
+        let pending: Vec<_> = (0..MAX_LARGE_REQUESTS).map(|_| admit(LARGE_REQUEST_BYTES)).collect();
+        assert_eq!(read_status(&send(LARGE_REQUEST_BYTES)), "HTTP/1.1 503");
+        admit(1);
+
+        let (socket, caller) = &pending[0];
+        caller.responder.send(HttpResponse::success()).unwrap();
+        assert_eq!(read_status(socket), "HTTP/1.1 200");
+        admit(LARGE_REQUEST_BYTES);
+    }
 }
