@@ -146,7 +146,11 @@ impl Store {
             self.phase = Phase::Idle;
         }
         if self.deadline().is_some_and(|deadline| deadline <= clock.now) {
-            return Err(format!("no progress for {} seconds", TIMEOUT.as_secs()));
+            let hint = match self.phase {
+                Phase::ReadingBack { .. } => "; if this persists, run kafka-transactions.sh find-hanging",
+                _ => "",
+            };
+            return Err(format!("no progress for {} seconds{hint}", TIMEOUT.as_secs()));
         }
         Ok(())
     }
