@@ -58,8 +58,12 @@ pub(super) fn compare(reader: Node<'_>, writer: Node<'_>, path: &str) -> Finding
             found.add("KEYWORD_CHANGED", path, &format!("has a new or changed '{keyword}' in the reader"));
         }
     }
+    let has_default_min_contains = reader.value.get("contains").is_some() && reader.value["minContains"].is_null();
+    if has_default_min_contains && writer.value["minContains"].as_f64() == Some(0.0) {
+        found.add("KEYWORD_CHANGED", path, "has minContains 0 in the writer, but the default of 1 in the reader");
+    }
     // Which properties and items are evaluated also depends on these keywords.
-    for keyword in ["allOf", "anyOf", "oneOf", "then", "else"] {
+    for keyword in ["allOf", "anyOf", "oneOf", "if", "then", "else", "contains", "dependentSchemas"] {
         if has_unevaluated(reader.value) && reader.value[keyword] != writer.value[keyword] {
             found.add("KEYWORD_CHANGED", path, &format!("has a changed '{keyword}' beside an 'unevaluated' keyword"));
         }
