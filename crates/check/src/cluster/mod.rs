@@ -326,7 +326,7 @@ impl Run<Cluster> {
         if self.scenario.registrations.is_none() || self.scenario.has_allowed_loss() {
             return Ok(());
         }
-        // The first bootstrap server then has stale metadata. The swarm's faults are too short to show a hang.
+        // An isolated bootstrap server keeps serving stale metadata. The swarm's isolations end too soon to show that.
         let isolated = LinkEnd::Node(self.scenario.setup.brokers[0]);
         let has_isolation = self.scenario.setup.brokers.len() >= 3 && self.scenario.seed.is_multiple_of(3);
         if has_isolation {

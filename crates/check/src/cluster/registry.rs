@@ -14,7 +14,7 @@ use super::swarm::{FaultStep, Plan, TIME_WITH_FAULTS};
 
 pub(super) const INVARIANT: &str = "58: the registry keeps each acknowledged version, and no id names two schemas";
 
-/// The numbers of requests say whether their responses are checked.
+/// A response has the number of its request. We use that number to mark the responses to check.
 const CHECKED: u32 = 0;
 const UNCHECKED: u32 = 1;
 
@@ -45,7 +45,7 @@ pub(super) struct Registrations {
 pub(super) fn plan(seed: u64) -> Plan {
     let random = &mut Random::stream(seed, "registry");
     let mut plan = Vec::new();
-    // Frequent crashes would hide the bugs that need a long life.
+    // A crash clears the catalog, so frequent crashes would hide a stale one.
     let has_crashes = random.percent(60);
     for _ in 0..40 {
         let start = Duration::from_millis(random.below(TIME_WITH_FAULTS.as_millis() as u64 - 100));
@@ -78,7 +78,7 @@ fn plan_deletion(random: &mut Random, subject: u64) -> Plan {
         (after_timeout, FaultStep::Registry(RegistryRequest::Register { subject, field: 0 })),
     ];
     if random.percent(30) {
-        // The commit then needs three retries, which take longer than the request may.
+        // The commit then needs three retries, so the request times out.
         let rule = format!("drop-response api=EndTxn client={NAME}-writer times=3");
         plan.push((deletion, FaultStep::Act(rule.parse().expect("an action"))));
     }
