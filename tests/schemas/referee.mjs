@@ -1,4 +1,5 @@
 // Lets Apache Avro's Java library judge random pairs of schemas, and lets it and Google's Protobuf library encode values.
+// Lets Python's jsonschema find changes that break a document.
 import assert from 'node:assert/strict';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,6 +11,7 @@ const HERE = fileURLToPath(new URL('.', import.meta.url));
 const TARGET = join(HERE, '../../target/schemas');
 const RECORDED = 300;
 const MORE = 5_000;
+const RECORDED_JSON_SCHEMAS = 40;
 
 installOnce(join(TARGET, 'jars'), [join(HERE, 'pom.xml')], (directory) => {
   copyFileSync(join(HERE, 'pom.xml'), join(directory, 'pom.xml'));
@@ -38,6 +40,13 @@ for (const name of ['protobuf-values.txt', 'protobuf-decoding.txt']) {
     name,
     `${run(TARGET, 'venv/bin/python', [join(HERE, 'round_trip.py'), join(HERE, name)]).trimEnd()}\n`,
   );
+}
+
+writeFileSync(join(TARGET, 'json-changes.txt'), findBreakingChanges(MORE));
+checkRecording('json-changes.txt', findBreakingChanges(RECORDED_JSON_SCHEMAS));
+
+function findBreakingChanges(schemas) {
+  return `${run(TARGET, 'venv/bin/python', [join(HERE, 'breaking_changes.py'), String(schemas)]).trimEnd()}\n`;
 }
 
 function checkRecording(name, expected) {

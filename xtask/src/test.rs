@@ -340,8 +340,9 @@ fn streams() -> Outcome {
 
 fn schemas() -> Outcome {
     Run::line("node tests/schemas/referee.mjs").go()?;
-    Run::line("cargo test --locked --quiet --test tables avro_verdicts")
+    Run::line("cargo test --locked --quiet --test tables")
         .env("SHORE_AVRO_PAIRS", "../../target/schemas/avro-pairs.txt")
+        .env("SHORE_JSON_CHANGES", "../../target/schemas/json-changes.txt")
         .go()?;
     native::simulator().args(["registry-runs", "200"]).go()
 }

@@ -13,6 +13,25 @@ fn avro_verdicts_equal_those_of_java() {
 }
 
 #[test]
+fn a_json_schema_change_that_breaks_a_document_is_incompatible() {
+    let table = read_table(option_from_environment("SHORE_JSON_CHANGES").as_deref().unwrap_or("json-changes.txt"));
+    let is_compatible = |writer, reader| find_rules(Format::Json, writer, reader).is_ok_and(|rules| rules.is_empty());
+    let mut wrong = Vec::new();
+    for row in table.lines() {
+        let [_document, writer, reader] = split(row, "\t");
+        if is_compatible(writer, reader) {
+            wrong.push(format!("compatible: {row}"));
+        }
+        if !is_compatible(writer, writer) {
+            wrong.push(format!("incompatible with itself: {writer}"));
+        }
+    }
+    wrong.sort_by_key(String::len);
+    wrong.dedup();
+    assert!(wrong.is_empty(), "{} wrong verdicts:\n{}", wrong.len(), wrong.join("\n"));
+}
+
+#[test]
 fn avro_encodings_equal_those_of_java() {
     for row in read_table("avro-values.txt").lines() {
         let [schema, json, hex] = split(row, "\t");
@@ -125,9 +144,14 @@ fn a_hostile_schema_gets_an_error() {
         (Format::Avro, record(&"N".repeat(600), &[]), "more than 500 bytes"),
         (Format::Avro, format!(r#"{{"type":"fixed","size":1,"name":"{long}.F","aliases":[{aliases}"b"]}}"#), "in all"),
         (Format::Avro, large_and_deep, "too large for their nesting depth"),
+        (Format::Avro, record("int", &[]), "primitive type"),
+        (Format::Avro, r#"{"type":"fixed","name":"F","size":2147483648}"#.to_owned(), "the size of"),
         (Format::Json, nested(r#"{"not":"#, "}"), "recursion limit"),
         (Format::Json, r##"{"$ref":"#"}"##.to_owned(), "only to other $refs"),
         (Format::Json, r#"{"multipleOf":0}"#.to_owned(), "above 0"),
+        (Format::Json, r##"{"$ref":"#/a","a":{"type":"text"}}"##.to_owned(), "#/a/type must be"),
+        (Format::Json, r##"{"then":{"$ref":"#/a"}}"##.to_owned(), "not the JSON pointer"),
+        (Format::Json, r##"{"$dynamicRef":"#a"}"##.to_owned(), "not supported"),
         (Format::Json, format!(r##"{{"a":{{"$ref":"#/{long}"}},"{long}":{{}},"allOf":[{refs}{{}}]}}"##), "too long"),
         (Format::Json, format!(r#"{{"$id":"{}"}}"#, ".".repeat(600)), "more than 500 bytes"),
         (Format::Protobuf, nested("message M {", "}"), "nest"),
@@ -140,6 +164,7 @@ fn a_hostile_schema_gets_an_error() {
         (Format::Protobuf, "message E { option map_entry = true; }".to_owned(), "not a valid map entry"),
         (Format::Protobuf, "package google.protobuf; message FileOptions {}".to_owned(), "is built in"),
         (Format::Protobuf, "message M { reserved 1 to 5, 5; }".to_owned(), "reserved twice"),
+        (Format::Protobuf, "message M { reserved 9 to 2; }".to_owned(), "ends before it starts"),
         (Format::Protobuf, "message M {}".repeat(10_000), "more than 10000 declarations"),
         (Format::Protobuf, "import public 'default';".to_owned(), "too many chains"),
         (Format::Protobuf, "import 'default';".to_owned(), "cycle"),

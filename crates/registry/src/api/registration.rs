@@ -21,14 +21,14 @@ struct SchemaRequest {
 impl<'a> Call<'a> {
     pub(super) fn register(&mut self, subject: &str) -> Outcome {
         check_subject_name(subject)?;
-        let (mut new, schema) = self.read_schema(subject)?;
+        let (mut new, schema) = self.read_schema(subject, false)?;
         let active = self.find_subject(subject, false).unwrap_or_default();
         let is_import = self.catalog.effective(Setting::Mode, Some(subject)) == "IMPORT";
         let is_same = |version: &Version| {
             let has_number = !is_import || [0, version.version].contains(&new.version);
             version.guid == new.guid && [0, version.id].contains(&new.id) && has_number
         };
-        if let Some(existing) = active.iter().find(|version| is_same(version)) {
+        if let Some(existing) = active.iter().rfind(|version| is_same(version)) {
             return self.get_version(existing);
         }
         self.check_writable(Some(subject))?;
@@ -36,14 +36,12 @@ impl<'a> Call<'a> {
             self.check_import(&new)?;
         } else {
             self.check_next_version(&new, &schema)?;
-            match self.find_guid(&new.guid) {
-                // An id always returns the same spelling.
-                Ok(existing) => {
-                    new.id = existing.id;
-                    new.schema.clone_from(&existing.schema);
-                }
-                Err(_) => new.id = self.catalog.next_id().ok_or_else(number_overflow)?,
-            }
+            let existing_id = self.find_guid(&new.guid).ok().map(|existing| existing.id);
+            new.id = existing_id.or(self.catalog.next_id()).ok_or_else(number_overflow)?;
+        }
+        // An id always returns the same spelling.
+        if let Some(existing) = self.catalog.find_id(new.id) {
+            new.schema.clone_from(&existing.schema);
         }
         if new.version == 0 {
             new.version = self.next_version(subject)?;
@@ -55,7 +53,7 @@ impl<'a> Call<'a> {
 
     pub(super) fn look_up(&self, subject: &str) -> Outcome {
         let versions = self.find_subject(subject, self.has_flag("deleted"))?;
-        let (wanted, _) = self.read_schema(subject)?;
+        let (wanted, _) = self.read_schema(subject, self.has_flag("deleted"))?;
         let found = versions.into_iter().rfind(|version| version.guid == wanted.guid);
         self.get_version(found.ok_or_else(|| ApiError::new(40403, "Schema not found"))?)
     }
@@ -70,7 +68,7 @@ impl<'a> Call<'a> {
             }
             Some(number) => vec![self.find_version(subject, number, false)?],
         };
-        let (_, schema) = self.read_schema(subject)?;
+        let (_, schema) = self.read_schema(subject, false)?;
         let messages = self.find_incompatibilities(subject, &schema, &earlier)?;
         let mut response = json!({ "is_compatible": messages.is_empty() });
         if self.has_flag("verbose") {
@@ -80,14 +78,18 @@ impl<'a> Call<'a> {
     }
 
     /// The id and the number of the result are 0, unless the request has them.
-    fn read_schema(&self, subject: &str) -> Outcome<(Version, Schema)> {
+    fn read_schema(&self, subject: &str, includes_deleted: bool) -> Outcome<(Version, Schema)> {
         let body = self.json_body()?;
         check_unsupported(&body, &["metadata", "ruleSet"])?;
         let Some(text) = body["schema"].as_str().filter(|text| !text.trim().is_empty()) else {
             return Err(ApiError::new(42201, "The field 'schema' must be a string with the text of the schema."));
         };
         let request = SchemaRequest::deserialize(&body).map_err(|error| ApiError::invalid_schema(error.to_string()))?;
-        let references = request.references.into_iter().flatten().map(|reference| self.resolve_reference(reference));
+        let references = request
+            .references
+            .into_iter()
+            .flatten()
+            .map(|reference| self.resolve_reference(reference, includes_deleted));
         let mut version = Version {
             subject: subject.to_owned(),
             version: request.version.unwrap_or(0).max(0),
@@ -104,12 +106,12 @@ impl<'a> Call<'a> {
     }
 
     /// Replaces the version -1 with the latest one.
-    fn resolve_reference(&self, reference: Reference) -> Outcome<Reference> {
+    fn resolve_reference(&self, reference: Reference, includes_deleted: bool) -> Outcome<Reference> {
         let invalid = |problem| ApiError::invalid_schema(format!("the reference {:.100} {problem}", reference.name));
         if reference.name.is_empty() || reference.name.len() > 500 {
             return Err(invalid("needs a name of 1 to 500 bytes".to_owned()));
         }
-        let found = self.find_visible(&reference.subject, &reference.version.to_string());
+        let found = self.find_version(&reference.subject, &reference.version.to_string(), includes_deleted);
         let version = found.map_err(|error| invalid(format!("is not registered. {}", error.message)))?.version;
         Ok(Reference { version, ..reference })
     }

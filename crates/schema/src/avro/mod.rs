@@ -35,7 +35,7 @@ impl Avro {
             }
         }
         fields.push(json!({ "name": "root", "type": rewriter.rewrite(text)? }));
-        let bundle = json!({ "type": "record", "name": "__Bundle", "fields": fields });
+        let bundle = json!({ "type": "record", "name": "__KafkaShoreBundle", "fields": fields });
         let bundle = Schema::parse(bundle).map_err(|error| error.to_string())?;
         ResolvedSchema::try_from(&bundle).map_err(|error| error.to_string())?;
         Ok(Self { bundle: Box::new(bundle) })

@@ -20,6 +20,7 @@ const PRIMITIVES: [&str; 8] = ["null", "boolean", "int", "long", "float", "doubl
 const MAX_TOTAL_NAME_BYTES: usize = 1_000_000;
 /// The parser keeps a copy of each named type, with all the types within it.
 const MAX_COPIED_VALUES: usize = 500_000;
+const MAX_FIXED_BYTES: u64 = i32::MAX as u64;
 
 #[derive(Default)]
 pub(super) struct Rewriter {
@@ -86,7 +87,13 @@ impl Rewriter {
         let declared = object.remove("namespace").unwrap_or_default();
         let name = object.get("name").and_then(Value::as_str).ok_or(r#"each record, enum and fixed needs a "name""#)?;
         let name = self.qualify(name, declared.as_str().unwrap_or(outer))?;
-        let (namespace, _) = name.rsplit_once('.').expect("a full name has a dot");
+        let (namespace, short_name) = name.rsplit_once('.').expect("a full name has a dot");
+        if namespace.is_empty() && PRIMITIVES.contains(&short_name) {
+            return Err(format!("{short_name} is the name of a primitive type; choose another"));
+        }
+        if object["type"] == "fixed" && object.get("size").and_then(Value::as_u64) > Some(MAX_FIXED_BYTES) {
+            return Err(format!("the size of {short_name} must be at most {MAX_FIXED_BYTES}"));
+        }
         object.insert("name".to_owned(), name.as_str().into());
         // The fields can refer to the type itself.
         let earlier = self.defined.insert(name.clone(), String::new());

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use regex_lite::{Regex, RegexBuilder};
 use serde_json::Value;
 
+use super::unevaluated::{Scope, has_unevaluated};
 use super::{JsonSchema, Node, constraints};
 use crate::comparison::{Budget, Findings, Incompatibility, MAX_QUOTED_LENGTH, TooComplex};
 
@@ -34,9 +35,10 @@ type Outcome = Result<Findings, TooComplex>;
 impl Check<'_> {
     fn compare(&mut self, reader: Node<'_>, writer: Node<'_>, path: &str) -> Outcome {
         let has_ref = [reader, writer].iter().any(|node| node.value.get("$ref").is_some());
-        let may_recur = has_ref || path == "#";
-        let reader = self.resolve(reader)?;
-        let writer = self.resolve(writer)?;
+        // The subschemas beside an `unevaluated` keyword arrive with their `$ref`s resolved.
+        let may_recur = has_ref || path == "#" || has_unevaluated(reader.value);
+        let reader = reader.resolve_within(self.budget)?;
+        let writer = writer.resolve_within(self.budget)?;
         self.budget.spend(1 + path.len() / 100)?;
         // Each finding and each nested comparison copies the path.
         let path = &path[..path.floor_char_boundary(MAX_QUOTED_LENGTH)];
@@ -74,16 +76,10 @@ impl Check<'_> {
         Ok(found)
     }
 
-    fn resolve<'a>(&mut self, node: Node<'a>) -> Result<Node<'a>, TooComplex> {
-        let mut steps = 0;
-        let resolved = node.resolve(&mut steps).unwrap_or(node);
-        self.budget.spend(steps).map(|()| resolved)
-    }
-
     /// The reader's own keywords must follow from those of the writer, from one schema of its `allOf`, or from each of
     /// its alternatives.
     fn compare_with_parts(&mut self, reader: Node<'_>, writer: Node<'_>, path: &str) -> Outcome {
-        let writer = self.resolve(writer)?;
+        let writer = writer.resolve_within(self.budget)?;
         let mut found = self.compare_keywords(reader, writer, path)?;
         if found.is_empty() {
             return Ok(found);
@@ -132,21 +128,39 @@ impl Check<'_> {
     }
 
     fn compare_alternatives(&mut self, reader: Node<'_>, writer: Node<'_>, keyword: &str, path: &str) -> Outcome {
+        if reader.value.get(keyword).is_none() {
+            return Ok(Findings::default());
+        }
+        if let Some(values) = writer.constants() {
+            let cases = values.iter().map(|value| Node { only_value: Some(value), ..writer }).collect();
+            if self.compare_cases(reader, writer, cases, keyword, path)?.is_empty() {
+                return Ok(Findings::default());
+            }
+        }
+        self.compare_cases(reader, writer, split_alternatives(writer, keyword), keyword, path)
+    }
+
+    /// Together, the cases allow all values of the writer. An alternative of the reader must accept each one.
+    fn compare_cases(
+        &mut self,
+        reader: Node<'_>,
+        writer: Node<'_>,
+        cases: Vec<Node<'_>>,
+        keyword: &str,
+        path: &str,
+    ) -> Outcome {
         let mut found = Findings::default();
         let alternatives = reader.list(keyword);
-        if alternatives.is_empty() {
-            return Ok(found);
-        }
         // The order rarely changes, so each search begins after the last match, and wraps around.
         let repeated = alternatives.repeat(2);
         let mut start = 0;
-        for written in split_alternatives(writer, keyword) {
+        for written in cases {
             if let Some(index) = self.find_reader(&repeated[start..start + alternatives.len()], &[written], path)? {
                 start = (start + index + 1) % alternatives.len();
                 continue;
             }
-            let is_nested =
-                !std::ptr::eq(written.value, writer.value) && has_alternatives(self.resolve(written)?.value);
+            let is_nested = !std::ptr::eq(written.value, writer.value)
+                && has_alternatives(written.resolve_within(self.budget)?.value);
             if is_nested && self.compare(reader, written, path)?.is_empty() {
                 continue;
             }
@@ -181,7 +195,7 @@ impl Check<'_> {
     /// If only one alternative has the writer's types, its reasons name the property to change.
     fn explain_alternative(&mut self, alternatives: &[Node<'_>], writer: Node<'_>, path: &str) -> Outcome {
         let mut types = |node: Node<'_>| {
-            let node = self.resolve(node)?;
+            let node = node.resolve_within(self.budget)?;
             self.budget.spend(constraints::cost(node.value)).map(|()| node.types())
         };
         let written_types = types(writer)?;
@@ -209,31 +223,52 @@ impl Check<'_> {
                 let [read, written] = [reader, writer].map(|node| node.child(keyword));
                 let path = format!("{path}/{keyword}");
                 found.merge(self.compare(read, written, &path)?);
-                if keyword == "if" {
+                let has_upper_bound = keyword == "contains" && reader.value.get("maxContains").is_some();
+                if keyword == "if" || has_upper_bound {
                     found.merge(self.compare(written, read, &path)?);
                 }
             }
         }
+        let scope = Scope::of(writer, self.budget)?;
+        if has_unevaluated(reader.value) && found.is_empty() {
+            found = self.compare_subschemas(reader, &scope, path)?;
+        }
         let is_shared = |name| reader.types().contains(&name) && writer.types().contains(&name);
         if is_shared("object") {
-            found.merge(self.compare_properties(reader, writer, path)?);
-            found.merge(self.compare_other_properties(reader, writer, path)?);
+            found.merge(self.compare_properties(reader, &scope, path)?);
+            found.merge(self.compare_other_properties(reader, &scope, path)?);
             found.merge(self.compare_requirements(reader, writer, path)?);
         }
         if is_shared("array") {
-            found.merge(self.compare_items(reader, writer, path)?);
+            found.merge(self.compare_items(reader, &scope, path)?);
         }
         Ok(found)
     }
 
-    fn compare_properties(&mut self, reader: Node<'_>, writer: Node<'_>, path: &str) -> Outcome {
+    /// The reader's subschemas must evaluate the same members as the writer's. Equal texts can have changed `$ref`s.
+    fn compare_subschemas(&mut self, reader: Node<'_>, writer: &Scope<'_>, path: &str) -> Outcome {
+        let mut found = Findings::default();
+        let subschemas = Scope::of(reader, self.budget)?.subschemas;
+        if subschemas.iter().map(|read| read.value).ne(writer.subschemas.iter().map(|written| written.value)) {
+            found.add("KEYWORD_CHANGED", path, "refers to a changed schema beside an 'unevaluated' keyword");
+            return Ok(found);
+        }
+        for (read, written) in subschemas.into_iter().zip(&writer.subschemas) {
+            found.merge(self.compare(read, *written, path)?);
+        }
+        Ok(found)
+    }
+
+    fn compare_properties(&mut self, reader: Node<'_>, scope: &Scope<'_>, path: &str) -> Outcome {
+        let writer = scope.node;
         let mut found = Findings::default();
         let properties = reader.entries("properties").chain(writer.entries("properties"));
         for name in properties.map(|(name, _)| name).collect::<BTreeSet<_>>() {
             let path = format!("{path}/properties/{name}");
-            let all_written = self.find_property(writer, name)?;
+            self.budget.spend(scope.subschemas.len() * (1 + name.len() / 32))?;
+            let all_written = self.find_property(writer, name, scope.certain_for_property(Some(name)))?;
             let written = all_written[0];
-            for read in self.find_property(reader, name)? {
+            for read in self.find_property(reader, name, reader.other_properties())? {
                 let reasons = self.compare(read, written, &path)?;
                 if reasons.is_empty() || self.find_reader(&[read], &all_written[1..], &path)?.is_some() {
                     continue;
@@ -254,21 +289,33 @@ impl Check<'_> {
         Ok(found)
     }
 
-    /// The schemas that apply to the property with this name. There is at least one.
-    fn find_property<'a>(&mut self, object: Node<'a>, name: &str) -> Result<Vec<Node<'a>>, TooComplex> {
+    /// The schemas that apply to the property with this name, or else `fallback`.
+    fn find_property<'a>(
+        &mut self,
+        object: Node<'a>,
+        name: &str,
+        fallback: Node<'a>,
+    ) -> Result<Vec<Node<'a>>, TooComplex> {
         let mut schemas = Vec::from_iter(object.value["properties"].get(name).map(|declared| object.at(declared)));
         for (pattern, schema) in object.entries("patternProperties") {
-            self.budget.spend(100 + 10 * (name.len() + pattern.len()))?;
+            // A repeat count can expand a short pattern to the size limit.
+            let states = if pattern.contains('{') { 200 } else { 0 } + pattern.len();
+            self.budget.spend(100 + 10 * (name.len() + states))?;
             if compile(pattern).ok_or(TooComplex)?.is_match(name) {
                 schemas.push(schema);
             }
         }
-        Ok(if schemas.is_empty() { vec![object.other_properties()] } else { schemas })
+        Ok(if schemas.is_empty() { vec![fallback] } else { schemas })
     }
 
     /// Compares the schemas for properties that neither object lists.
-    fn compare_other_properties(&mut self, reader: Node<'_>, writer: Node<'_>, path: &str) -> Outcome {
-        let [read, written] = [reader, writer].map(Node::other_properties);
+    fn compare_other_properties(&mut self, reader: Node<'_>, scope: &Scope<'_>, path: &str) -> Outcome {
+        let writer = scope.node;
+        let read = reader.other_properties();
+        let certain = scope.certain_for_property(None);
+        // If the reader has `unevaluatedProperties` instead, both schemas exempt the same properties.
+        let written =
+            if reader.value.get("additionalProperties").is_some() { certain } else { writer.other_properties() };
         let mut found = Findings::default();
         if read.value == false && written.value != false {
             found.add("ADDITIONAL_PROPERTIES_REMOVED", path, "allows additional properties only in the writer");
@@ -278,7 +325,7 @@ impl Check<'_> {
         let patterns = reader.entries("patternProperties").chain(writer.entries("patternProperties"));
         for pattern in patterns.map(|(pattern, _)| pattern).collect::<BTreeSet<_>>() {
             let read = reader.value["patternProperties"].get(pattern).map_or(read, |value| reader.at(value));
-            let written = writer.value["patternProperties"].get(pattern).map_or(written, |value| writer.at(value));
+            let written = writer.value["patternProperties"].get(pattern).map_or(certain, |value| writer.at(value));
             found.merge(self.compare(read, written, &format!("{path}/patternProperties/{pattern}"))?);
         }
         Ok(found)
@@ -306,13 +353,18 @@ impl Check<'_> {
         Ok(found)
     }
 
-    fn compare_items(&mut self, reader: Node<'_>, writer: Node<'_>, path: &str) -> Outcome {
-        let (read_prefix, read_rest) = split_items(reader);
-        let (written_prefix, written_rest) = split_items(writer);
+    fn compare_items(&mut self, reader: Node<'_>, scope: &Scope<'_>, path: &str) -> Outcome {
+        let writer = scope.node;
+        let [read_prefix, written_prefix] = [reader, writer].map(|array| array.list(array.item_keywords().0));
+        let read_rest = reader.other_items();
+        let certain = scope.certain_for_items();
+        // If the reader has `unevaluatedItems` instead, both schemas exempt the same items.
+        let written_rest =
+            if reader.value.get(reader.item_keywords().1).is_some() { certain } else { writer.other_items() };
         let mut found = self.compare(read_rest, written_rest, &format!("{path}/items"))?;
         for index in 0..read_prefix.len().max(written_prefix.len()) {
             let read = *read_prefix.get(index).unwrap_or(&read_rest);
-            let written = *written_prefix.get(index).unwrap_or(&written_rest);
+            let written = *written_prefix.get(index).unwrap_or(&certain);
             found.merge(self.compare(read, written, &format!("{path}/items/{index}"))?);
         }
         Ok(found)
@@ -321,9 +373,6 @@ impl Check<'_> {
 
 /// Schemas that together allow all values of this one.
 fn split_alternatives<'a>(node: Node<'a>, preferred_keyword: &str) -> Vec<Node<'a>> {
-    if let Some(values) = node.constants() {
-        return values.iter().map(|value| Node { only_value: Some(value), ..node }).collect();
-    }
     let mut lists = [preferred_keyword, "anyOf", "oneOf"].into_iter().map(|keyword| node.list(keyword));
     let by_type = || node.types().into_iter().map(|name| Node { only_type: Some(name), ..node }).collect();
     lists.find(|list| !list.is_empty()).unwrap_or_else(by_type)
@@ -331,15 +380,6 @@ fn split_alternatives<'a>(node: Node<'a>, preferred_keyword: &str) -> Vec<Node<'
 
 fn has_alternatives(value: &Value) -> bool {
     ["anyOf", "oneOf", "enum", "type"].iter().any(|keyword| value[keyword].is_array())
-}
-
-/// The schemas of an array's first items, and that of all others.
-fn split_items(array: Node<'_>) -> (Vec<Node<'_>>, Node<'_>) {
-    if array.value["items"].is_array() {
-        (array.list("items"), array.child_or("additionalItems", "unevaluatedItems"))
-    } else {
-        (array.list("prefixItems"), array.child_or("items", "unevaluatedItems"))
-    }
 }
 
 fn compile(pattern: &str) -> Option<Regex> {

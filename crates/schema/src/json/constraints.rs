@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use super::unevaluated::has_unevaluated;
+use super::validate::{WITH_LIST, WITH_MAP, WITH_SCHEMA};
 use super::{Node, as_list};
 use crate::comparison::Findings;
 
@@ -71,8 +73,10 @@ pub(super) fn compare(reader: Node<'_>, writer: Node<'_>, path: &str) -> Finding
     found
 }
 
-fn has_unevaluated(schema: &Value) -> bool {
-    ["unevaluatedProperties", "unevaluatedItems"].iter().any(|keyword| schema.get(keyword).is_some())
+pub(super) fn restricts_values(keyword: &str) -> bool {
+    let others = ["type", "enum", "const", "required", "dependentRequired"];
+    let lists: [&[&str]; 5] = [&WITH_SCHEMA, &WITH_LIST, &WITH_MAP, &OPAQUE, &others];
+    lists.iter().any(|list| list.contains(&keyword)) || CONSTRAINTS.iter().any(|(name, ..)| *name == keyword)
 }
 
 fn compare_types(reader: Node<'_>, writer: Node<'_>, path: &str) -> Findings {
@@ -85,7 +89,12 @@ fn compare_types(reader: Node<'_>, writer: Node<'_>, path: &str) -> Findings {
     }
     match (reader.constants(), writer.constants()) {
         (Some(read), Some(written)) => {
-            if let Some(value) = subtract(written, read).first() {
+            let mut lost = subtract(written, read);
+            // `constants` ignores an enum beside a const.
+            if reader.value.get("const").is_some() && reader.value["enum"] != writer.value["enum"] {
+                lost.extend(reader.value["enum"].as_array().into_iter().flat_map(|listed| subtract(written, listed)));
+            }
+            if let Some(value) = lost.first() {
                 found.add("ENUM_ARRAY_NARROWED", path, &format!("can be {value} in the writer, but not in the reader"));
             }
         }
@@ -120,17 +129,22 @@ fn subtract<'a>(values: &'a [Value], others: &[Value]) -> Vec<&'a Value> {
     values.iter().filter(|value| !others.contains(&value.to_string())).collect()
 }
 
+/// A measure of the work of reading a whole value.
+pub(super) fn size(value: &Value) -> usize {
+    value.to_string().len() / 8
+}
+
 /// A measure of the work on a schema, without that on the schemas within it.
 pub(super) fn cost(schema: &Value) -> usize {
     let cost_of = |(keyword, value): (&String, &Value)| match keyword.as_str() {
         "properties" | "definitions" | "$defs" => {
             value.as_object().into_iter().flatten().map(|(name, _)| 1 + name.len() / 32).sum()
         }
-        "allOf" | "anyOf" | "oneOf" if has_unevaluated(schema) => as_list(value).len() + value.to_string().len() / 8,
+        "allOf" | "anyOf" | "oneOf" if has_unevaluated(schema) => as_list(value).len() + size(value),
         "dependencies" | "dependentRequired" | "dependentSchemas" => value.to_string().len() / 2,
         "type" | "items" | "additionalProperties" | "allOf" | "anyOf" | "oneOf" => as_list(value).len(),
         "required" => as_list(value).len() + value.to_string().len() / 32,
-        "enum" => (as_list(value).len() + value.to_string().len() / 8) / 4,
+        "enum" => (as_list(value).len() + size(value)) / 4,
         _ => 1 + value.to_string().len() / 32,
     };
     schema.as_object().into_iter().flatten().map(cost_of).sum()

@@ -2,16 +2,18 @@
 
 mod compatibility;
 mod constraints;
+mod unevaluated;
+mod validate;
 
 use percent_encoding::percent_decode_str;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 pub(crate) use self::compatibility::check_reading;
+use crate::comparison::{Budget, TooComplex};
 use crate::{Import, check_name_length, parse_json};
 
 const TYPES: [&str; 7] = ["null", "boolean", "integer", "number", "string", "array", "object"];
 const MAX_REF_CHAIN: usize = 20;
-const MAX_VALIDATION_STEPS: usize = 500_000;
 
 pub(crate) struct JsonSchema {
     /// The schema itself and then its imports, with their names.
@@ -36,11 +38,15 @@ impl JsonSchema {
         for import in imports {
             documents.push((import.name.to_owned(), parse_json(import.text)?));
         }
-        for (_, document) in &documents {
+        for (_, document) in &mut documents {
             check_name_length(document["$id"].as_str().unwrap_or_default())?;
+            let is_after_draft_7 = document["$schema"].as_str().is_some_and(|url| url.contains("/draft/20"));
+            if is_after_draft_7 {
+                move_refs_into_all_of(document);
+            }
         }
         let schema = Self { documents };
-        schema.root().validate("#", &mut 0)?;
+        validate::validate(schema.root())?;
         Ok(schema)
     }
 
@@ -71,40 +77,6 @@ impl JsonSchema {
 }
 
 impl<'a> Node<'a> {
-    fn validate(self, path: &str, steps: &mut usize) -> Result<(), String> {
-        if self.value.is_boolean() {
-            return Ok(());
-        }
-        let keywords = self.value.as_object().ok_or_else(|| format!("{path} must be an object or a boolean"))?;
-        self.resolve(steps)?;
-        if *steps > MAX_VALIDATION_STEPS {
-            return Err("its $refs take too long to resolve; use fewer or shorter chains of them".to_owned());
-        }
-        for (keyword, value) in keywords {
-            if let Some(expected) = find_expected_value(keyword, value) {
-                return Err(format!("{path}/{keyword} must be {expected}"));
-            }
-            match (keyword.as_str(), value) {
-                ("properties" | "patternProperties" | "definitions" | "$defs", _) => {
-                    for (name, child) in self.entries(keyword) {
-                        check_name_length(name)?;
-                        child.validate(&format!("{path}/{keyword}/{name}"), steps)?;
-                    }
-                }
-                ("allOf" | "anyOf" | "oneOf" | "items" | "prefixItems", Value::Array(_)) => {
-                    for (index, child) in self.list(keyword).into_iter().enumerate() {
-                        child.validate(&format!("{path}/{keyword}/{index}"), steps)?;
-                    }
-                }
-                ("items" | "additionalItems" | "additionalProperties" | "not", _) => {
-                    self.at(value).validate(&format!("{path}/{keyword}"), steps)?;
-                }
-                _ => {}
-            }
-        }
-        Ok(())
-    }
-
     /// Follows `$ref`. As in draft 7, the keywords beside it have no effect.
     /// Adds the work to `steps`.
     fn resolve(mut self, steps: &mut usize) -> Result<Self, String> {
@@ -125,6 +97,12 @@ impl<'a> Node<'a> {
         Err("a $ref leads only to other $refs, in a cycle or a long chain".to_owned())
     }
 
+    fn resolve_within(self, budget: &mut Budget) -> Result<Self, TooComplex> {
+        let mut steps = 0;
+        let resolved = self.resolve(&mut steps).unwrap_or(self);
+        budget.spend(steps).map(|()| resolved)
+    }
+
     fn at(self, value: &'a Value) -> Self {
         Self { value, only_type: None, only_value: None, ..self }
     }
@@ -142,6 +120,15 @@ impl<'a> Node<'a> {
     /// The schema for the properties that an object does not declare.
     fn other_properties(self) -> Self {
         self.child_or("additionalProperties", "unevaluatedProperties")
+    }
+
+    /// The keyword for an array's first items, and that for all others.
+    fn item_keywords(self) -> (&'static str, &'static str) {
+        if self.value["items"].is_array() { ("items", "additionalItems") } else { ("prefixItems", "items") }
+    }
+
+    fn other_items(self) -> Self {
+        self.child_or(self.item_keywords().1, "unevaluatedItems")
     }
 
     fn list(self, keyword: &str) -> Vec<Self> {
@@ -170,25 +157,22 @@ impl<'a> Node<'a> {
     }
 }
 
-/// Describes the valid values of a keyword, if this one is invalid.
-fn find_expected_value(keyword: &str, value: &Value) -> Option<&'static str> {
-    let (is_valid, expected) = match keyword {
-        "type" => {
-            let is_type = |name: &Value| TYPES.iter().any(|known| name == known);
-            (as_list(value).iter().all(is_type), "null, boolean, integer, number, string, array or object")
+/// After draft 7, the keywords beside a `$ref` apply too. An `allOf` has that meaning in all drafts.
+fn move_refs_into_all_of(value: &mut Value) {
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(move_refs_into_all_of),
+        Value::Object(object) => {
+            object.values_mut().for_each(move_refs_into_all_of);
+            let has_ref = object.get("$ref").is_some_and(Value::is_string);
+            if has_ref && object.keys().any(|keyword| constraints::restricts_values(keyword)) {
+                let part = json!({ "$ref": object.remove("$ref") });
+                if let Value::Array(parts) = object.entry("allOf").or_insert(json!([])) {
+                    parts.push(part);
+                }
+            }
         }
-        "properties" | "patternProperties" | "definitions" | "$defs" => (value.is_object(), "an object"),
-        "allOf" | "anyOf" | "oneOf" | "prefixItems" | "enum" => (value.is_array(), "an array"),
-        "required" => (value.is_array() && as_list(value).iter().all(Value::is_string), "an array of names"),
-        "pattern" | "$ref" => (value.is_string(), "a string"),
-        "multipleOf" => (value.as_f64().is_some_and(|factor| factor > 0.0), "a number above 0"),
-        "minimum" | "maximum" => (value.is_number(), "a number"),
-        "minLength" | "maxLength" | "minItems" | "maxItems" | "minProperties" | "maxProperties" => {
-            (value.is_u64(), "a whole number of at least 0")
-        }
-        _ => return None,
-    };
-    (!is_valid).then_some(expected)
+        _ => {}
+    }
 }
 
 fn includes(declared: &Value, name: &str) -> bool {
@@ -203,7 +187,7 @@ fn type_of(value: &Value) -> &'static str {
     match value {
         Value::Null => "null",
         Value::Bool(_) => "boolean",
-        Value::Number(number) if number.is_f64() => "number",
+        Value::Number(number) if number.as_f64().is_some_and(|number| number.fract() != 0.0) => "number",
         Value::Number(_) => "integer",
         Value::String(_) => "string",
         Value::Array(_) => "array",

@@ -39,7 +39,7 @@ impl Protobuf {
         let text = print::print_file(&file)?;
         // The registry stores the text, so the text must be valid too. A descriptor can contain anything.
         if text != source {
-            check_size(&text)?;
+            check_size(&text).map_err(|problem| format!("with full type names, {problem}"))?;
             file = compile(&text, imports)?;
         }
         Ok(Self { text, file })

@@ -128,6 +128,9 @@ fn check_ranges(part: &DynamicMessage) -> Result<(), String> {
             ranges.push((bound("start"), bound("end") + i64::from(includes_end)));
         }
     }
+    if let Some((start, _)) = ranges.iter().find(|(start, end)| end <= start) {
+        return Err(format!("the range from {start} ends before it starts"));
+    }
     ranges.sort_unstable();
     match ranges.windows(2).find(|pair| pair[1].0 < pair[0].1) {
         Some(pair) => Err(format!("the number {} is reserved twice", pair[1].0)),
