@@ -98,7 +98,7 @@ pub const LONG_RUN: &[Part] = &[
     },
     Part {
         name: "schemas",
-        about: "5,000 pairs of schemas beside Apache Avro, and 200 runs of the registry with faults",
+        about: "5,000 changed schemas each beside Apache Avro and a JSON validator, and 200 runs of the registry with faults",
         needs: &[setup::node, setup::java, setup::python],
         run: schemas,
     },

@@ -149,6 +149,8 @@ fn a_hostile_schema_gets_an_error() {
         (Format::Json, nested(r#"{"not":"#, "}"), "recursion limit"),
         (Format::Json, r##"{"$ref":"#"}"##.to_owned(), "only to other $refs"),
         (Format::Json, r#"{"multipleOf":0}"#.to_owned(), "above 0"),
+        (Format::Json, r#"{"dependentRequired":{"a":5}}"#.to_owned(), "arrays of names"),
+        (Format::Json, r##"{"items":{"$id":"a","items":{"$ref":"#"}}}"##.to_owned(), "within a nested $id"),
         (Format::Json, r##"{"$ref":"#/a","a":{"type":"text"}}"##.to_owned(), "#/a/type must be"),
         (Format::Json, r##"{"then":{"$ref":"#/a"}}"##.to_owned(), "not the JSON pointer"),
         (Format::Json, r##"{"$dynamicRef":"#a"}"##.to_owned(), "not supported"),
@@ -173,6 +175,13 @@ fn a_hostile_schema_gets_an_error() {
         let error = Schema::parse(format, &text, &[]).err().unwrap_or_default();
         assert!(error.contains(expected), "{text:.50}: {error}");
     }
+}
+
+#[test]
+fn a_large_enum_can_become_nullable() {
+    let old = format!(r#"{{"enum":{:?}}}"#, Vec::from_iter(0..5_000));
+    let new = format!(r#"{{"anyOf":[{{"type":"null"}},{old}]}}"#);
+    assert_eq!(find_rules(Format::Json, &old, &new).as_deref(), Ok(""));
 }
 
 #[test]

@@ -131,13 +131,15 @@ impl Check<'_> {
         if reader.value.get(keyword).is_none() {
             return Ok(Findings::default());
         }
-        if let Some(values) = writer.constants() {
-            let cases = values.iter().map(|value| Node { only_value: Some(value), ..writer }).collect();
-            if self.compare_cases(reader, writer, cases, keyword, path)?.is_empty() {
-                return Ok(Findings::default());
+        let found = self.compare_cases(reader, writer, split_alternatives(writer, keyword), keyword, path)?;
+        match writer.constants() {
+            // Each value may match another alternative.
+            Some(values) if !found.is_empty() => {
+                let cases = values.iter().map(|value| Node { only_value: Some(value), ..writer }).collect();
+                self.compare_cases(reader, writer, cases, keyword, path)
             }
+            _ => Ok(found),
         }
-        self.compare_cases(reader, writer, split_alternatives(writer, keyword), keyword, path)
     }
 
     /// Together, the cases allow all values of the writer. An alternative of the reader must accept each one.

@@ -49,9 +49,12 @@ pub(super) fn compare(reader: Node<'_>, writer: Node<'_>, path: &str) -> Finding
         let read = &reader.value[keyword];
         let written = &writer.value[keyword];
         let applies = !read.is_null() && read != false && types.iter().any(|name| written_types.contains(name));
-        if applies && written.is_null() {
+        if !applies || is_implied(keyword, read, writer) {
+            continue;
+        }
+        if written.is_null() {
             found.add(added, path, &format!("has {keyword} {read} only in the reader"));
-        } else if applies && is_tighter(keyword, read, written) {
+        } else if is_tighter(keyword, read, written) {
             found.add(tightened, path, &format!("has {keyword} {written} in the writer, but {read} in the reader"));
         }
     }
@@ -104,6 +107,18 @@ fn compare_types(reader: Node<'_>, writer: Node<'_>, path: &str) -> Findings {
     found
 }
 
+/// Whether the writer meets a constraint even without having its keyword.
+fn is_implied(keyword: &str, read: &Value, writer: Node<'_>) -> bool {
+    let follows_from = |bound: &Value| bound.is_number() && !is_tighter(keyword, read, bound);
+    match keyword {
+        "minLength" | "minItems" | "minProperties" => read == 0,
+        "minimum" => follows_from(&writer.value["exclusiveMinimum"]),
+        "maximum" => follows_from(&writer.value["exclusiveMaximum"]),
+        "multipleOf" => read == 1 && !writer.types().contains(&"number"),
+        _ => false,
+    }
+}
+
 fn is_tighter(keyword: &str, read: &Value, written: &Value) -> bool {
     let to_integer = |value: &Value| value.as_number()?.as_i128();
     let integers = to_integer(read).zip(to_integer(written));
@@ -125,8 +140,13 @@ pub(super) fn added_names<'a>(read: &'a Value, written: &Value) -> impl Iterator
 }
 
 fn subtract<'a>(values: &'a [Value], others: &[Value]) -> Vec<&'a Value> {
-    let others: BTreeSet<_> = others.iter().map(Value::to_string).collect();
-    values.iter().filter(|value| !others.contains(&value.to_string())).collect()
+    // 1.0 equals 1.
+    let to_key = |value: &Value| {
+        let text = value.to_string();
+        text.strip_suffix(".0").map(str::to_owned).unwrap_or(text)
+    };
+    let others: BTreeSet<_> = others.iter().map(to_key).collect();
+    values.iter().filter(|value| !others.contains(&to_key(value))).collect()
 }
 
 /// A measure of the work of reading a whole value.

@@ -28,11 +28,24 @@ pub(super) const WITH_MAP: [&str; 4] = ["properties", "patternProperties", "depe
 const DEFINITIONS: [&str; 2] = ["definitions", "$defs"];
 
 pub(super) fn validate(root: Node<'_>) -> Result<(), String> {
+    check_nested_ids(root.value, root.value, false)?;
     let mut validator = Validator { pending: vec![(root, "#")], visited: BTreeSet::new(), steps: 0 };
     while let Some((node, path)) = validator.pending.pop() {
         validator.check_schema(node, path)?;
     }
     Ok(())
+}
+
+/// A nested `$id` changes what the `$ref`s within it refer to.
+fn check_nested_ids(root: &Value, value: &Value, is_nested: bool) -> Result<(), String> {
+    let has_own_base = value["$id"].as_str().is_some_and(|id| !id.starts_with('#'));
+    let is_nested = is_nested || (has_own_base && !std::ptr::eq(root, value));
+    if is_nested && value["$ref"].as_str().is_some_and(|target| !target.contains("://")) {
+        return Err("a relative $ref within a nested $id is not supported; move that part into a reference".to_owned());
+    }
+    let members = value.as_object().into_iter().flat_map(|object| object.values());
+    let items = value.as_array().into_iter().flatten();
+    members.chain(items).try_for_each(|child| check_nested_ids(root, child, is_nested))
 }
 
 struct Validator<'a> {
@@ -68,8 +81,7 @@ impl<'a> Validator<'a> {
         if has_map(keyword) {
             for (name, child) in node.entries(keyword) {
                 check_name_length(name)?;
-                let is_list_of_names = keyword == "dependencies" && child.value.is_array();
-                if !is_list_of_names {
+                if keyword != "dependencies" || !is_list_of_names(child.value) {
                     self.check_schema(child, &format!("{path}/{keyword}/{name}"))?;
                 }
             }
@@ -84,6 +96,10 @@ impl<'a> Validator<'a> {
     }
 }
 
+fn is_list_of_names(value: &Value) -> bool {
+    value.as_array().is_some_and(|names| names.iter().all(Value::is_string))
+}
+
 fn has_map(keyword: &str) -> bool {
     WITH_MAP.contains(&keyword) || DEFINITIONS.contains(&keyword)
 }
@@ -95,13 +111,17 @@ fn find_expected_value(keyword: &str, value: &Value) -> Option<&'static str> {
             let is_type = |name: &Value| TYPES.iter().any(|known| name == known);
             (as_list(value).iter().all(is_type), "null, boolean, integer, number, string, array or object")
         }
-        _ if has_map(keyword) || keyword == "dependentRequired" => (value.is_object(), "an object"),
+        _ if has_map(keyword) => (value.is_object(), "an object"),
         "allOf" | "anyOf" | "oneOf" => (value.get(0).is_some(), "an array with at least one schema"),
         "prefixItems" | "enum" => (value.is_array(), "an array"),
         "uniqueItems" => (value.is_boolean(), "true or false"),
         // Draft 4 has flags instead.
         "exclusiveMinimum" | "exclusiveMaximum" => (value.is_number() || value.is_boolean(), "a number"),
-        "required" => (value.is_array() && as_list(value).iter().all(Value::is_string), "an array of names"),
+        "required" => (is_list_of_names(value), "an array of names"),
+        "dependentRequired" => (
+            value.as_object().is_some_and(|lists| lists.values().all(is_list_of_names)),
+            "an object with arrays of names",
+        ),
         "pattern" | "$ref" => (value.is_string(), "a string"),
         "multipleOf" => (value.as_f64().is_some_and(|factor| factor > 0.0), "a number above 0"),
         "minimum" | "maximum" => (value.is_number(), "a number"),

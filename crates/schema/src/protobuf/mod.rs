@@ -40,7 +40,7 @@ impl Protobuf {
         // The registry stores the text, so the text must be valid too. A descriptor can contain anything.
         if text != source {
             check_size(&text).map_err(|problem| format!("with full type names, {problem}"))?;
-            file = compile(&text, imports)?;
+            file = compile(&text, imports).map_err(|problem| format!("in its normalized text, {problem}"))?;
         }
         Ok(Self { text, file })
     }
