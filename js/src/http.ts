@@ -11,6 +11,8 @@ import { checkHttpSender } from './wasm/kafka_shore.js';
 // The same limits as in `shore serve`.
 const MAX_BODY_BYTES = 4 << 20;
 const MAX_CONNECTIONS = 256;
+const MAX_LARGE_REQUESTS = 32;
+const LARGE_REQUEST_BYTES = 512 << 10;
 const TIMEOUT_MILLIS = 30_000;
 
 /** jsdom hides the response, and reports only a network error. */
@@ -21,6 +23,7 @@ const JSDOM_WARNING =
 export async function listenForHttp(host: ClusterHost, service: HttpService): Promise<HttpListener> {
   const limits = { requestTimeout: TIMEOUT_MILLIS, headersTimeout: TIMEOUT_MILLIS, connectionsCheckingInterval: 1_000 };
   const anonymous = new Set<Socket>();
+  const largeRequests = new Set<IncomingMessage>();
   const server = createServer(limits, async (request, response) => {
     const closed = new AbortController();
     response.once('close', () => closed.abort());
@@ -28,8 +31,10 @@ export async function listenForHttp(host: ClusterHost, service: HttpService): Pr
     if (refusal && request.headers['user-agent']?.includes('jsdom')) console.warn(JSDOM_WARNING);
     if (!refusal) anonymous.delete(request.socket);
     const unavailable = (error: unknown) => failure(503, messageOf(error));
-    const { status, body } = refusal ?? (await respond(host, service, request, closed.signal).catch(unavailable));
+    const rejection = refusal ?? admit(request, largeRequests);
+    const { status, body } = rejection ?? (await respond(host, service, request, closed.signal).catch(unavailable));
     const challenge = status === 401 ? { 'WWW-Authenticate': 'Basic realm="kafka-shore"' } : {};
+    largeRequests.delete(request);
     response.writeHead(status, { 'Content-Type': 'application/json', ...challenge }).end(body);
   });
   limitConnections(server, anonymous);
@@ -64,16 +69,24 @@ function checkSender(request: IncomingMessage, { credentials }: HttpService): Ht
   return body === undefined ? undefined : { status: JSON.parse(body).status, body };
 }
 
+/** Refuses a body that is too large, or that arrives while too many large ones are buffered. */
+function admit(request: IncomingMessage, largeRequests: Set<IncomingMessage>): HttpResponse | undefined {
+  if (request.headers['transfer-encoding']) return failure(411, 'Send the body with a Content-Length.');
+  const length = Number(request.headers['content-length'] ?? 0);
+  if (length > MAX_BODY_BYTES) return failure(413, `The body has more than ${MAX_BODY_BYTES} bytes.`);
+  if (length <= LARGE_REQUEST_BYTES) return undefined;
+  if (largeRequests.size >= MAX_LARGE_REQUESTS)
+    return failure(503, 'There are too many large requests. Send fewer at a time.');
+  largeRequests.add(request);
+  return undefined;
+}
+
 async function respond(
   host: ClusterHost,
   service: HttpService,
   request: IncomingMessage,
   closed: AbortSignal,
 ): Promise<HttpResponse> {
-  if (request.headers['transfer-encoding']) return failure(411, 'Send the body with a Content-Length.');
-  if (Number(request.headers['content-length']) > MAX_BODY_BYTES) {
-    return failure(413, `The body has more than ${MAX_BODY_BYTES} bytes.`);
-  }
   const body = Buffer.concat(await request.toArray());
 
   // The first Host header selects the service, which the client must not choose.

@@ -200,3 +200,21 @@ for (const [name, { program, serve }] of Object.entries(HOSTS)) {
     }
   });
 }
+
+test('the port limits how many large requests it buffers', async (t) => {
+  const { host } = await open(t);
+  const body = ' '.repeat(1 << 20);
+  const post = async () => (await fetch(host, { method: 'POST', body })).status;
+  const unfinished = [];
+  for (let count = 0; count < 32; count += 1) {
+    const headers = { 'Content-Length': body.length, Expect: '100-continue' };
+    const request = http.request(host, { method: 'POST', headers }).on('error', () => {});
+    await once(request, 'continue');
+    unfinished.push(request);
+  }
+  assert.equal(await post(), 503);
+  assert.deepEqual(await subjectsOf(host), []);
+
+  await once(unfinished[0].end(body), 'response');
+  assert.equal(await post(), 200);
+});
