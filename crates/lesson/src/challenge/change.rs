@@ -138,6 +138,22 @@ impl Change {
         }
     }
 
+    /// What [`Self::differences`] only mentions: the changed code of an application, or the config of a new connector.
+    pub fn listing(&self) -> Option<String> {
+        let fields = |action: &Option<String>| Some(action.as_ref()?.parse::<Action>().ok()?.fields());
+        let from = fields(&self.from).unwrap_or_default();
+        let to = fields(&self.to)?;
+        match self.setting {
+            Setting::Client { .. } if to.get("source") != from.get("source") => to.get("source").cloned(),
+            Setting::Connector { .. } if from.is_empty() => {
+                let lines =
+                    to.iter().filter_map(|(name, value)| Some(format!("{}={value}\n", name.strip_prefix("config.")?)));
+                Some(lines.collect())
+            }
+            _ => None,
+        }
+    }
+
     /// One line, or one for each changed setting of a client.
     pub fn differences(&self) -> Vec<Difference> {
         let done = |what: &str| vec![Difference { lead: String::new(), value: what.to_owned() }];

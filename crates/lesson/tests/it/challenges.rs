@@ -52,6 +52,16 @@ fn each_challenge_has_wrong_solutions_and_hints_that_name_lessons() {
 }
 
 #[test]
+fn a_reference_lists_its_code_and_its_connectors() {
+    let challenge = challenge_named("build-a-data-pipeline");
+    let listings: String =
+        challenge.changes_of(&challenge.reference).unwrap().iter().filter_map(Change::listing).collect();
+    for expected in ["\ntopic.prefix=db\n", "\ns3.bucket.name=lake\n", ".groupBy("] {
+        assert!(listings.contains(expected), "{listings}");
+    }
+}
+
+#[test]
 fn dialogs_and_tools_make_changes_and_faults_do_not() {
     let challenge = challenge_named("read-old-orders");
     let tool = |command: &str| format!("type line=\"{command} --bootstrap-server localhost:9092\"");

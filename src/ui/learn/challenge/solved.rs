@@ -1,7 +1,7 @@
 //! The end of a challenge: what the solution costs, the explanation, and the reference solution.
 
 use shore_lesson::Course;
-use shore_lesson::challenge::{MeasureText, RUNS};
+use shore_lesson::challenge::{Change, MeasureText, RUNS};
 use shore_view::state::{ChallengeState, TestState};
 use yew::prelude::*;
 use yew_router::components::Link;
@@ -44,10 +44,21 @@ pub fn explanation(state: &ChallengeState) -> Html {
             <details class="more-settings">
                 <summary>{ "The reference solution" }</summary>
                 <ul class="changes">
-                    { for reference.changes.iter().map(|change| html! { <li>{ changes::describe(change) }</li> }) }
+                    { for reference.changes.iter().map(reference_change) }
                 </ul>
             </details>
         </>
+    }
+}
+
+fn reference_change(change: &Change) -> Html {
+    html! {
+        <li>
+            { changes::describe(change) }
+            if let Some(listing) = change.listing() {
+                <pre class="reference" tabindex="0">{ listing }</pre>
+            }
+        </li>
     }
 }
 
