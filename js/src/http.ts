@@ -8,7 +8,7 @@ import type { ClusterHost, HttpResponse } from './host.js';
 import type { HttpListener, HttpService } from './platform.js';
 import { checkHttpSender } from './wasm/kafka_shore.js';
 
-// The same limits as in `shore serve`.
+// `shore serve` has these limits too.
 const MAX_BODY_BYTES = 4 << 20;
 const MAX_CONNECTIONS = 256;
 const MAX_LARGE_REQUESTS = 32;

@@ -5,7 +5,7 @@ use std::collections::{HashMap, VecDeque};
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, Shutdown, TcpListener, TcpStream};
 use std::sync::mpsc::{Receiver, Sender, channel};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
 use mio::Waker;
@@ -17,6 +17,8 @@ const MAX_CONNECTIONS: usize = 256;
 /// Without this limit, the connections of a port could buffer a gigabyte.
 const MAX_LARGE_REQUESTS: usize = 32;
 const LARGE_REQUEST_BYTES: usize = 512 << 10;
+/// While more bytes of responses wait for slow clients, new requests are refused.
+const MAX_UNSENT_BYTES: usize = 128 << 20;
 const CHUNK_BYTES: usize = 64 << 10;
 /// How long a client may take to send a request, from the previous response on, and to read a response.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -28,6 +30,8 @@ pub struct Http {
     sender: Sender<(HttpRequest, Caller)>,
     requests: Receiver<(HttpRequest, Caller)>,
     pending: HashMap<u32, Caller>,
+    /// The thread of a connection drops its response after writing it.
+    unsent: Vec<Weak<HttpResponse>>,
     last_number: u32,
 }
 
@@ -43,7 +47,8 @@ pub struct Service {
 struct Caller {
     /// In non-blocking mode while the request is pending, so that the host can check whether the client has gone.
     socket: Arc<TcpStream>,
-    responder: Sender<HttpResponse>,
+    responder: Sender<Arc<HttpResponse>>,
+    waker: Arc<Waker>,
 }
 
 /// The state that the threads of a port share. Its reference count is the number of connections, plus one.
@@ -60,7 +65,7 @@ struct Server {
 impl Http {
     pub fn new() -> Self {
         let (sender, requests) = channel();
-        Self { addresses: String::new(), sender, requests, pending: HashMap::new(), last_number: 0 }
+        Self { addresses: String::new(), sender, requests, pending: HashMap::new(), unsent: Vec::new(), last_number: 0 }
     }
 
     /// Listens only on the loopback address, because nothing is encrypted.
@@ -88,13 +93,11 @@ impl Http {
         Ok(())
     }
 
-    /// Passes new requests to the world, and cancels the requests of disconnected clients. Call this before the world
-    /// gets other input, so that no record goes to such a client.
+    /// Passes the next request to the world, and cancels the requests of disconnected clients. Call this before the
+    /// world gets other input, so that no record goes to such a client.
     pub fn pass_requests(&mut self, world: &mut World) {
-        for (request, caller) in self.requests.try_iter() {
-            self.last_number = self.last_number.wrapping_add(1);
-            self.pending.insert(self.last_number, caller);
-            world.request_http(self.last_number, request);
+        if let Some((number, request)) = self.admit_next() {
+            world.request_http(number, request);
         }
         for (number, caller) in &self.pending {
             if caller
@@ -107,7 +110,27 @@ impl Http {
         }
     }
 
+    /// Takes one request at a time, so that the brokers run between expensive ones, and each response is counted.
+    fn admit_next(&mut self) -> Option<(u32, HttpRequest)> {
+        let (request, caller) = self.requests.try_recv().ok()?;
+        // More requests may be waiting.
+        let _ = caller.waker.wake();
+        self.unsent.retain(|response| response.strong_count() > 0);
+        let unsent_bytes: usize =
+            self.unsent.iter().filter_map(Weak::upgrade).map(|response| response.body.len()).sum();
+        if unsent_bytes > MAX_UNSENT_BYTES {
+            let refusal = HttpResponse::error(503, "Other clients have not read their responses. Try again later.");
+            let _ = caller.responder.send(refusal.into());
+            return None;
+        }
+        self.last_number = self.last_number.wrapping_add(1);
+        self.pending.insert(self.last_number, caller);
+        Some((self.last_number, request))
+    }
+
     pub fn respond(&mut self, number: u32, response: HttpResponse) {
+        let response = Arc::new(response);
+        self.unsent.push(Arc::downgrade(&response));
         let _ = self.pending.remove(&number).map(|caller| caller.responder.send(response));
     }
 
@@ -206,12 +229,12 @@ fn refuse(socket: &TcpStream, response: &HttpResponse) -> io::Result<()> {
 }
 
 /// Passes a request to the host, and waits for the response.
-fn exchange(socket: &Arc<TcpStream>, request: HttpRequest, server: &Server) -> io::Result<HttpResponse> {
+fn exchange(socket: &Arc<TcpStream>, request: HttpRequest, server: &Server) -> io::Result<Arc<HttpResponse>> {
     let (responder, response) = channel();
     socket.set_nonblocking(true)?;
-    let _ = server.requests.send((request, Caller { socket: socket.clone(), responder }));
+    let _ = server.requests.send((request, Caller { socket: socket.clone(), responder, waker: server.waker.clone() }));
     server.waker.wake()?;
-    let response = response.recv().unwrap_or_else(|_| HttpResponse::error(503, "The cluster has restarted."));
+    let response = response.recv().unwrap_or_else(|_| HttpResponse::error(503, "The cluster has restarted.").into());
     socket.set_nonblocking(false).map(|()| response)
 }
 
@@ -233,6 +256,28 @@ mod tests {
     use super::*;
 
     #[test]
+    fn unread_responses_stop_new_requests() {
+        let poll = mio::Poll::new().unwrap();
+        let waker = Arc::new(Waker::new(poll.registry(), mio::Token(0)).unwrap());
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+        let socket = Arc::new(TcpStream::connect(listener.local_addr().unwrap()).unwrap());
+        let mut http = Http::new();
+        let mut exchange = |length| {
+            let (request, _) = parse_request(b"GET / HTTP/1.1\r\n\r\n", None).unwrap().unwrap();
+            let (responder, response) = channel();
+            http.sender.send((request, Caller { socket: socket.clone(), responder, waker: waker.clone() })).unwrap();
+            if let Some((number, _)) = http.admit_next() {
+                http.respond(number, HttpResponse { status: 200, body: " ".repeat(length) });
+            }
+            response.recv().unwrap()
+        };
+        let unread = exchange(MAX_UNSENT_BYTES + 1);
+        assert_eq!(exchange(1).status, 503);
+        drop(unread);
+        assert_eq!(exchange(1).status, 200);
+    }
+
+    #[test]
     fn a_port_limits_its_large_requests() {
         let poll = mio::Poll::new().unwrap();
         let waker = Arc::new(Waker::new(poll.registry(), mio::Token(0)).unwrap());
@@ -252,7 +297,7 @@ mod tests {
         admit(1);
 
         let (socket, caller) = &pending[0];
-        caller.responder.send(HttpResponse::success()).unwrap();
+        caller.responder.send(HttpResponse::success().into()).unwrap();
         assert_eq!(read_status(socket), "HTTP/1.1 200");
         admit(LARGE_REQUEST_BYTES);
     }

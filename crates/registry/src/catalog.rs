@@ -128,10 +128,13 @@ impl Catalog {
         Schema::parse(version.schema_type, &version.schema, &imports)
     }
 
-    /// How many bytes [`Self::parse`] reads.
+    /// How many bytes [`Self::parse`] reads, including the list of references.
     pub(crate) fn size_with_imports(&self, version: &Version) -> usize {
         let imports = self.find_imports(version).unwrap_or_default();
-        version.schema.len() + imports.iter().map(|import| import.text.len()).sum::<usize>()
+        const FIELD_NAME_BYTES: usize = 40;
+        let listed: usize =
+            version.references.iter().map(|entry| FIELD_NAME_BYTES + entry.name.len() + entry.subject.len()).sum();
+        version.schema.len() + listed + imports.iter().map(|import| import.text.len()).sum::<usize>()
     }
 
     fn find_imports<'a>(&'a self, version: &'a Version) -> Result<Vec<Import<'a>>, String> {

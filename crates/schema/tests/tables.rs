@@ -1,6 +1,6 @@
 //! Checks the tables in `tests/schemas`, whose README describes them.
 
-use shore_schema::{Budget, Format, Schema, TooComplex};
+use shore_schema::{Budget, Format, Import, Schema, TooComplex};
 
 #[test]
 fn avro_verdicts_equal_those_of_java() {
@@ -169,6 +169,7 @@ fn a_hostile_schema_gets_an_error() {
         (Format::Protobuf, "message M { reserved 9 to 2; }".to_owned(), "ends before it starts"),
         (Format::Protobuf, "message M {}".repeat(10_000), "more than 10000 declarations"),
         (Format::Protobuf, "import public 'default';".to_owned(), "too many chains"),
+        (Format::Protobuf, "import '../a.proto';".to_owned(), "invalid import path"),
         (Format::Protobuf, "import 'default';".to_owned(), "cycle"),
     ];
     for (format, text, expected) in cases {
@@ -182,6 +183,32 @@ fn a_large_enum_can_become_nullable() {
     let old = format!(r#"{{"enum":{:?}}}"#, Vec::from_iter(0..5_000));
     let new = format!(r#"{{"anyOf":[{{"type":"null"}},{old}]}}"#);
     assert_eq!(find_rules(Format::Json, &old, &new).as_deref(), Ok(""));
+}
+
+#[test]
+fn a_ref_finds_its_reference() {
+    // The `$id`, the `$ref`, the name of the right reference, the name of another one, and the error.
+    let cases = [
+        ("https://x/order", "id", "https://x/id", "https://x/old/id", ""),
+        ("https://x/a/order", "../id", "https://x/id", "https://x/a/id", ""),
+        ("https://x/a/order", "/id", "https://x/id", "https://x/a/id", ""),
+        ("https://x/order", "id", "id", "old/id", ""),
+        ("", "./id", "id", "old/id", ""),
+        ("", "id", "https://x/id", "other", ""),
+        ("", "id", "new/id", "old/id", "can mean 'new/id' or 'old/id'"),
+        ("https://x/v2/order", "../order", "id", "other", "is unknown"),
+    ];
+    let text = r#"{"type":"string"}"#;
+    for (id, url, name, other, error) in cases {
+        let imports = [Import { name, text }, Import { name: other, text: "false" }];
+        let schema = Schema::parse(Format::Json, &format!(r#"{{"$id":"{id}","$ref":"{url}"}}"#), &imports);
+        if error.is_empty() {
+            let conflicts = schema.unwrap().check_reading_within(&parse(Format::Json, text), &mut Budget::default());
+            assert_eq!(conflicts, Ok(Vec::new()), "{url} in {id}");
+        } else {
+            assert!(schema.err().unwrap_or_default().contains(error), "{url} in {id}");
+        }
+    }
 }
 
 #[test]

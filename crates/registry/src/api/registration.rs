@@ -108,8 +108,8 @@ impl<'a> Call<'a> {
     /// Replaces the version -1 with the latest one.
     fn resolve_reference(&self, reference: Reference, includes_deleted: bool) -> Outcome<Reference> {
         let invalid = |problem| ApiError::invalid_schema(format!("the reference {:.100} {problem}", reference.name));
-        if reference.name.is_empty() || reference.name.len() > 500 {
-            return Err(invalid("needs a name of 1 to 500 bytes".to_owned()));
+        if !(1..=500).contains(&reference.name.len()) || reference.name.contains(char::is_control) {
+            return Err(invalid("needs a name of 1 to 500 bytes, without control characters".to_owned()));
         }
         let found = self.find_version(&reference.subject, &reference.version.to_string(), includes_deleted);
         let version = found.map_err(|error| invalid(format!("is not registered. {}", error.message)))?.version;

@@ -2,13 +2,17 @@
 
 mod compatibility;
 mod constraints;
+mod documents;
 mod unevaluated;
 mod validate;
+
+use std::collections::BTreeMap;
 
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
 
 pub(crate) use self::compatibility::check_reading;
+use self::documents::Document;
 use crate::comparison::{Budget, TooComplex};
 use crate::{Import, check_name_length, parse_json};
 
@@ -16,15 +20,15 @@ const TYPES: [&str; 7] = ["null", "boolean", "integer", "number", "string", "arr
 const MAX_REF_CHAIN: usize = 20;
 
 pub(crate) struct JsonSchema {
-    /// The schema itself and then its imports, with their names.
-    documents: Vec<(String, Value)>,
+    /// The schema itself and then its imports.
+    documents: Vec<Document>,
 }
 
 /// A schema within a document.
 #[derive(Clone, Copy)]
 struct Node<'a> {
     schema: &'a JsonSchema,
-    document: &'a Value,
+    document: &'a Document,
     value: &'a Value,
     /// Narrows a list of types to one of them.
     only_type: Option<&'static str>,
@@ -34,16 +38,18 @@ struct Node<'a> {
 
 impl JsonSchema {
     pub fn parse(text: &str, imports: &[Import<'_>]) -> Result<Self, String> {
-        let mut documents = vec![(String::new(), parse_json(text)?)];
-        for import in imports {
-            documents.push((import.name.to_owned(), parse_json(import.text)?));
-        }
-        for (_, document) in &mut documents {
-            check_name_length(document["$id"].as_str().unwrap_or_default())?;
-            let is_after_draft_7 = document["$schema"].as_str().is_some_and(|url| url.contains("/draft/20"));
+        let own = Import { name: "", text };
+        let mut text_ids = BTreeMap::new();
+        let mut documents = Vec::new();
+        for import in [&own].into_iter().chain(imports) {
+            let mut value = parse_json(import.text)?;
+            check_name_length(value["$id"].as_str().unwrap_or_default())?;
+            let is_after_draft_7 = value["$schema"].as_str().is_some_and(|url| url.contains("/draft/20"));
             if is_after_draft_7 {
-                move_refs_into_all_of(document);
+                move_refs_into_all_of(&mut value);
             }
+            let text_id = *text_ids.entry(import.text).or_insert(documents.len());
+            documents.push(Document::new(import.name, text_id, value));
         }
         let schema = Self { documents };
         validate::validate(schema.root())?;
@@ -51,28 +57,8 @@ impl JsonSchema {
     }
 
     fn root(&self) -> Node<'_> {
-        let (_, document) = &self.documents[0];
-        Node { schema: self, document, value: document, only_type: None, only_value: None }
-    }
-
-    /// The work of [`Self::find_document`].
-    fn search_cost(&self, url: &str) -> usize {
-        let compared_bytes =
-            |(name, document): &(String, Value)| url.len() + name.len() + document["$id"].as_str().map_or(0, str::len);
-        self.documents.iter().map(|entry| 1 + compared_bytes(entry) / 32).sum()
-    }
-
-    /// Either the URL or the name may be relative.
-    fn find_document(&self, url: &str) -> Option<&Value> {
-        let names = self.documents.iter().flat_map(|(name, document)| {
-            [name.as_str(), document["$id"].as_str().unwrap_or_default()].map(|name| (name, document))
-        });
-        let ends_with = |long: &str, short: &str| {
-            long.strip_suffix(short.trim_start_matches(['.', '/'])).is_some_and(|folder| folder.ends_with('/'))
-        };
-        let exact = names.clone().find(|(name, _)| *name == url);
-        let found = exact.or_else(|| names.rev().find(|(name, _)| ends_with(name, url) || ends_with(url, name)));
-        found.map(|(_, document)| document)
+        let document = &self.documents[0];
+        Node { schema: self, document, value: &document.value, only_type: None, only_value: None }
     }
 }
 
@@ -86,12 +72,10 @@ impl<'a> Node<'a> {
             *steps += 1 + target.len() / 8;
             let (url, pointer) = target.split_once('#').unwrap_or((target, ""));
             if !url.is_empty() {
-                *steps += self.schema.search_cost(url);
-                let unknown =
-                    || format!("the $ref {url} is unknown; register that schema, and add it to the references");
-                self.document = self.schema.find_document(url).ok_or_else(unknown)?;
+                *steps += self.document.search_cost(url, &self.schema.documents);
+                self.document = self.document.find_target(url, &self.schema.documents)?;
             }
-            let value = self.document.pointer(&percent_decode_str(pointer).decode_utf8_lossy());
+            let value = self.document.value.pointer(&percent_decode_str(pointer).decode_utf8_lossy());
             self.value = value.ok_or_else(|| format!("the $ref {target} is not the JSON pointer of a schema"))?;
         }
         Err("a $ref leads only to other $refs, in a cycle or a long chain".to_owned())

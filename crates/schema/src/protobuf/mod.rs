@@ -114,6 +114,8 @@ fn items_of(value: &Value) -> &[Value] {
 fn describe_error(error: protox::Error) -> String {
     // Only the debug format has the line and the column.
     let text = format!("{error:?}");
+    // The library has this message for a bad import too. Groups are not supported anyway.
+    let text = text.replace("invalid group name", "invalid import path or group name");
     let text = text.strip_prefix(&format!("{MAIN_FILE}:")).unwrap_or(&text).trim();
     let advice = if error.is_file_not_found() { "; register that file, and add it to the references" } else { "" };
     format!("{text}{advice}")

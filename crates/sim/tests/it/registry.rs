@@ -41,6 +41,20 @@ fn one_request_cannot_read_all_large_schemas() {
     assert_eq!(status("POST", &version(11)), 422);
 }
 
+#[test]
+fn references_count_towards_the_size_of_a_list() {
+    let mut world = start_cluster();
+    let mut status = |method, rest: &str| send(&mut world, method, rest).status;
+    let long = "x".repeat(1_000);
+    status("POST", &format!(r#"/subjects/{long}/versions {{"schema":"'int'"}}"#));
+    let references = vec![format!(r#"{{"name":"a","subject":"{long}","version":1}}"#); 100].join(",");
+    for subject in 0..45 {
+        let request = format!(r#"/subjects/{subject}/versions {{"schema":"'int'","references":[{references}]}}"#);
+        assert_eq!(status("POST", &request), 200);
+    }
+    assert_eq!(status("GET", "/schemas"), 422);
+}
+
 /// An isolated broker keeps naming itself as the leader or the coordinator. The seeds vary its roles.
 #[test]
 fn writes_continue_while_the_first_bootstrap_server_is_isolated() {
