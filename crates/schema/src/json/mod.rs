@@ -144,9 +144,15 @@ impl<'a> Node<'a> {
 /// After draft 7, the keywords beside a `$ref` apply too. An `allOf` has that meaning in all drafts.
 fn move_refs_into_all_of(value: &mut Value) {
     match value {
-        Value::Array(items) => items.iter_mut().for_each(move_refs_into_all_of),
+        Value::Array(items) => {
+            for item in items {
+                move_refs_into_all_of(item);
+            }
+        }
         Value::Object(object) => {
-            object.values_mut().for_each(move_refs_into_all_of);
+            for member in object.values_mut() {
+                move_refs_into_all_of(member);
+            }
             let has_ref = object.get("$ref").is_some_and(Value::is_string);
             if has_ref && object.keys().any(|keyword| constraints::restricts_values(keyword)) {
                 let part = json!({ "$ref": object.remove("$ref") });
