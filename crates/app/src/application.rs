@@ -101,7 +101,6 @@ pub enum Output {
 
 /// An application that a command starts.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum ApplicationSpec {
     Streams {
         application_id: String,

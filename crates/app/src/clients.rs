@@ -30,7 +30,6 @@ impl ClientId {
 
 /// An output of a client, which the host must handle.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum ClientOutput {
     /// `name` is the client's `client.id`.
     Opened { client: ClientId, name: String },

@@ -7,7 +7,6 @@ use shore_client::{ClientError, ConsumerEvent, ProducerEvent, SendId, SendProgre
 
 /// Something that happened to a simulated client.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum ActorEvent {
     /// Records were passed to the producer. `first` is the number of the first one.
     Produced { topic: String, first: u64, values: Vec<Bytes>, keys: Vec<Option<Bytes>> },
@@ -54,7 +53,6 @@ pub enum ActorEvent {
 
 /// A record from which another was computed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Source {
     pub topic: std::sync::Arc<str>,
     pub partition: i32,
@@ -84,7 +82,6 @@ impl fmt::Display for SendFailure {
 
 /// A step of a transactional producer.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum TransactionStep {
     /// The producer has its id. Older producers with the same `transactional.id` are fenced.
     Ready { producer_id: i64, epoch: i16 },

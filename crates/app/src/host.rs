@@ -27,7 +27,6 @@ pub trait Host: LogDirectories {
 
 /// The current virtual time and wall time.
 #[derive(Clone, Copy)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Clock {
     pub now: Instant,
     pub wall: WallTime,

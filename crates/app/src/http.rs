@@ -5,7 +5,6 @@ use serde::Serialize;
 
 /// A request whose body has arrived completely.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct HttpRequest {
     pub method: String,
     /// With the query.
@@ -16,7 +15,6 @@ pub struct HttpRequest {
 
 /// The body is JSON, except for the text of a Protobuf schema.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct HttpResponse {
     pub status: u16,
     pub body: String,

@@ -6,8 +6,6 @@
 //! Observers see an application as one *actor*, with [`ActorEvent`]s and an [`ActorState`]. A client that it opens
 //! through [`Clients`] is an actor of its own.
 
-#![warn(missing_docs)]
-
 mod application;
 mod clients;
 mod event;

@@ -4,7 +4,6 @@ use shore_client::{Consumer, TopicPartition, TransactionState};
 
 /// The state of an actor, by its kind. Counters are zero when the actor starts.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum ActorState {
     Producer {
         topic: String,
@@ -74,7 +73,6 @@ pub enum ActorState {
 }
 
 /// What all kinds of group members have.
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Membership<'a> {
     pub group: &'a str,
     pub member_id: &'a str,
@@ -98,7 +96,6 @@ impl ActorState {
 
 /// The state of a transactional producer.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct TransactionsSnapshot {
     pub transactional_id: String,
     pub state: TransactionState,
@@ -112,7 +109,6 @@ pub struct TransactionsSnapshot {
 
 /// A partition that is assigned to a consumer.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct PartitionSnapshot {
     pub topic: String,
     pub partition: i32,

@@ -3,8 +3,6 @@
 //! Nothing here reads a clock or asks the system for entropy. The host passes time and seeds in, so a run can be
 //! replayed from its inputs.
 
-#![warn(missing_docs)]
-
 pub mod calendar;
 mod id;
 pub mod java;

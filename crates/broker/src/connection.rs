@@ -73,7 +73,6 @@ pub(crate) struct Next {
 
 /// A connection to one of the node's listeners.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct ConnectionView {
     pub conn: ConnId,
     pub role: Role,

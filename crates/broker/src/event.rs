@@ -14,7 +14,6 @@ use crate::txn::event::TxnEvent;
 
 /// Something that has happened in a node. Nodes build events only while they are observed.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum Event {
     /// This node became the quorum leader.
     ControllerElected { epoch: i32 },

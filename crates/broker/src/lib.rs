@@ -1,7 +1,5 @@
 //! A node of the cluster. It consists of a controller and a broker, both state machines.
 
-#![warn(missing_docs)]
-
 mod api;
 mod boot;
 mod broker;

@@ -47,7 +47,6 @@ pub enum Role {
 
 /// The listener address of a broker or a controller.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct NodeAddress {
     pub id: NodeId,
     pub host: String,

@@ -14,7 +14,6 @@ use crate::txn::TransactionView;
 
 /// The state of a node, and the cluster as far as this node knows it.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct NodeView {
     pub node_id: NodeId,
     pub cluster_id: Uuid,
@@ -40,7 +39,6 @@ pub struct NodeView {
 
 /// The controller's epoch and the offsets of its metadata log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct ControllerView {
     /// The leader of the quorum, if this node knows one.
     pub leader: Option<i32>,
@@ -51,7 +49,6 @@ pub struct ControllerView {
 
 /// A broker's registration with the controller.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct BrokerView {
     pub id: i32,
     pub epoch: i64,
@@ -62,7 +59,6 @@ pub struct BrokerView {
 
 /// A topic in a node's metadata.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct TopicView {
     pub name: Arc<str>,
     pub id: Uuid,
@@ -76,7 +72,6 @@ pub struct TopicView {
 
 /// A partition in a node's metadata. The leader and the replicas are broker ids.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct PartitionView {
     pub partition: i32,
     /// -1 if there is no leader.
@@ -92,7 +87,6 @@ pub struct PartitionView {
 
 /// The log of one replica.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct LogView {
     pub start_offset: i64,
     pub high_watermark: i64,
@@ -123,7 +117,6 @@ pub struct LogView {
 
 /// What a log remembers about an idempotent or transactional producer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct ProducerView {
     pub producer_id: i64,
     pub epoch: i16,
@@ -136,7 +129,6 @@ pub struct ProducerView {
 
 /// A config of a topic, overridden or not.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct TopicConfigView {
     pub name: &'static str,
     pub value: String,
@@ -149,7 +141,6 @@ pub struct TopicConfigView {
 
 /// The state of a node's writes to its store.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct StoreView {
     pub is_writing: bool,
     /// The reason why the last write failed.

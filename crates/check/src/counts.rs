@@ -7,7 +7,6 @@ macro_rules! counts {
     ($($(#[$doc:meta])* $name:ident: $label:literal,)*) => {
         /// How often each thing happened. It is displayed as a list of the counts above zero.
         #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-        #[expect(missing_docs, reason = "each count has a label below")]
         pub struct Counts {
             $($(#[$doc])* pub $name: u64,)*
         }

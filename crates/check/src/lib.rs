@@ -91,8 +91,6 @@
 //! - 49 allows deleted records to return after a crash, and with a new leader that has been fenced.
 //! - 45 skips AddPartitionsToTxn and AddOffsetsToTxn. The coordinator's own tests cover them.
 
-#![warn(missing_docs)]
-
 mod auditor;
 pub mod checker;
 mod cluster;

@@ -1,7 +1,5 @@
 //! The command line of `shore serve` and `npx kafka-shore`: its options, help and errors. The hosts do the printing.
 
-#![warn(missing_docs)]
-
 mod options;
 #[cfg(test)]
 mod tests;

@@ -6,7 +6,6 @@ use crate::{Admin, AdminEvent, Consumer, ConsumerEvent, Input, Output, Producer,
 
 /// Lets an owner drive all kinds of clients in the same way.
 #[derive(Clone)]
-#[expect(missing_docs, reason = "each variant is a kind of client")]
 pub enum AnyClient {
     Producer(Box<Producer>),
     Consumer(Box<Consumer>),
@@ -15,7 +14,6 @@ pub enum AnyClient {
 
 /// An event of an [`AnyClient`].
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "each variant is a kind of client")]
 pub enum AnyEvent {
     Producer(ProducerEvent),
     Consumer(ConsumerEvent),

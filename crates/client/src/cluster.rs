@@ -13,7 +13,6 @@ pub const CONTROLLER_ENDPOINT: i8 = 2;
 
 /// Identifies a partition. Values are sorted by topic first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct TopicPartition {
     pub topic: String,
     pub partition: i32,

@@ -6,7 +6,6 @@ use shore_wire::api::ApiKey;
 
 /// The configs that producers, consumers and admin clients share.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "the fields are named after Kafka's configs")]
 pub struct ClientConfig {
     /// `bootstrap.servers`.
     pub bootstrap: Vec<(String, u16)>,

@@ -6,7 +6,6 @@ use shore_wire::frame::Frame;
 
 /// An event that the owner passes to a client.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum Input {
     /// A connection that the client dialled is open.
     Connected { conn: ConnId },
@@ -20,7 +19,6 @@ pub enum Input {
 
 /// What the owner has to do for a client. The client numbers its connections, starting at 1, and never reuses a number.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum Output<E> {
     /// Open a connection, and reply with [`Input::Connected`] or [`Input::Closed`].
     Dial { conn: ConnId, host: String, port: u16 },

@@ -4,8 +4,6 @@
 //! then call `poll` until it returns `None`, then wait until `next_wake` is due. Clients have no access to sockets or
 //! clocks, and do not use the broker's types.
 
-#![warn(missing_docs)]
-
 mod admin;
 mod any;
 mod cluster;

@@ -9,8 +9,6 @@
 //! - `connectors`: the plugins. They use the models of `shore_app::external`, and know nothing of Kafka's clients
 //! - `config`: each plugin has one function that reads its configs. That also validates and lists them
 
-#![warn(missing_docs)]
-
 mod config;
 mod connectors;
 mod converters;

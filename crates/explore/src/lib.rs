@@ -1,8 +1,6 @@
 //! The search for faults that break a program: [`search`] chooses and shrinks them, and a [`SealedCluster`] makes each
 //! run replayable.
 
-#![warn(missing_docs)]
-
 mod incident;
 mod sealed;
 pub mod search;

@@ -2,8 +2,6 @@
 //!
 //! They are plain data within a world, so they rewind with it. They never fail, and calls to them take no time.
 
-#![warn(missing_docs)]
-
 pub mod database;
 mod files;
 mod objects;
@@ -16,7 +14,6 @@ pub use objects::{Object, ObjectStore};
 
 /// Everything outside of Kafka.
 #[derive(Clone, Default)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct External {
     pub files: SharedFiles,
     pub stores: Stores,
@@ -24,7 +21,6 @@ pub struct External {
 
 /// The database and the object store. A clone shares their data, and comparing shared data takes no time.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Stores {
     pub database: Database,
     pub objects: ObjectStore,

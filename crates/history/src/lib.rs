@@ -8,7 +8,5 @@
 //! A *recording* is the setup and the inputs of one branch. "Share" puts it into a link or a file. Its version
 //! increases when the same inputs give another run; a test with the hash of a fixed run enforces that.
 
-#![warn(missing_docs)]
-
 pub mod recording;
 pub mod timeline;

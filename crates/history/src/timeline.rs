@@ -119,7 +119,6 @@ struct State<W> {
 
 /// A branch, as the page lists it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct BranchSummary {
     pub number: u32,
     /// The parent branch and the time of the fork.

@@ -1,7 +1,5 @@
 //! The wasm core of the npm package: clusters and their stores, driven by the TypeScript in `js/src`.
 
-#![warn(missing_docs)]
-
 mod clients;
 mod cluster;
 mod command_line;

@@ -53,7 +53,6 @@ pub(crate) struct Consumption {
 
 /// The position of a record that a consumer has handled.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct HandledRecord {
     pub topic: Rc<str>,
     pub partition: i32,
@@ -62,7 +61,6 @@ pub struct HandledRecord {
 
 /// How far a group is behind in one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Lag {
     pub group: Rc<str>,
     pub topic: Rc<str>,

@@ -16,8 +16,6 @@
 //! correlation id connects the two. After each election, the ledger compares its entries with the new leader's log, by
 //! offset and leader epoch.
 
-#![warn(missing_docs)]
-
 mod groups;
 mod keys;
 mod lineage;

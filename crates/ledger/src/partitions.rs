@@ -57,7 +57,6 @@ struct Append {
 
 /// Records of one producer and partition that were lost for the same reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Loss {
     /// Later losses have greater ids.
     pub id: u64,

@@ -43,7 +43,6 @@ pub struct Records {
 
 /// The records that the producers with one name have sent to one topic.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Stream {
     pub producer: Rc<str>,
     pub topic: Rc<str>,
@@ -55,7 +54,6 @@ pub struct Stream {
 
 /// What the ledger knows about one record.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct RecordEntry {
     stream: u32,
     pub sent_at: Instant,
@@ -102,7 +100,6 @@ pub struct Details {
 
 /// The first bytes of a key or a value.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Preview {
     pub bytes: Rc<[u8]>,
     /// The full length.
@@ -120,7 +117,6 @@ pub enum Handling {
 
 /// Something that happened to a record.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum RecordEvent {
     /// The producer sent a request with the record.
     Transmitted {
@@ -225,7 +221,6 @@ pub enum Outcome {
 
 /// Numbers of records. A record can count in several.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Counts {
     pub sent: i64,
     /// Records without a result.

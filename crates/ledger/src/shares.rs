@@ -10,7 +10,6 @@ use crate::{Ledger, RecordEntry, RecordEvent};
 
 /// A change of a record's state in a share group.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct ShareStep {
     pub group: Rc<str>,
     /// The client that has acquired the record last.

@@ -16,8 +16,6 @@
 //! A teacher's own lesson is in its link. With `?embed`, the page waits for a click before it loads the wasm, and uses
 //! no storage.
 
-#![warn(missing_docs)]
-
 pub mod challenge;
 mod course;
 mod figure;

@@ -31,7 +31,6 @@ pub(crate) struct Directive<'a> {
 
 /// A multiple-choice question.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct Choice {
     pub question: String,
     pub answers: Vec<String>,

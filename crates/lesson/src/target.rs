@@ -8,7 +8,6 @@ use crate::goal::ClusterState;
 
 /// A part of the stage that a lesson shows only if it asks for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the variants are named after parts of the page")]
 pub enum Control {
     AddProducer,
     AddConsumer,
@@ -75,7 +74,6 @@ impl Control {
 
 /// What the drawer shows.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the variants are named after parts of the page")]
 pub enum Drawer {
     #[default]
     Closed,

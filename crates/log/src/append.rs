@@ -19,7 +19,6 @@ use crate::verification::VerificationGuard;
 
 /// Who sent the records, which determines the checks that they must pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum Origin {
     /// A producer. All checks apply, and the log assigns the offsets. The first records of a transaction need the guard
     /// that [`Log::begin_verification`] returned.
@@ -34,7 +33,6 @@ pub enum Origin {
 
 /// The result of a successful append.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct Appended {
     pub base_offset: i64,
     /// Inclusive.

@@ -4,7 +4,6 @@ use shore_wire::batch::TimestampType;
 
 /// `compression.type`: the codec with which a leader stores batches.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names are Kafka's")]
 pub enum Compression {
     /// The codec that the producer chose.
     #[default]
@@ -40,7 +39,6 @@ impl Default for CleanupPolicy {
 /// The configs of a log. Each field has the name of its topic config, without `message.`. As in Kafka, -1 means no
 /// limit for the retention.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the fields are named after Kafka's configs")]
 pub struct LogConfig {
     pub segment_bytes: u32,
     pub segment_ms: i64,

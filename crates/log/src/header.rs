@@ -4,7 +4,6 @@ use shore_wire::batch::{BATCH_HEADER as HEADER_LEN, LOG_OVERHEAD, increment_sequ
 
 /// The header fields of a record batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names are those of Kafka's record format")]
 pub struct BatchHeader {
     pub base_offset: i64,
     /// The size of the whole batch in bytes.

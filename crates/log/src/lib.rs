@@ -1,7 +1,5 @@
 //! The log of a partition, and the interface to the store that keeps its files.
 
-#![warn(missing_docs)]
-
 mod append;
 mod cache;
 mod checkpoint;

@@ -36,7 +36,6 @@ pub enum Lookup<T> {
 
 /// Why a log cannot be read at an offset.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum ReadError {
     OutOfRange {
         start: i64,
@@ -61,7 +60,6 @@ impl ReadError {
 
 /// A record that was found by its timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct TimestampOffset {
     /// The record's own timestamp, in Unix milliseconds.
     pub timestamp: i64,
@@ -71,7 +69,6 @@ pub struct TimestampOffset {
 
 /// Describes a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct SegmentInfo {
     pub base_offset: i64,
     /// Exclusive.

@@ -82,7 +82,6 @@ pub struct Token(pub u64);
 
 /// A change to the files.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum StoreOp {
     /// Appends `bytes` to a file. `position` must be the end of the file. At position 0, creates the file if necessary.
     Append { file: FileName, position: u64, bytes: Bytes },
@@ -137,7 +136,6 @@ impl StoreOp {
 /// A range of a file to load. If the file ends within the range, the reply contains fewer bytes. If the file is
 /// missing, the load fails with [`StoreError::NotFound`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct ReadRange {
     pub file: FileName,
     /// In bytes.
@@ -148,7 +146,6 @@ pub struct ReadRange {
 
 /// A request from a node to its store.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum StoreCall {
     /// Applies the ops in their order.
     Store { token: Token, ops: Vec<StoreOp> },
@@ -179,7 +176,6 @@ impl StoreCall {
 
 /// The reply to a [`StoreCall`]. Replies arrive in the order of the calls.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum StoreReply {
     Stored {
         token: Token,

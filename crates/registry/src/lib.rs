@@ -9,8 +9,6 @@
 //!
 //! The registry opens no client before its first request, so a cluster that does not use it pays nothing.
 
-#![warn(missing_docs)]
-
 mod api;
 mod catalog;
 mod client;

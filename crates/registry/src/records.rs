@@ -31,7 +31,6 @@ pub(crate) enum Key {
 /// A version of a subject.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Version {
     pub subject: String,
     pub version: i32,

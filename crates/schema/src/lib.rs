@@ -3,8 +3,6 @@
 //! The *writer* is the schema with which data was encoded, and the *reader* is the schema of the program that decodes
 //! it. Libraries parse and decode. The checks are ours, because they must name the field and the rule.
 
-#![warn(missing_docs)]
-
 mod avro;
 mod comparison;
 mod data;
@@ -40,7 +38,6 @@ enum Parsed {
 /// The language of a schema, which the registry calls `schemaType`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "UPPERCASE")]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum Format {
     #[default]
     Avro,

@@ -36,7 +36,6 @@ pub struct DiskModel {
 
 /// A disk has one fault at a time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum DiskFault {
     /// Every store call takes this long.
     Slow { latency: Duration },

@@ -18,7 +18,6 @@ pub struct EventId(pub u64);
 
 /// Something that happened in a world.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Event {
     pub id: EventId,
     pub at: Instant,
@@ -35,7 +34,6 @@ pub(crate) enum Direction {
 
 /// What an [`Event`] reports.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum EventKind {
     /// An action was performed.
     Acted(Action),

@@ -62,7 +62,6 @@ pub fn fixed_node_configs(base: NodeConfig, brokers: &[NodeAddress], controllers
 
 /// One node's stored files.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct StoredNode {
     pub id: NodeId,
     /// The contents of [`quorum_state_file`], which lists the voters. Empty if the file is missing.

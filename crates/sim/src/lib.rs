@@ -3,8 +3,6 @@
 //! Every host drives a world: tests run it as fast as possible, the page at the speed that the visitor chose, and
 //! `shore serve` and the npm package in real time with real connections.
 
-#![warn(missing_docs)]
-
 mod action;
 mod actor;
 mod apps;

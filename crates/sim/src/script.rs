@@ -19,7 +19,6 @@ const HEADER: &str = "shore-script 1";
 
 /// An action and its time, counted from the start of the script.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct ScriptLine {
     pub at: Duration,
     pub action: Action,

@@ -14,7 +14,6 @@ pub use shore_app::{ActorState, PartitionSnapshot, TransactionsSnapshot};
 
 /// The clock, the nodes and the actors of a world, as plain data.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Snapshot {
     pub now: Instant,
     pub wall: WallTime,
@@ -27,7 +26,6 @@ pub struct Snapshot {
 
 /// A node as seen from outside. It may be down.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct NodeSnapshot {
     pub id: NodeId,
     pub is_broker: bool,
@@ -60,7 +58,6 @@ pub enum NodeState {
 
 /// An actor in a [`Snapshot`].
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct ActorSnapshot {
     pub id: ActorId,
     pub name: String,

@@ -8,8 +8,6 @@
 //! The shell and the proxy implement [`shore_app::Application`]. A process runs in the shell, or directly in a host
 //! that opens its connections: see [`ClientOutput`].
 
-#![warn(missing_docs)]
-
 mod admin;
 mod failure;
 mod java;

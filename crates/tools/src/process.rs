@@ -28,7 +28,6 @@ pub struct Process {
 
 /// An output of a process, which the host must handle.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum ProcessOutput {
     Client(ClientOutput),
     Stdout(Bytes),

@@ -17,8 +17,6 @@
 //! - The *time bar* and the *drawer* with its tabs are below the stage.
 //! - The *panel* is beside the stage, and shows the details of the selection.
 
-#![warn(missing_docs)]
-
 pub mod capture;
 pub mod demo;
 pub mod examples;

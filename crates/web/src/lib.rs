@@ -2,8 +2,6 @@
 //!
 //! Modules that need no JavaScript are tested natively.
 
-#![warn(missing_docs)]
-
 pub mod archive;
 #[cfg(any(target_arch = "wasm32", test))]
 mod file_table;

@@ -6,7 +6,6 @@ macro_rules! api_keys {
         /// All APIs of Kafka's protocol, including those that were removed.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         #[repr(i16)]
-        #[expect(missing_docs, reason = "the names are Kafka's")]
         pub enum ApiKey {
             $($variant = $key,)*
         }
@@ -158,7 +157,6 @@ impl std::fmt::Display for ApiKey {
 
 /// A range of versions, including both ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct Versions {
     pub min: i16,
     pub max: i16,

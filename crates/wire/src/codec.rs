@@ -11,7 +11,6 @@ use shore_base::Uuid;
 
 /// Why bytes could not be decoded.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "`Display` describes each variant")]
 pub enum DecodeError {
     UnknownApiKey(i16),
     UnsupportedVersion {
@@ -71,7 +70,6 @@ pub struct Reader<'a> {
     rest: &'a [u8],
 }
 
-#[expect(missing_docs, reason = "the methods are named after the types of Kafka's protocol")]
 impl<'a> Reader<'a> {
     /// Begins at the first byte.
     pub fn new(bytes: &'a [u8]) -> Self {
@@ -342,7 +340,6 @@ pub struct Writer {
     buffer: Vec<u8>,
 }
 
-#[expect(missing_docs, reason = "the methods are named after the types of Kafka's protocol, or after those of `Vec`")]
 impl Writer {
     pub fn new() -> Self {
         Self::default()

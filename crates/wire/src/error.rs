@@ -7,7 +7,6 @@ macro_rules! error_codes {
         /// The error code in a response. [`ErrorCode::None`] means success.
         #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
         #[repr(i16)]
-        #[expect(missing_docs, reason = "the names are Kafka's")]
         pub enum ErrorCode {
             $($(#[$attribute])* $variant = $code,)*
         }

@@ -36,7 +36,6 @@ pub struct FetchedTopic {
 
 /// The records and offsets of one partition in a Fetch response.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct FetchedPartition {
     pub partition: i32,
     pub error: ErrorCode,
@@ -81,7 +80,6 @@ impl Default for FetchedPartition {
 
 /// A leader epoch, and the offset after its last record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct EpochEnd {
     pub epoch: i32,
     pub end_offset: i64,
@@ -89,7 +87,6 @@ pub struct EpochEnd {
 
 /// Tells a client where to fetch instead, which saves it a Metadata request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct CurrentLeader {
     pub leader_id: i32,
     pub leader_epoch: i32,
@@ -97,7 +94,6 @@ pub struct CurrentLeader {
 
 /// Tells a consumer with `read_committed` to skip a producer's batches from an offset up to the abort marker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct AbortedTransaction {
     pub producer_id: i64,
     pub first_offset: i64,
@@ -105,7 +101,6 @@ pub struct AbortedTransaction {
 
 /// The address of a [`CurrentLeader`].
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct NodeEndpoint {
     pub node_id: i32,
     pub host: String,

@@ -3,8 +3,6 @@
 //! Nothing here does I/O. Malformed input causes an error, but never a panic or an allocation that is out of proportion
 //! to the size of the input.
 
-#![warn(missing_docs)]
-
 pub mod api;
 pub mod batch;
 pub mod checksum;

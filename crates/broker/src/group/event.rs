@@ -6,7 +6,6 @@ use super::classic::state::StateName;
 
 /// Something that happened to a group. `instance` is a `group.instance.id`, and `partitions` is a count.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum GroupEvent {
     /// The group entered another state. `reason` is a text for people.
     StateChanged { group: Arc<str>, from: StateName, to: StateName, reason: String },

@@ -19,7 +19,6 @@ use super::types::Group;
 
 /// A group as its coordinator sees it, including the writes in flight.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct GroupView {
     pub group: Arc<str>,
     /// The partition of `__consumer_offsets` that holds the group.
@@ -49,7 +48,6 @@ pub struct GroupView {
 
 /// A member in a [`GroupView`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct MemberView {
     pub member: Arc<str>,
     pub client_id: Arc<str>,
@@ -76,7 +74,6 @@ pub struct MemberView {
 
 /// A committed offset of a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct OffsetView {
     pub topic: Arc<str>,
     pub partition: i32,

@@ -38,7 +38,6 @@ use store::Store;
 
 /// Inputs of a node.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum Input {
     /// A client or a broker connected to the listener of `role`. `client_host` is its address, which DescribeGroups
     /// reports.
@@ -68,7 +67,6 @@ pub enum Input {
 
 /// Outputs of a node.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum Output {
     /// A whole response. A connection gets its responses in the order of its requests.
     Respond { conn: ConnId, frame: Frame },

@@ -65,7 +65,6 @@ pub(crate) struct IsrContext<'a> {
 
 /// A follower as its leader sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct FollowerView {
     pub id: i32,
     /// When the follower was last caught up with the leader.

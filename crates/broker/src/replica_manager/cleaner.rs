@@ -53,7 +53,6 @@ enum WaitsFor {
 
 /// What the log cleaner would clean in a compacted log, or is cleaning.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct CleaningView {
     pub range: CleanableRange,
     pub is_in_progress: bool,

@@ -8,7 +8,6 @@ use super::window::Span;
 
 /// Something that happened to consecutive records of a partition, at its leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct ShareEvent {
     pub group: Arc<str>,
     pub topic: Arc<str>,
@@ -44,7 +43,6 @@ pub enum Change {
 
 /// A partition in a share group, as its leader sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct SharePartitionView {
     pub group: Arc<str>,
     pub topic: Arc<str>,

@@ -23,7 +23,6 @@ pub struct Window {
 
 /// Consecutive records with the same state.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Span {
     pub offsets: Range<i64>,
     pub state: RecordState,
@@ -50,7 +49,6 @@ pub enum RecordState {
 
 /// A member of a share group.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Holder {
     pub member_id: Arc<str>,
     pub client_id: Arc<str>,

@@ -6,7 +6,6 @@ use super::state::TransactionState;
 
 /// Something that happened to a transactional id.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum TxnEvent {
     /// A transition took effect. `from` is `None` for a new transactional id.
     StateChanged {

@@ -10,7 +10,6 @@ use super::state_machine::TxnCoordinator;
 
 /// A transactional id as of its last successful write.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct TransactionView {
     pub transactional_id: Arc<str>,
     /// The partition of `__transaction_state` that holds the id.

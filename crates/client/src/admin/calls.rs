@@ -32,7 +32,6 @@ pub const TIMEOUT_MS: i32 = 30_000;
 
 /// A topic to create.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct NewTopic {
     pub name: String,
     /// -1 for the broker's default.

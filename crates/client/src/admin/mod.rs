@@ -37,7 +37,6 @@ pub struct Admin {
 
 /// A request, and where to send it.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct Call<R> {
     pub route: Route,
     pub request: R,

@@ -17,7 +17,6 @@ use crate::network::decode;
 
 /// The offset of the next record to read in a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct Commit {
     pub tp: TopicPartition,
     pub offset: i64,

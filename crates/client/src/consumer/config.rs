@@ -10,7 +10,6 @@ use crate::config::ClientConfig;
 
 /// The consumer's configs. The defaults are those of Kafka's Java consumer.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "the fields are named after Kafka's configs")]
 pub struct ConsumerConfig {
     pub client: ClientConfig,
     pub group_id: Option<String>,

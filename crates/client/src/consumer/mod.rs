@@ -57,7 +57,6 @@ pub use share::Acknowledgement;
 
 /// A record that the consumer read.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names are those of Kafka's record format")]
 pub struct ConsumedRecord {
     pub offset: i64,
     /// In Unix milliseconds.
@@ -72,7 +71,6 @@ pub struct ConsumedRecord {
 
 /// Records of one partition, in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct Records {
     pub tp: TopicPartition,
     pub records: Vec<ConsumedRecord>,
@@ -80,7 +78,6 @@ pub struct Records {
 
 /// Identifies a member of a group. A producer needs it to commit the member's offsets in a transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names are Kafka's")]
 pub struct GroupMetadata {
     pub group_id: String,
     pub generation: i32,
@@ -90,7 +87,6 @@ pub struct GroupMetadata {
 
 /// Reports changes of the membership and positions, and the results of commits.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum ConsumerEvent {
     /// The member now has exactly these partitions.
     Assigned {

@@ -10,7 +10,6 @@ const VERSION: i16 = 3;
 
 /// The topics that a member subscribes to, and the partitions that it has.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct Subscription {
     pub topics: Vec<String>,
     /// Data of the member's assignor.

@@ -19,7 +19,6 @@ pub struct Reports {
 
 /// Which reports a client collects.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum ReportLevel {
     #[default]
     Nothing,
@@ -31,7 +30,6 @@ pub enum ReportLevel {
 
 /// Something that happened on the connection to a node.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct NetworkReport {
     /// `None` for a bootstrap address.
     pub node: Option<i32>,
@@ -42,7 +40,6 @@ pub struct NetworkReport {
 
 /// What a [`NetworkReport`] is about.
 #[derive(Clone, Copy, Debug)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum ReportKind {
     Sent(RequestInfo),
     /// `size` is that of the response in bytes, or 0 for a request that gets none.
@@ -59,7 +56,6 @@ pub enum ReportKind {
 
 /// The header fields of a request, and when it was sent.
 #[derive(Clone, Copy, Debug)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct RequestInfo {
     pub api_key: i16,
     pub version: i16,

@@ -9,7 +9,6 @@ use crate::config::{Backoff, ClientConfig};
 
 /// The producer's configs. The defaults are those of Kafka's Java producer.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "the fields are named after Kafka's configs")]
 pub struct ProducerConfig {
     pub client: ClientConfig,
     pub acks: Acks,
@@ -72,7 +71,6 @@ impl ProducerConfig {
 
 /// The configs that [`Producer::send_batches`](super::Producer::send_batches) takes with each call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the fields are named after Kafka's configs")]
 pub struct SendOptions {
     pub acks: Acks,
     pub compression: Codec,

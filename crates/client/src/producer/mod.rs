@@ -41,7 +41,6 @@ use transactions::{CoordinatorStep, Transactions};
 
 /// A record to send.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names are those of Kafka's record format")]
 pub struct Record {
     /// `None` lets the partitioner choose.
     pub partition: Option<i32>,
@@ -59,7 +58,6 @@ pub struct SendId(pub u64);
 
 /// Reports the result of sent records and of transactions.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum ProducerEvent {
     /// The record `records[i]` has the offset `base_offset + i`. The offsets are -1 if the broker did not report them:
     /// with `acks=0`, and after DUPLICATE_SEQUENCE_NUMBER.
@@ -81,7 +79,6 @@ pub enum ProducerEvent {
 
 /// A step of some records before their result.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum SendProgress {
     /// The application has sent records. `contents` has their keys and values, or is empty if these are unknown.
     Queued { topic: String, records: Vec<SendId>, contents: Vec<(Option<Bytes>, Option<Bytes>)> },
@@ -91,7 +88,6 @@ pub enum SendProgress {
 
 /// Why the producer rejected a record.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum SendError {
     /// `buffer.memory` is full. Send again after some deliveries.
     BufferFull,

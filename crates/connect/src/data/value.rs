@@ -1,6 +1,4 @@
 //! Values. They also serve as JSON documents, because they keep the order of their fields.
-#![expect(missing_docs, reason = "the names say it all")]
-
 use std::fmt;
 use std::sync::Arc;
 

@@ -1,6 +1,4 @@
 //! The connectors as observers see them.
-#![expect(missing_docs, reason = "the names say it all")]
-
 use std::collections::BTreeSet;
 
 use shore_app::external::External;

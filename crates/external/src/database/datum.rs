@@ -1,6 +1,4 @@
 //! SQL values and their types.
-#![expect(missing_docs, reason = "the names are those of SQL")]
-
 use std::cmp::Ordering;
 use std::fmt;
 use std::sync::Arc;

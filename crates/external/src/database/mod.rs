@@ -41,7 +41,6 @@ type Tables = BTreeMap<String, Arc<Table>>;
 
 /// A committed change of one row. Without `before` and `after`, the table was truncated.
 #[derive(PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Change {
     /// The log sequence number. It counts the changes, from 1.
     pub lsn: i64,

@@ -1,6 +1,4 @@
 //! Tables and their constraints.
-#![expect(missing_docs, reason = "the names say it all")]
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

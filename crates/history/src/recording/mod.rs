@@ -32,7 +32,6 @@ pub struct Recording {
 
 /// How a world begins, with empty disks.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Setup {
     pub seed: u64,
     pub wall: WallTime,

@@ -18,7 +18,6 @@ pub struct Change {
 
 /// A part of a set-up. Changes are applied in this order. Browsers store them, so append new variants.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum Setting {
     /// A dynamic config. An empty `broker` stands for all brokers.
     BrokerConfig {

@@ -27,7 +27,6 @@ pub struct ProgramChallenge {
 /// A line of a program's output, or a row of its outside system.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct ProgramLine {
     pub at_micros: u64,
     pub kind: ProgramLineKind,

@@ -43,7 +43,6 @@ pub struct RunReport {
 
 /// A line in the report of a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 #[serde(rename_all = "camelCase")]
 pub struct RunStep {
     pub at_micros: u64,
@@ -54,7 +53,6 @@ pub struct RunStep {
 
 /// The kind of a line in a report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum StepKind {
     Fault,
     Note,

@@ -56,7 +56,6 @@ pub struct IncidentReport {
 
 /// The state of an alert.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Alert {
     pub label: String,
     pub status: String,
@@ -65,7 +64,6 @@ pub struct Alert {
 
 /// The state of a requirement for the repair.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Requirement {
     pub label: String,
     pub status: String,

@@ -33,7 +33,6 @@ pub(crate) use swap::{CLEANED_SUFFIX, SWAP_SUFFIX};
 
 /// The result of a round of compaction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct Cleaned {
     /// The offset up to which the log is clean now.
     pub to: i64,

@@ -20,7 +20,6 @@ const RETAINED_BATCHES: usize = 5;
 
 /// An appended batch of a producer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub struct BatchMetadata {
     pub last_sequence: i32,
     pub last_offset: i64,

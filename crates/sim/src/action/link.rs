@@ -13,7 +13,6 @@ use crate::world::World;
 /// `outside` stands for all clients outside the world, `rest` for the HTTP port of the REST proxy, and `terminal` for
 /// `curl`, unless a client has that name.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum LinkEnd {
     Node(NodeId),
     Client(String),

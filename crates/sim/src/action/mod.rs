@@ -52,7 +52,6 @@ pub(crate) use tracking::TrackedActions;
 
 /// Something to do to a cluster. Its text form is one line, as in [`crate::parse_script`].
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum Action {
     /// A request of the cluster's admin client.
     Admin(AdminAction),

@@ -11,7 +11,6 @@ use crate::world::{CONSOLE, World};
 
 /// A record to send.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct RecordSpec {
     pub topic: String,
     /// If `None`, the partitioner chooses.

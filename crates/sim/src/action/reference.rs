@@ -5,7 +5,6 @@ use super::syntax::Fields;
 use crate::apps::ClientSpec;
 
 /// An entry in the reference of actions.
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct ActionInfo {
     pub verb: &'static str,
     pub about: &'static str,
@@ -14,7 +13,6 @@ pub struct ActionInfo {
 }
 
 /// A `name=value` field of an action.
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct FieldInfo {
     pub name: &'static str,
     /// The type of its value, such as `text`, `number` or `duration`.

@@ -14,7 +14,6 @@ use crate::world::World;
 
 /// Which requests of clients fail, how, and how often. A request must match all filters that are set.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Rule {
     pub effect: RuleEffect,
     pub api: Option<ApiKey>,
@@ -38,7 +37,6 @@ pub struct Rule {
 
 /// What a rule does to a request. With `is_applied`, the broker executes the request before it fails.
 #[derive(Clone, Copy, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum RuleEffect {
     Error { error: ErrorCode, is_applied: bool },
     Delay(Duration),

@@ -28,7 +28,6 @@ macro_rules! actions {
     ) => {
         $(#[$attribute])*
         #[derive(Clone, Debug, PartialEq)]
-        #[allow(missing_docs, reason = "the text of a variant describes its fields, if it has any")]
         pub enum $name {
             $( $(#[doc = $doc])+ $variant $({ $($field: $type),* })?, )*
         }

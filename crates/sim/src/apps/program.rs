@@ -8,7 +8,6 @@ use shore_client::{AdminEvent, AnyClient, AnyEvent, ConsumerEvent, Input, Networ
 
 /// An event that a client reports to its program.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum ProgramEvent {
     Producer(ProducerEvent),
     Consumer(ConsumerEvent),

@@ -26,7 +26,6 @@ pub struct ProgramId(pub u32);
 
 /// The cluster's time, and the network events for a program's clients since the last tick.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Tick {
     pub now_micros: u64,
     pub wall_millis: i64,
@@ -38,7 +37,6 @@ pub struct Tick {
 
 /// A network event on one of a client's connections.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum Arrival {
     Connected {
         conn: u64,
@@ -68,7 +66,6 @@ const MAX_RECORDS: usize = 1_000;
 
 /// What a program's client has done. Its proxy in the cluster's world does the same.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum Report {
     Opened {
         #[serde(with = "short_string")]
@@ -157,7 +154,6 @@ pub struct Offset(#[serde(with = "fixint::le")] pub i64);
 
 /// A topic-partition in a [`Report`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Partition {
     #[serde(with = "short_string")]
     pub topic: String,
@@ -167,7 +163,6 @@ pub struct Partition {
 
 /// The client state that the page shows on the client's card.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum Status {
     Admin,
     Producer {
@@ -186,7 +181,6 @@ pub enum Status {
 
 /// A partition that is assigned to a consumer. Position and lag are negative until the consumer knows them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct PartitionStatus {
     #[serde(with = "short_string")]
     pub topic: String,

@@ -44,7 +44,6 @@ pub(crate) struct Rules {
 
 /// A rule of a world, and what it has done so far.
 #[derive(Clone, Debug, Serialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct RuleState {
     pub name: String,
     #[serde(skip)]

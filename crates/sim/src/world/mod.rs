@@ -89,7 +89,6 @@ pub struct World {
 
 /// A message from the world to its host.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum WorldOutput {
     /// A response for a connection from outside. Responses of a connection are in the order of its requests.
     Respond { conn: ConnId, frame: Frame },

@@ -53,7 +53,6 @@ pub struct RestProxy {
 
 /// The user and the password for HTTP's basic authentication.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Credentials {
     pub user: String,
     pub password: String,

@@ -12,7 +12,6 @@ use crate::{find_among, shell_tools};
 
 /// The ways to complete the last word of a command line.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Completion {
     /// The line without the word that a candidate replaces.
     pub before: String,
@@ -21,7 +20,6 @@ pub struct Completion {
 
 /// A word that completes a command line, with a short description.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Candidate {
     pub word: String,
     pub about: String,
@@ -29,7 +27,6 @@ pub struct Candidate {
 
 /// The names in the cluster.
 #[derive(Default)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Names {
     pub topics: Vec<String>,
     pub groups: Vec<String>,

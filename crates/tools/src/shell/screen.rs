@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 
 /// A snapshot of a terminal, for the page.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct TerminalView {
     pub number: u32,
     /// The running command.
@@ -23,7 +22,6 @@ pub struct TerminalView {
 
 /// A line on the screen of a terminal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Line {
     pub kind: LineKind,
     pub text: Arc<str>,
@@ -31,7 +29,6 @@ pub struct Line {
 
 /// Where the text of a [`Line`] comes from.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum LineKind {
     Command,
     /// A line that was typed into a running command.

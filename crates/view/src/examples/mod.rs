@@ -1,7 +1,6 @@
 //! The systems that the Sandbox offers as starting points. Each opens like a shared link.
 
 /// A script for a new cluster.
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Example {
     pub title: &'static str,
     pub about: &'static str,

@@ -1,6 +1,4 @@
 //! Kafka Streams applications: their instances, tasks and operators.
-#![expect(missing_docs, reason = "the names say it all")]
-
 use std::collections::BTreeMap;
 use std::rc::Rc;
 

@@ -7,7 +7,6 @@ use shore_lesson::challenge::{ChallengeText, Change, CrashedClient, RunReport};
 
 /// A message from the worker that runs the learner's cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum ChallengeUpdate {
     /// `consumers` has the actions that have added the consumers of the start state.
     Began { text: Rc<ChallengeText>, consumers: Vec<String> },
@@ -17,7 +16,6 @@ pub enum ChallengeUpdate {
 
 /// What a test runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum Solution {
     Own(Rc<[Change]>),
     Reference,

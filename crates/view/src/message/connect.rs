@@ -1,6 +1,4 @@
 //! Kafka Connect and the external systems in the Flow view.
-#![expect(missing_docs, reason = "the names say it all")]
-
 use std::collections::BTreeMap;
 use std::rc::Rc;
 

@@ -12,7 +12,6 @@ use super::{
 
 /// The changes from one [`Screen`] to the next. A part that has not changed is `None`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Delta {
     pub clock: Clock,
     pub cluster_id: Option<Rc<str>>,

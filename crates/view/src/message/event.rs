@@ -9,7 +9,6 @@ use crate::text;
 
 /// A row of the Events tab.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct EventEntry {
     /// Later events have larger ids. An event keeps its id when its text changes.
     pub id: u64,
@@ -74,7 +73,6 @@ impl EventEntry {
 
 /// What happened, in a form that the rules for causes, the filters and the time bar can match on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum EventType {
     /// `other` is the node at the other end of a link.
     FaultSet {
@@ -139,7 +137,6 @@ pub enum EventType {
 
 /// The subject of an event.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum Subject {
     /// A broker or controller, with its name.
     Node(i32, Rc<str>),

@@ -10,7 +10,6 @@ use crate::text;
 
 /// A request and its response.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Exchange {
     /// Increases in the order in which the requests were sent.
     pub id: u64,

@@ -15,7 +15,6 @@ pub struct Sequence {
 
 /// A request or a response in a [`Sequence`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Arrow {
     /// When a request was sent, or when a response arrived or was lost.
     pub at_micros: u64,
@@ -45,7 +44,6 @@ pub struct Append {
 
 /// A batch in an [`Append`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct AppendedBatch {
     pub offset: i64,
     /// The value of a single record, or the number of records.
@@ -68,7 +66,6 @@ pub struct SegmentFiles {
 
 /// A segment with the offsets `base_offset..end_offset`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct SegmentFile {
     pub base_offset: i64,
     pub end_offset: i64,

@@ -1,6 +1,4 @@
 //! The Flow view: clients, topics and applications as a graph.
-#![expect(missing_docs, reason = "the names say it all")]
-
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};

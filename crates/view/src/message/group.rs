@@ -9,7 +9,6 @@ use super::{RecordText, TransactionStats};
 
 /// A consumer group as its coordinator knows it, plus the clients that have not joined yet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Group {
     pub id: Rc<str>,
     pub kind: GroupType,
@@ -48,7 +47,6 @@ impl Group {
 
 /// The protocol of a group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum GroupType {
     #[default]
     Classic,
@@ -58,7 +56,6 @@ pub enum GroupType {
 
 /// A consumer or a processor in a group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Member {
     /// The name of the client, if it is one of the cluster's simulated clients.
     pub actor: Option<Rc<str>>,
@@ -138,7 +135,6 @@ impl Silence {
 
 /// The topics and counters of a processor.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct ProcessorState {
     /// The topic that it reads.
     pub from: Rc<str>,
@@ -153,7 +149,6 @@ pub struct ProcessorState {
 
 /// A partition that a member reads, or gains or loses in a rebalance.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct AssignedPartition {
     pub topic: Rc<str>,
     pub partition: i32,
@@ -166,7 +161,6 @@ pub struct AssignedPartition {
 
 /// A member's ownership of a partition, during and after rebalances.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum Ownership {
     #[default]
     Owned,
@@ -180,7 +174,6 @@ pub enum Ownership {
 
 /// The offset at which a group continues in a partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct CommittedOffset {
     pub topic: Rc<str>,
     pub partition: i32,

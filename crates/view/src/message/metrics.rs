@@ -17,7 +17,6 @@ pub struct MetricsQuery {
 
 /// Charts with a common time axis. All their series have the same number of points.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Charts {
     /// The second at which the first point begins.
     pub first_second: u64,
@@ -66,7 +65,6 @@ impl Charts {
 
 /// Series that share a vertical axis.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Chart {
     /// The name that lessons use.
     pub name: Rc<str>,

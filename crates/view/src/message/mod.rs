@@ -81,7 +81,6 @@ pub use self::topic::{Batch, BatchState, Cleaning, Partition, Replica, Topic};
 
 /// What the page sends. The page chooses the `id` of a command or a query, and the response repeats it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum ToWorker {
     /// Opens a store. The first message, sent after [`FromWorker::Ready`].
     Start { store: Rc<str>, start: Start },
@@ -112,7 +111,6 @@ pub enum ToWorker {
 
 /// Which cluster a worker runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum Start {
     /// Runs the stored cluster, or an in-memory one if browser storage is unavailable.
     Stored,
@@ -135,7 +133,6 @@ pub enum Start {
 
 /// What the worker sends.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum FromWorker {
     /// The worker accepts messages.
     Ready,
@@ -197,7 +194,6 @@ pub struct LessonProgress {
 
 /// Why no cluster runs in this tab.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum StartError {
     /// Another tab holds the store's lock. `since_millis` is the Unix time at which it took the lock.
     Locked {
@@ -214,7 +210,6 @@ pub enum StartError {
 
 /// A command from a button or a dialog.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum Command {
     /// Executes an action, given in its text form ([`Action`]).
     Act(Rc<str>),

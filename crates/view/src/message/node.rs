@@ -8,7 +8,6 @@ use crate::text;
 
 /// A broker or a controller, or both.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Node {
     pub id: i32,
     pub is_broker: bool,
@@ -59,7 +58,6 @@ impl Node {
 
 /// The faults that were injected into a node's disk and links.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Faults {
     pub disk: DiskState,
     /// The nodes that this node cannot reach.
@@ -91,7 +89,6 @@ impl Faults {
 
 /// The fault that was injected into a disk, if any.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum DiskState {
     #[default]
     Normal,
@@ -118,7 +115,6 @@ impl DiskState {
 
 /// The state of a node's process. A running broker can still be fenced.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum NodeState {
     #[default]
     Down,

@@ -8,7 +8,6 @@ use super::{Counts, SentRecord};
 
 /// A simulated producer, or a program's producer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Producer {
     pub name: Rc<str>,
     /// Empty for the producer that sends the visitor's own records.
@@ -71,7 +70,6 @@ pub struct TransactionStats {
 
 /// The coordinator's state of a transactional id.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Transaction {
     pub id: Rc<str>,
     /// Kafka's name of the state, such as `Ongoing`.

@@ -15,7 +15,6 @@ use super::{
 
 /// Asks for [`Details`] at the point in time that is shown.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum Query {
     /// The batch that contains this offset.
     Batch {
@@ -70,7 +69,6 @@ pub enum Query {
 
 /// The two ways to identify a record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum RecordRef {
     /// A record of the ledger, which may be in no log.
     Sent(RecordId),
@@ -80,7 +78,6 @@ pub enum RecordRef {
 
 /// The result of a [`Query`], in the variant that corresponds to it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum Details {
     Batch(BatchDetails),
     Exchange(ExchangeDetails),
@@ -126,7 +123,6 @@ pub struct Share {
 
 /// A decoded record batch.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct BatchDetails {
     /// A prefix of the bytes. `total_bytes` is the full length.
     pub bytes: Vec<u8>,
@@ -142,7 +138,6 @@ pub struct BatchDetails {
 
 /// A record of a decoded batch. Its texts are escaped and may be truncated, and `None` is null.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct RecordDetails {
     pub offset: i64,
     /// In milliseconds since 1970.
@@ -154,7 +149,6 @@ pub struct RecordDetails {
 
 /// A decoded request, and its response if that has arrived.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct ExchangeDetails {
     pub request: FrameDetails,
     pub response: Option<FrameDetails>,
@@ -162,7 +156,6 @@ pub struct ExchangeDetails {
 
 /// A decoded request or response.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct FrameDetails {
     /// A prefix of the bytes. `total_bytes` is the full length.
     pub bytes: Vec<u8>,
@@ -173,7 +166,6 @@ pub struct FrameDetails {
 
 /// The log of a partition's leader, or the longest log if there is no leader.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct PartitionDetails {
     pub directory: Rc<str>,
     /// Oldest first.
@@ -185,7 +177,6 @@ pub struct PartitionDetails {
 
 /// The state of an idempotent producer in a partition.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct ProducerState {
     pub id: i64,
     pub epoch: i16,
@@ -197,7 +188,6 @@ pub struct ProducerState {
 
 /// A config of a topic.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Config {
     pub name: Rc<str>,
     pub value: Rc<str>,
@@ -210,7 +200,6 @@ pub struct Config {
 
 /// A log segment with the offsets `base_offset..end_offset`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct SegmentDetails {
     pub base_offset: i64,
     pub end_offset: i64,
@@ -225,7 +214,6 @@ pub struct SegmentDetails {
 
 /// One line of a decoded message.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Field {
     /// The nesting level. Top-level fields have 0.
     pub depth: u8,

@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 
 /// A rebalance of a group. A cooperative one takes several generations.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Rebalance {
     /// Later rebalances have larger ids, across all groups.
     pub id: u64,
@@ -72,7 +71,6 @@ impl Rebalance {
 
 /// The consumers of one partition over time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Lane {
     pub topic: Rc<str>,
     pub partition: i32,
@@ -82,7 +80,6 @@ pub struct Lane {
 
 /// The time during which one consumer has owned a partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Span {
     /// The client's name.
     pub consumer: Rc<str>,

@@ -10,7 +10,6 @@ use super::{BatchState, RecordText};
 
 /// Which part of a partition's log a tape shows.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct TapeQuery {
     pub topic: Rc<str>,
     pub partition: i32,
@@ -24,7 +23,6 @@ pub struct TapeQuery {
 
 /// The cells of a tape, and what the overview below it needs to know about the whole log.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct RecordTape {
     pub topic: Rc<str>,
     pub partition: i32,
@@ -59,7 +57,6 @@ impl RecordTape {
 
 /// One box on a tape.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum TapeCell {
     Record(TapeRecord),
     /// Compaction has removed the offsets from `first` to `last`.
@@ -95,7 +92,6 @@ impl TapeCell {
 
 /// A record in the leader's log. It may be above the high watermark.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct TapeRecord {
     pub offset: i64,
     /// The base offset of the record's batch.

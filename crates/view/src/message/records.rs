@@ -12,7 +12,6 @@ pub type Offsets = BTreeMap<i32, i64>;
 
 /// A query for the records after or before a position.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct RecordQuery {
     pub topic: Rc<str>,
     /// `None` reads all partitions, merged by timestamp.
@@ -26,7 +25,6 @@ pub struct RecordQuery {
 
 /// Which side of a position a query reads.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum Direction {
     #[default]
     Newer,
@@ -74,7 +72,6 @@ impl SeekTarget {
 
 /// Which records to show. An empty string matches all.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct RecordFilter {
     pub part: RecordPart,
     /// A substring. The case of ASCII letters is ignored.
@@ -83,7 +80,6 @@ pub struct RecordFilter {
 
 /// The part of a record that a filter searches.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum RecordPart {
     #[default]
     Any,
@@ -94,7 +90,6 @@ pub enum RecordPart {
 
 /// Consecutive records, oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct RecordPage {
     pub records: Vec<Rc<Record>>,
     /// The position before the first record. Everything between `from` and `to` was searched.
@@ -111,7 +106,6 @@ pub struct RecordPage {
 
 /// A record or a transaction marker that was read from a log. `None` is null.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Record {
     pub partition: i32,
     pub offset: i64,
@@ -127,7 +121,6 @@ pub struct Record {
 
 /// The first bytes of a key, a value or a header.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Content {
     pub bytes: Vec<u8>,
     /// The full length, before truncation.

@@ -9,7 +9,6 @@ use super::Record;
 
 /// The registry on the stage.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct RegistryCard {
     /// Whether it has loaded its topic. The first request makes it do so.
     pub is_running: bool,
@@ -23,7 +22,6 @@ pub struct RegistryCard {
 
 /// Selects a version of a subject. The defaults are the first subject and its latest version.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct SchemaQuery {
     pub subject: Option<String>,
     pub version: Option<i32>,
@@ -40,7 +38,6 @@ pub struct SchemaPage {
 
 /// A subject, of which one version is selected.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct SubjectDetails {
     pub latest: SchemaDraft,
     pub compatibility: String,
@@ -58,7 +55,6 @@ pub struct SubjectDetails {
 
 /// A schema from which the visitor can make a new version.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct SchemaDraft {
     pub subject: String,
     pub format: SchemaFormat,
@@ -67,7 +63,6 @@ pub struct SchemaDraft {
 
 /// A version in the list of its subject.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct VersionSummary {
     pub number: i32,
     pub id: i32,
@@ -77,7 +72,6 @@ pub struct VersionSummary {
 
 /// A line in the comparison of two schemas.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum DiffLine {
     Kept(String),
     Removed(String),
@@ -95,7 +89,6 @@ pub struct Verdict {
 
 /// The last schema that the registry has rejected for a subject.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct RejectedChange {
     pub at_micros: u64,
     pub draft: SchemaDraft,
@@ -107,7 +100,6 @@ pub struct RejectedChange {
 
 /// Recent records of a topic with their [`ByteLayout`]s, oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Samples {
     pub topic: String,
     /// Whether the keys are of interest, and not the values.
@@ -130,7 +122,6 @@ pub struct ByteLayout {
 
 /// A part of a [`ByteLayout`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct FieldBytes {
     pub name: String,
     pub note: String,

@@ -13,7 +13,6 @@ use super::{
 
 /// Everything that is always drawn. The page asks for details with a [`Query`](super::Query).
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Screen {
     pub clock: Clock,
     pub cluster_id: Rc<str>,

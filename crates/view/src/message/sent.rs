@@ -9,7 +9,6 @@ use crate::text;
 
 /// Which records the Records tab lists.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct SentQuery {
     pub filter: OutcomeFilter,
     /// `None` for all topics.
@@ -22,7 +21,6 @@ pub struct SentQuery {
 
 /// Selects records by what has happened to them. A record can match several filters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum OutcomeFilter {
     #[default]
     All,
@@ -74,7 +72,6 @@ pub struct SentPage {
 
 /// A record that a producer has sent, whether or not a log has it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct SentRecord {
     pub id: RecordId,
     pub sent_micros: u64,
@@ -111,7 +108,6 @@ impl SentRecord {
 
 /// The beginnings of a record's key and value. `None` is null.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct RecordText {
     pub key: Option<Rc<str>>,
     pub value: Option<Rc<str>>,
@@ -121,7 +117,6 @@ pub struct RecordText {
 
 /// What has happened to a record, in one sentence for each step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct RecordHistory {
     pub record: SentRecord,
     /// `None` until the record was in a request.

@@ -8,7 +8,6 @@ use super::RecordText;
 
 /// How far a share group is in a partition.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct SharePartition {
     pub topic: Rc<str>,
     pub partition: i32,
@@ -30,7 +29,6 @@ pub struct Lock {
 
 /// A record that a member has acquired.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct HeldRecord {
     pub topic: Rc<str>,
     pub partition: i32,
@@ -41,7 +39,6 @@ pub struct HeldRecord {
 
 /// The states that the records of a tape have in one share group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct ShareRow {
     pub group: Rc<str>,
     pub start_offset: i64,
@@ -51,7 +48,6 @@ pub struct ShareRow {
 
 /// The state of one record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct ShareCell {
     pub offset: i64,
     pub state: ShareState,
@@ -62,7 +58,6 @@ pub struct ShareCell {
 
 /// Kafka's four record states, and `Passed`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum ShareState {
     Available,
     Acquired(Lock),

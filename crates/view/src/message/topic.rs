@@ -8,7 +8,6 @@ use super::KeyHues;
 
 /// A topic, according to the broker with the newest metadata.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Topic {
     pub name: Rc<str>,
     pub id: Rc<str>,
@@ -23,7 +22,6 @@ pub struct Topic {
 
 /// A partition. Its offsets and batches are those of the leader.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Partition {
     pub index: i32,
     /// -1 if there is no leader. The offsets are then those of the longest log.
@@ -66,7 +64,6 @@ impl Partition {
 
 /// The state of one replica of a partition.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Replica {
     pub broker: i32,
     /// `None` while the broker reads its logs after a start.
@@ -80,7 +77,6 @@ pub struct Replica {
 
 /// The progress of the log cleaner in a compacted log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Cleaning {
     /// Earlier offsets are clean.
     pub first_dirty: i64,
@@ -100,7 +96,6 @@ impl Cleaning {
 
 /// The header of a record batch. It covers the offsets `base_offset..=last_offset`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Batch {
     pub base_offset: i64,
     pub last_offset: i64,
@@ -115,7 +110,6 @@ pub struct Batch {
 
 /// The state of a batch's transaction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum BatchState {
     /// Not transactional.
     #[default]

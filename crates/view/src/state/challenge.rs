@@ -51,7 +51,6 @@ pub struct TestState {
 
 /// A change of a [`ChallengeState`].
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum ChallengeMsg {
     StartTest,
     StopTest,

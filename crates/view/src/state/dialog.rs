@@ -6,7 +6,6 @@ use crate::message::{ConnectorNode, SchemaDraft, TableRows};
 
 /// Which dialog is open, and for what. The dialog's component keeps the content of its form.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum Dialog {
     NewTopic,
     DeleteTopic {

@@ -82,7 +82,6 @@ pub const RANGES: [(Option<u64>, &str); 5] = [
 
 /// The filters of the Events tab.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum EventCategory {
     Faults,
     DataLoss,

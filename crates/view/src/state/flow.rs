@@ -1,6 +1,4 @@
 //! The state of the Flow view, and of the topology in the Code tab.
-#![expect(missing_docs, reason = "the names say it all")]
-
 use std::rc::Rc;
 
 use crate::message::{Application, Flow, FlowFocus, FlowQuery, Health, NodeContent, TracedRecord};

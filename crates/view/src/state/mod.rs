@@ -43,7 +43,6 @@ use crate::message::{
 
 /// Everything that the page knows. Each change clones it, so its large parts are in an `Rc`.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct App {
     pub worker_state: WorkerState,
     pub screen: Screen,
@@ -127,7 +126,6 @@ pub struct Crash {
 
 /// The content of the drawer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum Tab {
     #[default]
     Records,
@@ -140,7 +138,6 @@ pub enum Tab {
 
 /// The state of the worker.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum WorkerState {
     #[default]
     Starting,
@@ -156,7 +153,6 @@ pub enum WorkerState {
 
 /// The content of a toast.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Notice {
     pub text: Rc<str>,
     pub is_error: bool,
@@ -166,7 +162,6 @@ pub struct Notice {
 
 /// A change of the page's state, from the visitor or from the worker.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum Msg {
     FromWorker(FromWorker),
     /// New requests, and earlier ones that have received their response or lost their connection.

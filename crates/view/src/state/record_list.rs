@@ -10,7 +10,6 @@ const MAX_RECORDS: usize = 400;
 
 /// Adjacent pages, joined. The offsets and the error mean the same as in a [`RecordPage`].
 #[derive(Clone, Debug, Default, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct RecordList {
     /// Oldest first.
     pub records: VecDeque<Rc<Record>>,

@@ -6,7 +6,6 @@ use crate::message::RecordId;
 
 /// The content of the panel.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum Selection {
     /// The controllers.
     Quorum,

@@ -25,7 +25,6 @@ pub struct Terminals {
 
 /// The completions of the current terminal's input line.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Menu {
     pub completion: Rc<Completion>,
     /// The index of the highlighted candidate.

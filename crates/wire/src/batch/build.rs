@@ -12,7 +12,6 @@ use crate::compress::Codec;
 
 /// The header fields that a caller chooses.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names are those of Kafka's record format")]
 pub struct BatchOptions {
     pub base_offset: i64,
     pub leader_epoch: i32,

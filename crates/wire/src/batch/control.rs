@@ -7,7 +7,6 @@ use crate::codec::{Reader, Writer};
 
 /// The type of a control record, which its key holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names are those of Kafka's record format")]
 pub enum ControlKind {
     Abort,
     Commit,

@@ -64,7 +64,6 @@ const MIN_LENGTH: i32 = 14;
 
 /// The reason why bytes are not a valid batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "`Display` describes each variant")]
 pub enum BatchError {
     /// The batch is truncated.
     Torn {

@@ -105,7 +105,6 @@ impl RecordSummary {
 
 /// A record with its absolute offset and timestamp. Key, value and headers borrow from the batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names are those of Kafka's record format")]
 pub struct Record<'a> {
     pub offset: i64,
     pub timestamp: i64,

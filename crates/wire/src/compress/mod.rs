@@ -21,7 +21,6 @@ pub fn max_decompressed_size(compressed_size: usize) -> usize {
 
 /// A compression codec. The lowest three bits of a batch's attributes hold it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[expect(missing_docs, reason = "the names are Kafka's")]
 pub enum Codec {
     #[default]
     None,
@@ -33,7 +32,6 @@ pub enum Codec {
 
 /// Why bytes could not be compressed or decompressed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "`Display` describes each variant")]
 pub enum CompressError {
     Corrupt {
         codec: Codec,

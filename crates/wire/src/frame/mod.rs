@@ -93,7 +93,6 @@ impl Frame {
 
 /// The header of a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct RequestHead {
     pub api_key: i16,
     pub api_version: i16,

@@ -27,7 +27,6 @@ pub struct FrameSplitter {
 /// Why a stream cannot be split into frames. The connection must be closed, because the start of the next frame is
 /// unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "`Display` describes each variant")]
 pub enum FrameError {
     Negative {
         length: i32,

@@ -45,7 +45,6 @@ pub fn is_torn(bytes: &[u8]) -> bool {
 
 /// A message that borrows key and value from the message set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names are those of Kafka's record format")]
 pub struct Message<'a> {
     pub offset: i64,
     pub magic: i8,

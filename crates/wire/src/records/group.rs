@@ -25,7 +25,6 @@ const FIRST_FLEXIBLE_VERSION: i16 = 4;
 
 /// The key and value of a record in `__consumer_offsets`. Without a value, it is a tombstone.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub enum GroupRecord {
     OffsetCommit {
         group: StrBytes,
@@ -50,7 +49,6 @@ pub enum GroupRecord {
 
 /// The value of a committed offset.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct OffsetCommitValue {
     pub offset: i64,
     /// -1 if the client sent none.
@@ -65,7 +63,6 @@ pub struct OffsetCommitValue {
 
 /// The state of a classic group in its latest generation.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct GroupMetadataValue {
     pub protocol_type: StrBytes,
     pub generation: i32,
@@ -78,7 +75,6 @@ pub struct GroupMetadataValue {
 
 /// A member of a classic group, as the coordinator stores it.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct MemberMetadata {
     pub member_id: StrBytes,
     pub group_instance_id: Option<StrBytes>,

@@ -11,7 +11,6 @@ use crate::codec::{DecodeError, Reader, TaggedFields, Writer};
 
 /// One change to the cluster's metadata.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub enum MetadataRecord {
     RegisterBroker(RegisterBrokerRecord),
     UnregisterBroker {
@@ -57,7 +56,6 @@ pub enum MetadataRecord {
 
 /// Adds a broker, or replaces its registration after a restart.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct RegisterBrokerRecord {
     pub broker_id: i32,
     pub incarnation_id: Uuid,
@@ -72,7 +70,6 @@ pub struct RegisterBrokerRecord {
 
 /// Announces the listeners and features of a controller.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct RegisterControllerRecord {
     pub controller_id: i32,
     pub incarnation_id: Uuid,
@@ -82,7 +79,6 @@ pub struct RegisterControllerRecord {
 
 /// The address of a listener.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct EndPoint {
     pub name: String,
     pub host: String,
@@ -93,7 +89,6 @@ pub struct EndPoint {
 
 /// The range of levels that a node supports for a feature.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct SupportedFeature {
     pub name: String,
     pub min: i16,
@@ -102,7 +97,6 @@ pub struct SupportedFeature {
 
 /// The whole state of a partition, when it is created or in a snapshot.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct PartitionRecord {
     pub partition: i32,
     pub topic_id: Uuid,
@@ -123,7 +117,6 @@ pub struct PartitionRecord {
 /// A change to a partition. Fields that are `None` stay the same. Every change increases the partition epoch; a new
 /// leader also increases the leader epoch.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct PartitionChangeRecord {
     pub partition: i32,
     pub topic_id: Uuid,
@@ -141,7 +134,6 @@ pub struct PartitionChangeRecord {
 
 /// Sets a config of a resource, or removes it if there is no value.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct ConfigRecord {
     /// 2 for a topic, 4 for a broker. An empty broker name sets the default for all brokers.
     pub resource_type: i8,
@@ -152,7 +144,6 @@ pub struct ConfigRecord {
 
 /// Sets a quota of an entity, or removes it if there is no value.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct ClientQuotaRecord {
     /// Pairs of entity type (`user`, `client-id` or `ip`) and name. No name means the default for all entities of that
     /// type.
@@ -163,7 +154,6 @@ pub struct ClientQuotaRecord {
 
 /// A change to the registration of a broker.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct BrokerRegistrationChangeRecord {
     pub broker_id: i32,
     pub broker_epoch: i64,

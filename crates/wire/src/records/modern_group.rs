@@ -67,7 +67,6 @@ pub struct TargetEpoch {
 
 /// A member's identity, subscribed topics and settings.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct Subscription {
     pub instance_id: Option<Arc<str>>,
     pub rack_id: Option<Arc<str>>,
@@ -92,7 +91,6 @@ pub struct ClassicMember {
 
 /// How far a member has moved towards its target assignment.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct CurrentAssignment {
     pub member_epoch: i32,
     pub previous_member_epoch: i32,
@@ -105,7 +103,6 @@ pub struct CurrentAssignment {
 
 /// The topics that match a regular expression.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct ResolvedRegex {
     pub topics: BTreeSet<Arc<str>>,
     /// The offset in the metadata log.
@@ -115,7 +112,6 @@ pub struct ResolvedRegex {
 
 /// The partitions for which the share coordinators have state of a share group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct ShareTopics {
     pub initializing: Partitions,
     pub initialized: Partitions,

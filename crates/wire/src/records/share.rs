@@ -14,7 +14,6 @@ const UPDATE: i16 = 1;
 
 /// A snapshot, which replaces the state of a key, or an update, which is merged into it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct ShareRecord {
     pub key: ShareKey,
     pub is_snapshot: bool,
@@ -24,7 +23,6 @@ pub struct ShareRecord {
 
 /// A partition in a share group. Its text form is the key for FindCoordinator.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct ShareKey {
     pub group_id: Arc<str>,
     pub topic_id: Uuid,
@@ -33,7 +31,6 @@ pub struct ShareKey {
 
 /// The value of a record. An update has no state epoch and no timestamps.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct ShareState {
     pub snapshot_epoch: i32,
     /// The group epoch at the last reset of the state.
@@ -50,7 +47,6 @@ pub struct ShareState {
 
 /// Consecutive offsets with the same state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct StateBatch {
     pub first_offset: i64,
     pub last_offset: i64,

@@ -22,7 +22,6 @@ const NEXT_PRODUCER_EPOCH: u32 = 3;
 
 /// The key and value of a record in `__transaction_state`. Without a value, it is a tombstone.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub enum TransactionRecord {
     Transaction {
         transactional_id: StrBytes,
@@ -36,7 +35,6 @@ pub enum TransactionRecord {
 
 /// The state of a transactional id.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct TransactionValue {
     pub producer_id: i64,
     /// The previous producer id, or -1 if it is unknown.
@@ -59,7 +57,6 @@ pub struct TransactionValue {
 
 /// The partitions of one topic in a transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names follow Kafka's schema")]
 pub struct TransactionPartitions {
     pub topic: StrBytes,
     pub partitions: Vec<i32>,

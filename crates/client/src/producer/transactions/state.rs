@@ -10,7 +10,6 @@ use crate::error::ClientError;
 /// - AbortableError becomes Uninitialized if the producer is not authorized to use the id.
 /// - All states may become FatalError.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names are Kafka's")]
 pub enum TransactionState {
     Uninitialized,
     Initializing,
@@ -64,7 +63,6 @@ impl TransactionState {
 
 /// A call whose result the owner gets as an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "plain data with self-explanatory names")]
 pub enum TransactionCall {
     Init,
     SendOffsets,

@@ -15,7 +15,6 @@ use crate::apps::transactions::TransactionSpec;
 
 /// A client that produces generated records.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct ProducerSpec {
     /// The `client.id`, by which actions find the producer.
     pub name: String,

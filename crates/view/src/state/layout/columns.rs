@@ -31,7 +31,6 @@ impl Detail {
 
 /// What the layout needs to know about a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Demand {
     pub partitions: usize,
     pub name_chars: usize,
@@ -76,7 +75,6 @@ const MAX_WIDTH: f64 = 460.0;
 
 /// The columns of one topic.
 #[derive(Clone, Copy, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Columns {
     pub detail: Detail,
     /// The number of columns: one per partition, or one in total for a collapsed topic.

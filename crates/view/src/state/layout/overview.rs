@@ -15,7 +15,6 @@ pub struct Overview {
 
 /// A text that points at an offset.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Label {
     pub text: String,
     pub offset: i64,
@@ -38,7 +37,6 @@ pub enum LabelKind {
 
 /// The side of its offset on which a label has its text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum Side {
     Left,
     Right,

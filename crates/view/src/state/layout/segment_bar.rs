@@ -4,7 +4,6 @@ use crate::message::{Cleaning, SegmentDetails};
 
 /// A segment on the bar.
 #[derive(Clone, Copy, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Segment {
     pub base_offset: i64,
     pub end_offset: i64,
@@ -55,7 +54,6 @@ impl SegmentState {
 
 /// The segments of a log from left to right, oldest first.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct SegmentBar {
     pub segments: Vec<Segment>,
     pub width: f64,

@@ -2,7 +2,6 @@
 
 /// A state in a diagram. `x` and `y` are the centre of its box.
 #[derive(Clone, Copy, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct StateBox {
     pub state: &'static str,
     /// The lines of text in its box.
@@ -15,7 +14,6 @@ pub struct StateBox {
 
 /// A state machine of the broker, laid out by hand.
 #[derive(Clone, Copy, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct StateDiagram {
     pub boxes: &'static [StateBox],
     /// The transitions that are drawn.
@@ -111,7 +109,6 @@ pub const TRANSACTION: StateDiagram = StateDiagram {
 
 /// The line of a transition, from the edge of one box to the edge of another.
 #[derive(Clone, Copy, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Line {
     pub from: (f64, f64),
     pub to: (f64, f64),

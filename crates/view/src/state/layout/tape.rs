@@ -4,7 +4,6 @@ use crate::message::{Batch, Partition};
 
 /// A batch with its position on a tape.
 #[derive(Clone, Copy, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub struct Block {
     pub batch: Batch,
     /// The left edge, in pixels from the left end of the tape.
