@@ -1,6 +1,4 @@
-// Compares two lists of responses field by field, and marks the differences that FIDELITY.md explains.
-import { readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+// Compares two lists of responses field by field, and marks the differences that explained.mjs allows.
 import { EXPLAINED } from './explained.mjs';
 import { line } from './notation.mjs';
 
@@ -45,19 +43,6 @@ function explain(difference) {
       (!when || when(difference.kafka, difference.ours)),
   );
   return by ? { ...difference, explained: by.name } : difference;
-}
-
-/** Every explanation must be in FIDELITY.md. */
-export function checkExplanations() {
-  const text = readFileSync(fileURLToPath(new URL('../../docs/FIDELITY.md', import.meta.url)), 'utf8').replace(
-    /\s+/g,
-    ' ',
-  );
-  for (const { name, fidelity } of EXPLAINED) {
-    if (!text.includes(fidelity)) {
-      throw new Error(`explained.mjs, ${name}: docs/FIDELITY.md does not contain "${fidelity}"`);
-    }
-  }
 }
 
 export function format({ at, label, path, kafka, ours }) {

@@ -1,29 +1,24 @@
-// Intended differences from Apache Kafka. `fidelity` quotes the sentence in docs/FIDELITY.md that explains it.
+// Intended differences from Apache Kafka. Those that users can notice are also in docs/FIDELITY.md.
 
 import { line } from './notation.mjs';
 
-/**
- * @type {{name: string, fidelity: string, request: RegExp, path: RegExp, when?: (kafka: unknown, ours: unknown) =>
- * boolean}[]}
- */
+/** @type {{name: string, request: RegExp, path: RegExp, when?: (kafka: unknown, ours: unknown) => boolean}[]} */
 export const EXPLAINED = [
   {
     name: 'APIs of missing features are not advertised',
-    fidelity: 'ApiVersions does not advertise the APIs of missing features',
     request: /^ApiVersions/,
     path: /^apiKeys\.\d+$/,
     when: (_kafka, ours) => ours === undefined,
   },
   {
     name: 'request versions that Apache Kafka 4 dropped are advertised',
-    fidelity: 'The request versions that Apache Kafka 4 dropped are advertised and handled',
     request: /^ApiVersions/,
     path: /^apiKeys\.\d+\.minVersion$/,
     when: (kafka, ours) => (ours ?? 0) < kafka,
   },
   {
     name: 'error messages of Apache Kafka 4.3.1 in old versions',
-    fidelity: 'Error messages and defaults of configs are those of Apache Kafka 4.3.1',
+    // Old versions are compared with Apache Kafka 3.9.1, but our messages are those of 4.3.1.
     request: /^CreateTopics 1/,
     path: /^topics\.\d+\.errorMessage$/,
     when: (kafka, ours) =>
@@ -31,77 +26,77 @@ export const EXPLAINED = [
   },
   {
     name: 'a removed replica is not eligible',
-    fidelity: 'A replica that a reassignment removes is no longer an eligible leader replica',
+    // A replica that a reassignment removes deletes its log, so it must not be elected.
     request: /^DescribeTopicPartitions/,
     path: /\.eligibleLeaderReplicas$/,
     when: (kafka, ours) => line(kafka) === line([1, 3]) && line(ours) === line([3]),
   },
   {
     name: 'zstd for consumers of message sets',
-    fidelity: 'A batch that cannot be converted from zstd gives an empty message set',
+    // Both return an error. Our message set is empty, and that of Apache Kafka is null.
     request: /^Fetch [0-3]/,
     path: /\.records$/,
     when: (kafka, ours) => kafka === undefined && ours.length === 0,
   },
   {
     name: 'repeated messages after markers',
-    fidelity: 'If a read starts with transaction markers, Apache Kafka returns the messages after them twice',
+    // If a read starts with transaction markers, Apache Kafka returns the messages after them twice.
     request: /^Fetch [0-3]/,
     path: /\.records$/,
     when: (kafka, ours) => kafka?.length === 2 * ours?.length && line(kafka) === line([...ours, ...ours]),
   },
   {
     name: 'the age of a segment',
-    fidelity: 'ListOffsets 0 uses the newest timestamp of a segment',
+    // We use the newest timestamp of a segment, and Apache Kafka uses the modification time of its file.
     request: /^ListOffsets 0/,
     path: /\.oldStyleOffsets$/,
     when: (kafka) => kafka === undefined,
   },
   {
     name: 'text that is not UTF-8',
-    fidelity: 'Text that is not valid UTF-8 closes the connection',
+    // We close the connection. Apache Kafka reads the text with replacement characters.
     request: /^raw/,
     path: /^$/,
     when: (_kafka, ours) => ours === 'closed',
   },
   {
     name: 'a repeated partition in a Fetch request',
-    fidelity: 'A partition that is repeated in a Fetch request is also returned twice',
+    // We return the partition twice. Apache Kafka returns only the last entry.
     request: /^Fetch/,
     path: /^responses\.\d+\.partitions$/,
     when: (kafka, ours) => kafka?.length < ours?.length,
   },
   {
     name: 'aborted transactions of a partition that is deleted while a Fetch waits',
-    fidelity: 'its list of aborted transactions is empty instead of null',
+    // Our list is empty instead of null. Clients treat both alike.
     request: /^Fetch \d+ as (gone|deleted)$/,
     path: /\.abortedTransactions$/,
     when: (kafka) => kafka === null,
   },
   {
     name: 'an unknown codec before version 7',
-    fidelity: 'an unknown codec fails only its partition',
+    // We fail only that partition. Apache Kafka fails the whole request.
     request: /^Produce [3-6]/,
     path: /\.(errorCode|logStartOffset)$/,
     when: (kafka, ours) => kafka === 'UNKNOWN_SERVER_ERROR' || ours === 0,
   },
   {
     name: 'topic id zero',
-    fidelity: 'A Fetch with topic id zero fails with UNKNOWN_TOPIC_ID',
+    // We return UNKNOWN_TOPIC_ID. If another partition follows, Apache Kafka fails the whole request.
     request: /^Fetch 1[3-8]/,
     path: /^(errorCode|sessionId|responses)$/,
     when: (kafka, ours) => kafka === 'UNKNOWN_SERVER_ERROR' || kafka === undefined || ours === undefined,
   },
   {
     name: 'the loggers of a broker',
-    fidelity: 'DescribeConfigs lists no loggers',
+    // We have no loggers.
     request: /^DescribeConfigs/,
     path: /\.configs\.(org|kafka|root|state)/,
     when: (_kafka, ours) => ours === undefined,
   },
   {
     name: 'configs that hosts set',
-    fidelity: '`listeners`, `log.dirs` and `controller.quorum.voters` are described with the defaults of Apache Kafka',
+    // We describe them with the defaults of Apache Kafka.
     request: /^DescribeConfigs/,
     path: new RegExp(
       `\\.configs\\.(${[
@@ -117,20 +112,20 @@ export const EXPLAINED = [
   },
   {
     name: 'documentation of configs',
-    fidelity: 'DescribeConfigs has its own documentation texts',
+    // Our texts are our own.
     request: /^DescribeConfigs/,
     path: /\.documentation$/,
   },
   {
     name: 'a repeated protocol in a JoinGroup request',
-    fidelity: 'A JoinGroup that names a protocol twice',
+    // We respond, and Apache Kafka does not.
     request: /^JoinGroup/,
     path: /^$/,
     when: (kafka) => kafka === 'nothing',
   },
   {
     name: 'the reason why a subscribed pattern is invalid',
-    fidelity: 'The error for an invalid pattern does not say what is wrong with it',
+    // Our error does not say what is wrong with the pattern.
     request: /^ConsumerGroupHeartbeat/,
     path: /^errorMessage$/,
     when: (kafka, ours) => ours === kafka?.replace(/(valid regular expression): .*/, '$1.'),

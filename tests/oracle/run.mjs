@@ -13,7 +13,7 @@ import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import * as responses from './responses.mjs';
 import { COMMON, kafkaMissing, startCluster, startKafka, startKafkaCluster, startShore } from './brokers.mjs';
-import { checkExplanations, compare, format } from './compare.mjs';
+import { compare, format } from './compare.mjs';
 import { uncovered } from './coverage.mjs';
 import { atOnce } from '../programs.mjs';
 import { EXPLAINED } from './explained.mjs';
@@ -175,7 +175,6 @@ async function main(args) {
   const flags = args.filter((arg) => arg.startsWith('--'));
   const unknown = flags.find((flag) => !['--record', '--committed', '--show', '--text'].includes(flag));
   if (unknown) throw new Error(`unknown option ${unknown}`);
-  checkExplanations();
   const names = args.filter((arg) => !arg.startsWith('--'));
   const transcripts = load(names);
   if (flags.includes('--text')) {

@@ -1,4 +1,4 @@
-//! `cargo xtask docs` writes the documents that are generated from code, and checks the links of all documents.
+//! `cargo xtask docs` writes the documents that are generated from code, and checks the other documents.
 
 use std::fs;
 use std::path::Path;
@@ -40,7 +40,19 @@ pub fn run(arguments: &[String]) -> Outcome {
         fs::write(&file, text).map_err(|error| format!("{path}: {error}"))?;
         println!("wrote {path}");
     }
+    check_fidelity_size()?;
     check_links()
+}
+
+/// Users should read all of this document, so it must stay short.
+fn check_fidelity_size() -> Outcome {
+    const PATH: &str = "docs/FIDELITY.md";
+    const MAX_BYTES: u64 = 15_000;
+    let bytes = fs::metadata(root().join(PATH)).map_err(|error| format!("{PATH}: {error}"))?.len();
+    if bytes > MAX_BYTES {
+        return Err(format!("{PATH} has more than {MAX_BYTES} bytes; move the limits of a feature to its document"));
+    }
+    Ok(())
 }
 
 /// Checks that all links to files of the repository have a target.

@@ -1,7 +1,7 @@
 //! The regular expressions of ListTransactions and of subscriptions, which must match a whole id or topic name.
 //!
-//! Apache Kafka uses RE2/J. `regex-lite` has nearly the same syntax, and also matches in linear time. docs/FIDELITY.md
-//! lists the differences.
+//! Apache Kafka uses RE2/J. `regex-lite` has nearly the same syntax, and also matches in linear time. The tests
+//! below list the differences.
 
 use regex_lite::{Regex, RegexBuilder};
 
@@ -63,7 +63,7 @@ mod tests {
 
     use super::*;
 
-    /// Patterns that RE2/J accepts and [`Pattern`] rejects. docs/FIDELITY.md describes all three lists.
+    /// Patterns that RE2/J accepts and [`Pattern`] rejects.
     #[rustfmt::skip]
     const REJECTED_ONLY_HERE: &[&str] = &[
         // Unicode classes

@@ -81,7 +81,8 @@ impl IsrContext<'_> {
 }
 
 impl Leadership {
-    /// Begins a leader epoch. `before` is this broker's leadership in the epoch directly before it.
+    /// Begins a leader epoch. `before` is this broker's leadership in the epoch directly before it. Older offsets
+    /// of followers are not valid, because the followers may have truncated their logs for another leader since.
     pub fn new(record: &PartitionRecord, log_end: i64, now: Instant, before: Option<Self>) -> Self {
         let mut leadership = Self {
             epoch_start: log_end,

@@ -324,6 +324,7 @@ impl Check<'_> {
         } else {
             found = self.compare(read, written, &format!("{path}/additionalProperties"))?;
         }
+        // Different patterns are assumed not to overlap, so each is compared on its own.
         let patterns = reader.entries("patternProperties").chain(writer.entries("patternProperties"));
         for pattern in patterns.map(|(pattern, _)| pattern).collect::<BTreeSet<_>>() {
             let read = reader.value["patternProperties"].get(pattern).map_or(read, |value| reader.at(value));
