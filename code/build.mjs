@@ -1,6 +1,6 @@
 // Bundles the Code tab. Trunk's hook calls this (scripts/post-build.mjs).
 import { createHash } from 'node:crypto';
-import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -9,8 +9,9 @@ import { installPackages } from '../scripts/install-packages.mjs';
 const here = fileURLToPath(new URL('.', import.meta.url));
 const read = (path) => readFileSync(join(here, path), 'utf8');
 
-/** Writes the Code tab into `outdir`, where Trunk has put the wasm of crates/js and its bindings. */
-export async function buildCodeTab(outdir) {
+/** Writes the Code tab into `code/` below `assets`, where Trunk has put the core and its bindings. */
+export async function buildCodeTab(assets) {
+  const outdir = join(assets, 'code');
   installPackages(here);
   const { build } = await import('esbuild');
   const bundle = (entry, options) =>
@@ -28,7 +29,7 @@ export async function buildCodeTab(outdir) {
   await bundle('tab.ts', { format: 'esm', define: { SAMPLE_SOURCES: JSON.stringify(samples) } });
 
   // js/src imports the bindings from js/src/wasm, which exists only after a build of the npm package.
-  const bindings = join(outdir, 'shore-js.js');
+  const bindings = join(assets, 'page-core.js');
   const useTrunkBindings = {
     name: 'use-trunk-bindings',
     setup: (plugin) => plugin.onResolve({ filter: /\/wasm\/kafka_shore\.js$/ }, () => ({ path: bindings })),
@@ -45,8 +46,6 @@ export async function buildCodeTab(outdir) {
       plugins: [useTrunkBindings],
     });
   }
-  rmSync(bindings);
-  renameSync(join(outdir, 'shore-js_bg.wasm'), join(outdir, 'kafka-shore.wasm'));
 
   // The frame's script is inline, so that its policy allows no URL at all. Workers inherit that policy.
   const script = (await bundle('sandbox/frame.ts', { write: false })).outputFiles[0].text;

@@ -11,7 +11,7 @@ const staging = process.env.TRUNK_STAGING_DIR.replace(/^\\\\\?\\(?=[A-Z]:)/i, ''
 const assets = join(staging, 'assets');
 const index = join(staging, 'index.html');
 
-await buildCodeTab(join(assets, 'code'));
+await buildCodeTab(assets);
 writeFileSync(join(assets, 'lessons.txt'), bundleLessons(fileURLToPath(new URL('../lessons', import.meta.url))));
 const html = extractReloadScript(removeBuildInstructions(readFileSync(index, 'utf8')));
 // Each build has its own URLs, so a cache cannot mix the files of two builds.

@@ -1,4 +1,4 @@
-// Starts the UI (src/bin/app.rs). An embedded page waits for a click, so that an article can contain several.
+// Starts the UI (src/app.rs). An embedded page waits for a click, so that an article can contain several.
 {
   const assets = document.currentScript.src;
   globalThis.fetchLessons = async () => {

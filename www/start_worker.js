@@ -3,7 +3,7 @@
 {
   const url = new URL('worker_loader.js', document.currentScript.src);
   const spawn = () => {
-    const worker = new Worker(url);
+    const worker = new Worker(url, { type: 'module' });
     const events = [];
     worker.onmessage = worker.onerror = (event) => events.push(event);
     return { worker, events };

@@ -2,6 +2,9 @@
 import { element } from './dom.js';
 import { isEnd, type Entry, type Start, type Task } from './sandbox/messages.js';
 
+/** The cluster's worker runs the same module, so the browser has it in its cache. */
+const CORE = '../page-core_bg.wasm';
+
 const urlOf = (file: string) => new URL(file, import.meta.url).href;
 
 let cluster: Worker | undefined;
@@ -47,7 +50,7 @@ export class Run {
     const runtimeFile = task.isTest ? 'test-runtime.js' : 'runtime.js';
     const [runtime, wasm, frame] = await Promise.all([
       loadFile(runtimeFile),
-      loadFile('kafka-shore.wasm'),
+      loadFile(CORE),
       this.#openFrame(),
     ]);
     if (!runs.has(this)) return;

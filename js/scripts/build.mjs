@@ -19,6 +19,10 @@ const core = join(dist, 'kafka-shore.wasm');
 const glue = join(js, 'src', 'wasm');
 const target = process.env.CARGO_TARGET_DIR ?? join(root, 'target');
 
+/** The page's core includes the package's exports, so a dev build of the page leaves nothing to compile. */
+const DEV_CORE = { crate: 'kafka-shore', binary: 'page-core', profile: 'dev', folder: 'debug' };
+const RELEASE_CORE = { crate: 'shore-js', binary: 'package-core', profile: 'wasm', folder: 'wasm' };
+
 async function build({ isDev }) {
   rmSync(dist, { recursive: true, force: true });
   mkdirSync(dist, { recursive: true });
@@ -33,12 +37,10 @@ async function build({ isDev }) {
  * Writes the WebAssembly, the JavaScript that loads it and its types into src/wasm, where the TypeScript imports them.
  */
 function buildCore(isDev) {
-  const [profile, folder] = isDev ? ['dev', 'debug'] : ['wasm', 'wasm'];
-  // A dev build shares its compiled crates with the page. A release does not wait for the page's libraries.
-  const features = isDev ? ['--features', 'page'] : [];
-  const selection = ['--package', 'shore-js', ...features, '--target', 'wasm32-unknown-unknown', '--profile', profile];
+  const { crate, binary, profile, folder } = isDev ? DEV_CORE : RELEASE_CORE;
+  const selection = ['--package', crate, '--bin', binary, '--target', 'wasm32-unknown-unknown', '--profile', profile];
   run('cargo', ['build', '--locked', ...selection], root);
-  const built = join(target, 'wasm32-unknown-unknown', folder, 'shore_js.wasm');
+  const built = join(target, 'wasm32-unknown-unknown', folder, `${binary}.wasm`);
   // Bundlers would try to resolve the default module path.
   const options = ['--target=web', '--remove-name-section', '--omit-default-module-path'];
   run('wasm-bindgen', [...options, `--out-dir=${glue}`, '--out-name=kafka_shore', built], root);

@@ -23,12 +23,14 @@ use std::rc::Rc;
 use shore_lesson::Kind;
 use shore_view::message::{Command, Details, FromWorker, Start, StartError, ToWorker};
 use shore_web::store::IndexedStore;
+use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen_futures::spawn_local;
 
 use cluster::Cluster;
 
 const NO_CLUSTER: &str = "No cluster is running.";
 
+#[wasm_bindgen(js_name = runWorker)]
 pub fn start() {
     std::panic::set_hook(Box::new(|panic| {
         let trace = format!("{panic}\n{}", stack());

@@ -1,6 +1,6 @@
 //! Reads from Cargo which crates the workspace uses.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde_json::Value;
 
@@ -82,19 +82,6 @@ pub fn normal_tree(name: &str) -> Outcome<Vec<String>> {
     names.sort();
     names.dedup();
     Ok(names)
-}
-
-/// Returns the features with which a build for wasm compiles each crate, by name and version. `selection` has Cargo's
-/// options that select the package and its features.
-pub fn wasm_features(selection: &str) -> Outcome<BTreeMap<String, BTreeSet<String>>> {
-    let command = "cargo tree --locked --target wasm32-unknown-unknown -e normal,build --prefix none --format {p}|{f}";
-    let tree = Run::line(&format!("{command} {selection}")).output()?;
-    // A crate that both macros and the wasm use is compiled once for each, and can have two sets of features.
-    let mut features: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for (package, enabled) in tree.lines().filter_map(|line| line.trim_end_matches(" (*)").split_once('|')) {
-        features.entry(package.to_owned()).or_default().insert(enabled.to_owned());
-    }
-    Ok(features)
 }
 
 /// Returns the crates that are used in several versions.

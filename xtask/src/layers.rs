@@ -55,7 +55,7 @@ const MAY_USE: &[(&str, &[&[&str]])] = &[
     ("bench-wasm", &[CORE, &["shore-web"]]),
     ("xtask", &[]),
     ("shore-js", &[CORE, AROUND_WORLD, &["shore-cli", "shore-web"]]),
-    ("kafka-shore", &[CORE, AROUND_WORLD, &["shore-lesson", "shore-view", "shore-web"]]),
+    ("kafka-shore", &[CORE, AROUND_WORLD, &["shore-lesson", "shore-view", "shore-web", "shore-js"]]),
 ];
 
 /// Crates that do no I/O, on any target.

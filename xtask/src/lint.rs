@@ -3,7 +3,7 @@
 
 use crate::crates::{Package, duplicates, packages};
 use crate::runner::{Outcome, Run, target_directory};
-use crate::{page, setup, style};
+use crate::{setup, style};
 
 /// Clippy and rustdoc share this selection. Another one would change features, and so rebuild dependencies.
 const NATIVE_PACKAGES: &str = "--workspace --exclude kafka-shore --exclude shore-js";
@@ -58,14 +58,13 @@ pub fn check_sources() -> Outcome {
     separate.go().map_err(|why| format!("{why}; run `cargo fmt` there"))?;
     check_web_sources()?;
     dependencies()?;
-    page::check_single_compilation()?;
     style::check()?;
     clippy(&format!("--all-targets {NATIVE_PACKAGES}")).go()?;
     check_rustdoc()?;
     setup::wasm_target()?;
     // `--all-targets` would include the binary of bench-wasm, which is native.
     let packages = "-p kafka-shore -p shore-web -p shore-js -p bench-wasm";
-    clippy(&format!("--target wasm32-unknown-unknown {packages} --lib --bin app --bin worker --test store")).go()?;
+    clippy(&format!("--target wasm32-unknown-unknown {packages} --lib --bin app --bin page-core --bin package-core --test store")).go()?;
     lint_benchmarks()
 }
 

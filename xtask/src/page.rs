@@ -1,12 +1,10 @@
 //! `cargo xtask serve` and `cargo xtask build`: install what Trunk needs, and run it. Trunk.toml and index.html
 //! describe the build.
 
-use std::fs;
 use std::net::TcpListener;
 use std::thread;
 
-use crate::crates::wasm_features;
-use crate::runner::{Outcome, Profile, Run, root};
+use crate::runner::{Outcome, Profile, Run};
 use crate::setup;
 
 const DEFAULT_PORT: &str = "8080";
@@ -84,8 +82,7 @@ fn compile(profile: Profile) -> Outcome {
         Profile::Release => ("wasm", "7 minutes"),
     };
     eprintln!("Compiling the page ({usual_time} the first time)");
-    let packages = "-p kafka-shore -p shore-js --features shore-js/page";
-    Run::line(&format!("cargo build --locked --target wasm32-unknown-unknown --profile {name} {packages}")).show()
+    Run::line(&format!("cargo build --locked --target wasm32-unknown-unknown --profile {name} -p kafka-shore")).show()
 }
 
 /// Installs wasm-bindgen if Trunk failed to download it. Only Trunk knows whether it can download wasm-bindgen or
@@ -96,43 +93,6 @@ fn install_wasm_bindgen_after(trunk_error: String) -> Outcome {
     }
     eprintln!("Trunk cannot download wasm-bindgen, so this command installs it");
     setup::wasm_bindgen()
-}
-
-/// Fails if two wasm modules of the page select different features of a crate. Cargo would compile that crate twice,
-/// and with it all crates that depend on it.
-pub fn check_single_compilation() -> Outcome {
-    let modules = wasm_modules()?;
-    let builds = modules.iter().map(|module| wasm_features(module)).collect::<Outcome<Vec<_>>>()?;
-    let mut differences = Vec::new();
-    for (index, build) in builds.iter().enumerate() {
-        for (package, features) in build {
-            let earlier = builds[..index].iter().filter_map(|earlier| earlier.get(package));
-            let mut different = earlier.filter(|other| !other.is_superset(features) && !other.is_subset(features));
-            differences.extend(different.next().map(|other| format!("{package}: {other:?} and {features:?}")));
-        }
-    }
-    if differences.is_empty() {
-        println!("lint: the page's build compiles each crate once");
-        return Ok(());
-    }
-    Err(format!(
-        "the page's build compiles these crates twice; enable the same features in crates/js/Cargo.toml:\n  {}",
-        differences.join("\n  ")
-    ))
-}
-
-/// Returns Cargo's options for the package and the features of each wasm module that index.html lets Trunk build.
-fn wasm_modules() -> Outcome<Vec<String>> {
-    let html = fs::read_to_string(root().join("index.html")).map_err(|error| format!("index.html: {error}"))?;
-    let module = |link: &str| {
-        let attribute = |name: &str| link.split_once(&format!(" {name}=\""))?.1.split('"').next();
-        let mut selection = format!("--manifest-path {}/Cargo.toml", attribute("href").unwrap_or("."));
-        if let Some(features) = attribute("data-cargo-features") {
-            selection += &format!(" --features {features}");
-        }
-        selection
-    };
-    Ok(html.split('<').filter(|tag| tag.contains(r#"rel="rust""#)).map(module).collect())
 }
 
 /// The folder of a finished build. A dev build stays out of `dist/`, which a running `trunk serve` may rewrite.
