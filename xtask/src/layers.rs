@@ -53,6 +53,7 @@ const MAY_USE: &[(&str, &[&[&str]])] = &[
     ("shore", &[CORE, &["shore-cli"]]),
     ("shore-fuzz", &[CORE]),
     ("bench-wasm", &[CORE, &["shore-web"]]),
+    ("codec-tests", &[&["shore-base", "shore-wire"]]),
     ("xtask", &[]),
     ("shore-js", &[CORE, AROUND_WORLD, &["shore-cli", "shore-web"]]),
     ("kafka-shore", &[CORE, AROUND_WORLD, &["shore-lesson", "shore-view", "shore-web", "shore-js"]]),

@@ -1,4 +1,4 @@
-//! Malformed batches and the functions that change batches. tests/it/batches.rs compares valid ones with another codec.
+//! Malformed batches and the functions that change batches. tests/codecs compares valid ones with another codec.
 
 use super::*;
 use crate::compress::MAX_DECOMPRESSED;
