@@ -28,6 +28,7 @@ jobs:
           - incidents
           - damage
           - kcat
+          - codecs
           - fuzz
           - clients
           - suites

@@ -1,4 +1,6 @@
 // The packaging tests: pack the package, install the tarball in several small consumer projects, and run them.
+//
+//   node run.mjs [--all]
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -16,7 +18,7 @@ const tools = join(js, 'node_modules');
 const workDirectory = join(js, '..', 'target', 'npm');
 
 /** Runs all packaging tests, or only those that need neither a compiler nor a browser. */
-export async function packaging({ all }) {
+async function testPackaging({ all }) {
   rmSync(workDirectory, { recursive: true, force: true });
   mkdirSync(workDirectory, { recursive: true });
   const tarball = pack();
@@ -174,3 +176,5 @@ function quietly(command, args, cwd, env = process.env) {
     throw new Error(`${command} ${args.join(' ')} failed in ${cwd}`);
   }
 }
+
+await testPackaging({ all: process.argv.includes('--all') });

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -35,6 +36,11 @@ const KINDS = {
   'zombie-write': ['cutOffs'],
   'split-transaction': ['crashes'],
 };
+
+test('the README counts the examples', () => {
+  const readme = readFileSync(new URL('../../README.md', import.meta.url), 'utf8');
+  assert.match(readme, new RegExp(` ${Object.keys(REPORTS).length} classic bugs`));
+});
 
 for (const [name, report] of Object.entries(REPORTS)) {
   const { default: example } = await import(`../../examples/${name}.mjs`);

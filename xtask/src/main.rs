@@ -7,9 +7,11 @@ mod docs;
 mod fuzz;
 mod layers;
 mod lint;
+mod log;
 mod native;
 mod package;
 mod page;
+mod parts;
 mod runner;
 mod setup;
 mod style;
@@ -43,8 +45,14 @@ const COMMANDS: &[Command] = &[
     Command {
         name: "test",
         arguments: "[--long] [--strict] [PART]...",
-        about: "Run the tests of CI, or with --long all others. --strict fails if a part cannot run",
+        about: "Test every feature, or with --long run the slow tests. --strict fails if a part cannot run",
         run: test::run,
+    },
+    Command {
+        name: "check",
+        arguments: "[--strict] [PART]...",
+        about: "Run the lints, and the other checks that CI runs after `test`",
+        run: test::check,
     },
     Command { name: "lint", arguments: "", about: "Check formatting, lints and dependencies", run: lint::run },
     Command { name: "layers", arguments: "", about: "Check which crate uses which", run: layers::run },
@@ -133,7 +141,7 @@ fn help(_: &[String]) -> Outcome {
     for Command { name, arguments, about, .. } in COMMANDS {
         println!("  {:<42} {about}", format!("{name} {arguments}"));
     }
-    for (command, parts) in [("test", test::GATE), ("test --long", test::LONG_RUN)] {
+    for (command, parts) in test::LISTS {
         println!("\nParts of `{command}`:\n");
         for part in parts {
             println!("  {:<42} {}", part.name, part.about);

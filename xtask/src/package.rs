@@ -1,7 +1,7 @@
 //! `cargo xtask package` builds the npm package and packs it into a tarball.
 
 use crate::runner::{Outcome, Profile, Run, root};
-use crate::setup;
+use crate::{page, setup};
 
 pub fn run(_: &[String]) -> Outcome {
     build(Profile::Release)?;
@@ -22,8 +22,12 @@ pub fn build(profile: Profile) -> Outcome {
     setup::wasm_target()?;
     setup::wasm_bindgen()?;
     setup::npm_packages("js")?;
+    if profile == Profile::Dev {
+        // A dev build uses the page's core. Compiling the UI beside it keeps both cores busy.
+        page::compile(profile)?;
+    }
     let build = Run::line("node js/scripts/build.mjs").args((profile == Profile::Dev).then_some("--dev"));
-    build.quiet_step("Building the npm package (3 minutes the first time)")?;
+    build.step("Building the npm package")?;
     match profile {
         Profile::Dev => Ok(()),
         Profile::Release => Run::line("node scripts/check-size.mjs package").show(),

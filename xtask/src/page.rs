@@ -76,7 +76,7 @@ fn run_trunk_build(profile: Profile) -> Outcome {
 }
 
 /// Compiles the wasm modules in parallel. Trunk would compile one after another.
-fn compile(profile: Profile) -> Outcome {
+pub fn compile(profile: Profile) -> Outcome {
     let (name, usual_time) = match profile {
         Profile::Dev => ("dev", "3 minutes"),
         Profile::Release => ("wasm", "7 minutes"),

@@ -1,10 +1,10 @@
 //! Runs other programs in the root of the repository, and prints their command lines.
 
 use std::ffi::OsStr;
-use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
-use std::process::{Command, ExitStatus, Stdio};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::process::{Command, Stdio};
+
+use crate::log;
 
 /// The result of a command. The first line of an error says what failed; some errors have details below it.
 pub type Outcome<T = ()> = Result<T, String>;
@@ -27,9 +27,6 @@ pub enum Profile {
     /// Small and fast at run time.
     Release,
 }
-
-/// Whether the error of a failed program includes the tail of its output. `cargo xtask test` repeats it in its summary.
-pub static KEEP_OUTPUT_TAILS: AtomicBool = AtomicBool::new(false);
 
 /// A program to run. It finds our own tools first in its PATH.
 pub struct Run {
@@ -84,17 +81,17 @@ impl Run {
         self.show()
     }
 
-    /// Runs the program and shows its output.
+    /// Runs the program and shows its output. During a test run, the output goes to the [`log`] instead.
     pub fn show(mut self) -> Outcome {
-        let mut end = Vec::new();
-        let keep = KEEP_OUTPUT_TAILS.load(Ordering::Relaxed);
-        match if keep { show_and_keep(self.command, &mut end) } else { self.command.status() } {
-            Ok(status) if status.success() => Ok(()),
-            Ok(status) => Err(format!("`{}` failed with {status}\n{}", self.text, String::from_utf8_lossy(&end))
-                .trim_end()
-                .to_owned()),
-            Err(error) => Err(format!("cannot run `{}`: {error}", self.text)),
+        let finished = match log::current() {
+            Some(log) => log::capture(self.command, log),
+            None => self.command.status().map(|status| (status, String::new())),
+        };
+        let (status, tail) = finished.map_err(|error| format!("cannot run `{}`: {error}", self.text))?;
+        if status.success() {
+            return Ok(());
         }
+        Err(format!("`{}` failed with {status}\n{tail}", self.text).trim_end().to_owned())
     }
 
     /// Like `go`, but returns stdout instead of showing it.
@@ -135,26 +132,5 @@ impl Run {
     pub fn succeeds(mut self) -> bool {
         let quiet = self.command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
         quiet.status().is_ok_and(|status| status.success())
-    }
-}
-
-/// Runs a program and shows its output, errors included. Puts the last 3,000 to 6,000 bytes of it into `end`.
-fn show_and_keep(mut command: Command, end: &mut Vec<u8>) -> io::Result<ExitStatus> {
-    const KEPT: usize = 3000;
-    let (mut output, writer) = io::pipe()?;
-    let mut child = command.stdout(writer.try_clone()?).stderr(writer).spawn()?;
-    // It holds the pipe open.
-    drop(command);
-    let mut buffer = [0; KEPT];
-    loop {
-        let count = output.read(&mut buffer)?;
-        if count == 0 {
-            return child.wait();
-        }
-        io::stdout().write_all(&buffer[..count])?;
-        if end.len() > KEPT {
-            end.drain(..end.len() - KEPT);
-        }
-        end.extend_from_slice(&buffer[..count]);
     }
 }

@@ -1,35 +1,39 @@
-//! `cargo xtask test` is the gate that CI runs. `cargo xtask test --long` runs all other tests.
+//! The three lists of tests. Every change must pass the first two, the *gate*.
+//!
+//! - `cargo xtask test` tests every feature. It builds the core once natively and once for wasm, in the dev profile.
+//! - `cargo xtask check` has the lints, and the tests that need further builds.
+//! - `cargo xtask test --long` has all other tests.
 //!
 //! The gate is deterministic: its seeds are fixed, and its parts run one after another, so that none takes the CPU from
-//! a test that depends on real time. It builds the core only in the dev profile, once natively and once for wasm.
+//! a test that depends on real time.
 
-use std::io::{self, IsTerminal};
-use std::sync::atomic::Ordering;
-use std::time::Instant;
+use std::sync::OnceLock;
 
-use crate::runner::{self, Outcome, Profile, Run};
+use crate::parts::{self, Part};
+use crate::runner::{Outcome, Profile, Run};
 use crate::{bugs, docs, fuzz, layers, lint, native, package, page, setup};
 
-pub struct Part {
-    pub name: &'static str,
-    pub about: &'static str,
-    /// Finds or installs the tools that the part needs. An error is the reason to skip the part.
-    needs: &'static [fn() -> Outcome],
-    run: fn() -> Outcome,
+/// `cargo xtask test [--long] [--strict] [PART]...`
+pub fn run(arguments: &[String]) -> Outcome {
+    let is_long = arguments.iter().any(|argument| argument == "--long");
+    let others: Vec<String> = arguments.iter().filter(|argument| *argument != "--long").cloned().collect();
+    parts::run(if is_long { LONG_RUN } else { TESTS }, &others)
 }
 
-pub const GATE: &[Part] = &[
-    Part {
-        name: "lint",
-        about: "Layers, formatting, dependencies and clippy",
-        needs: &[setup::wasm_target],
-        run: || layers::run(&[]).and_then(|()| lint::check_sources()),
-    },
+/// `cargo xtask check [--strict] [PART]...`
+pub fn check(arguments: &[String]) -> Outcome {
+    parts::run(CHECKS, arguments)
+}
+
+/// Each list, with the command that runs it.
+pub const LISTS: [(&str, &[Part]); 3] = [("test", TESTS), ("check", CHECKS), ("test --long", LONG_RUN)];
+
+pub const TESTS: &[Part] = &[
     Part {
         name: "unit",
-        about: "All native tests, including the lessons, and the generated documents",
+        about: "The native build and its tests, including the lessons, and the generated documents",
         needs: &[],
-        run: || Run::line("cargo test --locked --quiet").go().and_then(|()| docs::run(&["--check".to_owned()])),
+        run: unit,
     },
     Part {
         name: "seeds",
@@ -62,16 +66,51 @@ pub const GATE: &[Part] = &[
         },
     },
     Part {
+        name: "npm",
+        about: "The wasm build, the tests of the npm package, and the challenges in code",
+        needs: &[setup::node, setup::wasm_target, setup::wasm_bindgen],
+        run: || {
+            build_dev_package()?;
+            test_package()
+        },
+    },
+    Part {
         name: "web",
         about: "End-to-end tests of the page that Trunk builds, in Chromium",
         needs: &[setup::node, setup::wasm_target, setup::trunk, setup::wasm_bindgen, setup::chromium],
-        run: || web(Profile::Dev).and_then(|()| Run::line("node tests/web/trunk-serve.mjs").go()),
+        run: || {
+            page::build(Profile::Dev)?;
+            // One test runs the package in a browser.
+            build_dev_package()?;
+            playwright(Profile::Dev, "--project page --grep-invert @long")
+        },
+    },
+];
+
+pub const CHECKS: &[Part] = &[
+    Part {
+        name: "lint",
+        about: "Layers, formatting, dependencies, clippy, rustdoc and Biome",
+        needs: &[setup::wasm_target],
+        run: || layers::run(&[]).and_then(|()| lint::check_sources()),
     },
     Part {
-        name: "npm",
-        about: "The npm package: its tests, its tarball, and a project that installs it",
+        name: "packaging",
+        about: "The package's tarball in projects that install it, and its types in the Code tab",
         needs: &[setup::node, setup::wasm_target, setup::wasm_bindgen],
-        run: || npm(Profile::Dev),
+        run: || {
+            build_dev_package()?;
+            setup::npm_packages("code")?;
+            // The Code tab's bundler does not check types.
+            Run::line("node code/node_modules/typescript/bin/tsc --project code").go()?;
+            Run::line("node js/packaging/run.mjs").go()
+        },
+    },
+    Part {
+        name: "trunk",
+        about: "`trunk serve` shows the page, and builds it once after a change",
+        needs: &[setup::node, setup::wasm_target, setup::trunk, setup::wasm_bindgen, setup::chromium],
+        run: || playwright(Profile::Dev, "--project trunk"),
     },
     Part {
         name: "wasm",
@@ -124,15 +163,13 @@ pub const LONG_RUN: &[Part] = &[
         name: "lessons",
         about: "100 random learners play each lesson",
         needs: &[],
-        run: || Run::line("cargo test --locked --quiet --test it random_learner").env("SHORE_LEARNERS", "100").go(),
+        run: || Run::line("cargo test --locked --test it random_learner").env("SHORE_LEARNERS", "100").go(),
     },
     Part {
         name: "challenges",
         about: "The reference solution of each challenge passes 200 runs",
         needs: &[],
-        run: || {
-            Run::line("cargo test --locked --quiet --test it each_reference").env("SHORE_CHALLENGE_SEEDS", "200").go()
-        },
+        run: || Run::line("cargo test --locked --test it each_reference").env("SHORE_CHALLENGE_SEEDS", "200").go(),
     },
     Part {
         name: "programs",
@@ -148,21 +185,25 @@ pub const LONG_RUN: &[Part] = &[
         name: "incidents",
         about: "In 100 incidents, the alerts fire, and only the right repair clears them",
         needs: &[],
-        run: || Run::line("cargo test --locked --quiet --test it alerts_fire").env("SHORE_INCIDENT_SEEDS", "100").go(),
+        run: || Run::line("cargo test --locked --test it alerts_fire").env("SHORE_INCIDENT_SEEDS", "100").go(),
     },
     Part {
         name: "damage",
         about: "1,000 random combinations of damaged files, stale replicas and restarts",
         needs: &[],
-        run: || {
-            Run::line("cargo test --locked --quiet --test it random_damage").env("SHORE_DAMAGE_SEEDS", "0..1000").go()
-        },
+        run: || Run::line("cargo test --locked --test it random_damage").env("SHORE_DAMAGE_SEEDS", "0..1000").go(),
     },
     Part {
         name: "kcat",
         about: "The real kcat has the same output as that of the terminal",
         needs: &[setup::node, setup::kcat],
         run: || native::script("tests/clients/kcat.mjs")?.go(),
+    },
+    Part {
+        name: "codecs",
+        about: "Our messages and batches, compared with those of the crate kafka-protocol",
+        needs: &[],
+        run: || Run::line("cargo test --locked -p codec-tests").go(),
     },
     Part { name: "fuzz", about: "The fuzz targets replay their corpus", needs: &[], run: fuzz::replay },
     Part {
@@ -193,103 +234,15 @@ pub const LONG_RUN: &[Part] = &[
         name: "release",
         about: "Release builds of the page and the package: their sizes, their tests, and all packaging tests",
         needs: &[setup::node, setup::wasm_target, setup::trunk, setup::wasm_bindgen, setup::chromium],
-        run: || web(Profile::Release).and_then(|()| npm(Profile::Release)),
+        run: release,
     },
 ];
 
-/// `cargo xtask test [--long] [--strict] [PART]...`
-pub fn run(arguments: &[String]) -> Outcome {
-    let has = |option: &str| arguments.iter().any(|argument| argument == option);
-    let parts = choose_parts(if has("--long") { LONG_RUN } else { GATE }, arguments)?;
-    // In a terminal, programs show their progress and use colours.
-    runner::KEEP_OUTPUT_TAILS.store(!io::stdout().is_terminal(), Ordering::Relaxed);
-    let start = Instant::now();
-    let reports: Vec<PartReport> = parts.into_iter().map(run_part).collect();
-    println!();
-    for report in &reports {
-        report.print_failure_output();
-    }
-    for report in &reports {
-        report.print_summary();
-    }
-    println!("{:<10} {:>4} s", "total", start.elapsed().as_secs());
-    let failed = reports.iter().filter(|report| report.verdict.is_failure(has("--strict")));
-    let failed: Vec<&str> = failed.map(|report| report.name).collect();
-    if failed.is_empty() { Ok(()) } else { Err(format!("these parts did not pass: {}", failed.join(", "))) }
-}
-
-/// Returns the parts that the arguments name, or all if they name none.
-fn choose_parts(parts: &'static [Part], arguments: &[String]) -> Outcome<Vec<&'static Part>> {
-    let is_option = |argument: &&str| matches!(*argument, "--long" | "--strict");
-    let names: Vec<&str> = arguments.iter().map(String::as_str).filter(|argument| !is_option(argument)).collect();
-    if let Some(unknown) = names.iter().find(|name| !parts.iter().any(|part| part.name == **name)) {
-        let list = |parts: &[Part]| parts.iter().map(|part| part.name).collect::<Vec<_>>().join(", ");
-        let gate = list(GATE);
-        let long = list(LONG_RUN);
-        return Err(format!("unknown part or option `{unknown}`; the parts are {gate}, and with --long {long}"));
-    }
-    Ok(parts.iter().filter(|part| names.is_empty() || names.contains(&part.name)).collect())
-}
-
-struct PartReport {
-    name: &'static str,
-    seconds: u64,
-    verdict: Verdict,
-}
-
-enum Verdict {
-    Passed,
-    /// A tool is missing.
-    Skipped(String),
-    Failed(String),
-}
-
-impl Verdict {
-    fn is_failure(&self, is_strict: bool) -> bool {
-        match self {
-            Self::Passed => false,
-            Self::Skipped(_) => is_strict,
-            Self::Failed(_) => true,
-        }
-    }
-}
-
-fn run_part(part: &Part) -> PartReport {
-    println!("\n=== {}: {}", part.name, part.about);
-    let start = Instant::now();
-    let verdict = match part.needs.iter().try_for_each(|prepare| prepare()) {
-        Err(reason) => Verdict::Skipped(reason),
-        Ok(()) => (part.run)().map_or_else(Verdict::Failed, |()| Verdict::Passed),
-    };
-    PartReport { name: part.name, seconds: start.elapsed().as_secs(), verdict }
-}
-
-impl PartReport {
-    /// Repeats the end of a failed part's output, because the later parts have pushed it off the screen.
-    fn print_failure_output(&self) {
-        const LINES: usize = 30;
-        const LINE_LENGTH: usize = 200;
-        let (Verdict::Skipped(reason) | Verdict::Failed(reason)) = &self.verdict else { return };
-        let lines: Vec<&str> = reason.lines().skip(1).filter(|line| !line.trim().is_empty()).collect();
-        if lines.is_empty() {
-            return;
-        }
-        println!("=== {} ended with", self.name);
-        for line in &lines[lines.len().saturating_sub(LINES)..] {
-            println!("{}", line.chars().take(LINE_LENGTH).collect::<String>());
-        }
-        println!();
-    }
-
-    fn print_summary(&self) {
-        let first_line = |reason: &str| reason.lines().next().unwrap_or_default().to_owned();
-        let verdict = match &self.verdict {
-            Verdict::Passed => "passed".to_owned(),
-            Verdict::Skipped(reason) => format!("SKIPPED: {}", first_line(reason)),
-            Verdict::Failed(reason) => format!("FAILED: {}", first_line(reason)),
-        };
-        println!("{:<10} {:>4} s  {verdict}", self.name, self.seconds);
-    }
+fn unit() -> Outcome {
+    // The libraries have no doctests, and looking for them takes rustdoc a minute.
+    Run::line("cargo build --locked --bins --examples --tests").go()?;
+    Run::line("cargo test --locked --tests").go()?;
+    docs::run(&["--check".to_owned()])
 }
 
 /// Runs test suites of other projects, and compares the results with those recorded for Apache Kafka.
@@ -297,24 +250,31 @@ fn suite(selection: &str) -> Outcome {
     native::script(&format!("tests/suites/run.mjs --ours {selection}"))?.go()
 }
 
-fn web(profile: Profile) -> Outcome {
-    match profile {
-        Profile::Dev => page::build(profile)?,
-        Profile::Release => page::build_release(&[])?,
-    }
-    // Two tests open the page's cluster with the npm package and with `shore serve`.
-    package::build(profile)?;
-    // The Code tab imports the package's types. Its bundler does not check them.
-    Run::line("node code/node_modules/typescript/bin/tsc --project code").go()?;
-    Run::line("node code/test/challenges.mjs").go()?;
-    setup::npm_packages("tests/web")?;
-    let tests = native::script("tests/web/run.mjs")?.args(["--dist", page::output_directory(profile)]);
-    tests.args((profile == Profile::Release).then_some("--all")).go()
+/// Several parts need the package, but only the first one builds it.
+fn build_dev_package() -> Outcome {
+    static OUTCOME: OnceLock<Outcome> = OnceLock::new();
+    OUTCOME.get_or_init(|| package::build(Profile::Dev)).clone()
 }
 
-fn npm(profile: Profile) -> Outcome {
-    package::build(profile)?;
-    native::script("js/test/run.mjs")?.args((profile == Profile::Release).then_some("--all-projects")).go()
+fn test_package() -> Outcome {
+    native::script("js/test/run.mjs")?.go()?;
+    setup::npm_packages("code")?;
+    Run::line("node code/test/challenges.mjs").go()
+}
+
+/// Runs the end-to-end tests that the options select.
+fn playwright(profile: Profile, options: &str) -> Outcome {
+    setup::npm_packages("tests/web")?;
+    let tests = format!("tests/web/node_modules/@playwright/test/cli.js test --config tests/web {options}");
+    native::script(&tests)?.env("SHORE_PAGE", page::output_directory(profile)).go()
+}
+
+fn release() -> Outcome {
+    page::build_release(&[])?;
+    package::build(Profile::Release)?;
+    playwright(Profile::Release, "--project page")?;
+    test_package()?;
+    Run::line("node js/packaging/run.mjs --all").go()
 }
 
 /// `browser` and `store` run in Chromium, the others in Node.
@@ -331,7 +291,7 @@ fn wasm() -> Outcome {
 
 fn streams() -> Outcome {
     Run::line("node tests/streams/referee.mjs").go()?;
-    Run::line("cargo test --locked --quiet --test it random_topologies")
+    Run::line("cargo test --locked --test it random_topologies")
         .env("SHORE_TOPOLOGIES", "target/streams/random.txt")
         .go()?;
     native::script("tests/streams/handover.mjs")?.go()?;
@@ -340,7 +300,7 @@ fn streams() -> Outcome {
 
 fn schemas() -> Outcome {
     Run::line("node tests/schemas/referee.mjs").go()?;
-    Run::line("cargo test --locked --quiet --test tables")
+    Run::line("cargo test --locked --test tables")
         .env("SHORE_AVRO_PAIRS", "../../target/schemas/avro-pairs.txt")
         .env("SHORE_JSON_CHANGES", "../../target/schemas/json-changes.txt")
         .go()?;
@@ -361,30 +321,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn arguments_choose_parts() {
-        let chosen = |parts, line: &str| {
-            let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
-            choose_parts(parts, &arguments).map(|parts| parts.iter().map(|part| part.name).collect::<Vec<_>>())
-        };
-        assert_eq!(chosen(GATE, "--strict").unwrap().len(), GATE.len());
-        assert_eq!(chosen(GATE, "web lint"), Ok(vec!["lint", "web"]));
-        assert_eq!(chosen(LONG_RUN, "--long bugs"), Ok(vec!["bugs"]));
-        assert!(chosen(GATE, "bugs").unwrap_err().starts_with("unknown part or option `bugs`"));
-        assert!(chosen(GATE, "--lnog").unwrap_err().starts_with("unknown part or option `--lnog`"));
-    }
-
-    #[test]
     fn the_weekly_workflow_has_each_part_of_the_long_run() {
         let workflow = include_str!("../../.github/workflows/long-run.yml");
         for Part { name, .. } in LONG_RUN {
             assert!(workflow.contains(&format!("- {name}\n")), "{name} is missing");
         }
-    }
-
-    #[test]
-    fn a_skipped_part_fails_only_a_strict_run() {
-        let skipped = Verdict::Skipped("`node` is missing".to_owned());
-        assert!(skipped.is_failure(true) && !skipped.is_failure(false));
-        assert!(Verdict::Failed(String::new()).is_failure(false));
     }
 }

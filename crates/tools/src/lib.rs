@@ -72,6 +72,12 @@ fn find_among(tools: impl IntoIterator<Item = &'static Tool>, name: &str) -> Opt
 #[cfg(test)]
 mod tests {
     #[test]
+    fn the_readme_counts_the_tools() {
+        let count = format!(" {} of Kafka's command-line tools", super::TOOLS.len());
+        assert!(include_str!("../../../README.md").contains(&count), "README.md must say{count}");
+    }
+
+    #[test]
     fn each_unsupported_option_is_documented() {
         let rows = include_str!("../../../docs/TOOLS.md").lines().filter(|line| line.starts_with("| `kafka-"));
         for tool in super::TOOLS {

@@ -62,6 +62,17 @@ fn code_that_only_fits_the_sent_records_does_not_finish_a_lesson() {
 }
 
 #[test]
+fn the_readme_counts_the_lessons_and_challenges() {
+    let readme = include_str!("../../../../README.md");
+    let course = course();
+    let lessons = format!(" {} interactive lessons", course.lessons().count());
+    let challenges = format!(" {} challenges", course.challenges().count());
+    for count in [lessons, challenges] {
+        assert!(readme.contains(&count), "README.md must say{count}");
+    }
+}
+
+#[test]
 fn the_example_of_the_editor_can_be_finished() {
     let lesson = Rc::new(Lesson::parse(&course().example).expect("a valid lesson"));
     let report = solve(start(&lesson, 1).expect("a valid start"), Duration::ZERO, drop).expect("a solution");
