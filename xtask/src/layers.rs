@@ -39,7 +39,7 @@ const MAY_USE: &[(&str, &[&[&str]])] = &[
     ("shore-streams", &[&["shore-base", "shore-wire", "shore-client", "shore-app", "shore-java"]]),
     ("shore-schema", &[]),
     ("shore-registry", &[&["shore-base", "shore-wire", "shore-client", "shore-app", "shore-schema"]]),
-    ("shore-tools", &[&["shore-base", "shore-wire", "shore-client", "shore-app", "shore-registry", "shore-connect"]]),
+    ("shore-tools", &[&["shore-base", "shore-wire", "shore-client", "shore-app", "shore-registry"]]),
     ("shore-sim", &[CORE]),
     ("shore-connect", &[&["shore-base", "shore-wire", "shore-client", "shore-app", "shore-registry"]]),
     ("shore-ledger", &[CORE]),

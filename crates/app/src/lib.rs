@@ -12,6 +12,7 @@ mod event;
 mod files;
 mod host;
 mod http;
+pub mod json;
 mod state;
 
 pub use application::{Application, ApplicationSpec, Output, Signal};

@@ -1,16 +1,12 @@
 //! Reads configs. A [`Reader`] remembers each key that it was asked for, with its first error, and continues with a
 //! default. So one pass finds all errors, lists the definitions, and tells which configs have no effect.
 
-use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use regex_lite::{Regex, RegexBuilder};
 use shore_base::Duration;
 
-use crate::data::Value;
-
-/// The configs of a worker, a connector or a task.
-pub type Config = BTreeMap<String, String>;
+pub use shore_app::json::Config;
 
 pub(crate) const MAX_INT: i64 = i32::MAX as i64;
 const MAX_LIST_ITEMS: usize = 200;
@@ -214,28 +210,6 @@ impl<'a> Reader<'a> {
     fn full_name(&self, key: &str) -> String {
         format!("{}{key}", self.prefix)
     }
-}
-
-/// Reads a JSON object of configs, or the whole request that creates a connector.
-pub fn parse_json_config(text: &str) -> Result<Config, String> {
-    let json = Value::parse(text.as_bytes()).map_err(|error| format!("This is not valid JSON: {error}."))?;
-    let name = json.get("name").as_str().map(|name| ("name".to_owned(), name.to_owned()));
-    merge_json(Config::from_iter(name), json.get("config").non_null().unwrap_or(&json))
-}
-
-/// A null removes its config.
-pub(crate) fn merge_json(mut config: Config, json: &Value) -> Result<Config, String> {
-    let Value::Map(entries) = json else { return Err("The config must be a JSON object".to_owned()) };
-    for (key, value) in entries {
-        match value {
-            Value::Null => config.remove(&**key),
-            Value::Array(_) | Value::Map(_) => {
-                return Err(format!("The value of \"{key}\" must be a string. A config is a flat JSON object."));
-            }
-            scalar => config.insert(key.to_string(), scalar.to_text()),
-        };
-    }
-    Ok(config)
 }
 
 /// A name without its package.

@@ -21,9 +21,8 @@ pub mod testing;
 mod transforms;
 mod worker;
 
-pub use config::{Config, parse_json_config};
+pub use config::Config;
 pub use connectors::{Connector, System};
-pub use data::Value;
 pub use rest::{put_config_request, request};
 pub use summary::summarize;
 pub use worker::{ConnectorView, Settings, TaskView, Worker};

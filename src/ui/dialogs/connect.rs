@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_sim::connect::parse_json_config;
+use shore_app::json::parse_json_config;
 use shore_sim::{Action, ConnectAction};
 use shore_view::message::{Command, ConnectorNode, TableColumn, TableRows};
 use shore_view::state::Dialog;

@@ -2,7 +2,6 @@
 
 mod schema;
 pub mod time;
-mod value;
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -12,9 +11,9 @@ use shore_app::external::database::Decimal;
 use shore_base::java::{sort_like_hash_map, string_hash};
 use shore_client::TopicPartition;
 
+pub use shore_app::json::Value;
+
 pub use self::schema::{DATE, DECIMAL, Kind, Schema, TIME, TIMESTAMP};
-pub use self::value::Value;
-pub(crate) use self::value::object;
 use crate::error::{Error, Result};
 
 /// A record between a converter and a connector.
@@ -39,6 +38,14 @@ pub struct Data {
 
 pub type Name = Arc<str>;
 pub type Fields = Vec<(Name, Data)>;
+
+/// Builds a [`Value::Map`].
+macro_rules! object {
+    ($($name:literal: $value:expr),* $(,)?) => {
+        $crate::data::Value::Map(vec![$(($name.into(), $value.into())),*])
+    };
+}
+pub(crate) use object;
 
 impl Record {
     /// Adds a header as Kafka's `SimpleHeaderConverter` writes it.

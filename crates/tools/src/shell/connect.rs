@@ -1,7 +1,7 @@
 //! `connect-standalone` and `connect-distributed`, and their sample configs.
 
 use shore_app::ApplicationSpec;
-use shore_connect::{Config, parse_json_config};
+use shore_app::json::{Config, parse_json_config};
 
 use super::commands::Launch;
 use crate::Files;

@@ -1,6 +1,6 @@
 //! The form that creates or changes a connector.
 
-use shore_sim::connect::{Config, parse_json_config};
+use shore_app::json::{Config, parse_json_config};
 
 /// The suggested name, the label and the config of each kind of connector. `TOPIC` and `TABLE` are placeholders.
 pub const TEMPLATES: [(&str, &str, &str); 6] = [

@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 
-use shore_connect::Value;
+use shore_app::json::Value;
 
 use super::parse::{ENTRY, Filter, INDEX};
 

@@ -5,7 +5,7 @@ mod parse;
 
 use std::rc::Rc;
 
-use shore_connect::Value;
+use shore_app::json::Value;
 
 use self::parse::Filter;
 use super::commands::Launch;

@@ -1,7 +1,7 @@
 //! The syntax of filters.
 
 use regex_lite::Regex;
-use shore_connect::Value;
+use shore_app::json::Value;
 
 /// Turns one input into any number of outputs.
 pub(super) enum Filter {

@@ -1,4 +1,6 @@
-//! Values. They also serve as JSON documents, because they keep the order of their fields.
+//! JSON values that keep the order of their fields, and configs in JSON. Kafka Connect and the shell share them.
+
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
@@ -7,9 +9,7 @@ use bytes::Bytes;
 use serde::de::{MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::Name;
-use crate::Config;
-
+/// A JSON document, or the value of a record in Kafka Connect.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub enum Value {
     #[default]
@@ -22,16 +22,11 @@ pub enum Value {
     Bytes(Bytes),
     Array(Vec<Self>),
     /// A map or a struct.
-    Map(Vec<(Name, Self)>),
+    Map(Vec<(Arc<str>, Self)>),
 }
 
-/// Builds a [`Value::Map`].
-macro_rules! object {
-    ($($name:literal: $value:expr),* $(,)?) => {
-        $crate::data::Value::Map(vec![$(($name.into(), $value.into())),*])
-    };
-}
-pub(crate) use object;
+/// The configs of a worker, a connector or a task.
+pub type Config = BTreeMap<String, String>;
 
 impl Value {
     pub fn parse(json: &[u8]) -> Result<Self, String> {
@@ -62,7 +57,7 @@ impl Value {
         self
     }
 
-    pub fn entries(&self) -> &[(Name, Self)] {
+    pub fn entries(&self) -> &[(Arc<str>, Self)] {
         if let Self::Map(entries) = self { entries } else { &[] }
     }
 
@@ -85,6 +80,28 @@ impl Value {
     pub fn non_null(&self) -> Option<&Self> {
         Some(self).filter(|value| **value != Self::Null)
     }
+}
+
+/// Reads a JSON object of configs, or the whole request that creates a connector.
+pub fn parse_json_config(text: &str) -> Result<Config, String> {
+    let json = Value::parse(text.as_bytes()).map_err(|error| format!("This is not valid JSON: {error}."))?;
+    let name = json.get("name").as_str().map(|name| ("name".to_owned(), name.to_owned()));
+    merge_json(Config::from_iter(name), json.get("config").non_null().unwrap_or(&json))
+}
+
+/// Adds the entries of a JSON object to `config`. A null removes its config.
+pub fn merge_json(mut config: Config, json: &Value) -> Result<Config, String> {
+    let Value::Map(entries) = json else { return Err("The config must be a JSON object".to_owned()) };
+    for (key, value) in entries {
+        match value {
+            Value::Null => config.remove(&**key),
+            Value::Array(_) | Value::Map(_) => {
+                return Err(format!("The value of \"{key}\" must be a string. A config is a flat JSON object."));
+            }
+            scalar => config.insert(key.to_string(), scalar.to_text()),
+        };
+    }
+    Ok(config)
 }
 
 macro_rules! conversions {
