@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use bytes::Bytes;
+use shore_app::external::{External, SharedFiles, Stores};
 use shore_base::{NodeId, WallTime};
 use shore_broker::node_directory;
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{FileEntry, ReadRange, StoreCall, StoreError, StoreOp, StoreReply, Token};
-use shore_sim::external::{External, SharedFiles, Stores};
 use shore_sim::{Action, World};
 use shore_view::capture::restore;
 use shore_view::message::{decode, encode};

@@ -1,4 +1,4 @@
-// The messages between the page and a sandbox. Ticks and their replies are binary: see crates/sim/src/remote.
+// The messages between the page and a sandbox. Ticks and their replies are binary: see crates/engine/src/remote.
 
 import type { ProgramChallenge, SourceFile } from '../challenge/types.js';
 

@@ -44,6 +44,11 @@ pub trait Application: DynClone + Any {
         ActorState::Program
     }
 
+    /// Whether an offset commit is in progress.
+    fn is_committing(&self) -> bool {
+        false
+    }
+
     /// A client that [`ClientOutput::Opened`] has announced, for its own card.
     fn client(&self, _id: ClientId) -> Option<&AnyClient> {
         None
@@ -72,6 +77,9 @@ pub trait Application: DynClone + Any {
 
     /// Handles the response to the [`Output::HttpRequest`] with this number.
     fn handle_http_response(&mut self, _number: u32, _response: &HttpResponse) {}
+
+    /// Handles an event of the application that an [`Output::StartApplication`] has started.
+    fn handle_process_event(&mut self, _process: ProcessId, _event: ProcessEvent<'_>) {}
 }
 
 dyn_clone::clone_trait_object!(Application);
@@ -97,6 +105,23 @@ pub enum Output {
     StopProgram(u32),
     /// Print a line in the terminal that has started the application, if there is one.
     Log(String),
+}
+
+/// Identifies a process within the application that has started it. Ids are never reused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ProcessId(pub u32);
+
+/// What an application learns about another one that it has started.
+#[derive(Clone, Copy, Debug)]
+pub enum ProcessEvent<'a> {
+    /// An [`Output::Log`], or a problem of a client.
+    Log(&'a str),
+    /// The process could not start, for this reason.
+    Failed(&'a str),
+    /// The process has ended after a request to stop.
+    Stopped,
+    /// The process has ended without such a request.
+    Killed,
 }
 
 /// An application that a command starts.

@@ -15,7 +15,7 @@ mod http;
 pub mod json;
 mod state;
 
-pub use application::{Application, ApplicationSpec, Output, Signal};
+pub use application::{Application, ApplicationSpec, Output, ProcessEvent, ProcessId, Signal};
 pub use clients::{ClientId, ClientOutput, Clients};
 pub use event::{ActionId, ActorEvent, SendFailure, Source, TransactionStep, consumer_event, producer_event};
 pub use files::LocalFiles;

@@ -7,10 +7,10 @@ use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use core::time::Duration;
+use shore_app::HttpResponse;
 use shore_base::{Instant, NodeId, Random};
 use shore_broker::NodeView;
 use shore_broker::event::Event as NodeEvent;
-use shore_sim::rest::HttpResponse;
 use shore_sim::{Action, ClientSpec, Event, EventKind, NodeAction, World, WorldOutput};
 
 use crate::auditor::Auditor;
@@ -186,7 +186,7 @@ impl<S: Scenario> Run<S> {
         self.committed_auditor.observe(event);
         self.supervisor.observe(&mut self.world, event);
         match &event.kind {
-            EventKind::Acted(Action::Add(ClientSpec::Producer(spec))) => {
+            EventKind::Acted(action) if let Some(Action::Add(ClientSpec::Producer(spec))) = action.downcast_ref() => {
                 self.record_limits.extend(spec.limit.map(|limit| (spec.name.clone(), limit)));
             }
             EventKind::NodeBootFailed { node, reason } => {

@@ -39,18 +39,13 @@ impl Supervisor {
 
     pub fn observe(&mut self, world: &mut World, event: &Event) {
         match &event.kind {
-            EventKind::Acted(Action::Add(ClientSpec::Consumer(spec))) => {
-                self.consumers.insert(spec.name.clone(), spec.clone());
-            }
-            EventKind::Acted(Action::Add(ClientSpec::Producer(spec))) if spec.transactions.is_some() => {
-                self.add_transactional(TransactionalClient::Producer(spec.clone()));
-            }
-            EventKind::Acted(Action::Add(ClientSpec::Processor(spec))) => {
-                self.add_transactional(TransactionalClient::Processor(spec.clone()));
-            }
-            EventKind::Acted(Action::Client(name, ClientAction::Vanish | ClientAction::Stop)) => {
-                self.replace_transactional(world, name);
-            }
+            EventKind::Acted(action) => match action.downcast_ref() {
+                Some(Action::Add(spec)) => self.add_spec(spec),
+                Some(Action::Client(name, ClientAction::Vanish | ClientAction::Stop)) => {
+                    self.replace_transactional(world, name);
+                }
+                _ => {}
+            },
             EventKind::Actor { actor, event: ActorEvent::Transaction(TransactionStep::Fatal { .. }) } => {
                 let name = name(world, *actor);
                 self.schedule(world, Duration::from_millis(100), Action::Client(name, ClientAction::Vanish));
@@ -61,6 +56,19 @@ impl Supervisor {
                 self.restart_consumer(world, &name(world, *actor));
             }
             _ => {}
+        }
+    }
+
+    fn add_spec(&mut self, spec: &ClientSpec) {
+        match spec {
+            ClientSpec::Consumer(spec) => {
+                self.consumers.insert(spec.name.clone(), spec.clone());
+            }
+            ClientSpec::Producer(spec) if spec.transactions.is_some() => {
+                self.add_transactional(TransactionalClient::Producer(spec.clone()));
+            }
+            ClientSpec::Processor(spec) => self.add_transactional(TransactionalClient::Processor(spec.clone())),
+            ClientSpec::Producer(_) | ClientSpec::Streams(_) | ClientSpec::Worker(_) => {}
         }
     }
 

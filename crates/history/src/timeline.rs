@@ -269,7 +269,7 @@ impl<W: Watcher> Timeline<W> {
         self.state.world.act_and_track(action)
     }
 
-    /// See [`World::take_action_result`].
+    /// See [`shore_sim::Engine::take_action_result`].
     pub fn take_action_result(&mut self, ticket: Ticket) -> Option<Result<(), String>> {
         self.state.world.take_action_result(ticket)
     }

@@ -6,10 +6,10 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 use js_sys::Uint8Array;
+use shore_app::{HttpRequest, HttpResponse};
 use shore_base::{ConnId, Duration, NodeId, Random, WallTime};
 use shore_broker::Role;
 use shore_history::recording::Setup;
-use shore_sim::rest::{HttpRequest, HttpResponse};
 use shore_sim::{Action, LinkAction, ParseActionError, Ticket, World, WorldOutput};
 use shore_web::host::Host;
 use shore_wire::frame::Frame;

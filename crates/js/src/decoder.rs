@@ -1,6 +1,6 @@
 //! Decodes records by their schema ids, for `js/src/decode.ts`.
 
-use shore_sim::registry::Decoder;
+use shore_registry::Decoder;
 use wasm_bindgen::prelude::*;
 
 #[wasm_bindgen]

@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use shore_base::{Duration, Instant};
 use shore_client::GroupProtocol;
-use shore_sim::{ActorId, ClientSpec, World};
+use shore_sim::{ActorId, ClientSpec, Engine};
 
 use crate::shares::share_partitions;
 use crate::{Ledger, OffsetSet, PartitionName, RateOwner, RecordEvent};
@@ -93,9 +93,9 @@ impl Ledger {
     }
 
     /// The lag of all groups, sorted by group, topic and partition.
-    pub fn lags(&self, world: &World) -> Vec<Lag> {
+    pub fn lags(&self, engine: &Engine) -> Vec<Lag> {
         let mut positions: BTreeMap<(Rc<str>, Rc<str>, i32), i64> = BTreeMap::new();
-        let mut groups: Vec<_> = world.running_nodes().flat_map(|node| node.groups()).collect();
+        let mut groups: Vec<_> = engine.running_nodes().flat_map(|node| node.groups()).collect();
         // A coordinator that is cut off has an old state of the group.
         groups.sort_by_key(|group| (group.generation, group.offsets.iter().map(|offset| offset.committed_at).max()));
         for group in groups {
@@ -103,8 +103,9 @@ impl Ledger {
             positions.extend(group.offsets.iter().map(|offset| (key(&offset.topic, offset.partition), offset.offset)));
         }
         let mut of_consumers = Vec::new();
-        for actor in world.actor_snapshots() {
-            let Some(member) = actor.state.membership() else { continue };
+        for (_, actor) in engine.actors() {
+            let state = actor.state();
+            let Some(member) = state.membership() else { continue };
             of_consumers.extend(member.partitions.iter().filter_map(|assigned| {
                 Some(((member.group.into(), assigned.topic.as_str().into(), assigned.partition), assigned.position?))
             }));
@@ -117,7 +118,7 @@ impl Ledger {
             Some(Lag { group, topic, partition, position, lag })
         };
         let mut lags: Vec<Lag> = positions.into_iter().filter_map(lag).collect();
-        lags.extend(share_partitions(world).iter().map(|view| Lag {
+        lags.extend(share_partitions(engine).iter().map(|view| Lag {
             group: (*view.group).into(),
             topic: (*view.topic).into(),
             partition: view.partition,
@@ -130,7 +131,7 @@ impl Ledger {
 
     pub(crate) fn record_consumed(
         &mut self,
-        world: &World,
+        engine: &Engine,
         now: Instant,
         actor: ActorId,
         (topic, partition): PartitionName,
@@ -142,7 +143,7 @@ impl Ledger {
         let group_name = consumption.group.clone();
         let count = offsets.len();
         let topic: Rc<str> = topic.into();
-        let spec = world.actor_spec(actor);
+        let spec = engine.actor(actor).and_then(ClientSpec::of_actor);
         let is_simulated = spec.is_some();
         let time_per_record = time_per_record(spec);
         let group = self.groups.entry(group_name.clone()).or_default();
@@ -220,9 +221,9 @@ impl Ledger {
 }
 
 impl Consumption {
-    pub fn of(world: &World, actor: ActorId) -> Option<Self> {
+    pub fn of(engine: &Engine, actor: ActorId) -> Option<Self> {
         Some(Self {
-            group: world.actor_snapshot(actor)?.state.membership()?.group.into(),
+            group: engine.actor(actor)?.state().membership()?.group.into(),
             last: VecDeque::new(),
             in_progress: VecDeque::new(),
             busy_until: Instant::ZERO,

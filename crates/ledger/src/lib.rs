@@ -39,8 +39,8 @@ use self::keys::Keys;
 use self::producing::{Connection, Sends};
 use shore_sim::ActorId;
 use shore_sim::{Action, ClientAction};
+use shore_sim::{Engine, Observer};
 use shore_sim::{Event, EventKind};
-use shore_sim::{Observer, World};
 
 pub use self::groups::{GroupCounts, HandledRecord, Lag};
 pub use self::keys::{HUES, KeyHue};
@@ -104,7 +104,7 @@ struct RecentBatches {
     records: u64,
 }
 
-/// The ledger of a [`World`].
+/// The ledger of a world.
 pub trait WithLedger {
     /// Starts the ledger, and subscribes to events. Call this before the first node boots.
     fn keep_ledger(&mut self);
@@ -113,7 +113,7 @@ pub trait WithLedger {
     fn ledger(&self) -> Option<&Ledger>;
 }
 
-impl WithLedger for World {
+impl WithLedger for Engine {
     fn keep_ledger(&mut self) {
         if self.ledger().is_none() {
             self.set_observer(Ledger::default());
@@ -126,20 +126,20 @@ impl WithLedger for World {
 }
 
 impl Observer for Ledger {
-    fn observe(&mut self, world: &World, events: &[Event]) {
+    fn observe(&mut self, engine: &Engine, events: &[Event]) {
         for event in events {
-            self.record_event(world, event);
+            self.record_event(engine, event);
         }
     }
 
     /// Samples the lag and the ISRs once a second.
-    fn finish_step(&mut self, world: &World) {
-        let now = world.now();
+    fn finish_step(&mut self, engine: &Engine) {
+        let now = engine.now();
         if !self.metrics.is_sample_due(now) {
             return;
         }
-        let lags = self.lags(world);
-        let under_replicated = self.under_replicated(world);
+        let lags = self.lags(engine);
+        let under_replicated = self.under_replicated(engine);
         self.metrics.add_sample(now, &lags, &under_replicated);
         self.forget_closed_connections(now);
         self.forget_untracked_records();
@@ -222,17 +222,21 @@ impl Ledger {
         last.records += records as u64;
     }
 
-    fn record_event(&mut self, world: &World, event: &Event) {
+    fn record_event(&mut self, engine: &Engine, event: &Event) {
         let now = event.at;
         match &event.kind {
             EventKind::ActorAdded { actor, name } => {
-                let consumption = Consumption::of(world, *actor);
+                let consumption = Consumption::of(engine, *actor);
                 self.clients
                     .insert(*actor, Client { name: name.as_str().into(), sends: Sends::default(), consumption });
             }
-            EventKind::Actor { actor, event } => self.record_client_event(world, now, *actor, event),
-            EventKind::Acted(Action::Client(name, ClientAction::Vanish)) => self.interrupt_consumer(now, name),
-            EventKind::RequestSent { conn, frame } => self.record_request(world, now, *conn, frame),
+            EventKind::Actor { actor, event } => self.record_client_event(engine, now, *actor, event),
+            EventKind::Acted(action)
+                if let Some(Action::Client(name, ClientAction::Vanish)) = action.downcast_ref() =>
+            {
+                self.interrupt_consumer(now, name)
+            }
+            EventKind::RequestSent { conn, frame } => self.record_request(engine, now, *conn, frame),
             EventKind::Response { conn, frame } => self.record_response(now, *conn, frame),
             EventKind::ResponseArrived { conn, frame } => self.record_arrival(*conn, frame),
             EventKind::Dropped { conn } => self.break_connection(now, *conn, true),
@@ -240,13 +244,13 @@ impl Ledger {
             EventKind::NodeKilled { node, .. } | EventKind::NodeStopped { node } => {
                 self.last_down_at.insert(*node, now);
             }
-            EventKind::StoreDone { node, error: Some(_), .. } => self.record_failed_write(world, now, *node),
-            EventKind::Node { node, event } => self.record_node_event(world, now, *node, event),
+            EventKind::StoreDone { node, error: Some(_), .. } => self.record_failed_write(engine, now, *node),
+            EventKind::Node { node, event } => self.record_node_event(engine, now, *node, event),
             _ => {}
         }
     }
 
-    fn record_client_event(&mut self, world: &World, now: Instant, actor: ActorId, event: &ActorEvent) {
+    fn record_client_event(&mut self, engine: &Engine, now: Instant, actor: ActorId, event: &ActorEvent) {
         match event {
             ActorEvent::Sending(progress) => self.record_progress(now, actor, progress),
             ActorEvent::Derived(links) => self.record_lineage(actor, links),
@@ -254,7 +258,7 @@ impl Ledger {
             ActorEvent::Failed { error, numbers, .. } => self.record_failure(now, actor, numbers, error),
             ActorEvent::Consumed { topic, partition, records } => {
                 let offsets = records.iter().map(|(offset, _)| *offset);
-                self.record_consumed(world, now, actor, (topic, *partition), offsets);
+                self.record_consumed(engine, now, actor, (topic, *partition), offsets);
             }
             ActorEvent::Gone => {
                 self.abandon_sends(now, actor);
@@ -264,21 +268,21 @@ impl Ledger {
         }
     }
 
-    fn record_node_event(&mut self, world: &World, now: Instant, node: NodeId, event: &NodeEvent) {
+    fn record_node_event(&mut self, engine: &Engine, now: Instant, node: NodeId, event: &NodeEvent) {
         match event {
             NodeEvent::BecameLeader { topic, partition, leader_epoch, .. } => {
-                self.record_leader(world, now, node, (topic, *partition), *leader_epoch);
+                self.record_leader(engine, now, node, (topic, *partition), *leader_epoch);
             }
             NodeEvent::Appended { topic, partition, base_offset, request: Some(request), bytes, .. } => {
                 let ids = self.take_transmitted(*request, (topic, *partition));
                 match bytes {
                     0 => self.records.add_event(&ids, now, &RecordEvent::Deduplicated { broker: node }),
-                    _ => self.record_append(world, now, node, (topic, *partition), *base_offset, &ids),
+                    _ => self.record_append(engine, now, node, (topic, *partition), *base_offset, &ids),
                 }
                 self.finish_if_unconfirmed(now, *request, &ids);
             }
             NodeEvent::Appended { topic, partition, base_offset, request: None, .. } => {
-                self.record_marker(world, now, node, (topic, *partition), *base_offset);
+                self.record_marker(engine, now, node, (topic, *partition), *base_offset);
             }
             NodeEvent::HighWatermarkMoved { topic, partition, to, .. } => {
                 self.record_high_watermark(now, node, (topic, *partition), *to);
@@ -290,7 +294,7 @@ impl Ledger {
                 self.record_log_start(now, (topic, *partition), *to);
             }
             NodeEvent::LogCleaned { topic, partition, .. } if self.is_leader(node, (topic, *partition)) => {
-                self.find_gaps(world, now, (topic, *partition));
+                self.find_gaps(engine, now, (topic, *partition));
             }
             NodeEvent::Share(event) => self.record_share_event(now, event),
             NodeEvent::TopicDeleted { topic, id } => self.record_deleted_topic(now, topic, *id),

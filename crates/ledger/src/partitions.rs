@@ -15,7 +15,7 @@ use shore_wire::compress::MAX_DECOMPRESSED;
 
 use crate::shared_map::SharedMap;
 use crate::{Ledger, OffsetSet, Outcome, PartitionName, Preview, RecordEntry, RecordEvent, RecordId};
-use shore_sim::World;
+use shore_sim::Engine;
 
 /// Which record is at which offset in the log of a partition's leader.
 #[derive(Clone)]
@@ -97,8 +97,8 @@ impl PartitionLedger {
     }
 
     /// The leader and its log, if it runs.
-    pub fn leader_log<'a>(&self, world: &'a World, partition: i32) -> Option<(NodeId, &'a Log)> {
-        Some((self.leader, world.node(self.leader)?.log(self.topic_id, partition)?))
+    pub fn leader_log<'a>(&self, engine: &'a Engine, partition: i32) -> Option<(NodeId, &'a Log)> {
+        Some((self.leader, engine.node(self.leader)?.log(self.topic_id, partition)?))
     }
 }
 
@@ -111,8 +111,15 @@ impl Ledger {
         self.partition(topic, partition).is_some_and(|partition| partition.leader == node)
     }
 
-    pub(crate) fn record_leader(&mut self, world: &World, now: Instant, node: NodeId, name: PartitionName, epoch: i32) {
-        let Some((topic_id, log)) = replica(world, node, name).filter(|_| !is_internal_topic(name.0)) else { return };
+    pub(crate) fn record_leader(
+        &mut self,
+        engine: &Engine,
+        now: Instant,
+        node: NodeId,
+        name: PartitionName,
+        epoch: i32,
+    ) {
+        let Some((topic_id, log)) = replica(engine, node, name).filter(|_| !is_internal_topic(name.0)) else { return };
         if self.deleted_topics.contains(&topic_id) {
             return;
         }
@@ -137,10 +144,10 @@ impl Ledger {
         let may_have_gaps = is_new || partition.gaps.count() > 0 || log.config().cleanup_policy.compact;
         self.remove_missing_records(now, name, log);
         self.restore_orphans(now, name, log);
-        self.restore_rolled_back(world, now, name, log);
+        self.restore_rolled_back(engine, now, name, log);
         self.record_log_start(now, name, log.start_offset());
         if may_have_gaps {
-            self.find_gaps(world, now, name);
+            self.find_gaps(engine, now, name);
         }
     }
 
@@ -178,7 +185,7 @@ impl Ledger {
 
     /// Restores the rolled back records that a new leader has. Their offsets may have been reused in the same epoch, so
     /// this compares the contents.
-    fn restore_rolled_back(&mut self, world: &World, now: Instant, name: PartitionName, log: &Log) {
+    fn restore_rolled_back(&mut self, engine: &Engine, now: Instant, name: PartitionName, log: &Log) {
         let Some(partition) = self.partition(name.0, name.1) else { return };
         let candidates = partition.rolled_back.iter().filter(|(offset, append)| has(log, *offset, append));
         let mut by_offset: BTreeMap<i64, Vec<Append>> = BTreeMap::new();
@@ -187,7 +194,7 @@ impl Ledger {
         }
         let (Some(&first), Some(&last)) = (by_offset.keys().next(), by_offset.keys().next_back()) else { return };
         let mut restored = Vec::new();
-        world.read_batches(partition.leader, log, first..last + 1, |batch| {
+        engine.read_batches(partition.leader, log, first..last + 1, |batch| {
             let records = batch.records(MAX_DECOMPRESSED).ok().filter(|_| !batch.is_control());
             for record in records.iter().flat_map(|records| records.iter().flatten()) {
                 let Some(candidates) = by_offset.get(&record.offset) else { continue };
@@ -232,7 +239,7 @@ impl Ledger {
 
     pub(crate) fn record_append(
         &mut self,
-        world: &World,
+        engine: &Engine,
         now: Instant,
         broker: NodeId,
         name: PartitionName,
@@ -243,7 +250,7 @@ impl Ledger {
         let Some(topic) = self.topics.get_mut(name.0) else { return };
         let Some(partition) = topic.partitions.get_mut(&name.1) else { return };
         // A leader that crashed in the same step may have stored the batch. The next leader's log decides.
-        let replica = replica(world, broker, name);
+        let replica = replica(engine, broker, name);
         // A broker that is cut off still appends to a topic that has been deleted and created again.
         if replica.is_some_and(|(topic_id, _)| topic_id != partition.topic_id) {
             return;
@@ -285,7 +292,7 @@ impl Ledger {
 
     pub(crate) fn record_marker(
         &mut self,
-        world: &World,
+        engine: &Engine,
         now: Instant,
         node: NodeId,
         name: PartitionName,
@@ -293,7 +300,7 @@ impl Ledger {
     ) {
         self.roll_back(now, node, name, offset);
         let Some(partition) = self.partition_mut(name).filter(|partition| partition.leader == node) else { return };
-        let bytes = world.node(node).and_then(|node| node.batch_at(partition.topic_id, name.1, offset));
+        let bytes = engine.node(node).and_then(|node| node.batch_at(partition.topic_id, name.1, offset));
         let Some(batch) = bytes.as_deref().and_then(|bytes| BatchView::parse(bytes).ok()) else { return };
         partition.gaps.insert(offset..offset + 1);
         let is_committed = batch.records(MAX_DECOMPRESSED).is_ok_and(|records| {
@@ -336,14 +343,14 @@ impl Ledger {
     }
 
     /// Rolls back the records that a leader has removed from its logs after a failed write.
-    pub(crate) fn record_failed_write(&mut self, world: &World, now: Instant, broker: NodeId) {
+    pub(crate) fn record_failed_write(&mut self, engine: &Engine, now: Instant, broker: NodeId) {
         let mut ends = Vec::new();
         for (topic, ledger) in &self.topics {
             for (&index, partition) in ledger.partitions.iter().filter(|(_, partition)| partition.leader == broker) {
                 // The last leader may have lost its disk since, while the partition has no leader.
-                let record = world.node(broker).and_then(|node| node.partition(topic, index));
+                let record = engine.node(broker).and_then(|node| node.partition(topic, index));
                 if record.is_some_and(|record| record.leader_epoch == partition.leader_epoch)
-                    && let Some((_, log)) = partition.leader_log(world, index)
+                    && let Some((_, log)) = partition.leader_log(engine, index)
                 {
                     ends.push((topic.clone(), index, log.end_offset()));
                 }
@@ -392,9 +399,9 @@ impl Ledger {
     }
 
     /// Reads the leader's log to find the offsets without a record.
-    pub(crate) fn find_gaps(&mut self, world: &World, now: Instant, name: PartitionName) {
+    pub(crate) fn find_gaps(&mut self, engine: &Engine, now: Instant, name: PartitionName) {
         let Some(partition) = self.partition_mut(name) else { return };
-        let Some((leader, log)) = partition.leader_log(world, name.1) else { return };
+        let Some((leader, log)) = partition.leader_log(engine, name.1) else { return };
         // Another replica may have the records that a damaged log lacks.
         if log.damaged_from().is_some() {
             return;
@@ -405,7 +412,7 @@ impl Ledger {
             gaps.insert(next..offsets.start);
             next = next.max(offsets.end);
         };
-        let is_complete = world.read_batches(leader, log, log.start_offset()..log.end_offset(), |batch| {
+        let is_complete = engine.read_batches(leader, log, log.start_offset()..log.end_offset(), |batch| {
             if !batch.is_control() && batch.count() > batch.last_offset_delta() {
                 add_records(batch.base_offset()..batch.next_offset());
             } else if let Some(records) = batch.records(MAX_DECOMPRESSED).ok().filter(|_| !batch.is_control()) {
@@ -504,9 +511,9 @@ impl Ledger {
     }
 
     /// The number of partitions of each topic whose ISR is not complete.
-    pub(crate) fn under_replicated(&self, world: &World) -> Vec<(Rc<str>, u32)> {
+    pub(crate) fn under_replicated(&self, engine: &Engine) -> Vec<(Rc<str>, u32)> {
         // A broker that is cut off from the controllers has old metadata.
-        let nodes: Vec<_> = world.running_nodes().collect();
+        let nodes: Vec<_> = engine.running_nodes().collect();
         let is_under_replicated = |topic: &str, index: i32| {
             let records = nodes.iter().filter_map(|node| node.partition(topic, index));
             let newest = records.max_by_key(|record| record.partition_epoch);
@@ -559,8 +566,8 @@ impl RecordEntry {
     }
 }
 
-fn replica<'a>(world: &'a World, node: NodeId, (topic, partition): PartitionName) -> Option<(Uuid, &'a Log)> {
-    let node = world.node(node)?;
+fn replica<'a>(engine: &'a Engine, node: NodeId, (topic, partition): PartitionName) -> Option<(Uuid, &'a Log)> {
+    let node = engine.node(node)?;
     let topic_id = node.partition(topic, partition)?.topic_id;
     Some((topic_id, node.log(topic_id, partition)?))
 }

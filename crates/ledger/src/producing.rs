@@ -19,7 +19,7 @@ use crate::records::SendResult;
 use crate::shared_map::SharedMap;
 use crate::{Details, Ledger, PartitionName, Preview, RateOwner, RecordEvent, RecordId};
 use shore_sim::ActorId;
-use shore_sim::{SendFailure, World};
+use shore_sim::{Engine, SendFailure};
 
 /// A producer's unfinished sends.
 #[derive(Clone, Default)]
@@ -91,13 +91,13 @@ impl Ledger {
         }
     }
 
-    pub(crate) fn record_request(&mut self, world: &World, now: Instant, conn: ConnId, frame: &Bytes) {
+    pub(crate) fn record_request(&mut self, engine: &Engine, now: Instant, conn: ConnId, frame: &Bytes) {
         if !frame.starts_with(&ApiKey::Produce.key().to_be_bytes()) {
             return;
         }
-        let Some(broker) = world.node_of_connection(conn) else { return };
+        let Some(broker) = engine.node_of_connection(conn) else { return };
         let Ok((head, body)) = decode_request_head(frame) else { return };
-        let client = world.actor_of_connection(conn).and_then(|actor| self.clients.get_mut(&actor));
+        let client = engine.actor_of_connection(conn).and_then(|actor| self.clients.get_mut(&actor));
         let Some(batches) = client.and_then(|client| client.sends.unsent.remove(&head.correlation_id)) else { return };
         self.add_missing_contents(&batches, body, head.api_version);
         for batch in &batches {
@@ -108,7 +108,7 @@ impl Ledger {
         let connection = Connection { broker, requests: VecDeque::new(), closed_at: None };
         let connection = self.connections.entry(conn).or_insert(connection);
         // The client learns of the end of a connection later than the ledger.
-        if connection.closed_at.is_some() || !world.reaches_node(conn) {
+        if connection.closed_at.is_some() || !engine.reaches_node(conn) {
             connection.closed_at.get_or_insert(now);
             self.abandon_request(now, broker, &request);
         } else {

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use shore_base::Instant;
 use shore_broker::share::{Change, RecordState, ShareEvent, SharePartitionView};
-use shore_sim::World;
+use shore_sim::Engine;
 
 use crate::{Ledger, RecordEntry, RecordEvent};
 
@@ -22,9 +22,9 @@ pub struct ShareStep {
 
 /// The partitions of all share groups, sorted by group, topic and partition. Each is the view of its newest leader, or
 /// of its share coordinator if no leader has loaded it.
-pub fn share_partitions(world: &World) -> Vec<SharePartitionView> {
+pub fn share_partitions(engine: &Engine) -> Vec<SharePartitionView> {
     let name = |view: &SharePartitionView| (view.group.clone(), view.topic.clone(), view.partition);
-    let mut views: Vec<_> = world.running_nodes().flat_map(|node| node.share_partitions()).collect();
+    let mut views: Vec<_> = engine.running_nodes().flat_map(|node| node.share_partitions()).collect();
     views.sort_by_key(|view| (name(view), -view.leader_epoch, view.is_stored));
     views.dedup_by_key(|view| name(view));
     views

@@ -120,6 +120,7 @@ impl Watcher for Progress {
         for event in events {
             self.history.observe(event);
             if let EventKind::Acted(action) = &event.kind
+                && let Some(action) = action.downcast_ref()
                 && !matches!(action, Action::Clock(_))
             {
                 self.acted_at = Some(world.now());

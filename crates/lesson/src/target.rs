@@ -1,8 +1,8 @@
 //! The parts of the page that a lesson can name: controls, tabs of the drawer, and the targets of callouts.
 
 use serde::{Deserialize, Serialize};
-use shore_sim::connect::System;
-use shore_sim::external::{HOME, SharedFiles};
+use shore_app::external::{HOME, SharedFiles};
+use shore_connect::System;
 
 use crate::goal::ClusterState;
 

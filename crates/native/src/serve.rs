@@ -16,8 +16,8 @@ use shore_broker::{
 use shore_cli::ServeOptions;
 use shore_client::calls::NewTopic;
 use shore_sim::layout::{FIRST_BROKER, choose_controllers, fixed_node_configs};
-use shore_sim::rest::Credentials;
 use shore_sim::{Disk, World};
+use shore_tools::rest::Credentials;
 
 use crate::actions::Actions;
 use crate::buffers::Buffers;
@@ -232,7 +232,7 @@ fn open_resources(
     let actions = options.reads_actions.then(|| Actions::from_stdin(waker.clone())).transpose().map_err(crash)?;
     let mut http = Http::new();
     if let Some(port) = options.registry_port {
-        let service = Service { name: shore_sim::registry::NAME, option: "schema-registry", credentials: None };
+        let service = Service { name: shore_registry::NAME, option: "schema-registry", credentials: None };
         http.listen(port, service, waker.clone()).map_err(Failure::Listen)?;
     }
     if let Some(port) = options.http_port {

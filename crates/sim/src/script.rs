@@ -12,8 +12,10 @@
 use core::fmt;
 use core::time::Duration;
 
-use crate::action::values::Value;
-use crate::action::{Action, ParseActionError, column_of};
+use shore_engine::action::syntax::{ParseActionError, column_of};
+use shore_engine::action::values::Value;
+
+use crate::Action;
 
 const HEADER: &str = "shore-script 1";
 

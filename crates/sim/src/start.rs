@@ -3,9 +3,7 @@
 use core::time::Duration;
 use shore_app::{ActionId, ActorEvent};
 
-use crate::event::{Event, EventKind};
-use crate::script::ScriptLine;
-use crate::world::{World, WorldOutput};
+use crate::{Event, EventKind, ScriptLine, World, WorldOutput};
 
 /// The virtual time between two checks of the world's state.
 const STEP: Duration = Duration::from_millis(10);

@@ -264,7 +264,8 @@ impl Host {
         self.world.advance(self.world.now() + step.passed);
         if step.skipped > Duration::ZERO {
             // Record timestamps must follow the real wall clock, even if the cluster was suspended.
-            self.world.set_wall(add_duration(self.world.wall(), step.skipped));
+            let wall = add_duration(self.world.wall(), step.skipped);
+            self.world.set_wall(wall);
         }
     }
 

@@ -1,10 +1,10 @@
 //! The REST API of Kafka Connect with running connectors, its transforms, and the SQL of the model database.
 
+use shore_app::HttpRequest;
+use shore_app::external::database::{Database, Session};
 use shore_base::{Duration, WallTime};
 use shore_broker::Durability;
-use shore_sim::connect::{Config, testing};
-use shore_sim::external::database::{Database, Session};
-use shore_sim::rest::HttpRequest;
+use shore_connect::{Config, testing};
 use shore_sim::testing::node_config;
 use shore_sim::{Disk, DiskModel, World};
 

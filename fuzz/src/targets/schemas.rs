@@ -1,7 +1,7 @@
 //! The parsers, compatibility checks, encoders and decoders of the schema registry.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use shore_sim::registry::schema::{Format, Schema};
+use shore_registry::schema::{Format, Schema};
 
 /// A byte for the format, and then two schemas and a payload, separated by 0xfe.
 pub fn run(bytes: &[u8]) {

@@ -4,9 +4,9 @@ use std::cell::LazyCell;
 
 use shore_base::Duration;
 use shore_broker::Durability;
-use shore_sim::rest::Credentials;
-use shore_sim::rest::http::parse_request;
 use shore_sim::{Action, Disk, DiskModel, TerminalAction, World, WorldOutput, testing};
+use shore_tools::rest::Credentials;
+use shore_tools::rest::http::parse_request;
 
 thread_local! {
     static CLUSTER: LazyCell<World> = LazyCell::new(|| {

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use shore_client::Record;
-use shore_sim::streams::{Config, TestDriver, maven_project};
+use shore_streams::{Config, TestDriver, maven_project};
 
 pub fn run(bytes: &[u8]) {
     let mut parts = bytes.split(|byte| *byte == 0);

@@ -1,6 +1,6 @@
 //! Registers a schema.
 
-use shore_sim::{Action, RegistryAction};
+use shore_sim::{Action, FormatName, RegistryAction};
 use shore_view::message::{SchemaDraft, SchemaFormat};
 use yew::prelude::*;
 
@@ -9,7 +9,7 @@ use super::frame::{Form, Frame, Input, OnSubmit};
 
 pub fn new_schema(draft: &SchemaDraft) -> Html {
     let onsubmit = OnSubmit::from(|form: Form| {
-        let format = SchemaFormat::from_name(&form.text("format"))?;
+        let format = FormatName(SchemaFormat::from_name(&form.text("format"))?);
         let action = RegistryAction::Register { subject: form.trimmed("subject"), format, schema: form.text("schema") };
         Some(Action::Registry(action).into())
     });

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_sim::streams::{CONFIGS, Values};
+use shore_streams::{CONFIGS, Values};
 use shore_view::message::{Command, StreamsCommand};
 use shore_view::state::FlowState;
 use yew::prelude::*;

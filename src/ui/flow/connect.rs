@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_sim::external::database::{quote_name, quote_table, quote_text};
-use shore_sim::{Action, ClientAction, ConnectAction, connect};
+use shore_app::external::database::{quote_name, quote_table, quote_text};
+use shore_sim::{Action, ClientAction, ConnectAction};
 use shore_view::message::{ConnectWorker, ConnectorNode, SystemContent, SystemNode, TableRows};
 use shore_view::state::{Dialog, Msg, TerminalMsg, command_line};
 use shore_view::text;
@@ -34,7 +34,7 @@ pub fn workers(ui: &Ui, workers: &[ConnectWorker]) -> Html {
         <div class="workers" role="group" aria-label="Kafka Connect">
             <small>{ if workers.is_empty() { "Kafka Connect has no worker" } else { "Kafka Connect" } }</small>
             { for workers.iter().map(worker) }
-            { slim_button("Add worker", ui.on_command(Action::add(connect::Settings::default()))) }
+            { slim_button("Add worker", ui.on_command(Action::add(shore_connect::Settings::default()))) }
             <button class="button slim" data-anchor="control:sql" onclick={open_sql}>{ "Run SQL" }</button>
         </div>
     }

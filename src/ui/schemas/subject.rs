@@ -1,6 +1,6 @@
 //! A subject: its level, its versions, their differences, and its last rejected change.
 
-use shore_sim::registry::COMPATIBILITY_LEVELS;
+use shore_registry::COMPATIBILITY_LEVELS;
 use shore_sim::{Action, RegistryAction};
 use shore_view::message::{DiffLine, RejectedChange, SubjectDetails, Verdict, VersionSummary};
 use shore_view::state::Dialog;

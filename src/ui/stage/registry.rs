@@ -1,7 +1,7 @@
 //! The card of the schema registry.
 
 use shore_lesson::Control;
-use shore_sim::registry::NAME;
+use shore_registry::NAME;
 use shore_sim::{Action, ClientAction};
 use shore_view::message::RegistryCard;
 use shore_view::text;

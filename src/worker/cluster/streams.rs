@@ -1,6 +1,6 @@
 //! Executes the commands for a Kafka Streams application.
 
-use shore_sim::streams::maven_project;
+use shore_streams::maven_project;
 use shore_view::message::{FromWorker, StreamsCommand};
 
 use super::Inner;

@@ -111,7 +111,7 @@ impl Checker {
         let broken = self.transactions.observe(event, &mut self.counts);
         self.report(at, broken);
         match &event.kind {
-            EventKind::Acted(action) => self.observe_action(at, action),
+            EventKind::Acted(action) if let Some(action) = action.downcast_ref() => self.observe_action(at, action),
             EventKind::ActorAdded { actor, name } => self.records.add_client(*actor, name),
             EventKind::Actor { actor, event } => self.observe_client(at, *actor, event),
             EventKind::Node { node, event: node_event } => self.observe_node(*node, at, event.cause, node_event),
@@ -155,7 +155,9 @@ impl Checker {
     /// The clients of Kafka Streams, the registry and Kafka Connect are judged only by their results.
     fn belongs_to_application(&mut self, event: &Event) -> bool {
         match &event.kind {
-            EventKind::Acted(Action::Add(spec)) => is_application_client(spec.name()),
+            EventKind::Acted(action) if let Some(Action::Add(spec)) = action.downcast_ref() => {
+                is_application_client(spec.name())
+            }
             EventKind::ActorAdded { actor, name } => {
                 is_application_client(name) && self.application_actors.insert(*actor)
             }

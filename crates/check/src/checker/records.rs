@@ -79,7 +79,8 @@ impl RecordChecker {
                 self.committed_only.insert(spec.group.clone());
                 self.processed_topics.insert(spec.to.clone());
             }
-            _ => unimplemented!("no workload has {spec:?}"),
+            // These are judged only by their results.
+            ClientSpec::Streams(_) | ClientSpec::Worker(_) => {}
         }
     }
 

@@ -53,13 +53,7 @@ impl TransactionChecker {
     pub fn observe(&mut self, event: &Event, counts: &mut Counts) -> Vec<BrokenInvariant> {
         let mut broken = Vec::new();
         match &event.kind {
-            EventKind::Acted(Action::Add(ClientSpec::Consumer(spec))) if spec.isolation == Isolation::ReadCommitted => {
-                self.committed_only.insert(spec.name.clone());
-            }
-            EventKind::Acted(Action::Add(ClientSpec::Processor(spec))) => {
-                self.committed_only.insert(spec.name.clone());
-                self.processed.insert((spec.from.clone(), spec.to.clone()));
-            }
+            EventKind::Acted(action) if let Some(Action::Add(spec)) = action.downcast_ref() => self.add_spec(spec),
             EventKind::ActorAdded { actor, name } => {
                 self.names.insert(*actor, name.clone());
             }
@@ -81,6 +75,19 @@ impl TransactionChecker {
             _ => {}
         }
         broken
+    }
+
+    fn add_spec(&mut self, spec: &ClientSpec) {
+        match spec {
+            ClientSpec::Consumer(spec) if spec.isolation == Isolation::ReadCommitted => {
+                self.committed_only.insert(spec.name.clone());
+            }
+            ClientSpec::Processor(spec) => {
+                self.committed_only.insert(spec.name.clone());
+                self.processed.insert((spec.from.clone(), spec.to.clone()));
+            }
+            ClientSpec::Producer(_) | ClientSpec::Consumer(_) | ClientSpec::Streams(_) | ClientSpec::Worker(_) => {}
+        }
     }
 
     fn on_produced(&mut self, actor: ActorId, topic: &str, values: &[Bytes], keys: &[Option<Bytes>]) {

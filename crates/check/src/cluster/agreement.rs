@@ -30,7 +30,9 @@ impl AgreementChecker {
         if let EventKind::NodeStarted { node } = &event.kind {
             self.epochs.insert(*node, self.stored_epochs.get(node).copied().unwrap_or(0));
         }
-        if let EventKind::Acted(Action::Node(node, NodeAction::ReplaceDisk)) = &event.kind {
+        if let EventKind::Acted(action) = &event.kind
+            && let Some(Action::Node(node, NodeAction::ReplaceDisk)) = action.downcast_ref()
+        {
             self.stored_epochs.remove(node);
         }
         let EventKind::Node { node, event: NodeEvent::ControllerElected { epoch } } = &event.kind else { return None };

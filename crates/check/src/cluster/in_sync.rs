@@ -102,7 +102,11 @@ impl InSyncChecker {
 
     pub fn node_that_loses_files(&self, event: &Event) -> Option<NodeId> {
         match event.kind {
-            EventKind::Acted(Action::Node(node, NodeAction::ReplaceDisk)) => Some(node),
+            EventKind::Acted(ref action)
+                if let Some(Action::Node(node, NodeAction::ReplaceDisk)) = action.downcast_ref() =>
+            {
+                Some(*node)
+            }
             EventKind::NodeKilled { node, reason: "without power" } if self.durability != Durability::Synced => {
                 Some(node)
             }

@@ -18,11 +18,11 @@ mod streams;
 mod swarm;
 
 use core::time::Duration;
+use shore_app::HttpResponse;
 use shore_base::{Instant, NodeId, Uuid};
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::view::{LogView, NodeView, PartitionView, TopicView};
 use shore_ledger::WithLedger;
-use shore_sim::rest::HttpResponse;
 use shore_sim::snapshot::NodeState;
 use shore_sim::{
     Action, Disk, DiskModel, Event, EventKind, FaultAction, LinkAction, LinkEnd, NodeAction, Speed, World,
@@ -421,7 +421,7 @@ impl Run<Cluster> {
 }
 
 pub(crate) fn is_application_client(name: &str) -> bool {
-    [streams::APPLICATION, shore_sim::registry::NAME, connect::PREFIX].iter().any(|prefix| name.starts_with(prefix))
+    [streams::APPLICATION, shore_registry::NAME, connect::PREFIX].iter().any(|prefix| name.starts_with(prefix))
 }
 
 /// Describes a partition whose replicas are not all in sync and equal.
@@ -450,7 +450,7 @@ fn find_unequal_replicas(views: &[NodeView]) -> Option<String> {
 
 fn is_compacted(topic: &TopicView) -> bool {
     let is_of_application = topic.name.ends_with("-changelog") || topic.name.starts_with("connect-");
-    topic.is_internal || is_of_application || &*topic.name == shore_sim::registry::TOPIC
+    topic.is_internal || is_of_application || &*topic.name == shore_registry::TOPIC
 }
 
 /// The view of the first broker, with each partition's log as its leader has it.

@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
+use shore_app::{HttpRequest, HttpResponse};
 use shore_base::{Duration, Random};
-use shore_sim::registry::{NAME, REQUEST_TIMEOUT};
-use shore_sim::rest::{HttpRequest, HttpResponse};
+use shore_registry::{NAME, REQUEST_TIMEOUT};
 use shore_sim::{Action, ClientAction, World};
 
 use super::setup::one_of;

@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use shore_base::{Duration, Random};
 use shore_client::Record;
-use shore_sim::streams::instance::Status;
-use shore_sim::streams::{Config, TestDriver};
 use shore_sim::{Action, StreamsSpec, World};
+use shore_streams::instance::Status;
+use shore_streams::{Config, TestDriver};
 
 use super::setup::{SOURCE, one_of};
 use super::swarm::{FaultStep, Plan, TIME_WITH_FAULTS};

@@ -60,7 +60,8 @@ impl Fixture {
 
     /// An action in its text form.
     fn act(&mut self, action: &str) {
-        self.observe(EventKind::Acted(action.parse().expect("the action is valid")));
+        let action: shore_sim::Action = action.parse().expect("the action is valid");
+        self.observe(EventKind::Acted(std::sync::Arc::new(action)));
     }
 
     fn observe_node(&mut self, event: NodeEvent) {

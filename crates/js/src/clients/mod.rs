@@ -31,13 +31,13 @@ impl Cluster {
     /// Flushes pending records and leaves the group. Then the event `closed` follows.
     #[wasm_bindgen(js_name = closeClient)]
     pub fn close_client(&self, client: u32) {
-        let _ = self.with_world(|world| world.close_client(ActorId(client)));
+        let _ = self.with_world(|world| world.stop_actor(ActorId(client)));
     }
 
     /// Closes a client at once. The event `closed` follows.
     #[wasm_bindgen(js_name = abortClient)]
     pub fn abort_client(&self, client: u32) {
-        let _ = self.with_world(|world| world.abort_client(ActorId(client)));
+        let _ = self.with_world(|world| world.remove_actor(ActorId(client)));
     }
 
     /// Enables or disables the per-request events. Failures and the responses to heartbeats are always reported.

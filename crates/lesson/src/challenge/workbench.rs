@@ -8,15 +8,15 @@ use shore_base::Duration;
 use shore_broker::Node;
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::group::GroupEvent;
+use shore_connect::ConnectorView;
 use shore_history::recording::Setup;
 use shore_history::timeline::{Input, Timeline, Watcher};
-use shore_sim::connect::ConnectorView;
 use shore_sim::snapshot::ActorState;
-use shore_sim::streams::topology::is_internal_topic;
 use shore_sim::{
     Acks, Action, ActorEvent, ClientAction, ClientSpec, ConnectAction, ConsumerSpec, Event, EventKind, NodeAction,
     ProducerSpec, RestartAction, ScriptLine, World,
 };
+use shore_streams::topology::is_internal_topic;
 use shore_wire::records::metadata::MetadataRecord;
 
 use super::change::{Change, Setting, Settings, changes_between, with_changes};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use shore_sim::connect::ConnectorView;
-use shore_sim::external::{HOME, SharedFiles};
+use shore_app::external::{HOME, SharedFiles};
+use shore_connect::ConnectorView;
 
 use super::{ClusterState, Query, Value};
 

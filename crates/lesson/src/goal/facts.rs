@@ -9,8 +9,8 @@ use shore_broker::view::LogView;
 use shore_ledger::{Counts, Handling, Lag, Outcome};
 use shore_log::BatchHeader;
 use shore_sim::Action;
-use shore_sim::shell::LineKind;
 use shore_sim::snapshot::{ActorSnapshot, NodeState};
+use shore_tools::shell::LineKind;
 use shore_wire::error::ErrorCode;
 
 use super::state::{Record, matches};

@@ -42,7 +42,7 @@ pub(crate) struct History {
 impl History {
     pub fn observe(&mut self, event: &Event) {
         match &event.kind {
-            EventKind::Acted(action) => self.on_action(action),
+            EventKind::Acted(action) if let Some(action) = action.downcast_ref() => self.on_action(action),
             EventKind::NodeStarted { node } => *self.starts.entry(node.0).or_default() += 1,
             EventKind::ProgramConsumerAdded { name, group } => self.add_member(name, group),
             EventKind::ActorAdded { actor, name } => {

@@ -1,7 +1,7 @@
 //! Facts about the schema registry. They come from its memory, so it must have had a request since its last crash.
 
-use shore_sim::registry::Version;
-use shore_sim::registry::schema::split_schema_id;
+use shore_registry::Version;
+use shore_registry::schema::split_schema_id;
 
 use super::{ClusterState, Query, Value};
 

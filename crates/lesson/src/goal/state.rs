@@ -120,7 +120,7 @@ impl<'a> ClusterState<'a> {
     }
 
     /// The instances of the Kafka Streams application with this id.
-    pub fn instances(&self, id: &str) -> impl Iterator<Item = &shore_sim::streams::Instance> {
+    pub fn instances(&self, id: &str) -> impl Iterator<Item = &shore_streams::Instance> {
         self.world.streams_instances().filter(move |instance| instance.settings.application_id == id)
     }
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use shore_sim::streams::instance::{Role, Status};
-use shore_sim::streams::task::{Failure, Row, Task};
-use shore_sim::streams::topology::TopicKind;
-use shore_sim::streams::{Config, Instance, Settings, TestDriver};
+use shore_streams::instance::{Role, Status};
+use shore_streams::task::{Failure, Row, Task};
+use shore_streams::topology::TopicKind;
+use shore_streams::{Config, Instance, Settings, TestDriver};
 
 use super::state::{ClusterState, Record};
 use super::{Query, Value};

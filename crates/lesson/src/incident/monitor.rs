@@ -261,6 +261,7 @@ impl Watcher for Monitor {
             self.history.observe(event);
             let is_noted = event.at >= self.arrival && !self.report.is_resolved;
             if let EventKind::Acted(action) = &event.kind
+                && let Some(action) = action.downcast_ref()
                 && let Some(text) = describe_action(action, &mut self.clients).filter(|_| is_noted)
             {
                 self.report.add_step(event.at, StepKind::Note, text);

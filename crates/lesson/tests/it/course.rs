@@ -249,7 +249,7 @@ fn check_config_names(text: &str) -> Result<(), String> {
 
 fn default_of(owner: &str, name: &str) -> Option<&'static str> {
     match owner {
-        "streams" => shore_sim::streams::CONFIGS.iter().find(|(key, ..)| *key == name).map(|(_, default, _)| *default),
+        "streams" => shore_streams::CONFIGS.iter().find(|(key, ..)| *key == name).map(|(_, default, _)| *default),
         "topic" => shore_broker::topic_config_default(name),
         "group" => shore_broker::group_config_default(name),
         "broker" => shore_broker::broker_config_default(name),

@@ -395,7 +395,7 @@ impl<'a> Host<'a> {
             WorldOutput::Program { client, event: ProgramEvent::Admin(event) } => {
                 check_created_topics(event.result)
                     .map_err(|reason| format!("cannot create the topics of --topic: {reason}"))?;
-                self.world.close_client(client);
+                self.world.stop_actor(client);
                 self.is_creating_topic = false;
                 self.create_next_topic();
             }

@@ -2,16 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use shore_app::ActionId;
+use shore_app::{ActionId, HttpRequest};
 use shore_base::NodeId;
 use shore_broker::NodeView;
 use shore_client::calls::{self, ConfigResource, NewTopic};
 use shore_client::{AnyCall, TopicPartition};
+use shore_engine::{ActorId, Engine, actions};
 
-use super::verbs::actions;
-use crate::actor::ActorId;
 use crate::apps::admin::AdminApp;
-use crate::node::NodeSlot;
 use crate::spread::{Placement, spread};
 use crate::world::{ADMIN, World};
 
@@ -57,6 +55,17 @@ actions! {
 }
 
 impl AdminAction {
+    /// Sends the request from the admin client, which is created on first use.
+    pub(super) fn perform(self, engine: &mut Engine) -> ActionId {
+        let id = engine.take_action_id();
+        let actor = find_or_add_admin(engine);
+        let now = engine.now();
+        let success_message = self.success_message();
+        let call = self.into_call(engine);
+        engine.with_app(actor, |admin: &mut AdminApp| admin.call(now, call, id, success_message));
+        id
+    }
+
     /// The message to report on success.
     fn success_message(&self) -> String {
         match self {
@@ -78,7 +87,7 @@ impl AdminAction {
         }
     }
 
-    fn into_call(self, world: &World) -> AnyCall {
+    fn into_call(self, engine: &Engine) -> AnyCall {
         match self {
             Self::CreateTopic { name, partitions, replication, config } => {
                 let configs = config.into_iter().collect();
@@ -98,80 +107,77 @@ impl AdminAction {
                 calls::elect_leaders(Some(&[TopicPartition::new(topic, partition)]), unclean).into()
             }
             Self::ResetOffsets { group, topic, offset } => {
-                calls::commit_offsets(&group, world.resolve_offsets(&topic, offset)).into()
+                calls::commit_offsets(&group, resolve_offsets(engine, &topic, offset)).into()
             }
             Self::SpreadPartitions => {
-                calls::reassign(world.spread_partitions().into_iter().map(|(at, replicas)| (at, Some(replicas)))).into()
+                calls::reassign(spread_partitions(engine).into_iter().map(|(at, replicas)| (at, Some(replicas)))).into()
             }
         }
     }
 }
 
 impl World {
-    /// Sends a request from the admin client, which is created on first use.
-    pub(super) fn send_admin_request(&mut self, action: AdminAction) -> ActionId {
-        let id = self.next_action_id();
-        let actor = self.find_or_add_admin();
-        let now = self.now;
-        let success_message = action.success_message();
-        let call = action.into_call(self);
-        self.with_app(actor, |admin: &mut AdminApp| admin.call(now, call, id, success_message));
-        id
-    }
-
-    pub(super) fn find_or_add_admin(&mut self) -> ActorId {
-        self.actors.find(ADMIN).unwrap_or_else(|| self.add_app(ADMIN, AdminApp::new(self.client_config(ADMIN))))
-    }
-
-    /// The node with the newest metadata.
-    pub(crate) fn newest_view(&self) -> Option<NodeView> {
-        let views = self.running_nodes().map(|node| node.view());
-        let ready = views.filter(|view| view.is_ready);
-        ready.max_by_key(|view| (!view.topics.is_empty(), view.controller.high_watermark))
-    }
-
     /// The leader of each partition, or -1. A broker that is cut off has old metadata, so this compares all brokers.
     pub fn leaders(&self, topic: &str) -> Vec<i32> {
         let leader = |partition| {
-            let records = self.nodes.values().filter_map(|slot| slot.node()?.partition(topic, partition));
+            let records = self.running_nodes().filter_map(|node| node.partition(topic, partition));
             records.max_by_key(|record| record.partition_epoch).map(|record| record.leader)
         };
         (0..).map_while(leader).collect()
     }
+}
 
-    /// Clamps `offset` to the log of each of a topic's partitions. Skips partitions without a leader.
-    fn resolve_offsets(&self, topic: &str, offset: i64) -> BTreeMap<TopicPartition, i64> {
-        let partitions = |view: &NodeView| {
-            let topic = view.topics.iter().find(|candidate| &*candidate.name == topic)?;
-            Some(topic.partitions.iter().map(|partition| (partition.partition, partition.leader)).collect::<Vec<_>>())
-        };
-        let leaders = self.newest_view().as_ref().and_then(partitions).unwrap_or_default();
-        let resolve = |(partition, leader): (i32, i32)| {
-            let view = self.node(NodeId(leader))?.view();
-            let topic = view.topics.iter().find(|candidate| &*candidate.name == topic)?;
-            let found = topic.partitions.iter().find(|candidate| candidate.partition == partition)?;
-            let log = found.log.as_ref()?;
-            let offset = match offset {
-                -1 => log.high_watermark,
-                offset => offset.min(log.high_watermark).max(log.start_offset),
-            };
-            Some((TopicPartition::new(&*topic.name, partition), offset))
-        };
-        leaders.into_iter().filter_map(resolve).collect()
-    }
+/// Sends an HTTP request from the admin client.
+pub(super) fn send_http(engine: &mut Engine, request: HttpRequest, success_message: String) -> ActionId {
+    let id = engine.take_action_id();
+    let admin = find_or_add_admin(engine);
+    engine.with_app(admin, |admin: &mut AdminApp| admin.send_http(request, id, success_message));
+    id
+}
 
-    /// The partitions that have to move to balance the running brokers.
-    pub(super) fn spread_partitions(&self) -> Placement {
-        let Some(view) = self.newest_view() else { return Vec::new() };
-        let rack = |broker: i32| self.nodes.get(&NodeId(broker)).and_then(NodeSlot::rack);
-        let running = view.brokers.iter().filter(|broker| !broker.is_fenced);
-        let racks = running.map(|broker| (broker.id, rack(broker.id))).collect();
-        let partitions = view.topics.iter().flat_map(|topic| {
-            let at = |index| TopicPartition::new(&*topic.name, index);
-            topic.partitions.iter().map(move |partition| (at(partition.partition), partition.replicas.clone()))
-        });
-        spread(&partitions.collect(), &racks)
-    }
+fn find_or_add_admin(engine: &mut Engine) -> ActorId {
+    engine.find_actor(ADMIN).unwrap_or_else(|| engine.add_app(ADMIN, AdminApp::new(engine.client_config(ADMIN))))
+}
+
+/// The node with the newest metadata.
+pub(super) fn newest_view(engine: &Engine) -> Option<NodeView> {
+    let views = engine.running_nodes().map(|node| node.view());
+    let ready = views.filter(|view| view.is_ready);
+    ready.max_by_key(|view| (!view.topics.is_empty(), view.controller.high_watermark))
+}
+
+/// Clamps `offset` to the log of each of a topic's partitions. Skips partitions without a leader.
+fn resolve_offsets(engine: &Engine, topic: &str, offset: i64) -> BTreeMap<TopicPartition, i64> {
+    let partitions = |view: &NodeView| {
+        let topic = view.topics.iter().find(|candidate| &*candidate.name == topic)?;
+        Some(topic.partitions.iter().map(|partition| (partition.partition, partition.leader)).collect::<Vec<_>>())
+    };
+    let leaders = newest_view(engine).as_ref().and_then(partitions).unwrap_or_default();
+    let resolve = |(partition, leader): (i32, i32)| {
+        let view = engine.node(NodeId(leader))?.view();
+        let topic = view.topics.iter().find(|candidate| &*candidate.name == topic)?;
+        let found = topic.partitions.iter().find(|candidate| candidate.partition == partition)?;
+        let log = found.log.as_ref()?;
+        let offset = match offset {
+            -1 => log.high_watermark,
+            offset => offset.min(log.high_watermark).max(log.start_offset),
+        };
+        Some((TopicPartition::new(&*topic.name, partition), offset))
+    };
+    leaders.into_iter().filter_map(resolve).collect()
+}
+
+/// The partitions that have to move to balance the running brokers.
+pub(super) fn spread_partitions(engine: &Engine) -> Placement {
+    let Some(view) = newest_view(engine) else { return Vec::new() };
+    let rack = |broker: i32| engine.rack_of(NodeId(broker));
+    let running = view.brokers.iter().filter(|broker| !broker.is_fenced);
+    let racks = running.map(|broker| (broker.id, rack(broker.id))).collect();
+    let partitions = view.topics.iter().flat_map(|topic| {
+        let at = |index| TopicPartition::new(&*topic.name, index);
+        topic.partitions.iter().map(move |partition| (at(partition.partition), partition.replicas.clone()))
+    });
+    spread(&partitions.collect(), &racks)
 }
 
 fn alter_configs(kind: i8, name: String, config: BTreeMap<String, String>, reset: Vec<String>) -> AnyCall {

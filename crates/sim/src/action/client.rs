@@ -1,17 +1,17 @@
 //! Actions that add, control and stop simulated clients.
 
-use shore_app::{ClientId, Rate, Signal};
+use std::sync::Arc;
+
+use shore_app::{Rate, Signal};
 use shore_client::{Acknowledgement, GroupProtocol, TopicPartition};
-use shore_tools::shell::ProcessId;
+use shore_engine::{Actor, ActorId, AnyAction, Engine, Process, actions};
 use shore_wire::api::ApiKey;
 
 use super::Action;
-use super::verbs::actions;
-use crate::actor::{ActorId, Body};
 use crate::apps::ClientSpec;
 use crate::apps::consumer::ConsumerApp;
 use crate::apps::producer::ProducerApp;
-use crate::world::{ADMIN, CONSOLE, World};
+use crate::world::{ADMIN, Applications, CONSOLE, REGISTRY, World};
 
 actions! {
     /// Actions on a client.
@@ -41,155 +41,139 @@ actions! {
     }
 }
 
-impl World {
-    /// Gives a client without a name the first free one: `orders-producer-1`.
-    pub(crate) fn name_client(&self, client: &mut ClientSpec) {
-        if client.name().is_empty() {
-            let prefix = client.name_prefix();
-            let mut names = (1..).map(|number| format!("{prefix}-{number}"));
-            client.set_name(names.find(|name| self.actors.find(name).is_none()).expect("numbers do not run out"));
-        }
-    }
-
-    pub(crate) fn add_client(&mut self, client: ClientSpec) -> Result<(), String> {
-        self.start_client(client, None)
-    }
-
-    pub(super) fn start_client(&mut self, mut client: ClientSpec, process: Option<ProcessId>) -> Result<(), String> {
-        check_spec(&client)?;
-        let name = client.name().to_owned();
-        if self.actors.find(&name).is_some() {
-            return Err(format!("there is a client called {name} already"));
-        }
-        if let ClientSpec::Worker(settings) = &mut client {
-            self.share_worker_configs(settings);
-        }
-        let files = self.actors.orphaned_files.remove(&name).unwrap_or_default();
-        let app = client.start(self.client_config(&name), &files, self.now);
-        self.add_actor(name, Body::of_app(app, files, process));
-        Ok(())
-    }
-
-    pub(super) fn restart_client(&mut self, client: ClientSpec) -> Result<(), String> {
-        let id = self.find_actor(client.name())?;
-        check_spec(&client)?;
-        let Some(running) = self.actors.running_mut(id) else {
-            return Err(format!("{} belongs to a program or a command; restart that instead", client.name()));
+impl ClientAction {
+    pub(super) fn perform(self, engine: &mut Engine, name: String) -> Result<(), String> {
+        let Some(id) = engine.find_actor(&name) else {
+            if name == shore_registry::NAME && self == Self::Vanish {
+                engine.with_app(REGISTRY, shore_registry::Registry::crash);
+                return Ok(());
+            }
+            return self.act_on_app(engine, name);
         };
-        running.successor = Some(client);
-        self.stop_actor(id);
-        Ok(())
-    }
-
-    pub(super) fn with_producer<T>(
-        &mut self,
-        name: &str,
-        call: impl FnOnce(&mut ProducerApp) -> T,
-    ) -> Result<T, String> {
-        self.with_app(self.find_actor(name)?, call).ok_or_else(|| format!("{name} is not a producer"))
-    }
-
-    fn with_consumer<T>(&mut self, name: &str, call: impl FnOnce(&mut ConsumerApp) -> T) -> Result<T, String> {
-        self.with_app(self.find_actor(name)?, call).ok_or_else(|| format!("{name} is not a consumer"))
-    }
-
-    pub(super) fn act_on_client(&mut self, name: String, action: ClientAction) -> Result<(), String> {
-        let actor = self.actors.find(&name).and_then(|id| self.actors.get(id));
-        match actor.map(|actor| &actor.body) {
-            Some(Body::Proxy(proxy)) if action == ClientAction::Vanish => {
-                self.crash_program(proxy.program);
-                Ok(())
+        if let Some(program) = engine.actor(id).and_then(Actor::program) {
+            if self != Self::Vanish {
+                return Err(format!("{name} belongs to a program; change or stop it in the Code tab"));
             }
-            Some(Body::Proxy(_)) => Err(format!("{name} belongs to a program; change or stop it in the Code tab")),
-            Some(Body::Client(card)) => self.act_on_owned_client(&name, card.owner, card.client, &action),
-            None if name == shore_registry::NAME && action == ClientAction::Vanish => {
-                self.with_app(ActorId::REGISTRY, shore_registry::Registry::crash);
-                Ok(())
-            }
-            Some(Body::App(_)) | None => self.act_on_app(name, action),
+            engine.crash_program(program);
+            return Ok(());
         }
-    }
-
-    fn act_on_owned_client(
-        &mut self,
-        name: &str,
-        owner: ActorId,
-        client: ClientId,
-        action: &ClientAction,
-    ) -> Result<(), String> {
-        let app = &mut self.actors.running_mut(owner).expect("clients end with their application").app;
-        let is_supported = match action {
-            ClientAction::Stop => app.signal_client(self.now, client, Signal::Stop),
-            ClientAction::Vanish => app.signal_client(self.now, client, Signal::Kill),
+        let Some(owner) = engine.actor(id).and_then(Actor::owner) else { return self.act_on_app(engine, name) };
+        let is_supported = match self {
+            Self::Stop => engine.signal_client(id, Signal::Stop),
+            Self::Vanish => engine.signal_client(id, Signal::Kill),
             _ => false,
         };
-        if !is_supported {
-            return Err(format!("{name} belongs to {}", app.describe_client_owner()));
+        if is_supported {
+            return Ok(());
         }
-        self.drive_actor(owner);
-        Ok(())
+        let app = engine.actor(owner).and_then(Actor::application).expect("clients end with their application");
+        Err(format!("{name} belongs to {}", app.describe_client_owner()))
     }
 
-    fn act_on_app(&mut self, name: String, action: ClientAction) -> Result<(), String> {
-        let now = self.now;
-        match action {
-            ClientAction::LimitVersion { api, newest } => {
-                self.version_limits.entry(name).or_default().push((api, newest));
+    fn act_on_app(self, engine: &mut Engine, name: String) -> Result<(), String> {
+        let now = engine.now();
+        match self {
+            Self::LimitVersion { api, newest } => engine.limit_version(name, api, newest),
+            Self::SetRate { rate } => with_producer(engine, &name, |producer| producer.set_rate(now, rate))?,
+            Self::SetPace { pace } => {
+                with_consumer(engine, &name, |consumer| consumer.spec.records_per_second = pace)?;
             }
-            ClientAction::SetRate { rate } => self.with_producer(&name, |producer| producer.set_rate(now, rate))?,
-            ClientAction::SetPace { pace } => {
-                self.with_consumer(&name, |consumer| consumer.spec.records_per_second = pace)?;
-            }
-            ClientAction::Pause => self.with_consumer(&name, |consumer| consumer.set_paused(now, true))?,
-            ClientAction::Resume => self.with_consumer(&name, |consumer| consumer.set_paused(now, false))?,
-            ClientAction::Acknowledge { with } => {
-                self.with_consumer(&name, |consumer| consumer.acknowledge(now, with))??
-            }
-            ClientAction::Seek { .. } | ClientAction::Commit
-                if self.with_consumer(&name, |consumer| consumer.spec.protocol == GroupProtocol::Share)? =>
+            Self::Pause => with_consumer(engine, &name, |consumer| consumer.set_paused(now, true))?,
+            Self::Resume => with_consumer(engine, &name, |consumer| consumer.set_paused(now, false))?,
+            Self::Acknowledge { with } => with_consumer(engine, &name, |consumer| consumer.acknowledge(now, with))??,
+            Self::Seek { .. } | Self::Commit
+                if with_consumer(engine, &name, |consumer| consumer.spec.protocol == GroupProtocol::Share)? =>
             {
                 return Err(format!("{name} is in a share group, whose members have no offsets of their own"));
             }
-            ClientAction::Seek { topic, partition, offset } => {
+            Self::Seek { topic, partition, offset } => {
                 let at = TopicPartition::new(topic, partition);
-                if !self.with_consumer(&name, |consumer| consumer.consumer.seek(now, &at, offset))? {
+                if !with_consumer(engine, &name, |consumer| consumer.consumer.seek(now, &at, offset))? {
                     return Err(format!("{name} is not assigned {at}"));
                 }
             }
-            ClientAction::Commit => self.with_consumer(&name, |consumer| consumer.consumer.commit(now))?,
-            ClientAction::Stop if name == ADMIN => {
+            Self::Commit => with_consumer(engine, &name, |consumer| consumer.consumer.commit(now))?,
+            Self::Stop if name == ADMIN => {
                 return Err(format!("{ADMIN} sends the requests of actions, so it cannot be stopped"));
             }
-            ClientAction::Stop => {
-                let id = self.find_actor(&name)?;
-                self.stop_actor(id);
+            Self::Stop => {
+                let id = find_actor(engine, &name)?;
+                engine.stop_actor(id);
             }
-            ClientAction::Vanish => {
-                let id = self.find_actor(&name)?;
-                self.remove_actor(id);
+            Self::Vanish => {
+                let id = find_actor(engine, &name)?;
+                engine.remove_actor(id);
             }
         }
         Ok(())
     }
+}
 
+/// Adds a client like [`Action::Add`], but without an event of its own: for a restart, or for a command.
+#[derive(Debug)]
+pub(crate) struct Launch {
+    pub client: ClientSpec,
+    pub process: Option<Process>,
+}
+
+impl AnyAction for Launch {
+    fn carry_out(&self, engine: &mut Engine) -> Result<(), String> {
+        add_client(engine, self.client.clone(), self.process)
+    }
+}
+
+pub(super) fn add_client(engine: &mut Engine, mut client: ClientSpec, process: Option<Process>) -> Result<(), String> {
+    name_client(engine, &mut client);
+    check_spec(&client)?;
+    let name = client.name().to_owned();
+    if engine.find_actor(&name).is_some() {
+        return Err(format!("there is a client called {name} already"));
+    }
+    if let ClientSpec::Worker(settings) = &mut client {
+        Applications::of(engine).share_worker_configs(settings);
+    }
+    let config = engine.client_config(&name);
+    let now = engine.now();
+    engine.start_app(name, process, |files| client.start(config, files, now));
+    Ok(())
+}
+
+/// Gives a client without a name the first free one: `orders-producer-1`.
+pub(super) fn name_client(engine: &Engine, client: &mut ClientSpec) {
+    if client.name().is_empty() {
+        let prefix = client.name_prefix();
+        let mut names = (1..).map(|number| format!("{prefix}-{number}"));
+        client.set_name(names.find(|name| engine.find_actor(name).is_none()).expect("numbers do not run out"));
+    }
+}
+
+pub(super) fn restart_client(engine: &mut Engine, client: ClientSpec) -> Result<(), String> {
+    let name = client.name().to_owned();
+    let id = find_actor(engine, &name)?;
+    check_spec(&client)?;
+    if !engine.replace_actor(id, Arc::new(Launch { client, process: None })) {
+        return Err(format!("{name} belongs to a program or a command; restart that instead"));
+    }
+    Ok(())
+}
+
+impl World {
     /// Returns the actions that recreate the current clients in another cluster. Skips clients that are stopping.
     pub fn client_actions(&self) -> Vec<Action> {
-        let limits = self.version_limits.iter().flat_map(|(name, limits)| {
+        let limits = self.version_limits().iter().flat_map(|(name, limits)| {
             let limit = |&(api, newest)| Action::Client(name.clone(), ClientAction::LimitVersion { api, newest });
             limits.iter().map(limit)
         });
         let mut actions: Vec<Action> = limits.collect();
-        for (_, actor) in self.actors.iter().filter(|(_, actor)| actor.name != CONSOLE) {
-            // A command ends with its terminal.
-            if actor.running().is_some_and(|running| running.process.is_some()) {
-                continue;
-            }
-            if let Some(running) = actor.running().filter(|running| running.is_stopping) {
-                actions.extend(running.successor.clone().map(Action::Add));
+        // A command ends with its terminal.
+        for (_, actor) in self.actors().filter(|(_, actor)| actor.name != CONSOLE && actor.process().is_none()) {
+            if actor.is_stopping() {
+                let successor = actor.successor().and_then(|action| action.downcast_ref::<Launch>());
+                actions.extend(successor.map(|launch| Action::Add(launch.client.clone())));
                 continue;
             }
             let is_paused = actor.app::<ConsumerApp>().is_some_and(|consumer| consumer.paused);
-            actions.extend(actor.spec().map(Action::Add));
+            actions.extend(ClientSpec::of_actor(actor).map(Action::Add));
             actions.extend(is_paused.then(|| Action::Client(actor.name.clone(), ClientAction::Pause)));
         }
         actions
@@ -202,4 +186,20 @@ fn check_spec(client: &ClientSpec) -> Result<(), String> {
         return Err(format!("there is a client called {} already", client.name()));
     }
     client.check()
+}
+
+pub(super) fn with_producer<T>(
+    engine: &mut Engine,
+    name: &str,
+    call: impl FnOnce(&mut ProducerApp) -> T,
+) -> Result<T, String> {
+    engine.with_app(find_actor(engine, name)?, call).ok_or_else(|| format!("{name} is not a producer"))
+}
+
+fn with_consumer<T>(engine: &mut Engine, name: &str, call: impl FnOnce(&mut ConsumerApp) -> T) -> Result<T, String> {
+    engine.with_app(find_actor(engine, name)?, call).ok_or_else(|| format!("{name} is not a consumer"))
+}
+
+fn find_actor(engine: &Engine, name: &str) -> Result<ActorId, String> {
+    engine.find_actor(name).ok_or_else(|| format!("there is no client called {name}"))
 }

@@ -1,54 +1,39 @@
 //! Actions: everything that a script, a button or a test can do to a cluster.
 //!
-//! Each file declares the actions on one kind of thing, with their text form, and carries them out. A new fault of a
-//! disk, for example, is a variant of [`NodeAction`] and its arm in `World::act_on_node`.
+//! Each file declares the actions on one kind of application, with their text form, and carries them out. The actions
+//! on nodes, links, requests and the clock are in [`shore_engine::action`].
 
 mod admin;
 mod client;
-mod clock;
 mod connect;
-mod link;
-mod node;
 mod record;
 pub mod reference;
 mod registry;
-mod restart;
-mod rule;
-pub(crate) mod syntax;
 mod terminal;
 mod tracking;
-pub(crate) mod values;
-pub(crate) mod verbs;
 
 use core::fmt;
 use core::str::FromStr;
-use shore_app::ActionId;
-use shore_base::NodeId;
 use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use shore_app::ActionId;
+use shore_base::{Instant, NodeId};
+use shore_engine::action::syntax::{Fields, Line, ParseActionError};
+use shore_engine::action::verbs::Verbs;
+use shore_engine::action::{ClockAction, FaultAction, LinkAction, NodeAction, RestartAction, Rule};
+use shore_engine::{AnyAction, Engine};
 
 use crate::apps::ClientSpec;
-use crate::event::EventKind;
-use crate::trace::EntryKind;
 use crate::world::World;
-use syntax::{Fields, Line};
-use verbs::Verbs;
 
 pub use admin::AdminAction;
 pub use client::ClientAction;
-pub use clock::{ClockAction, Speed};
+pub(crate) use client::Launch;
 pub use connect::ConnectAction;
-pub use link::{LinkAction, LinkEnd};
-pub use node::NodeAction;
 pub use record::RecordSpec;
-pub use registry::RegistryAction;
-pub(crate) use restart::RollingRestart;
-pub use restart::{RestartAction, divide_among_racks};
-pub use rule::{FaultAction, HttpEffect, HttpFilter, Rule, RuleEffect, Times};
-pub use syntax::ParseActionError;
-pub(crate) use syntax::column_of;
+pub use registry::{FormatName, RegistryAction};
 pub use terminal::TerminalAction;
-pub use tracking::Ticket;
-pub(crate) use tracking::TrackedActions;
 
 /// Something to do to a cluster. Its text form is one line, as in [`crate::parse_script`].
 #[derive(Clone, Debug, PartialEq)]
@@ -204,41 +189,54 @@ impl Action {
 
 impl World {
     /// Carries out an action. Returns an id if the outcome is reported later, in [`crate::ActorEvent::Done`].
-    pub fn act(&mut self, mut action: Action) -> Result<Option<ActionId>, String> {
-        action.to_line().check_lengths()?;
-        if let Action::Add(client) = &mut action {
-            self.name_client(client);
-            // A generated name is longer than the topic or the group in it.
-            action.to_line().check_lengths()?;
-        }
-        if self.trace.is_enabled() {
-            self.trace.record(self.now, EntryKind::Action, &[], &[action.to_string().as_bytes()]);
-        }
-        let cause = self.recorder.add(self.now, || EventKind::Acted(action.clone()));
-        let outer_cause = self.recorder.cause;
-        self.recorder.cause = cause.or(outer_cause);
-        let result = self.perform(action);
-        self.recorder.cause = outer_cause;
-        self.update_observer();
-        result
+    pub fn act(&mut self, action: Action) -> Result<Option<ActionId>, String> {
+        action.act(self)
     }
 
-    fn perform(&mut self, action: Action) -> Result<Option<ActionId>, String> {
-        match action {
-            Action::Admin(action) => return Ok(Some(self.send_admin_request(action))),
-            Action::Registry(action) => return self.act_on_registry(action).map(Some),
-            Action::Send(record) => return self.send_record(record).map(Some),
-            Action::Node(node, action) => self.act_on_node(node, action)?,
-            Action::RollingRestart(action) => self.act_on_restarts(action)?,
-            Action::Link(action) => self.act_on_link(action)?,
-            Action::Rule(rule) => self.add_rule(rule)?,
-            Action::Fault(action) => self.act_on_faults(action)?,
-            Action::Add(client) => self.add_client(client)?,
-            Action::Restart(client) => self.restart_client(client)?,
-            Action::Client(name, action) => self.act_on_client(name, action)?,
-            Action::Clock(action) => self.act_on_clock(action)?,
-            Action::Connect(action) => return self.act_on_connect(action),
-            Action::Terminal(action) => self.act_on_terminal(action)?,
+    /// Schedules an action.
+    pub fn act_at(&mut self, at: Instant, action: Action) {
+        self.schedule(at, Arc::new(action));
+    }
+
+    /// The actions that give the brokers of another cluster the same racks and advertised addresses.
+    pub fn broker_config_actions(&self) -> Vec<Action> {
+        self.broker_configs().into_iter().map(|(node, action)| Action::Node(node, action)).collect()
+    }
+}
+
+impl AnyAction for Action {
+    fn carry_out(&self, engine: &mut Engine) -> Result<(), String> {
+        self.clone().act(engine).map(drop)
+    }
+}
+
+impl Action {
+    fn act(mut self, engine: &mut Engine) -> Result<Option<ActionId>, String> {
+        self.to_line().check_lengths()?;
+        if let Self::Add(client) = &mut self {
+            client::name_client(engine, client);
+            // A generated name is longer than the topic or the group in it.
+            self.to_line().check_lengths()?;
+        }
+        engine.record_action(self, Self::perform)
+    }
+
+    fn perform(self, engine: &mut Engine) -> Result<Option<ActionId>, String> {
+        match self {
+            Self::Admin(action) => return Ok(Some(action.perform(engine))),
+            Self::Registry(action) => return action.perform(engine).map(Some),
+            Self::Send(record) => return record.send(engine).map(Some),
+            Self::Node(node, action) => engine.act_on_node(node, action)?,
+            Self::RollingRestart(action) => engine.act_on_restarts(action)?,
+            Self::Link(action) => engine.act_on_link(action)?,
+            Self::Rule(rule) => engine.add_rule(rule)?,
+            Self::Fault(action) => engine.act_on_faults(action)?,
+            Self::Add(client) => client::add_client(engine, client, None)?,
+            Self::Restart(client) => client::restart_client(engine, client)?,
+            Self::Client(name, action) => action.perform(engine, name)?,
+            Self::Clock(action) => engine.act_on_clock(action)?,
+            Self::Connect(action) => return action.perform(engine),
+            Self::Terminal(action) => action.perform(engine)?,
         }
         Ok(None)
     }

@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 
 use shore_app::ActionId;
+use shore_engine::Engine;
+use shore_engine::action::syntax::{Fields, Line, ParseActionError};
+use shore_engine::action::verbs::Verbs;
 
-use super::syntax::{Fields, Line, ParseActionError};
-use super::verbs::Verbs;
+use super::client::with_producer;
 use crate::apps::producer::ProducerApp;
-use crate::world::{CONSOLE, World};
+use crate::world::CONSOLE;
 
 /// A record to send.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -56,16 +58,16 @@ impl Verbs for RecordSpec {
     }
 }
 
-impl World {
-    /// Sends a record. The console producer is created on first use.
-    pub(super) fn send_record(&mut self, record: RecordSpec) -> Result<ActionId, String> {
-        let id = self.next_action_id();
-        let name = record.by.clone().unwrap_or_else(|| CONSOLE.to_owned());
-        if name == CONSOLE && self.actors.find(CONSOLE).is_none() {
-            self.add_app(CONSOLE, ProducerApp::console(self.client_config(CONSOLE), self.now));
+impl RecordSpec {
+    /// The console producer is created on first use.
+    pub(super) fn send(self, engine: &mut Engine) -> Result<ActionId, String> {
+        let id = engine.take_action_id();
+        let name = self.by.clone().unwrap_or_else(|| CONSOLE.to_owned());
+        if name == CONSOLE && engine.find_actor(CONSOLE).is_none() {
+            engine.add_app(CONSOLE, ProducerApp::console(engine.client_config(CONSOLE), engine.now()));
         }
-        let clock = self.clock();
-        let sent = self.with_producer(&name, |producer| producer.send(clock, record, id))?;
+        let clock = engine.clock();
+        let sent = with_producer(engine, &name, |producer| producer.send(clock, self, id))?;
         sent.map(|()| id)
     }
 }

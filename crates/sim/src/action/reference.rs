@@ -1,7 +1,9 @@
 //! Describes all actions. `examples/actions.rs` generates docs/actions.md and the typed JavaScript API from this.
 
+pub use shore_engine::action::syntax::FieldInfo;
+use shore_engine::action::syntax::Fields;
+
 use super::Action;
-use super::syntax::Fields;
 use crate::apps::ClientSpec;
 
 /// An entry in the reference of actions.
@@ -10,15 +12,6 @@ pub struct ActionInfo {
     pub about: &'static str,
     pub fields: Vec<FieldInfo>,
     pub example: &'static str,
-}
-
-/// A `name=value` field of an action.
-pub struct FieldInfo {
-    pub name: &'static str,
-    /// The type of its value, such as `text`, `number` or `duration`.
-    pub kind: &'static str,
-    pub is_list: bool,
-    pub is_required: bool,
 }
 
 /// Describes each action. Only the parser knows the fields, so this parses the examples to find them.
@@ -39,12 +32,6 @@ pub fn actions() -> impl Iterator<Item = ActionInfo> {
 pub(super) fn examples_of(verb: &str) -> impl Iterator<Item = &'static str> {
     let of_applications = ClientSpec::EXAMPLES.iter().copied().flatten();
     EXAMPLES.iter().chain(of_applications).copied().filter(move |line| line.split(' ').next() == Some(verb))
-}
-
-impl FieldInfo {
-    pub(super) fn new(name: &'static str, kind: &'static str) -> Self {
-        Self { name, kind, is_list: false, is_required: false }
-    }
 }
 
 /// At least one line for each verb. The verbs of applications are in `AppSpec::EXAMPLES` instead. If a field is only

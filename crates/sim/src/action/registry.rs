@@ -1,61 +1,64 @@
 //! Actions on the schema registry. The admin client sends them as HTTP requests.
 
 use shore_app::ActionId;
+use shore_engine::action::values::Value;
+use shore_engine::{Actor, ActorId, Engine, actions};
 use shore_registry::schema::Format;
 use shore_registry::{Registry, requests};
 
-use super::values::Value;
-use super::verbs::actions;
-use crate::actor::{Actor, ActorId};
-use crate::apps::admin::AdminApp;
-use crate::world::World;
+use super::admin::send_http;
+use crate::world::{REGISTRY, World};
 
 actions! {
     /// Changes of a subject.
     pub enum RegistryAction {
         /// Adds a version to a subject of the schema registry. The format is `avro`, `protobuf` or `json`.
-        "register-schema" => Register { subject: String, format: Format = Format::Avro, schema: String },
+        "register-schema" => Register { subject: String, format: FormatName = FormatName(Format::Avro), schema: String },
         /// Sets the compatibility level of a subject, such as `FULL`.
         "set-compatibility" => SetCompatibility { subject: String, level: String },
     }
 }
 
-impl World {
-    pub(super) fn act_on_registry(&mut self, action: RegistryAction) -> Result<ActionId, String> {
-        let (subject, request, outcome) = match &action {
-            RegistryAction::Register { subject, format, schema } => {
-                (subject, requests::register(subject, *format, schema), "this schema".to_owned())
+impl RegistryAction {
+    pub(super) fn perform(self, engine: &mut Engine) -> Result<ActionId, String> {
+        let (subject, request, outcome) = match &self {
+            Self::Register { subject, format, schema } => {
+                (subject, requests::register(subject, format.0, schema), "this schema".to_owned())
             }
-            RegistryAction::SetCompatibility { subject, level } => {
+            Self::SetCompatibility { subject, level } => {
                 (subject, requests::set_compatibility(subject, level), format!("the level {level}"))
             }
         };
         if subject.is_empty() {
             return Err("the subject is empty; use a name such as orders-value".to_owned());
         }
-        let id = self.next_action_id();
-        let admin = self.find_or_add_admin();
-        self.with_app(admin, |admin: &mut AdminApp| admin.send_http(request, id, format!("{subject} has {outcome}")));
-        Ok(id)
+        Ok(send_http(engine, request, format!("{subject} has {outcome}")))
     }
+}
 
+impl World {
     /// The schema registry, for observers.
     pub fn registry(&self) -> &Registry {
-        self.actors.get(ActorId::REGISTRY).and_then(Actor::app).expect("the registry is built in")
+        self.actor(REGISTRY).and_then(Actor::app).expect("the registry is built in")
     }
 
     /// Whether the schema registry has opened this client.
     pub fn is_registry_client(&self, id: ActorId) -> bool {
-        self.actors.get(id).and_then(Actor::owner) == Some(ActorId::REGISTRY)
+        self.actor(id).and_then(Actor::owner) == Some(REGISTRY)
     }
 }
 
-impl Value for Format {
+/// A format in the text form of actions.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct FormatName(pub Format);
+
+impl Value for FormatName {
     fn parse(text: &str) -> Result<Self, String> {
-        Self::from_name(text).ok_or_else(|| format!("no format \"{text}\": it must be avro, protobuf or json"))
+        let format = Format::from_name(text).map(Self);
+        format.ok_or_else(|| format!("no format \"{text}\": it must be avro, protobuf or json"))
     }
 
     fn text(&self) -> String {
-        self.name().to_owned()
+        self.0.name().to_owned()
     }
 }

@@ -1,12 +1,10 @@
 //! Actions on the terminals of the page.
 
-use shore_app::ApplicationSpec;
+use shore_engine::{Actor, Engine, actions};
 use shore_tools::shell::{Completion, Names, ProcessId, Shell, TerminalInput};
 
-use super::verbs::actions;
-use crate::actor::{Actor, ActorId};
-use crate::world::World;
-use crate::{ClientSpec, StreamsSpec};
+use super::admin::newest_view;
+use crate::world::{SHELL, World};
 
 actions! {
     /// The keyboard of a terminal. The first action with a number opens that terminal.
@@ -29,58 +27,29 @@ actions! {
 impl World {
     /// The terminals of the page.
     pub fn shell(&self) -> &Shell {
-        self.actors.get(ActorId::SHELL).and_then(Actor::app).expect("the shell is built in")
-    }
-
-    fn shell_mut(&mut self) -> &mut Shell {
-        self.actors.app_mut(ActorId::SHELL).expect("the shell is built in")
-    }
-
-    pub(crate) fn start_in_terminal(&mut self, process: ProcessId, spec: ApplicationSpec) {
-        let mut client: ClientSpec = match spec {
-            ApplicationSpec::Streams { application_id, source, configs } => {
-                StreamsSpec { application_id, source: source.into(), configs, ..StreamsSpec::default() }.into()
-            }
-            ApplicationSpec::Connect { configs, standalone } => {
-                shore_connect::Settings { name: String::new(), configs, standalone }.into()
-            }
-        };
-        self.name_client(&mut client);
-        if let Err(reason) = self.start_client(client, Some(process)) {
-            self.report_to_terminal(process, Some(&reason), Some(1));
-        }
-    }
-
-    /// Prints a line in the terminal that has started an application.
-    pub(crate) fn log_in_terminal(&mut self, actor: ActorId, line: &str) {
-        if let Some(process) = self.actors.running_mut(actor).and_then(|running| running.process) {
-            self.report_to_terminal(process, Some(line), None);
-        }
-    }
-
-    /// Prints an error of a process, or ends it with a status.
-    pub(crate) fn report_to_terminal(&mut self, process: ProcessId, error: Option<&str>, status: Option<u8>) {
-        self.with_app(ActorId::SHELL, |shell: &mut Shell| shell.handle_program_output(process, error, true, status));
+        self.actor(SHELL).and_then(Actor::app).expect("the shell is built in")
     }
 
     /// Returns the completions for the last word of `line`.
     pub fn complete(&self, terminal: u32, line: &str) -> Completion {
-        let topics = self.newest_view().into_iter().flat_map(|view| view.topics).map(|topic| topic.name.to_string());
+        let topics = newest_view(self).into_iter().flat_map(|view| view.topics).map(|topic| topic.name.to_string());
         let groups = self.running_nodes().flat_map(|node| node.groups());
         let names = Names { topics: topics.collect(), groups: groups.map(|group| group.group.to_string()).collect() };
-        self.shell().complete(terminal, line, &names, &self.external.files, &self.app_host())
+        self.shell().complete(terminal, line, &names, &self.external().files, &self.host())
     }
+}
 
-    pub(super) fn act_on_terminal(&mut self, action: TerminalAction) -> Result<(), String> {
-        let now = self.now;
-        let shell = self.shell_mut();
-        match action {
-            TerminalAction::Type { terminal, line } => shell.handle_input(now, terminal, TerminalInput::Line(line))?,
-            TerminalAction::Interrupt { terminal } => shell.handle_input(now, terminal, TerminalInput::Interrupt)?,
-            TerminalAction::EndInput { terminal } => shell.handle_input(now, terminal, TerminalInput::EndOfInput)?,
-            TerminalAction::Close { terminal } => shell.handle_input(now, terminal, TerminalInput::Close)?,
-            TerminalAction::TestResult { .. } => {}
-            TerminalAction::ProgramOutput { process, line, error, status } => {
+impl TerminalAction {
+    pub(super) fn perform(self, engine: &mut Engine) -> Result<(), String> {
+        let now = engine.now();
+        let shell: &mut Shell = engine.app_mut(SHELL).expect("the shell is built in");
+        match self {
+            Self::Type { terminal, line } => shell.handle_input(now, terminal, TerminalInput::Line(line))?,
+            Self::Interrupt { terminal } => shell.handle_input(now, terminal, TerminalInput::Interrupt)?,
+            Self::EndInput { terminal } => shell.handle_input(now, terminal, TerminalInput::EndOfInput)?,
+            Self::Close { terminal } => shell.handle_input(now, terminal, TerminalInput::Close)?,
+            Self::TestResult { .. } => {}
+            Self::ProgramOutput { process, line, error, status } => {
                 shell.handle_program_output(
                     ProcessId(process),
                     line.as_deref(),
@@ -89,7 +58,7 @@ impl World {
                 );
             }
         }
-        self.drive_actor(ActorId::SHELL);
+        engine.drive_actor(SHELL);
         Ok(())
     }
 }

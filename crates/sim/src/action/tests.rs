@@ -4,7 +4,7 @@ use shore_client::{Acks, Assignor, Isolation, OffsetReset};
 use shore_wire::compress::Codec;
 
 use crate::apps::generator::Generator;
-use crate::{CommitTime, ConsumerSpec, OnError, ProcessorSpec, ProducerSpec, Rate, TransactionSpec};
+use crate::{CommitTime, ConsumerSpec, LinkEnd, OnError, ProcessorSpec, ProducerSpec, Rate, Speed, TransactionSpec};
 
 use super::*;
 

@@ -4,10 +4,9 @@ use shore_app::LocalFiles;
 use shore_base::Instant;
 use shore_client::ClientConfig;
 use shore_connect::{Settings, Worker};
+use shore_engine::action::syntax::{Fields, Line, ParseActionError};
 
 use super::spec::{AppSpec, read_name};
-use crate::action::ParseActionError;
-use crate::action::syntax::{Fields, Line};
 
 impl AppSpec for Settings {
     type App = Worker;

@@ -2,8 +2,7 @@
 
 use bytes::Bytes;
 use shore_base::Random;
-
-use crate::action::values::Value;
+use shore_engine::action::values::Value;
 
 const GOODS: [&str; 8] = ["tea", "lamp", "chair", "kettle", "bicycle", "notebook", "umbrella", "clock"];
 const NAMES: [&str; 12] =

@@ -7,7 +7,6 @@ pub(crate) mod consumer;
 pub(crate) mod generator;
 pub(crate) mod processor;
 pub(crate) mod producer;
-pub(crate) mod program;
 mod spec;
 pub(crate) mod streams;
 #[cfg(test)]
@@ -19,10 +18,11 @@ use std::any::Any;
 use shore_app::{Application, LocalFiles};
 use shore_base::Instant;
 use shore_client::ClientConfig;
+use shore_engine::Actor;
+use shore_engine::action::syntax::{Fields, Line, ParseActionError};
+use shore_engine::action::verbs::Verbs;
 
 use self::spec::{AppSpec, applications};
-use crate::action::syntax::{Fields, Line, ParseActionError};
-use crate::action::verbs::Verbs;
 
 applications! {
     "producer" => Producer(producer::ProducerSpec),
@@ -33,6 +33,11 @@ applications! {
 }
 
 impl ClientSpec {
+    /// The current settings of an actor, if an action has added it.
+    pub fn of_actor(actor: &Actor) -> Option<Self> {
+        Self::of(actor.application()?)
+    }
+
     /// The group that the application joins.
     pub fn group(&self) -> Option<&str> {
         match self {

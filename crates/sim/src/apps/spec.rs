@@ -3,9 +3,7 @@
 use shore_app::{Application, LocalFiles};
 use shore_base::{Duration, Instant};
 use shore_client::ClientConfig;
-
-use crate::action::ParseActionError;
-use crate::action::syntax::{Fields, Line};
+use shore_engine::action::syntax::{Fields, Line, ParseActionError};
 
 /// The settings of a kind of application.
 pub(crate) trait AppSpec: Sized {
@@ -26,7 +24,7 @@ pub(crate) trait AppSpec: Sized {
     /// Creates the application, with the `files` that the last application with this name has left.
     fn start(self, client: ClientConfig, files: &LocalFiles, now: Instant) -> Self::App;
 
-    /// The current settings of a running application.
+    /// The current settings of a running application. A reload of the page restores only these, not its local files.
     fn of(app: &Self::App) -> &Self;
 
     /// Refuses invalid settings, before the application is added or its predecessor is stopped.
@@ -42,7 +40,6 @@ macro_rules! applications {
     ($($kind:literal => $variant:ident($spec:ty),)*) => {
         /// An application to add. If its name is empty, it gets one such as `orders-producer-1`.
         #[derive(Clone, Debug, PartialEq)]
-        #[non_exhaustive]
         pub enum ClientSpec {
             $(#[doc = concat!("`add-", $kind, "`")] $variant($spec),)*
         }
@@ -74,7 +71,7 @@ macro_rules! applications {
             }
 
             /// The current settings of an application. `None` for a kind that no action adds.
-            pub(crate) fn of(app: &dyn Any) -> Option<Self> {
+            fn of(app: &dyn Any) -> Option<Self> {
                 $(if let Some(app) = app.downcast_ref() {
                     return Some(Self::$variant(<$spec>::of(app).clone()));
                 })*

@@ -3,12 +3,11 @@
 use shore_app::LocalFiles;
 use shore_base::Instant;
 use shore_client::ClientConfig;
+use shore_engine::action::syntax::{Fields, Line, ParseActionError};
 use shore_streams::Instance;
 
 use super::spec::{AppSpec, read_name};
 use crate::World;
-use crate::action::ParseActionError;
-use crate::action::syntax::{Fields, Line};
 
 pub use shore_streams::Settings as StreamsSpec;
 
@@ -77,6 +76,6 @@ impl AppSpec for StreamsSpec {
 impl World {
     /// The instances of all Kafka Streams applications, oldest first.
     pub fn streams_instances(&self) -> impl Iterator<Item = &Instance> {
-        self.actors.iter().filter_map(|(_, actor)| actor.app())
+        self.actors().filter_map(|(_, actor)| actor.app())
     }
 }

@@ -7,11 +7,10 @@ use shore_base::{Duration, Instant, Random};
 use shore_client::{
     ClientError, GroupMetadata, Producer, TopicPartition, TransactionCall, TransactionError, TransactionState,
 };
+use shore_engine::action::syntax::{Fields, Line, ParseActionError};
+use shore_engine::action::values::Percent;
 
 use super::spec::check_timeout;
-use crate::action::ParseActionError;
-use crate::action::syntax::{Fields, Line};
-use crate::action::values::Percent;
 
 #[derive(Clone)]
 pub(crate) struct TransactionDriver {

@@ -2,17 +2,32 @@
 
 use shore_app::{HttpRequest, HttpResponse};
 
-use super::{World, WorldOutput};
-use crate::action::{Action, ParseActionError};
+use super::catalogue::find_service;
+use super::{REST_PROXY, World};
+use crate::{Action, ParseActionError, WorldOutput};
 
 impl World {
+    /// Serves a request of the HTTP port. [`WorldOutput::Http`] has the response, with the same number.
+    pub fn request_http(&mut self, number: u32, request: HttpRequest) {
+        // Only the port of the REST proxy has a password, so only that port may control the cluster.
+        let may_control = !self.has_uplink() && find_service(self, &request) == REST_PROXY;
+        if !(may_control && self.serve_control_request(number, &request)) {
+            self.engine.request_http(number, request);
+        }
+    }
+
+    /// Returns the next output for the host: one of the engine, or else the response to a `POST /actions`.
+    pub fn poll(&mut self) -> Option<WorldOutput> {
+        self.engine.poll().or_else(|| self.take_control_response())
+    }
+
     /// Serves `POST /actions` and `GET /rules`. Returns false for other paths.
-    pub(super) fn serve_control_request(&mut self, number: u32, request: &HttpRequest) -> bool {
+    fn serve_control_request(&mut self, number: u32, request: &HttpRequest) -> bool {
         let response = match (request.method.as_str(), request.path.as_str()) {
             ("POST", "/actions") => match parse_action(&request.body) {
                 Ok(action) => {
                     let ticket = self.act_and_track(action);
-                    self.http.actions.push((number, ticket));
+                    self.control_requests.push((number, ticket));
                     return true;
                 }
                 Err(error) => HttpResponse::error(400, &error),
@@ -21,16 +36,16 @@ impl World {
             (_, "/actions" | "/rules") => HttpResponse::error(405, "Use POST /actions, or GET /rules."),
             _ => return false,
         };
-        self.outputs.push_back(WorldOutput::Http { number, response });
+        self.respond_http(number, response);
         true
     }
 
     /// The response for an action that is done.
-    pub(super) fn take_control_response(&mut self) -> Option<WorldOutput> {
-        let (index, result) = (0..self.http.actions.len())
-            .find_map(|index| Some((index, self.take_action_result(self.http.actions[index].1)?)))?;
+    fn take_control_response(&mut self) -> Option<WorldOutput> {
+        let (index, result) = (0..self.control_requests.len())
+            .find_map(|index| Some((index, self.engine.take_action_result(self.control_requests[index].1)?)))?;
         let response = result.map_or_else(|error| HttpResponse::error(400, &error), |()| HttpResponse::success());
-        Some(WorldOutput::Http { number: self.http.actions.remove(index).0, response })
+        Some(WorldOutput::Http { number: self.control_requests.remove(index).0, response })
     }
 }
 

@@ -1,384 +1,78 @@
-//! The world: nodes, disks, links and clients on one virtual clock.
+//! A world, and its built-in applications.
 
-mod actors;
-mod app_host;
-mod clients;
-mod connections;
+mod catalogue;
 mod control;
-mod http;
-mod logs;
-mod nodes;
-mod programs;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::ops::{Deref, DerefMut};
 
-use bytes::Bytes;
-use shore_app::external::External;
-use shore_app::{Host, HttpResponse};
-use shore_base::{ConnId, Instant, NodeId, Random, WallTime};
-use shore_broker::{Input, Node, NodeConfig};
-use shore_log::memory::MemoryStore;
-use shore_log::storage::{StoreCall, StoreOp};
+use shore_app::Host;
+use shore_base::Instant;
+use shore_engine::action::Ticket;
+use shore_engine::{ActorId, Engine};
 use shore_registry::Registry;
 use shore_tools::rest::RestProxy;
 use shore_tools::shell::Shell;
-use shore_wire::frame::Frame;
 
-use crate::action::{Action, RollingRestart, Speed, TrackedActions};
-use crate::actor::{ActorId, Actors};
-use crate::apps::program::ProgramEvent;
-use crate::disk::Disk;
-use crate::event::{Event, EventKind, EventRecorder};
-use crate::links::Links;
-use crate::node::{NodeDisk, NodeSlot};
-use crate::observer::Observer;
-use crate::queue::{Due, Pending, Queue, WakeTarget};
-use crate::remote::Uplink;
-use crate::rules::Rules;
-use crate::trace::{EntryKind, Trace};
-use http::Http;
+pub(crate) use self::catalogue::Applications;
 
-pub(crate) use actors::{ADMIN, CONSOLE};
-pub(crate) use http::Sender;
+// The ids of the built-in applications are part of the trace, and decide the order of simultaneous wake-ups.
+pub(crate) const REGISTRY: ActorId = ActorId(u32::MAX - 2);
+pub(crate) const REST_PROXY: ActorId = ActorId(u32::MAX - 1);
+pub(crate) const SHELL: ActorId = ActorId(u32::MAX);
 
-/// The default wall clock: 2026-01-01T00:00:00Z.
-const DEFAULT_WALL: WallTime = WallTime::from_millis(1_767_225_600_000);
+/// The name of the client that sends admin requests. It is created on first use.
+pub(crate) const ADMIN: &str = "admin";
+/// The name of the producer that sends the records of actions. It is created on first use.
+pub(crate) const CONSOLE: &str = "console";
 
-/// Nodes, disks, links and clients on one virtual clock.
+/// An [`Engine`] that knows all applications and actions. It has all methods of the engine.
 ///
 /// A host calls `advance`, `receive`, `store_reply` and `act`, then [`World::poll`] until it returns `None`, and then
-/// waits until [`World::next_due`]. Cloning a world is cheap; both continue independently.
+/// waits until [`Engine::next_due`]. Cloning a world is cheap; both continue independently.
 #[derive(Clone)]
 pub struct World {
-    pub(crate) seed: u64,
-    pub(crate) now: Instant,
-    /// The wall clock at [`Instant::ZERO`].
-    pub(crate) wall: WallTime,
-    pub(crate) is_paused: bool,
-    is_shutting_down: bool,
-    /// `None` if actions cannot change the speed.
-    pub(crate) speed: Option<Speed>,
-    pub(crate) nodes: BTreeMap<NodeId, NodeSlot>,
-    pub(crate) links: Links,
-    /// Set if this world has only clients, whose cluster runs in another world.
-    pub(crate) uplink: Option<Uplink>,
-    /// Outbound connections to remote nodes, each with its local node and that node's id for it. `None` if the host has
-    /// no network.
-    peers: Option<BTreeMap<ConnId, (NodeId, ConnId)>>,
-    pub(crate) actors: Actors,
-    pub(crate) external: External,
-    /// The configs of the last distributed worker that was added, which may have crashed since.
-    pub(crate) worker_configs: shore_connect::Config,
-    http: Http,
-    pub(crate) version_limits: app_host::VersionLimits,
-    pub(crate) tracked: TrackedActions,
-    pub(crate) rules: Rules,
-    pub(crate) rolling_restart: Option<RollingRestart>,
-    pub(crate) queue: Queue,
-    /// The number of simulation steps so far.
-    steps: u64,
-    pub(crate) outputs: VecDeque<WorldOutput>,
-    pub(crate) recorder: EventRecorder,
-    pub(crate) observer: Option<Box<dyn Observer>>,
-    pub(crate) trace: Trace,
-    /// Decides which writes survive a crash.
-    crashes: Random,
-}
-
-/// A message from the world to its host.
-#[derive(Clone, Debug)]
-pub enum WorldOutput {
-    /// A response for a connection from outside. Responses of a connection are in the order of its requests.
-    Respond { conn: ConnId, frame: Frame },
-    /// The world has closed the connection.
-    Close { conn: ConnId, reason: String },
-    /// A node connects to a node outside the world. The host replies with [`World::peer_opened`] or
-    /// [`World::peer_closed`]. Only after [`World::allow_peers`].
-    Dial { conn: ConnId, host: String, port: u16 },
-    /// A request for a node outside the world, without its length prefix. The host replies with
-    /// [`World::peer_responded`].
-    SendRequest { conn: ConnId, frame: Bytes },
-    /// A node closes its connection to a node outside the world.
-    Disconnect { conn: ConnId },
-    /// A store call of a node with an external disk. The host replies with [`World::store_reply`], in order.
-    Store { node: NodeId, call: StoreCall },
-    /// An event from a client for its program.
-    Program { client: ActorId, event: ProgramEvent },
-    /// The response to [`World::request_http`].
-    Http { number: u32, response: HttpResponse },
-    /// A timer of [`World::set_timer`] has expired.
-    Timer(u32),
-    /// A line of the node's log.
-    Log { node: NodeId, line: String },
-    /// The node is registered and serves clients.
-    Ready { node: NodeId },
-    /// The node's config is invalid, or the node must not use its files. The node is down. If
-    /// [`World::act_and_track`] has started the node, this is the action's result instead.
-    BootFailed { node: NodeId, reason: String },
-    /// The node has stopped. If its store was failing, it has lost its last writes.
-    Stopped { node: NodeId, has_lost_writes: bool },
-    /// All nodes have stopped after [`World::shut_down`].
-    ShutDown,
+    engine: Engine,
+    /// The requests to `/actions` that have no response yet, by the host's numbers.
+    control_requests: Vec<(u32, Ticket)>,
 }
 
 impl World {
     /// Creates a world without nodes. The same seed and the same inputs give the same events.
     pub fn new(seed: u64) -> Self {
-        let mut world = Self {
-            seed,
-            now: Instant::ZERO,
-            wall: DEFAULT_WALL,
-            is_paused: false,
-            is_shutting_down: false,
-            speed: None,
-            nodes: BTreeMap::new(),
-            links: Links::new(seed),
-            uplink: None,
-            peers: None,
-            actors: Actors::default(),
-            external: External::default(),
-            worker_configs: BTreeMap::new(),
-            http: Http::default(),
-            version_limits: BTreeMap::new(),
-            tracked: TrackedActions::default(),
-            rules: Rules::new(seed),
-            rolling_restart: None,
-            queue: Queue::default(),
-            steps: 0,
-            outputs: VecDeque::new(),
-            recorder: EventRecorder::default(),
-            observer: None,
-            trace: Trace::new(seed),
-            crashes: Random::stream(seed, "crashes"),
-        };
-        let rest_proxy = RestProxy::new(Host::environment(&world.app_host(), "tools"));
-        world.actors.add_built_in(ActorId::REGISTRY, shore_registry::NAME, Registry::default());
-        world.actors.add_built_in(ActorId::REST_PROXY, "rest", rest_proxy);
-        world.actors.add_built_in(ActorId::SHELL, "terminal", Shell::default());
+        let mut engine = Engine::new(seed, Applications::default());
+        let rest_proxy = RestProxy::new(engine.host().environment("tools"));
+        engine.add_built_in(REGISTRY, shore_registry::NAME, Registry::default());
+        engine.add_built_in(REST_PROXY, "rest", rest_proxy);
+        engine.add_built_in(SHELL, "terminal", Shell::default());
+        Self { engine, control_requests: Vec::new() }
+    }
+
+    /// Creates a world for the clients of a program whose cluster runs in another world. Only [`Engine::follow`]
+    /// advances its clock.
+    pub fn without_nodes(seed: u64) -> Self {
+        let mut world = Self::new(seed);
+        world.open_uplink();
         world
     }
 
-    /// Adds a node and starts it.
-    pub fn boot(&mut self, config: NodeConfig, disk: Disk) {
-        let node = config.node_id;
-        assert!(!self.nodes.contains_key(&node), "node {node} exists already");
-        self.nodes.insert(node, NodeSlot::new(config, disk));
-        self.start_node(node);
-    }
-
-    /// The virtual time.
-    pub fn now(&self) -> Instant {
-        self.now
-    }
-
-    /// The wall clock at [`Self::now`].
-    pub fn wall(&self) -> WallTime {
-        self.wall.at(self.now)
-    }
-
-    /// Sets the wall clock: at boot, and when a host continues after a sleep.
-    pub fn set_wall(&mut self, reading: WallTime) {
-        self.wall = reading.offset_from(self.now);
-        self.trace.record(self.now, EntryKind::WallTime, &[self.wall.as_millis() as u64], &[]);
-        let nodes: Vec<NodeId> = self.nodes.keys().copied().collect();
-        for node in nodes {
-            self.drive_node(node, Input::WallClock { offset: self.wall });
-        }
-    }
-
-    /// Allows actions to pause the clock and to change its speed, which is real time at first. For hosts that let time
-    /// pass at [`World::speed`].
-    pub fn allow_speed_changes(&mut self) {
-        self.speed.get_or_insert(Speed::REAL_TIME);
-    }
-
-    /// How fast the host should let virtual time pass, unless the clock is paused.
-    pub fn speed(&self) -> Speed {
-        self.speed.unwrap_or(Speed::REAL_TIME)
-    }
-
-    /// Whether an action has paused the clock, so that [`Self::advance`] does not move it.
-    pub fn is_paused(&self) -> bool {
-        self.is_paused
-    }
-
-    /// Advances the clock to `to` and handles every item that is due on the way, each at its own time. Stops early if
-    /// an action pauses the clock.
+    /// [`Engine::advance`]. Through `DerefMut`, the borrow checker would reject `world.advance(world.now() + time)`.
     pub fn advance(&mut self, to: Instant) {
-        loop {
-            let to = if self.is_paused { self.now } else { to };
-            let Some((at, due)) = self.queue.pop(to) else {
-                self.now = self.now.max(to);
-                return;
-            };
-            self.now = self.now.max(at);
-            self.handle_due(due);
-        }
+        self.engine.advance(to);
     }
+}
 
-    /// Runs one simulation step: advances to the next scheduled item and handles it. Returns the time, or `None` if
-    /// nothing is scheduled.
-    pub fn step(&mut self) -> Option<Instant> {
-        let (at, due) = self.queue.pop(Instant::MAX)?;
-        self.now = self.now.max(at);
-        self.handle_due(due);
-        Some(self.now)
+impl Deref for World {
+    type Target = Engine;
+
+    fn deref(&self) -> &Engine {
+        &self.engine
     }
+}
 
-    /// The number of simulation steps so far. Together with the time, it orders an input relative to the steps.
-    pub fn steps(&self) -> u64 {
-        self.steps
-    }
-
-    /// Advances the clock without handling the items that are due.
-    pub fn wait(&mut self, until: Instant) {
-        self.now = self.now.max(until);
-    }
-
-    /// The time of the next scheduled item, and a description.
-    pub fn next_due(&self) -> Option<(Instant, &'static str)> {
-        self.queue.next_due()
-    }
-
-    /// Returns the next output for the host.
-    pub fn poll(&mut self) -> Option<WorldOutput> {
-        loop {
-            let output = self.outputs.pop_front().or_else(|| self.take_control_response())?;
-            if let Some(output) = self.divert_to_direct_client(output) {
-                return Some(output);
-            }
-        }
-    }
-
-    /// Whether outputs are queued for [`Self::poll`]. Does not count the responses to `POST /actions`.
-    pub fn has_outputs(&self) -> bool {
-        !self.outputs.is_empty()
-    }
-
-    /// Schedules an action.
-    pub fn act_at(&mut self, at: Instant, action: Action) {
-        self.queue.push(at.max(self.now), Pending::Act(Box::new(action)), self.recorder.cause);
-    }
-
-    /// Starts to collect events for [`World::events`].
-    pub fn subscribe(&mut self) {
-        self.recorder.subscribe();
-        for node in self.nodes.values_mut().filter_map(NodeSlot::node_mut) {
-            node.observe(true);
-        }
-    }
-
-    /// Takes the events since the last call. Empty without a subscription.
-    pub fn events(&mut self) -> Vec<Event> {
-        self.update_observer();
-        self.recorder.take()
-    }
-
-    /// Starts the trace. To compare two runs, call this before anything happens.
-    pub fn start_trace(&mut self) {
-        self.trace.enable();
-    }
-
-    /// Also keeps the trace as text, for finding the first difference between two runs.
-    pub fn keep_trace_lines(&mut self) {
-        self.trace.keep_lines();
-    }
-
-    /// Takes the lines since the last call. Empty without [`Self::keep_trace_lines`].
-    pub fn take_trace_lines(&mut self) -> Vec<String> {
-        self.trace.take_lines()
-    }
-
-    /// The hash of the trace. Equal runs have equal hashes.
-    pub fn trace_hash(&self) -> u64 {
-        self.trace.hash()
-    }
-
-    /// A running node.
-    pub fn node(&self, node: NodeId) -> Option<&Node> {
-        self.nodes.get(&node)?.node()
-    }
-
-    /// All nodes that are not down.
-    pub fn running_nodes(&self) -> impl Iterator<Item = &Node> {
-        self.nodes.values().filter_map(NodeSlot::node)
-    }
-
-    /// The files of all modelled disks.
-    pub fn files(&self) -> impl Iterator<Item = (NodeId, &MemoryStore)> {
-        self.nodes.keys().filter_map(|&node| Some((node, self.files_of(node)?)))
-    }
-
-    /// The files of a node, if its disk is modelled.
-    pub fn files_of(&self, node: NodeId) -> Option<&MemoryStore> {
-        self.nodes.get(&node)?.files()
-    }
-
-    /// Changes the files on a modelled disk, as another program would.
-    pub fn change_files(&mut self, node: NodeId, op: StoreOp) -> Result<(), String> {
-        let slot = self.nodes.get_mut(&node).ok_or_else(|| format!("there is no node {node}"))?;
-        slot.model_disk()?.apply(op).map_err(|error| error.to_string())
-    }
-
-    /// The size of all files on modelled disks.
-    pub fn file_bytes(&self) -> u64 {
-        self.files().map(|(_, files)| files.size_bytes()).sum()
-    }
-
-    /// The number of store calls to a modelled disk so far.
-    pub fn disk_calls(&self, node: NodeId) -> u64 {
-        match self.nodes.get(&node).map(|slot| &slot.disk) {
-            Some(NodeDisk::Model(disk)) => disk.calls(),
-            _ => 0,
-        }
-    }
-
-    fn handle_due(&mut self, due: Due) {
-        self.steps += 1;
-        match due {
-            Due::Pending(pending, cause) => {
-                self.recorder.cause = cause;
-                self.handle_pending(pending);
-            }
-            Due::Wake(target, reason) => {
-                self.recorder.cause = None;
-                self.queue.check_for_busy_loop(self.now, target, reason);
-                match target {
-                    WakeTarget::Node(node) => {
-                        self.trace.record(self.now, EntryKind::Wake, &[0, node.0 as u64], &[]);
-                        self.drive_node(node, Input::Wake);
-                    }
-                    WakeTarget::Actor(actor) => {
-                        self.trace.record(self.now, EntryKind::Wake, &[1, u64::from(actor.0)], &[]);
-                        self.wake_actor(actor);
-                    }
-                    WakeTarget::RollingRestart => self.continue_rolling_restart(),
-                    WakeTarget::Timer(timer) => self.outputs.push_back(WorldOutput::Timer(timer)),
-                }
-            }
-        }
-        self.recorder.cause = None;
-        self.finish_observed_step();
-    }
-
-    fn handle_pending(&mut self, pending: Pending) {
-        match pending {
-            Pending::Dialled { conn } => self.handle_dial(conn),
-            Pending::Accepted { conn } => self.deliver_accept(conn),
-            Pending::Request { conn, frame } => self.deliver_sent_request(conn, frame),
-            Pending::Released { conn } => self.end_delay(conn),
-            Pending::Response { conn, frame } => self.deliver_response(conn, frame),
-            Pending::ClosedForClient { conn } => self.notify_client_of_close(conn),
-            Pending::ClosedForNode { conn } => self.notify_node_of_close(conn),
-            Pending::Http(id) => self.deliver_http(id),
-            Pending::Disk { node, incarnation } => self.complete_store_call(node, incarnation),
-            Pending::Act(action) => {
-                if let Err(reason) = self.act(*action) {
-                    self.recorder.add(self.now, || EventKind::ActionFailed { reason });
-                }
-            }
-        }
+impl DerefMut for World {
+    fn deref_mut(&mut self) -> &mut Engine {
+        &mut self.engine
     }
 }

@@ -6,10 +6,9 @@ use bytes::Bytes;
 use shore_app::{Application, ClientId, Context, HttpRequest, HttpResponse, Output, RequestId};
 use shore_base::{Duration, Instant};
 use shore_client::Input;
+use shore_tools::shell::LineKind;
 
-use super::{World, WorldOutput};
-use crate::actor::Body;
-use crate::shell::LineKind;
+use crate::{World, WorldOutput};
 
 /// Counts its requests in a file, which the path `/sync` also syncs.
 #[derive(Clone, Default)]
@@ -58,10 +57,7 @@ fn run(steps: &str) -> String {
     let mut world = World::new(1);
     for step in ["start"].into_iter().chain(steps.split("; ")) {
         match step {
-            "start" => {
-                let files = world.actors.orphaned_files.remove("counter").unwrap_or_default();
-                world.add_actor("counter".into(), Body::of_app(Box::new(Counter::default()), files, None));
-            }
+            "start" => world.start_app("counter".into(), None, |_| Box::new(Counter::default())),
             "wait" => {}
             _ => {
                 let action = if step.starts_with("curl") { format!("type line=\"{step}\"") } else { step.to_owned() };

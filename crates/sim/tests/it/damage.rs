@@ -182,7 +182,8 @@ fn a_follower_salvages_the_batches_that_follow_the_lost_start_of_the_leaders_gap
     let last_segment = read(files, &segments(files, 2)[2]);
     let position: usize =
         batches(&last_segment).flatten().filter(|it| it.base_offset() < 298).map(|it| it.size()).sum();
-    cluster.world.change_files(NodeId(2), flip(files, &segments(files, 2)[2], |_| position + 70)).unwrap();
+    let op = flip(files, &segments(files, 2)[2], |_| position + 70);
+    cluster.world.change_files(NodeId(2), op).unwrap();
     // Only this makes the follower notice damage, and set its segments aside.
     let first_segment = segments(cluster.world.files_of(NodeId(2)).unwrap(), 2).remove(0);
     cluster.world.change_files(NodeId(2), delete(&first_segment)).unwrap();
@@ -1314,7 +1315,8 @@ fn kept_files(cluster: &Cluster, node: i32) -> Vec<String> {
 
 fn change_files(cluster: &mut Cluster, damage: Damage) {
     let files = cluster.world.files_of(NodeId(1)).unwrap();
-    cluster.world.change_files(NodeId(1), damage(files, &segments(files, 1))).unwrap();
+    let op = damage(files, &segments(files, 1));
+    cluster.world.change_files(NodeId(1), op).unwrap();
 }
 
 pub fn segments(files: &MemoryStore, node: i32) -> Vec<FileName> {

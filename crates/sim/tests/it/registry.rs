@@ -1,9 +1,9 @@
 //! Plays `registry.txt` against the schema registry. `UPDATE=1` rewrites its responses.
 
+use shore_app::{HttpRequest, HttpResponse};
 use shore_base::{Duration, NodeId};
 use shore_broker::Durability;
 use shore_ledger::WithLedger;
-use shore_sim::rest::{HttpRequest, HttpResponse};
 use shore_sim::testing::{cluster_config, node_config};
 use shore_sim::{Disk, DiskModel, World, WorldOutput};
 

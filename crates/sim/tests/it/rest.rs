@@ -1,9 +1,9 @@
 //! The REST proxy with faults and with extreme records. `js/test/rest.test.mjs` tests its API and its port.
 
 use bytes::Bytes;
+use shore_app::{HttpRequest, HttpResponse};
 use shore_base::{Duration, NodeId};
 use shore_broker::Durability;
-use shore_sim::rest::{HttpRequest, HttpResponse};
 use shore_sim::testing::node_config;
 use shore_sim::{Disk, DiskModel, World, WorldOutput};
 use shore_wire::batch::{BatchBuilder, BatchOptions};

@@ -6,10 +6,10 @@
 use std::time::Duration;
 
 use shore_broker::{CONTROLLERS, Durability};
-use shore_sim::streams::Instance;
-use shore_sim::streams::instance::Status;
 use shore_sim::testing::cluster_config;
 use shore_sim::{ActorEvent, Disk, DiskModel, EventKind, World};
+use shore_streams::Instance;
+use shore_streams::instance::Status;
 
 #[test]
 #[expect(clippy::disallowed_methods, reason = "the transcripts are a file")]

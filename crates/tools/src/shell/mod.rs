@@ -31,7 +31,9 @@ mod tutorials;
 use std::collections::{BTreeMap, VecDeque};
 
 use shore_app::external::{External, HOME, SharedFiles};
-use shore_app::{Application, ClientId, ClientOutput, Environment, HttpResponse, LogDirectories, Output, Signal};
+use shore_app::{
+    Application, ClientId, ClientOutput, Environment, HttpResponse, LogDirectories, Output, ProcessEvent, Signal,
+};
 use shore_base::Instant;
 use shore_client::{AnyClient, Input};
 
@@ -42,6 +44,7 @@ use crate::process::Process;
 pub use self::completion::{Candidate, Completion, Names};
 pub use self::screen::{Line, LineKind, TerminalView};
 pub use crate::process::INTERRUPTED;
+pub use shore_app::ProcessId;
 
 /// All terminals of a page.
 #[derive(Clone, Default)]
@@ -54,10 +57,6 @@ pub struct Shell {
     last_client: u32,
     outputs: VecDeque<ShellOutput>,
 }
-
-/// Identifies a command of a pipeline. Ids are never reused.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct ProcessId(pub u32);
 
 /// What the user does in a terminal.
 #[derive(Clone, Debug)]
@@ -97,7 +96,7 @@ struct Context<'a> {
 /// How many terminals can be open at a time.
 pub const MAX_TERMINALS: usize = 12;
 /// The exit status of a process that SIGKILL has ended.
-pub const KILLED: u8 = 137;
+const KILLED: u8 = 137;
 
 impl Shell {
     /// Passes input to the terminal with this number. The first input opens the terminal.
@@ -232,6 +231,16 @@ impl Application for Shell {
 
     fn describe_client_owner(&self) -> &'static str {
         "a command; stop it in the Terminal tab"
+    }
+
+    fn handle_process_event(&mut self, process: ProcessId, event: ProcessEvent<'_>) {
+        let (line, status) = match event {
+            ProcessEvent::Log(line) => (Some(line), None),
+            ProcessEvent::Failed(reason) => (Some(reason), Some(1)),
+            ProcessEvent::Stopped => (None, Some(INTERRUPTED)),
+            ProcessEvent::Killed => (None, Some(KILLED)),
+        };
+        self.handle_program_output(process, line, true, status);
     }
 
     fn handle_http_response(&mut self, number: u32, response: &HttpResponse) {

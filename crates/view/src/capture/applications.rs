@@ -6,11 +6,11 @@ use std::rc::Rc;
 use bytes::Bytes;
 use shore_base::Instant;
 use shore_ledger::Lag;
-use shore_sim::streams::instance::{Progress, Role, Status, TaskId};
-use shore_sim::streams::task::{Sample, Task};
-use shore_sim::streams::topology::{NodeId, OperatorId, StoreId};
-use shore_sim::streams::{Instance, Settings, Topology};
 use shore_sim::{Action, ClientAction, World};
+use shore_streams::instance::{Progress, Role, Status, TaskId};
+use shore_streams::task::{Sample, Task};
+use shore_streams::topology::{NodeId, OperatorId, StoreId};
+use shore_streams::{Instance, Settings, Topology};
 
 use super::flow::values::{pair_text, row_text};
 use super::ledger;

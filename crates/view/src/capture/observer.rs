@@ -101,9 +101,9 @@ impl Observer {
         nodes.update(&snapshot, world, internal_partitions);
         let mut screen = screen::screen(&snapshot, &nodes, ledger(world), &self.errors);
         screen.registry = nodes.schemas.card(world);
-        screen.transactions.retain(|transaction| &*transaction.id != shore_sim::registry::NAME);
+        screen.transactions.retain(|transaction| &*transaction.id != shore_registry::NAME);
         // To Kafka, these are ordinary topics. But they sort early, so each form would suggest one.
-        let is_storage = |topic: &str| topic == shore_sim::registry::TOPIC || world.is_connect_storage(topic);
+        let is_storage = |topic: &str| topic == shore_registry::TOPIC || world.is_connect_storage(topic);
         for topic in screen.topics.iter_mut().filter(|topic| is_storage(&topic.name)) {
             Rc::make_mut(topic).internal = true;
         }
@@ -142,7 +142,9 @@ impl Observer {
         let of_node =
             |node: &NodeId, kind, text: &str| EventEntry::new(kind, self.screen.node_subject(node.0), text.into());
         let entry = match &event.kind {
-            EventKind::Acted(action) => describe_action(action, &self.screen),
+            EventKind::Acted(action) if let Some(action) = action.downcast_ref() => {
+                describe_action(action, &self.screen)
+            }
             EventKind::RuleHit { client, node, api, effect } => Some(describe_rule_hit(client, node.0, *api, *effect)),
             EventKind::Node { node, event } => self.handle_node_event(*node, event),
             EventKind::NodeKilled { node, .. } => Some(of_node(node, EventType::Killed, "Killed")),

@@ -44,16 +44,8 @@ impl Rebalances {
     pub fn handle_event(&mut self, event: &Event) {
         let now = event.at.as_micros();
         match &event.kind {
-            EventKind::Acted(Action::Add(ClientSpec::Consumer(spec)) | Action::Restart(ClientSpec::Consumer(spec))) => {
-                // The partitions of a share group have no single owner.
-                if spec.protocol == GroupProtocol::Share {
-                    self.group_by_client.remove(spec.name.as_str());
-                } else {
-                    self.add_to_group(&spec.name, &spec.group);
-                }
-            }
-            EventKind::Acted(Action::Add(spec) | Action::Restart(spec)) if let Some(group) = spec.group() => {
-                self.add_to_group(spec.name(), group)
+            EventKind::Acted(action) if let Some(Action::Add(spec) | Action::Restart(spec)) = action.downcast_ref() => {
+                self.add_client(spec)
             }
             EventKind::ProgramConsumerAdded { name, group } => self.add_to_group(name, group),
             EventKind::ActorAdded { actor, name } => {
@@ -69,6 +61,15 @@ impl Rebalances {
     pub fn end_timed_out(&mut self, now_micros: u64) {
         for tracker in self.groups.values_mut() {
             tracker.end_if_timed_out(now_micros);
+        }
+    }
+
+    fn add_client(&mut self, spec: &ClientSpec) {
+        // The partitions of a share group have no single owner.
+        if matches!(spec, ClientSpec::Consumer(spec) if spec.protocol == GroupProtocol::Share) {
+            self.group_by_client.remove(spec.name());
+        } else if let Some(group) = spec.group() {
+            self.add_to_group(spec.name(), group);
         }
     }
 

@@ -3,7 +3,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
-use shore_sim::external::database::{quote_name, quote_table, quote_text};
+use shore_app::external::database::{quote_name, quote_table, quote_text};
 
 use super::Health;
 

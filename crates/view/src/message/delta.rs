@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
-use shore_sim::shell::TerminalView;
+use shore_tools::shell::TerminalView;
 
 use super::{
     BackgroundTasks, Clock, EventEntry, Exchange, Group, History, Node, Partition, Producer, Rebalance, RegistryCard,

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 use shore_lesson::SequenceFilter;
-use shore_sim::shell::Completion;
+use shore_tools::shell::Completion;
 
 use super::application::Application;
 use super::flow::{Flow, FlowQuery};

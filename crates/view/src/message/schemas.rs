@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
-pub use shore_sim::registry::schema::Format as SchemaFormat;
+pub use shore_registry::schema::Format as SchemaFormat;
 
 use super::Record;
 

@@ -3,8 +3,8 @@
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
-use shore_sim::shell::TerminalView;
 use shore_sim::{Action, ClientSpec};
+use shore_tools::shell::TerminalView;
 
 use super::{
     CommittedOffset, Group, History, Member, Node, NodeState, Partition, Producer, Rebalance, RegistryCard, Subject,

@@ -3,14 +3,16 @@
 use std::collections::BTreeMap;
 
 use shore_client::GroupProtocol;
-use shore_sim::{Action, AdminAction, ClientSpec, ConnectAction, ConsumerSpec, ProducerSpec, RecordSpec, connect};
+use shore_sim::{Action, AdminAction, ClientSpec, ConnectAction, ConsumerSpec, ProducerSpec, RecordSpec};
 
 /// The command line that does the same as the action. `None` if no tool does.
 pub fn equivalent(action: &Action) -> Option<String> {
     match action {
         Action::Admin(action) => admin(action),
-        Action::Connect(ConnectAction::Put { name, config }) => Some(curl(&connect::put_config_request(name, config))),
-        Action::Connect(ConnectAction::Delete { name }) => Some(curl(&connect::request("DELETE", name, ""))),
+        Action::Connect(ConnectAction::Put { name, config }) => {
+            Some(curl(&shore_connect::put_config_request(name, config)))
+        }
+        Action::Connect(ConnectAction::Delete { name }) => Some(curl(&shore_connect::request("DELETE", name, ""))),
         Action::Connect(ConnectAction::Sql { text }) => Some(psql(text)),
         Action::Send(record) => Some(send(record)),
         Action::Add(client) | Action::Restart(client) => match client {
@@ -27,8 +29,8 @@ pub fn print_object(bucket: &str, key: &str) -> String {
     format!("aws s3 cp {} -", quote(&format!("s3://{bucket}/{key}")))
 }
 
-fn curl(request: &shore_sim::rest::HttpRequest) -> String {
-    let command = format!("curl -X {} localhost:{}{}", request.method, connect::PORT, request.path);
+fn curl(request: &shore_app::HttpRequest) -> String {
+    let command = format!("curl -X {} localhost:{}{}", request.method, shore_connect::PORT, request.path);
     if request.body.is_empty() {
         return command;
     }

@@ -74,7 +74,7 @@ pub fn parse(text: &str) -> Result<Config, String> {
 
 #[cfg(test)]
 mod tests {
-    use shore_sim::connect::Connector;
+    use shore_connect::Connector;
 
     use super::*;
 

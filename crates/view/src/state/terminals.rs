@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use shore_sim::shell::{Completion, MAX_TERMINALS, TerminalView};
+use shore_tools::shell::{Completion, MAX_TERMINALS, TerminalView};
 
 /// The state of the Terminal tab that does not rewind with the clock. A terminal is identified by its number.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -4,8 +4,8 @@ mod prompt;
 
 use std::rc::Rc;
 
-use shore_sim::shell::{Line, LineKind, TerminalView};
 use shore_sim::{Action, ClockAction, TerminalAction};
+use shore_tools::shell::{Line, LineKind, TerminalView};
 use shore_view::state::{Msg, TerminalMsg, Terminals};
 use yew::prelude::*;
 

@@ -3,8 +3,8 @@
 
 use std::rc::Rc;
 
-use shore_sim::shell::TerminalView;
 use shore_sim::{Action, TerminalAction};
+use shore_tools::shell::TerminalView;
 use shore_view::message::Query;
 use shore_view::state::{Menu, Msg, TerminalMsg};
 use web_sys::{HtmlElement, HtmlTextAreaElement, ScrollIntoViewOptions, ScrollLogicalPosition};

@@ -275,6 +275,10 @@ impl Application for ConsumerApp {
         self.consumer.is_closed() && self.dead_letters.as_ref().is_none_or(|producer| producer.is_closed())
     }
 
+    fn is_committing(&self) -> bool {
+        self.consumer.is_committing()
+    }
+
     fn state(&self) -> ActorState {
         ActorState::Consumer {
             group: self.spec.group.clone(),

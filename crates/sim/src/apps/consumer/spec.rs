@@ -4,12 +4,11 @@ use shore_app::LocalFiles;
 use shore_base::{Duration, Instant};
 use shore_client::GroupProtocol::{self, Classic, Consumer, Share};
 use shore_client::{Assignor, ClientConfig, Isolation, OffsetReset};
+use shore_engine::action::syntax::{Fields, Line, ParseActionError};
+use shore_engine::action::values::Value;
 
 use super::ConsumerApp;
 use super::deserializer::Deserializer;
-use crate::action::ParseActionError;
-use crate::action::syntax::{Fields, Line};
-use crate::action::values::Value;
 use crate::apps::spec::{AppSpec, check_timeout, read_name};
 
 /// A client that reads as a member of a group.
@@ -126,6 +125,18 @@ impl ConsumerSpec {
             renews: false,
         }
     }
+}
+
+shore_engine::names! {
+    CommitTime: [CommitTime::Before, CommitTime::After], |time| match time {
+        CommitTime::Before => "before",
+        CommitTime::After => "after",
+    };
+    OnError: [OnError::Retry, OnError::Skip, OnError::DeadLetter], |reaction| match reaction {
+        OnError::Retry => "retry",
+        OnError::Skip => "skip",
+        OnError::DeadLetter => "dead-letter",
+    };
 }
 
 impl AppSpec for ConsumerSpec {

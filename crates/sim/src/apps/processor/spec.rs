@@ -3,10 +3,9 @@
 use shore_app::LocalFiles;
 use shore_base::{Duration, Instant};
 use shore_client::ClientConfig;
+use shore_engine::action::syntax::{Fields, Line, ParseActionError};
 
 use super::ProcessorApp;
-use crate::action::ParseActionError;
-use crate::action::syntax::{Fields, Line};
 use crate::apps::spec::{AppSpec, check_timeout, read_name};
 use crate::apps::transactions::TransactionSpec;
 

@@ -3,12 +3,12 @@
 use shore_app::{LocalFiles, Rate};
 use shore_base::{Duration, Instant};
 use shore_client::{Acks, ClientConfig, ProducerConfig};
+use shore_engine::action::syntax::{Fields, Line, ParseActionError};
 use shore_registry::schema::Format;
 use shore_wire::compress::Codec;
 
 use super::{ProducerApp, serializer};
-use crate::action::ParseActionError;
-use crate::action::syntax::{Fields, Line};
+use crate::action::FormatName;
 use crate::apps::generator::Generator;
 use crate::apps::spec::{AppSpec, read_name};
 use crate::apps::transactions::TransactionSpec;
@@ -138,7 +138,7 @@ impl AppSpec for ProducerSpec {
         let mut spec = Self::new(read_name(fields)?, fields.require::<String>("topic")?);
         fields.set("rate", &mut spec.rate)?;
         fields.set("generator", &mut spec.generator)?;
-        fields.set("format", &mut spec.format)?;
+        spec.format = fields.get("format")?.map(|FormatName(format)| format);
         fields.set("schema", &mut spec.schema)?;
         fields.set("keys", &mut spec.keys)?;
         fields.set("limit", &mut spec.limit)?;
@@ -165,7 +165,7 @@ impl AppSpec for ProducerSpec {
             .field("topic", &self.topic)
             .field("rate", &self.rate)
             .field("generator", &self.generator)
-            .field("format", &self.format)
+            .field("format", &self.format.map(FormatName))
             .field("schema", &self.schema)
             .field("keys", &self.keys)
             .field("limit", &self.limit)

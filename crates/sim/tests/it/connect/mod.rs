@@ -7,7 +7,7 @@ mod player;
 use std::fs;
 
 use serde_json::{Map, Value};
-use shore_sim::connect::{Config, testing};
+use shore_connect::{Config, testing};
 
 use self::player::Player;
 

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
+use shore_app::HttpRequest;
 use shore_base::Duration;
 use shore_broker::Durability;
-use shore_sim::rest::HttpRequest;
 use shore_sim::testing::node_config;
 use shore_sim::{Action, Disk, DiskModel, TerminalAction, World, WorldOutput};
 

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use shore_sim::connect::{ConnectorView, System, TaskView, Worker};
-use shore_sim::external::HOME;
-use shore_sim::external::database::{ColumnDefault, Datum, Table};
+use shore_app::external::HOME;
+use shore_app::external::database::{ColumnDefault, Datum, Table};
+use shore_connect::{ConnectorView, System, TaskView, Worker};
 
 use super::Capture;
 use crate::message::{

@@ -2,9 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_sim::connect;
-use shore_sim::streams::Topology;
-use shore_sim::streams::topology::{TopicId, TopicKind};
+use shore_streams::Topology;
+use shore_streams::topology::{TopicId, TopicKind};
 
 use super::{Capture, values};
 use crate::capture::{records, sent};
@@ -92,7 +91,7 @@ impl Capture<'_> {
             return;
         };
         for (content, text) in [(whole.key, &mut record.text.key), (whole.value, &mut record.text.value)] {
-            if let Some(summary) = content.and_then(|content| connect::summarize(&content.readable().bytes)) {
+            if let Some(summary) = content.and_then(|content| shore_connect::summarize(&content.readable().bytes)) {
                 *text = values::value_text(&summary.into());
             }
         }

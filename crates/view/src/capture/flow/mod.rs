@@ -14,10 +14,10 @@ pub(super) mod values;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use shore_connect::ConnectorView;
 use shore_ledger::{Lag, Ledger, RecordEntry};
-use shore_sim::connect::ConnectorView;
-use shore_sim::streams::topology::{TopicKind, is_internal_topic};
 use shore_sim::{ClientSpec, World};
+use shore_streams::topology::{TopicKind, is_internal_topic};
 
 use self::layout::Graph;
 use super::applications::LiveApplication;

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use shore_sim::streams::Topology;
-use shore_sim::streams::topology::{NodeId, OperatorId, TopicId, TopicKind};
+use shore_streams::Topology;
+use shore_streams::topology::{NodeId, OperatorId, TopicId, TopicKind};
 
 use super::layout::Graph;
 use super::{Capture, topic_id};

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use shore_sim::streams::task::{Origin, Store, StoreKey};
-use shore_sim::streams::topology::{StoreId, StoreSpec};
-use shore_sim::streams::{Serde, Topology, Value};
+use shore_streams::task::{Origin, Store, StoreKey};
+use shore_streams::topology::{StoreId, StoreSpec};
+use shore_streams::{Serde, Topology, Value};
 
 use super::Capture;
 use super::values::{row_text, value_text};

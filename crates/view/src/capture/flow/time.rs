@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use shore_sim::streams::task::{Arrival, Effect, Task};
-use shore_sim::streams::topology::{JoinKind, JoinWindows, NodeId, Side, Window, Windows};
-use shore_sim::streams::{Topology, Value};
+use shore_streams::task::{Arrival, Effect, Task};
+use shore_streams::topology::{JoinKind, JoinWindows, NodeId, Side, Window, Windows};
+use shore_streams::{Topology, Value};
 
 use super::Capture;
 use super::values::{pair_text, value_text};

@@ -3,9 +3,9 @@
 use std::rc::Rc;
 
 use shore_ledger::{KeyHue, Ledger};
-use shore_sim::streams::task::{Row, StoreKey};
-use shore_sim::streams::topology::{TopicId, TopicKind, Window};
-use shore_sim::streams::{Serde, Topology, Value};
+use shore_streams::task::{Row, StoreKey};
+use shore_streams::topology::{TopicId, TopicKind, Window};
+use shore_streams::{Serde, Topology, Value};
 
 use crate::message::{Record, RecordText};
 use crate::text;

@@ -5,8 +5,8 @@ mod source;
 use std::collections::VecDeque;
 use std::rc::Rc;
 
+use shore_registry::schema::split_schema_id;
 use shore_sim::World;
-use shore_sim::registry::schema::split_schema_id;
 use shore_wire::batch::{self, ControlKind};
 
 pub use self::source::RecoveredLogs;

@@ -9,9 +9,9 @@ use std::fmt;
 use std::rc::Rc;
 
 use shore_base::Uuid;
+use shore_registry::schema::{Span, locate_json_fields, split_schema_id};
+use shore_registry::{Decoder, TOPIC};
 use shore_sim::World;
-use shore_sim::registry::schema::{Span, locate_json_fields, split_schema_id};
-use shore_sim::registry::{Decoder, TOPIC};
 
 use super::{Nodes, records};
 use crate::message::{BatchState, ByteLayout, Content, FieldBytes, RegistryCard};

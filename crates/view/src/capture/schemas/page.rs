@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
+use shore_registry::schema::split_schema_id;
+use shore_registry::{Decoder, Version};
 use shore_sim::World;
-use shore_sim::registry::schema::split_schema_id;
-use shore_sim::registry::{Decoder, Version};
 
 use super::diff;
 use crate::capture::Nodes;

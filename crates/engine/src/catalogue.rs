@@ -1,0 +1,53 @@
+//! What the engine needs from the catalogue, which knows the applications and the actions.
+
+use std::any::Any;
+use std::fmt::Debug;
+use std::sync::Arc;
+
+use dyn_clone::DynClone;
+use shore_app::{ApplicationSpec, HttpRequest, HttpResponse};
+use shore_base::NodeId;
+
+use crate::action::NodeAction;
+use crate::actor::{ActorId, Process};
+use crate::world::Engine;
+
+/// The decisions that depend on which applications exist. A catalogue is cloned and rewound with its engine.
+pub trait Catalogue: DynClone + Any {
+    /// Wraps an action that the engine itself begins, such as a step of a rolling restart.
+    fn node_action(&self, node: NodeId, action: NodeAction) -> Arc<dyn AnyAction>;
+
+    /// The action that starts an application as a process.
+    fn launch_action(&self, spec: ApplicationSpec, process: Process) -> Arc<dyn AnyAction>;
+
+    /// The one of [`Engine::services`] that gets a request, or else the response.
+    fn find_service(&self, engine: &Engine, request: &HttpRequest) -> Result<ActorId, HttpResponse>;
+
+    /// Whether an actor that is added on first use needs this name.
+    fn is_reserved_name(&self, name: &str) -> bool;
+
+    /// Whether a rule must name a client or a topic to hit the clients of this application.
+    fn is_exempt_from_general_rules(&self, owner: ActorId) -> bool;
+}
+
+dyn_clone::clone_trait_object!(Catalogue);
+
+/// An action of the catalogue. The engine stores it, reports it and carries it out without knowing its type.
+pub trait AnyAction: Any + Debug + Send + Sync {
+    fn carry_out(&self, engine: &mut Engine) -> Result<(), String>;
+}
+
+impl dyn AnyAction {
+    /// The action, if it has this type.
+    pub fn downcast_ref<A: AnyAction>(&self) -> Option<&A> {
+        (self as &dyn Any).downcast_ref()
+    }
+}
+
+impl Engine {
+    /// The catalogue, if it has this type.
+    pub fn catalogue_mut<C: Catalogue>(&mut self) -> Option<&mut C> {
+        let catalogue: &mut dyn Any = &mut *self.catalogue;
+        catalogue.downcast_mut()
+    }
+}

@@ -1,0 +1,98 @@
+//! What the engine asks about the applications, such as which one serves an HTTP request.
+
+use std::sync::Arc;
+
+use shore_app::{ApplicationSpec, HttpRequest, HttpResponse};
+use shore_base::NodeId;
+use shore_connect::{Config, Settings};
+use shore_engine::action::NodeAction;
+use shore_engine::{ActorId, AnyAction, Catalogue, Engine, Process};
+
+use super::{ADMIN, CONSOLE, REGISTRY, REST_PROXY};
+use crate::action::{Action, Launch};
+use crate::{ClientSpec, StreamsSpec};
+
+const NO_WORKER: &str = "No worker of Kafka Connect is running. Press Add connector in the Flow view, or run \
+    connect-distributed.sh config/connect-distributed.properties in another terminal.";
+
+#[derive(Clone, Default)]
+pub(crate) struct Applications {
+    /// The configs of the last distributed worker that was added, which may have crashed since.
+    worker_configs: Config,
+}
+
+impl Catalogue for Applications {
+    fn node_action(&self, node: NodeId, action: NodeAction) -> Arc<dyn AnyAction> {
+        Arc::new(Action::Node(node, action))
+    }
+
+    fn launch_action(&self, spec: ApplicationSpec, process: Process) -> Arc<dyn AnyAction> {
+        let client: ClientSpec = match spec {
+            ApplicationSpec::Streams { application_id, source, configs } => {
+                StreamsSpec { application_id, source: source.into(), configs, ..StreamsSpec::default() }.into()
+            }
+            ApplicationSpec::Connect { configs, standalone } => {
+                Settings { name: String::new(), configs, standalone }.into()
+            }
+        };
+        Arc::new(Launch { client, process: Some(process) })
+    }
+
+    fn find_service(&self, engine: &Engine, request: &HttpRequest) -> Result<ActorId, HttpResponse> {
+        let service = find_service(engine, request);
+        let is_for_worker = [request.address().1, guess_port(&request.path)].contains(&Some(shore_connect::PORT));
+        if is_for_worker && service == REST_PROXY {
+            return Err(HttpResponse::error(503, NO_WORKER));
+        }
+        Ok(service)
+    }
+
+    fn is_reserved_name(&self, name: &str) -> bool {
+        [ADMIN, CONSOLE].contains(&name)
+    }
+
+    /// The registry must not use up a rule that is meant for the program under test.
+    fn is_exempt_from_general_rules(&self, owner: ActorId) -> bool {
+        owner == REGISTRY
+    }
+}
+
+impl Applications {
+    pub fn of(engine: &mut Engine) -> &mut Self {
+        engine.catalogue_mut().expect("the engine belongs to a world")
+    }
+
+    /// A worker without configs inherits the previous worker's. Otherwise a failover could change a task's converters.
+    pub fn share_worker_configs(&mut self, settings: &mut Settings) {
+        if settings.standalone.is_some() {
+            return;
+        }
+        if settings.configs.is_empty() {
+            settings.configs = self.worker_configs.clone();
+        } else {
+            self.worker_configs = settings.configs.clone();
+            self.worker_configs.remove("listeners");
+        }
+    }
+}
+
+/// The service with the request's host name, or else with its port. For a remote host, the path decides, because code
+/// for a hosted Kafka has that provider's URLs.
+pub(super) fn find_service(engine: &Engine, request: &HttpRequest) -> ActorId {
+    let (host, port) = request.address();
+    let find_port = |port| engine.services().find(|(_, actor)| actor.http_port() == port);
+    let found = engine.services().find(|(_, actor)| actor.name == host).or_else(|| find_port(port));
+    // A local name with another port is a mistake, or a worker that is down.
+    let is_remote = host.contains('.') && host != "127.0.0.1";
+    let guessed = || find_port(guess_port(&request.path)).filter(|_| is_remote);
+    found.or_else(guessed).map_or(REST_PROXY, |(id, _)| id)
+}
+
+/// The usual port of the service that has this path.
+fn guess_port(path: &str) -> Option<u16> {
+    match path.split(['/', '?']).nth(1)? {
+        "subjects" | "schemas" | "compatibility" | "config" | "mode" => Some(shore_registry::PORT),
+        "connectors" | "connector-plugins" => Some(shore_connect::PORT),
+        _ => None,
+    }
+}
