@@ -1,6 +1,6 @@
 //! The form that creates or changes a connector.
 
-use shore_sim::connect::{Config, parse_json_config};
+use shore_app::json::{Config, parse_json_config};
 
 /// The suggested name, the label and the config of each kind of connector. `TOPIC` and `TABLE` are placeholders.
 pub const TEMPLATES: [(&str, &str, &str); 6] = [
@@ -74,7 +74,7 @@ pub fn parse(text: &str) -> Result<Config, String> {
 
 #[cfg(test)]
 mod tests {
-    use shore_sim::connect::Connector;
+    use shore_connect::Connector;
 
     use super::*;
 
