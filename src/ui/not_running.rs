@@ -46,7 +46,7 @@ pub fn NotRunning(props: &NotRunningProps) -> Html {
         WorkerState::StartFailed(StartError::Failed { reason }) if props.is_temporary => (
             "This cluster could not start",
             "If you have followed a link, check that it is complete. Your own cluster is unchanged.",
-            format_reason(reason),
+            format_reason(&reason.text),
             to_sandbox,
         ),
         WorkerState::CrashLoop if props.is_temporary => (
@@ -76,7 +76,7 @@ pub fn NotRunning(props: &NotRunningProps) -> Html {
         WorkerState::StartFailed(StartError::Failed { reason }) => (
             "The cluster could not start",
             "The stored data is unchanged. You can save a copy of it, start a temporary cluster in memory, or reset.",
-            format_reason(reason),
+            format_reason(&reason.text),
             html! { <>{ try_again }{ in_memory }{ save_or_reset }</> },
         ),
         WorkerState::CrashLoop => (

@@ -21,7 +21,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use shore_lesson::Kind;
-use shore_view::message::{Command, Details, FromWorker, Start, StartError, ToWorker};
+use shore_view::message::{Command, Details, ErrorText, FromWorker, Start, StartError, ToWorker};
 use shore_web::store::IndexedStore;
 use wasm_bindgen_futures::spawn_local;
 
@@ -78,7 +78,7 @@ impl Worker {
                     Start::Shared { brokers, script } => spawn_local(async move {
                         match start::open_shared(brokers, &script).await {
                             Ok(opened) => worker.run(Cluster::start(opened).await),
-                            Err(reason) => worker.run(Err(reason)),
+                            Err(reason) => worker.run(Err(reason.into())),
                         }
                     }),
                     Start::Lesson { file, saved } if Kind::of(&file) == Kind::Challenge => {
@@ -181,14 +181,14 @@ impl Worker {
         cluster.resume();
     }
 
-    fn run(&self, started: Result<Cluster, String>) {
+    fn run(&self, started: Result<Cluster, ErrorText>) {
         match started {
             Ok(cluster) => {
                 port::post(&FromWorker::Opened);
                 *self.cluster.borrow_mut() = Some(cluster.clone());
                 cluster.run_iteration();
             }
-            Err(reason) => port::post(&FromWorker::StartFailed(StartError::Failed { reason: reason.into() })),
+            Err(reason) => port::post(&FromWorker::StartFailed(StartError::Failed { reason })),
         }
     }
 

@@ -94,7 +94,8 @@ pub async fn replace_stored_cluster(name: &str, world: &World) -> Result<(), Str
     let cluster_id = world.cluster_id().ok_or("the cluster has no nodes")?;
     let Opened { mirror, memory_only, .. } = open(name).await.map_err(|error| match error {
         StartError::Locked { .. } => "Your sandbox is open in another tab. Close that tab first.".to_owned(),
-        StartError::NewerVersion { reason } | StartError::Failed { reason } => reason.to_string(),
+        StartError::NewerVersion { reason } => reason.to_string(),
+        StartError::Failed { reason } => reason.text.to_string(),
     })?;
     if let Some(reason) = memory_only {
         return Err(reason.to_string());

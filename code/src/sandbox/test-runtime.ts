@@ -67,7 +67,7 @@ function failWithRun(error: unknown): void {
     fail(error);
     return;
   }
-  const [text = ''] = error.message.split('\nTo rewind and inspect it:');
   const base64 = Buffer.from(error.recording).toString('base64');
-  end({ kind: 'failed', text, payload: base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '') });
+  const payload = base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+  end({ kind: 'failed', text: error.summary, payload });
 }

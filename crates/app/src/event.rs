@@ -45,10 +45,23 @@ pub enum ActorEvent {
     Transaction(TransactionStep),
     /// The outcome of an action: what was done, or why it failed.
     Done { action: ActionId, result: Result<String, String> },
-    /// A problem that the client reports to its application.
+    /// A request of a consumer failed. See [`ConsumerEvent::Failed`].
+    ConsumerFailed { what: &'static str, error: ClientError },
+    /// Another problem that the client reports to its application.
     Problem(String),
     /// The client was removed, after it stopped or was killed.
     Gone,
+}
+
+impl ActorEvent {
+    /// The message, if this event reports a problem to the application.
+    pub fn problem(&self) -> Option<String> {
+        match self {
+            Self::ConsumerFailed { what, error } => Some(format!("{what}: {error}")),
+            Self::Problem(problem) => Some(problem.clone()),
+            _ => None,
+        }
+    }
 }
 
 /// A record from which another was computed.
@@ -146,6 +159,6 @@ pub fn consumer_event(event: ConsumerEvent) -> ActorEvent {
             ActorEvent::Problem("the consumer has no assignor".to_owned())
         }
         ConsumerEvent::NoOffset { tp } => ActorEvent::Problem(format!("there is no offset to start from in {tp}")),
-        ConsumerEvent::Failed { what, error } => ActorEvent::Problem(format!("{what}: {error}")),
+        ConsumerEvent::Failed { what, error } => ActorEvent::ConsumerFailed { what, error },
     }
 }

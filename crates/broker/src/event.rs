@@ -39,8 +39,8 @@ pub enum Event {
     /// A replica moves its log end back from `end` to `to`. `epochs` has each of its old leader epochs with its start
     /// offset.
     Truncated { topic: Arc<str>, partition: i32, to: i64, end: i64, epochs: Vec<(i32, i64)> },
-    /// The log rejected a batch of a Produce request.
-    AppendRefused { topic: Arc<str>, partition: i32, error: ErrorCode, message: String },
+    /// The log rejected a batch of a Produce request. `base_sequence` is `None` if the batch has no valid header.
+    AppendRefused { topic: Arc<str>, partition: i32, base_sequence: Option<i32>, error: ErrorCode, message: String },
     /// The high watermark advanced in a partition that this broker leads.
     HighWatermarkMoved { topic: Arc<str>, partition: i32, from: i64, to: i64 },
     /// The log start offset advanced, because of retention, the memory ceiling or DeleteRecords.

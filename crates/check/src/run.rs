@@ -254,7 +254,7 @@ fn log_line(event: &Event) -> Option<(NodeId, String)> {
         EventKind::NodeKilled { node, reason } => Some((*node, (*reason).to_owned())),
         EventKind::NodeReady { node } => Some((*node, "ready".to_owned())),
         EventKind::Log { node, line } => Some((*node, line.clone())),
-        EventKind::Node { node, event: NodeEvent::AppendRefused { topic, partition, error, message } } => {
+        EventKind::Node { node, event: NodeEvent::AppendRefused { topic, partition, error, message, .. } } => {
             Some((*node, format!("{topic}-{partition} refused {error:?}: {message}")))
         }
         EventKind::Node { node, event: NodeEvent::BecameLeader { topic, partition, leader_epoch, .. } } => {

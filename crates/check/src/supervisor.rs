@@ -4,6 +4,7 @@ use core::time::Duration;
 use shore_base::{Instant, Random};
 use shore_sim::{Action, ActorEvent, ActorId, Event, EventKind, TransactionStep, World};
 use shore_sim::{ClientAction, ClientSpec, ConsumerSpec, ProcessorSpec, ProducerSpec};
+use shore_wire::error::ErrorCode;
 use std::collections::BTreeMap;
 
 use crate::checker::modern_groups::is_modern;
@@ -55,8 +56,8 @@ impl Supervisor {
                 let name = name(world, *actor);
                 self.schedule(world, Duration::from_millis(100), Action::Client(name, ClientAction::Vanish));
             }
-            EventKind::Actor { actor, event: ActorEvent::Problem(details) }
-                if details.contains("FENCED_INSTANCE_ID") =>
+            EventKind::Actor { actor, event: ActorEvent::ConsumerFailed { error, .. } }
+                if error.code() == Some(ErrorCode::FencedInstanceId) =>
             {
                 self.restart_consumer(world, &name(world, *actor));
             }

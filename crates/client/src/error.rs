@@ -3,6 +3,7 @@
 use core::fmt;
 
 use shore_wire::error::ErrorCode;
+use shore_wire::frame::EncodeError;
 
 /// Why a request or a call failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -17,6 +18,8 @@ pub enum ClientError {
     Unsupported(&'static str),
     /// The protocol cannot carry the request, such as one with a string above 32,767 bytes.
     BadRequest(String),
+    /// The version of the request lacks a field that is set.
+    LacksField(String),
     /// The response is malformed.
     BadResponse(String),
     /// The owner aborted the transaction.
@@ -24,6 +27,8 @@ pub enum ClientError {
 }
 
 impl ClientError {
+    pub const DELIVERY_TIMEOUT: Self = Self::Timeout("delivery.timeout.ms");
+
     /// The error for a code other than 0.
     pub fn from_code(code: i16) -> Self {
         ErrorCode::from_code(code).map_or(Self::UnknownCode(code), Self::Broker)
@@ -45,7 +50,9 @@ impl fmt::Display for ClientError {
             Self::UnknownCode(code) => write!(f, "error code {code}"),
             Self::Timeout(what) => write!(f, "timed out: {what}"),
             Self::Unsupported(api) => write!(f, "the client and the broker support no common version of {api}"),
-            Self::BadRequest(reason) => write!(f, "the request exceeds a limit of Kafka's protocol: {reason}"),
+            Self::BadRequest(reason) | Self::LacksField(reason) => {
+                write!(f, "the request exceeds a limit of Kafka's protocol: {reason}")
+            }
             Self::BadResponse(reason) => write!(f, "malformed response: {reason}"),
             Self::Aborted => f.write_str("the transaction was aborted"),
         }
@@ -53,6 +60,15 @@ impl fmt::Display for ClientError {
 }
 
 impl std::error::Error for ClientError {}
+
+impl From<EncodeError> for ClientError {
+    fn from(error: EncodeError) -> Self {
+        match error {
+            EncodeError::FieldNotRepresentable { .. } => Self::LacksField(error.to_string()),
+            _ => Self::BadRequest(error.to_string()),
+        }
+    }
+}
 
 /// Whether Kafka's clients retry this error (`RetriableException`).
 pub(crate) fn is_retriable(code: i16) -> bool {

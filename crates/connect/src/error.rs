@@ -9,6 +9,8 @@ pub(crate) struct Error {
     pub class: &'static str,
     pub message: String,
     pub is_retriable: bool,
+    /// The offset of the record that a sink could not process.
+    pub offset: Option<i64>,
     cause: Option<Box<Self>>,
 }
 
@@ -16,7 +18,7 @@ impl Error {
     pub fn new(class: &'static str, message: impl Into<String>) -> Self {
         // A message can quote a record, and a trace must fit into one.
         let message = format!("{:.2000}", message.into());
-        Self { class, message, is_retriable: false, cause: None }
+        Self { class, message, is_retriable: false, offset: None, cause: None }
     }
 
     pub fn connect(message: impl Into<String>) -> Self {
@@ -37,6 +39,14 @@ impl Error {
 
     pub fn caused_by(self, cause: Self) -> Self {
         Self { cause: Some(Box::new(cause)), ..self }
+    }
+
+    pub fn at_offset(self, offset: i64) -> Self {
+        Self { offset: Some(offset), ..self }
+    }
+
+    pub fn root_cause(&self) -> &Self {
+        self.cause.as_deref().map_or(self, Self::root_cause)
     }
 
     pub fn retriable_if(self, is_retriable: bool) -> Self {

@@ -26,7 +26,7 @@ pub use connectors::{Connector, System};
 pub use data::Value;
 pub use rest::{put_config_request, request};
 pub use summary::summarize;
-pub use worker::{ConnectorView, Settings, TaskView, Worker};
+pub use worker::{ConnectorView, Settings, TaskFailure, TaskView, Worker};
 
 /// The default port of the REST API.
 pub const PORT: u16 = 8083;

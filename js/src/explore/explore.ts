@@ -68,16 +68,18 @@ export class ExploreError extends KafkaShoreError {
   /** The file that opens the run on the page, if it could be written. `recording` always has the file's bytes. */
   declare readonly file: string | undefined;
   declare readonly recording: Uint8Array;
+  /** The message without the instructions for opening the file. */
+  declare readonly summary: string;
 
   constructor(
     message: string,
     cause: unknown,
-    { recording, ...details }: Pick<ExploreError, 'replay' | 'faults' | 'file' | 'recording'>,
+    { recording, summary, ...details }: Pick<ExploreError, 'replay' | 'faults' | 'file' | 'recording' | 'summary'>,
   ) {
     super('RUN_FAILED', message, { cause });
     Object.assign(this, details);
-    // Test runners would print all the bytes of an enumerable property.
-    Object.defineProperty(this, 'recording', { value: recording });
+    // Test runners would print enumerable properties in full.
+    Object.defineProperties(this, { recording: { value: recording }, summary: { value: summary } });
   }
 }
 
@@ -317,14 +319,17 @@ class Search {
       `${heading}: ${messageOf(error).trim()}`,
       repeatability,
       `To repeat it, add this option: replay: '${replay}'`,
+    ];
+    const instructions = [
       'To rewind and inspect it:',
       '  1. Run `cargo xtask serve` in the clone of the kafka-shore repository that has built this package.',
       '  2. Open http://localhost:8080, and press Share.',
       `  3. Under "Open a run from a file", choose ${file ?? 'a file with the bytes of error.recording'}`,
       problem,
     ];
-    const message = lines.filter(Boolean).join('\n');
-    return new ExploreError(message, error, { replay, faults: fired.length, file, recording });
+    const summary = lines.filter(Boolean).join('\n');
+    const message = [summary, ...instructions].filter(Boolean).join('\n');
+    return new ExploreError(message, error, { replay, faults: fired.length, file, recording, summary });
   }
 
   /** Writes the recording to a file. Returns a write error as `problem`, so that it does not hide the test failure. */

@@ -56,7 +56,7 @@ pub fn TopologyPane(TopologyProps { state, is_paused }: &TopologyProps) -> Html 
     let selected =
         state.operator.as_ref().and_then(|(id, index)| unchanged.filter(|it| it.id == *id)?.operators.get(*index));
     let rejection = state.rejection();
-    let error_line = rejection.as_ref().or(unchanged.and_then(Application::failure)).and_then(|text| line_of(text));
+    let error_line = rejection.as_ref().or(unchanged.and_then(Application::failure)).and_then(|error| error.line);
     let summarize =
         |it: &Application| ApplicationState { id: it.id.clone(), source: it.source.clone(), health: it.health() };
     use_effect_with(Vec::from_iter(state.applications.iter().map(summarize)), |all| set_applications(to_js(all)));
@@ -89,7 +89,7 @@ pub fn TopologyPane(TopologyProps { state, is_paused }: &TopologyProps) -> Html 
                 { slim_button("Export", on_command(StreamsCommand::Export(source.clone()))) }
             </div>
             if let Some(error) = rejection.as_ref().or(application.and_then(Application::failure)) {
-                <p class="form-error" role="alert">{ error.clone() }</p>
+                <p class="form-error" role="alert">{ error.text.clone() }</p>
             }
             if let Some(Ok(text)) = &state.result { <pre>{ text.clone() }</pre> }
             if let Some(application) = application {
@@ -122,12 +122,8 @@ fn configs_key(id: &str) -> String {
     format!("kafka-shore configs {id}")
 }
 
-fn line_of(error: &str) -> Option<u32> {
-    error.split_once("line ")?.1.split_once(", column ")?.0.parse().ok()
-}
-
 fn printed_lines(application: &Application) -> String {
-    let is_failure = |line: &str| application.failure().is_some_and(|failure| line.ends_with(&**failure));
+    let is_failure = |line: &str| application.failure().is_some_and(|failure| line.ends_with(&*failure.text));
     application.log.iter().filter(|line| !is_failure(line)).map(|line| format!("{line}\n")).collect()
 }
 

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use gloo::utils::window;
 use shore_lesson::challenge::{ChallengeText, RUNS, StepKind};
 use shore_lesson::{Course, Kind};
-use shore_view::message::{ChallengeUpdate, FromWorker, Solution, Start, StartError, TestUpdate};
+use shore_view::message::{ChallengeUpdate, ErrorText, FromWorker, Solution, Start, StartError, TestUpdate};
 use shore_view::state::{Msg, WorkerState};
 use web_sys::HtmlTextAreaElement;
 use yew::prelude::*;
@@ -34,7 +34,7 @@ enum Check {
     /// A challenge has started, and its reference solution is being tested.
     Testing(Rc<ChallengeText>),
     Passed,
-    Failed(Rc<str>),
+    Failed(ErrorText),
 }
 
 #[component]
@@ -67,12 +67,12 @@ pub fn Editor(props: &EditorProps) -> Html {
         Callback::from(move |_| check.set(Check::Running))
     };
     let wrong_line = match &*check {
-        Check::Failed(reason) => reason.strip_prefix("line ").and_then(|rest| rest.split(',').next()?.parse().ok()),
+        Check::Failed(reason) => reason.line,
         _ => None,
     };
     let lines = text.split('\n').count();
     let line_number = |line: usize| {
-        let is_wrong = wrong_line == Some(line);
+        let is_wrong = wrong_line == Some(line as u32);
         html! { <li class={classes!(is_wrong.then_some("wrong"))}>{ line }</li> }
     };
     let facts = shore_lesson::goal::fact_docs().map(|doc| html! { <li>{ super::markdown::inline(doc) }</li> });
@@ -138,7 +138,7 @@ fn check_result(check: &Check, route: &Route) -> Html {
         Check::Testing(_) => html! { <p class="muted" role="status">{ "Testing its solution" }</p> },
         Check::Passed => html! { <CopyField label="Link to your lesson" action="Copy link" text={route.url()} /> },
         Check::Failed(reason) => html! {
-            <p class="form-error" role="alert">{ "There is a mistake: " }{ reason.clone() }</p>
+            <p class="form-error" role="alert">{ "There is a mistake: " }{ reason.text.clone() }</p>
         },
     }
 }
@@ -206,7 +206,7 @@ fn use_check(file: Rc<str>, check: &UseStateHandle<Check>) {
 fn judge_reference(update: TestUpdate, passed_runs: &Cell<u32>) -> Option<Check> {
     let run = match update {
         TestUpdate::Prepared(_) => return None,
-        TestUpdate::Failed(reason) => return Some(Check::Failed(reason)),
+        TestUpdate::Failed(reason) => return Some(Check::Failed(ErrorText { text: reason, line: None })),
         TestUpdate::Run(run) => run,
     };
     if let Some(step) = run.steps.iter().find(|step| step.kind == StepKind::BrokenGuarantee) {

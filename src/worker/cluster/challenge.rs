@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use shore_lesson::challenge::{Challenge, Change};
 use shore_sim::Action;
-use shore_view::message::{ChallengeUpdate, FromWorker, decode, encode};
+use shore_view::message::{ChallengeUpdate, ErrorText, FromWorker, decode, encode};
 
 use super::{Cluster, Inner};
 use crate::worker::start;
@@ -19,8 +19,8 @@ pub(super) struct ChallengeRun {
 
 impl Cluster {
     /// Applies saved changes to the start state of a challenge, in memory.
-    pub async fn start_challenge(file: &str, saved: Option<&[u8]>) -> Result<Self, String> {
-        let challenge = Challenge::parse(file).map_err(|error| error.to_string())?;
+    pub async fn start_challenge(file: &str, saved: Option<&[u8]>) -> Result<Self, ErrorText> {
+        let challenge = Challenge::parse(file)?;
         let changes = saved.map_or(Some(Vec::new()), decode::<Vec<Change>>).ok_or("they are damaged".to_owned());
         let (started, restore_error) = match changes.and_then(|changes| start::start_challenge(&challenge, &changes)) {
             Ok(started) => (started, None),
@@ -40,7 +40,7 @@ impl Cluster {
         Ok(cluster)
     }
 
-    pub async fn start_test_run(recording: &[u8]) -> Result<Self, String> {
+    pub async fn start_test_run(recording: &[u8]) -> Result<Self, ErrorText> {
         let cluster = Self::start_recorded(recording).await?;
         cluster.0.borrow_mut().screen.storage.memory_only = None;
         cluster.0.borrow_mut().challenge.is_replay = true;

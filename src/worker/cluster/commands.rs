@@ -4,7 +4,7 @@ use shore_base::Instant;
 use shore_history::timeline::{Input, Timeline};
 use shore_lesson::goal::Condition;
 use shore_sim::{Action, ActionId, ClockAction, Disk, ParseActionError, TerminalAction};
-use shore_view::message::Command;
+use shore_view::message::{Command, FromWorker};
 use shore_view::text;
 
 use super::{Inner, PageWatcher};
@@ -20,7 +20,7 @@ impl Inner {
             Command::Streams(application, command) => {
                 let result = self.execute_for_application(&application, &command);
                 self.handle_branch_change();
-                return self.respond(id, result);
+                return self.messages.push(FromWorker::CommandResult { id, result: result.map(Into::into) });
             }
             Command::Step => self.step().map(|()| None),
             Command::StepBack => self.seek(Timeline::step_back),

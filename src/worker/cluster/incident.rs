@@ -6,7 +6,7 @@ use std::time::Duration;
 use shore_base::Instant;
 use shore_history::recording::{Recording, VERSION};
 use shore_lesson::incident::Incident;
-use shore_view::message::FromWorker;
+use shore_view::message::{ErrorText, FromWorker};
 
 use super::{Cluster, Inner};
 use crate::worker::start;
@@ -18,8 +18,8 @@ const MAX_SAVED_IDLE_TIME: Duration = Duration::from_mins(10);
 
 impl Cluster {
     /// Replays the incident up to the learner's arrival, or else their saved run, which begins in the same way.
-    pub async fn start_incident(file: &str, seed: u32, saved: Option<&[u8]>) -> Result<Self, String> {
-        let incident = Rc::new(Incident::parse(file, seed).map_err(|error| error.to_string())?);
+    pub async fn start_incident(file: &str, seed: u32, saved: Option<&[u8]>) -> Result<Self, ErrorText> {
+        let incident = Rc::new(Incident::parse(file, seed)?);
         let (started, arrival) =
             start::start_incident(&incident).map_err(|reason| format!("in its start, {reason}"))?;
         let saved = saved.and_then(|bytes| Recording::decode(bytes).ok());

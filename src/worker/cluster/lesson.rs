@@ -7,7 +7,7 @@ use shore_history::recording::{Recording, VERSION};
 use shore_history::timeline::Input;
 use shore_lesson::{Lesson, Play, Solver};
 use shore_sim::Speed;
-use shore_view::message::{FromWorker, LessonProgress};
+use shore_view::message::{ErrorText, FromWorker, LessonProgress};
 use shore_web::browser::entropy;
 
 use super::{Cluster, Inner};
@@ -39,8 +39,8 @@ const SAVE_INTERVAL: Duration = Duration::from_millis(500);
 
 impl Cluster {
     /// Runs the cluster of a lesson in memory. Ignores a saved run with another version or another start script.
-    pub async fn start_lesson(file: &str, saved: Option<&[u8]>) -> Result<Self, String> {
-        let lesson = Rc::new(Lesson::parse(file).map_err(|error| error.to_string())?);
+    pub async fn start_lesson(file: &str, saved: Option<&[u8]>) -> Result<Self, ErrorText> {
+        let lesson = Rc::new(Lesson::parse(file)?);
         let saved = saved.and_then(|bytes| Recording::decode(bytes).ok());
         let saved = saved.filter(|saved| saved.version == VERSION && saved.setup.script == lesson.start);
         let new_setup = || Play::setup(&lesson, entropy(), start::wall_time_now());

@@ -33,7 +33,7 @@ use shore_sim::{Action, ActionId, ActorEvent, ClockAction, Event, EventKind, Spe
 use shore_view::capture::history::{EventMarks, throughput};
 use shore_view::capture::records::RecoveredLogs;
 use shore_view::capture::{ScreenUpdates, ledger, queries};
-use shore_view::message::{BackgroundTasks, Branch, Command, FromWorker, History, Query, Storage};
+use shore_view::message::{BackgroundTasks, Branch, Command, ErrorText, FromWorker, History, Query, Storage};
 use shore_web::browser::{now_micros, reserve_memory};
 use shore_web::store::Store;
 use wasm_bindgen_futures::spawn_local;
@@ -114,7 +114,7 @@ struct Inner {
 
 impl Cluster {
     /// Runs the cluster of a store.
-    pub async fn start(mut opened: Opened) -> Result<Self, String> {
+    pub async fn start(mut opened: Opened) -> Result<Self, ErrorText> {
         let mut started = start::start(&opened, false)?;
         let mut write_error = None;
         // If the store is full, start with full disks, so that the cluster can still be viewed and exported.

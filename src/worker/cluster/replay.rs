@@ -2,7 +2,7 @@
 
 use shore_history::recording::{Recording, VERSION};
 use shore_sim::{Action, ClockAction};
-use shore_view::message::Command;
+use shore_view::message::{Command, ErrorText};
 use shore_view::text;
 use shore_web::browser::now_micros;
 
@@ -13,9 +13,9 @@ use crate::worker::start;
 const SLICE_MICROS: u64 = 100_000;
 
 impl Cluster {
-    pub async fn start_recorded(bytes: &[u8]) -> Result<Self, String> {
+    pub async fn start_recorded(bytes: &[u8]) -> Result<Self, ErrorText> {
         if bytes.is_empty() {
-            return Err("There is no run to replay. After a reload, open its file again with Share.".to_owned());
+            return Err("There is no run to replay. After a reload, open its file again with Share.".into());
         }
         let recording = Recording::decode(bytes).map_err(|reason| format!("The link or file is invalid: {reason}."))?;
         let reason = match recording.version == VERSION {

@@ -1,20 +1,19 @@
 //! Executes the commands for a Kafka Streams application.
 
 use shore_sim::streams::maven_project;
-use shore_view::message::{FromWorker, StreamsCommand};
+use shore_view::message::{ErrorText, FromWorker, StreamsCommand};
 
 use super::Inner;
 
 impl Inner {
     /// Returns a text for the Code tab.
-    pub(super) fn execute_for_application(&mut self, id: &str, command: &StreamsCommand) -> Result<String, String> {
+    pub(super) fn execute_for_application(&mut self, id: &str, command: &StreamsCommand) -> Result<String, ErrorText> {
         let applications = &self.timeline.watcher().observer.applications;
         let settings = applications.settings(id, command, self.timeline.world());
-        let compile = || settings.compile().map_err(|exception| exception.to_string());
         match command {
-            StreamsCommand::Describe(_) => return Ok(compile()?.0.describe()),
+            StreamsCommand::Describe(_) => return Ok(settings.compile()?.0.describe()),
             StreamsCommand::Export(source) => {
-                let files = maven_project(source, &compile()?.1).map_err(|exception| exception.to_string())?;
+                let files = maven_project(source, &settings.compile()?.1)?;
                 let files: Vec<_> = files.into_iter().map(|(path, text)| (format!("{id}/{path}"), text)).collect();
                 let bytes = shore_web::archive::pack(files.iter().map(|(path, text)| (path.as_str(), text.as_bytes())));
                 self.messages.push(FromWorker::Exported { name: format!("{id}.tar").into(), bytes });
@@ -24,7 +23,7 @@ impl Inner {
             StreamsCommand::Stop => {}
             _ => {
                 // A refused action would still fork a rewound run, and resume a lesson.
-                compile()?;
+                settings.compile()?;
             }
         }
         for action in applications.actions(id, command, self.timeline.world()) {

@@ -242,7 +242,14 @@ fn append(
         Err(error) => {
             let code = error.code;
             let message = &error.message;
-            env.emit(|| Event::AppendRefused { topic, partition, error: code, message: message.clone() });
+            let base_sequence = BatchView::parse(records).ok().map(|batch| batch.base_sequence());
+            env.emit(|| Event::AppendRefused {
+                topic,
+                partition,
+                base_sequence,
+                error: code,
+                message: message.clone(),
+            });
             Err(Refusal::from_log(error, log_start_offset))
         }
     }

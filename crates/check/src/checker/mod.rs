@@ -290,12 +290,18 @@ impl Checker {
                 self.wire.remove_topic(node, topic, *id);
                 self.node(node).remove_topic(topic);
             }
-            NodeEvent::AppendRefused { topic, partition, error: ErrorCode::OutOfOrderSequenceNumber, message } => {
+            NodeEvent::AppendRefused {
+                topic,
+                partition,
+                error: ErrorCode::OutOfOrderSequenceNumber,
+                base_sequence,
+                ..
+            } => {
                 // A recreated topic accepts any first batch, and then rejects the earlier ones that were in flight.
                 if self.has_reopened_log || self.wire.topics.changes(topic).deleted {
                     self.records.record_lost_sequence((topic.to_string(), *partition));
                 }
-                if message.contains(": 0 (incoming seq. number)") && self.nodes.len() > 1 {
+                if *base_sequence == Some(0) && self.nodes.len() > 1 {
                     self.records.record_overtaken_first_batch((topic.to_string(), *partition));
                 }
             }

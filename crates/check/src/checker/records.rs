@@ -55,8 +55,6 @@ struct Member {
     assigned: BTreeSet<TopicAndPartition>,
 }
 
-const DELIVERY_TIMEOUT: ClientError = ClientError::Timeout("delivery.timeout.ms");
-
 impl RecordChecker {
     pub fn add_spec(&mut self, spec: &ClientSpec) {
         match spec {
@@ -97,7 +95,7 @@ impl RecordChecker {
                 let at = (topic.clone(), *partition);
                 let has_lost_sequence = self.lost_sequences.iter().any(|(lost, _)| lost == topic);
                 let is_lost = has_lost_sequence && error.code() == Some(ErrorCode::OutOfOrderSequenceNumber);
-                if is_lost || (self.overtaken_first_batches.contains(&at) && *error == DELIVERY_TIMEOUT) {
+                if is_lost || (self.overtaken_first_batches.contains(&at) && *error == ClientError::DELIVERY_TIMEOUT) {
                     return Vec::new();
                 }
                 return self.check_failure(topics, actor, topic, error).into_iter().collect();
@@ -121,6 +119,7 @@ impl RecordChecker {
             | ActorEvent::CommitFailed { .. }
             | ActorEvent::Transaction(_)
             | ActorEvent::Done { .. }
+            | ActorEvent::ConsumerFailed { .. }
             | ActorEvent::Problem(_) => {}
         }
         Vec::new()
@@ -173,13 +172,14 @@ impl RecordChecker {
             ClientError::Broker(ErrorCode::InvalidTxnState),
         ];
         // An old client's request version can lack a required field.
-        let lacks_field = matches!(error, ClientError::BadRequest(reason) if reason.contains("is not representable"));
+        let lacks_field = matches!(error, ClientError::LacksField(_));
         let changes = topics.changes(topic);
         let is_non_retriable =
             changes.deleted || changes.has_size_limit || lacks_field || NON_RETRIABLE.contains(error);
         // Like Java's producer, ours retries a rejected sequence number until its timeout if a later batch was
         // acknowledged.
-        let is_stuck = *error == DELIVERY_TIMEOUT && self.lost_sequences.iter().any(|(lost, _)| lost == topic);
+        let is_stuck =
+            *error == ClientError::DELIVERY_TIMEOUT && self.lost_sequences.iter().any(|(lost, _)| lost == topic);
         (!is_non_retriable && !is_stuck).then(|| {
             let details = format!("{} gave up on records for {topic}: {error}", self.name(actor));
             ("producers give up only if they must", details)

@@ -86,10 +86,8 @@ pub(super) fn revive(world: &World, seed: u64) -> Vec<Action> {
         let Some(instance) = world.streams_instances().find(|instance| instance.settings.name == spec.name) else {
             return Some(Action::add(spec));
         };
-        let message = &instance.failure.as_ref()?.exception.message;
-        let is_expected =
-            ["Could not create topic", "Missing source topics"].iter().any(|start| message.starts_with(start));
-        assert!(is_expected, "{} has failed: {message}", spec.name);
+        let failure = instance.failure.as_ref()?;
+        assert!(failure.lacks_topic, "{} has failed: {failure}", spec.name);
         Some(Action::Restart(spec.into()))
     };
     instances(seed).into_iter().filter_map(revive).collect()

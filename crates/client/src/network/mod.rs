@@ -312,8 +312,7 @@ impl<T> Network<T> {
     }
 
     fn encode<M: KafkaRequest>(&self, version: i16, request: &M) -> Result<Frame, ClientError> {
-        encode_request(self.next_correlation, Some(&self.config.client_id), version, request)
-            .map_err(|error| ClientError::BadRequest(error.to_string()))
+        Ok(encode_request(self.next_correlation, Some(&self.config.client_id), version, request)?)
     }
 
     fn enqueue<M: KafkaRequest>(

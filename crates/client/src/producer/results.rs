@@ -259,7 +259,7 @@ impl Producer {
             self.finish(&tp, batch, Err(error));
         }
         for (tp, batch) in expired {
-            self.fail(&tp, batch, ClientError::Timeout("delivery.timeout.ms"), false);
+            self.fail(&tp, batch, ClientError::DELIVERY_TIMEOUT, false);
         }
     }
 

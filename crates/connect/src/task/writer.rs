@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use shore_app::{ClientId, Clients};
 use shore_client::calls::{self, NewTopic};
-use shore_client::{AnyEvent, ProducerEvent, Record, SendError, SendId};
+use shore_client::{AnyEvent, ClientError, ProducerEvent, Record, SendError, SendId};
 use shore_wire::error::ErrorCode;
 
 use super::TaskContext;
@@ -79,7 +79,9 @@ impl Writer {
                     Ok(response) => {
                         response.first_error().map(|error| (ErrorCode::from_code(error.code), error.text().to_owned()))
                     }
-                    Err(error @ shore_client::ClientError::BadRequest(_)) => Some((None, error.to_string())),
+                    Err(error @ (ClientError::BadRequest(_) | ClientError::LacksField(_))) => {
+                        Some((None, error.to_string()))
+                    }
                     Err(_) => return Ok(()),
                 };
                 match refusal {

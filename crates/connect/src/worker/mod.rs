@@ -34,7 +34,7 @@ pub(crate) use self::state::{Job, StoredConnector, Target, Topic, offset_key};
 use self::storage::Backend;
 pub(crate) use self::storage::{Storage, SyncTicket};
 use self::topics::Topics;
-pub use self::view::{ConnectorView, TaskView};
+pub use self::view::{ConnectorView, TaskFailure, TaskView};
 use crate::connectors::Direction;
 use crate::data::Value;
 use crate::rest::Requests;

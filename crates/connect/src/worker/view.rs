@@ -32,18 +32,27 @@ pub struct ConnectorView {
 pub struct TaskView {
     /// `None` while no worker runs the task.
     pub worker: Option<String>,
-    pub trace: Option<String>,
+    pub failure: Option<TaskFailure>,
     pub retry_reason: Option<String>,
     pub copied: u64,
     pub skipped: u64,
     pub buffered: usize,
 }
 
+#[derive(Clone, Debug, PartialEq)]
+pub struct TaskFailure {
+    pub trace: String,
+    /// The message of the last exception in the trace.
+    pub root_cause: String,
+    /// The offset of the record that a sink could not process.
+    pub offset: Option<i64>,
+}
+
 impl ConnectorView {
     /// "failed", "paused", "stopped", "unassigned" or "running".
     pub fn state(&self) -> &'static str {
         match self.target {
-            _ if self.tasks.iter().any(|task| task.trace.is_some()) => "failed",
+            _ if self.tasks.iter().any(|task| task.failure.is_some()) => "failed",
             "PAUSED" => "paused",
             "STOPPED" => "stopped",
             _ if self.tasks.is_empty() || self.tasks.iter().any(|task| task.worker.is_none()) => "unassigned",
@@ -133,7 +142,11 @@ impl Worker {
     fn task_view(&self, task: &Task) -> TaskView {
         TaskView {
             worker: Some(self.settings.name.clone()),
-            trace: task.error.as_ref().map(ToString::to_string),
+            failure: task.error.as_ref().map(|error| TaskFailure {
+                trace: error.to_string(),
+                root_cause: error.root_cause().message.clone(),
+                offset: error.offset,
+            }),
             retry_reason: task.sink().and_then(|sink| sink.retry_reason()).map(str::to_owned),
             copied: task.common.copied,
             skipped: task.common.pipeline.skipped,

@@ -80,6 +80,7 @@ impl Challenge {
             let mut command_error = None;
             world.start(script, |world, events| {
                 on_events(world, events);
+                // As in Apache Kafka, the tools for groups exit with 0 after a failure. Only their output shows it.
                 let mut errors = world.shell().lines().filter(|line| line.text.starts_with("Error"));
                 command_error = command_error.take().or_else(|| errors.next().map(|line| line.text.to_string()));
             })?;

@@ -54,7 +54,7 @@ impl History {
                     *self.revocations.entry(group.clone()).or_default() += partitions.len() as u64;
                 }
             }
-            EventKind::Actor { actor, event: ActorEvent::Problem(_) } => {
+            EventKind::Actor { actor, event: ActorEvent::ConsumerFailed { .. } | ActorEvent::Problem(_) } => {
                 if let Some(name) = self.names.get(actor) {
                     *self.errors.entry(name.clone()).or_default() += 1;
                 }

@@ -196,7 +196,7 @@ impl World {
                 if let Some(Body::Client(card)) = self.actors.body_mut(id) {
                     card.observe(&event);
                 }
-                if let ActorEvent::Problem(problem) = &event {
+                if let Some(problem) = &event.problem() {
                     self.log_in_terminal(id, problem);
                 }
                 self.track_actor_event(id, &event);

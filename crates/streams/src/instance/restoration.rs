@@ -202,6 +202,7 @@ impl Instance {
                     exception: *exception,
                     record: Some((tp.clone(), record.offset)),
                     hint,
+                    lacks_topic: false,
                 });
             }
         }

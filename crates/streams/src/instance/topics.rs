@@ -10,6 +10,7 @@ use shore_wire::messages::MetadataResponse;
 
 use super::Instance;
 use crate::Topology;
+use crate::task::{Failure, streams_exception};
 
 const RETRY_DELAY: Duration = Duration::from_millis(200);
 /// A broker can be a little behind, so a topic counts as missing only after several responses.
@@ -131,7 +132,8 @@ impl Instance {
         if self.topics.misses == MAX_MISSES {
             let message =
                 format!("Missing source topics: [{}]. Create them, and restart the instance.", names.join(", "));
-            self.fail(Exception::new("org.apache.kafka.streams.errors.MissingSourceTopicException", message).into());
+            let exception = Exception::new("org.apache.kafka.streams.errors.MissingSourceTopicException", message);
+            self.fail(Failure { lacks_topic: true, ..exception.into() });
         }
     }
 
@@ -142,7 +144,8 @@ impl Instance {
         if let Some(error) =
             response.outcomes.iter().find(|outcome| !ErrorCode::from_code(outcome.code).is_some_and(is_harmless))
         {
-            self.fail_with(format!("Could not create topic {}: {}", error.name, error.text()));
+            let exception = streams_exception(format!("Could not create topic {}: {}", error.name, error.text()));
+            self.fail(Failure { lacks_topic: true, ..exception.into() });
         }
     }
 }

@@ -19,6 +19,8 @@ pub struct Failure {
     pub record: Option<(TopicPartition, i64)>,
     /// The way out, if the message of the exception has none.
     pub hint: &'static str,
+    /// An input topic is missing, or an internal topic could not be created.
+    pub lacks_topic: bool,
 }
 
 /// Why a record does not continue through the nodes.
@@ -141,6 +143,7 @@ impl Execution<'_> {
             exception: *exception.at(topology.nodes[node].position),
             record: Some((tp, self.origin.offset)),
             hint,
+            lacks_topic: false,
         })
     }
 }
@@ -159,7 +162,7 @@ impl From<Box<Exception>> for Interruption {
 
 impl From<Box<Exception>> for Failure {
     fn from(exception: Box<Exception>) -> Self {
-        Self { exception: *exception, record: None, hint: "" }
+        Self { exception: *exception, record: None, hint: "", lacks_topic: false }
     }
 }
 

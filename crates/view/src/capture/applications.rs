@@ -15,7 +15,7 @@ use shore_sim::{Action, ClientAction, World};
 use super::flow::values::{pair_text, row_text};
 use super::ledger;
 use crate::message::{
-    Application, Duty, Health, Operator, RecordText, Screen, StreamsCommand, StreamsInstance, StreamsTask,
+    Application, Duty, ErrorText, Health, Operator, RecordText, Screen, StreamsCommand, StreamsInstance, StreamsTask,
 };
 
 const MAX_LOG_LINES: usize = 50;
@@ -296,7 +296,10 @@ fn instance(instance: &Instance, tasks: &[TaskId]) -> StreamsInstance {
             _ => Health::Busy,
         },
         status: instance.status().to_string(),
-        failure: instance.failure.as_ref().map(|failure| failure.to_string().into()),
+        failure: instance.failure.as_ref().map(|failure| ErrorText {
+            text: failure.to_string().into(),
+            line: failure.exception.position.map(|position| position.line),
+        }),
         duties: tasks.iter().map(duty).collect(),
     }
 }

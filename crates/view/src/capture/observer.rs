@@ -187,7 +187,8 @@ impl Observer {
     fn track_error(&mut self, actor: ActorId, event: &ActorEvent, world: &World) {
         let error = match event {
             ActorEvent::Failed { error, .. } => Some(error.to_string()),
-            ActorEvent::CommitFailed { error } | ActorEvent::Problem(error) => Some(error.clone()),
+            ActorEvent::CommitFailed { error } => Some(error.clone()),
+            ActorEvent::ConsumerFailed { .. } | ActorEvent::Problem(_) => event.problem(),
             ActorEvent::Transaction(TransactionStep::Failed { error, .. } | TransactionStep::Fatal { error }) => {
                 Some(error.clone())
             }

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 
-use super::RecordText;
+use super::{ErrorText, RecordText};
 
 /// All instances with one application id. The code and the configs are those of the newest one that is not idle.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,7 +25,7 @@ pub struct StreamsInstance {
     pub name: Rc<str>,
     pub health: Health,
     pub status: String,
-    pub failure: Option<Rc<str>>,
+    pub failure: Option<ErrorText>,
     /// One for each task of the application.
     pub duties: Vec<Option<Duty>>,
 }
@@ -110,7 +110,7 @@ impl Application {
         self.instances.iter().map(|instance| instance.health).max().unwrap_or(Health::Down)
     }
 
-    pub fn failure(&self) -> Option<&Rc<str>> {
+    pub fn failure(&self) -> Option<&ErrorText> {
         self.instances.iter().find_map(|instance| instance.failure.as_ref())
     }
 

@@ -40,8 +40,9 @@ pub use self::connect::*;
 use serde::{Deserialize, Serialize};
 pub use shore_ledger::{Counts, Handling, Outcome, RecordId};
 use shore_lesson::incident::{IncidentReport, IncidentText};
-use shore_lesson::{LessonText, ProgressReport};
+use shore_lesson::{LessonError, LessonText, ProgressReport};
 use shore_sim::Action;
+use shore_sim::streams::Exception;
 
 pub use self::application::{Application, Duty, Health, Operator, StreamsCommand, StreamsInstance, StreamsTask};
 pub use self::challenge::{ChallengeUpdate, Solution, TestUpdate};
@@ -157,7 +158,7 @@ pub enum FromWorker {
     /// The result of a command, as text for the visitor. The `id` 0 marks a notice that no command has caused.
     CommandResult {
         id: u32,
-        result: Result<Rc<str>, Rc<str>>,
+        result: Result<Rc<str>, ErrorText>,
     },
     Details {
         id: u32,
@@ -204,8 +205,40 @@ pub enum StartError {
         reason: Rc<str>,
     },
     Failed {
-        reason: Rc<str>,
+        reason: ErrorText,
     },
+}
+
+/// An error for the visitor.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ErrorText {
+    pub text: Rc<str>,
+    /// The line that an editor should mark, if the error is in a lesson file or in the code of a topology.
+    pub line: Option<u32>,
+}
+
+impl From<String> for ErrorText {
+    fn from(text: String) -> Self {
+        Self { text: text.into(), line: None }
+    }
+}
+
+impl From<&str> for ErrorText {
+    fn from(text: &str) -> Self {
+        Self { text: text.into(), line: None }
+    }
+}
+
+impl From<LessonError> for ErrorText {
+    fn from(error: LessonError) -> Self {
+        Self { text: error.to_string().into(), line: Some(error.line as u32) }
+    }
+}
+
+impl From<Box<Exception>> for ErrorText {
+    fn from(exception: Box<Exception>) -> Self {
+        Self { text: exception.to_string().into(), line: exception.position.map(|position| position.line) }
+    }
 }
 
 /// A command from a button or a dialog.

@@ -1,7 +1,7 @@
 //! The state of the Flow view, and of the topology in the Code tab.
 use std::rc::Rc;
 
-use crate::message::{Application, Flow, FlowFocus, FlowQuery, Health, NodeContent, TracedRecord};
+use crate::message::{Application, ErrorText, Flow, FlowFocus, FlowQuery, Health, NodeContent, TracedRecord};
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct FlowState {
@@ -20,7 +20,7 @@ pub struct FlowState {
     pub operator: Option<(Rc<str>, usize)>,
     /// The id of the Code tab's last command.
     pub command: Option<u32>,
-    pub result: Option<Result<Rc<str>, Rc<str>>>,
+    pub result: Option<Result<Rc<str>, ErrorText>>,
     pub is_edited_since_command: bool,
     /// The id of the last other command. It may have changed a table or a file, which the screen does not have.
     pub finished_command: u32,
@@ -63,12 +63,13 @@ impl FlowState {
     }
 
     /// Why the last command has failed, unless corrected code runs by now.
-    pub fn rejection(&self) -> Option<Rc<str>> {
+    pub fn rejection(&self) -> Option<ErrorText> {
         let error = self.result.clone()?.err()?;
         if !self.is_edited_since_command {
             return Some(error);
         }
-        self.unchanged_application().is_none().then(|| format!("Before your edit: {error}").into())
+        let text = format!("Before your edit: {}", error.text).into();
+        self.unchanged_application().is_none().then_some(ErrorText { text, ..error })
     }
 
     pub fn has_unapplied_code(&self) -> bool {

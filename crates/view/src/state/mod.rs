@@ -348,7 +348,7 @@ impl App {
             }
             FromWorker::CommandResult { id, result } => {
                 Rc::make_mut(&mut self.flow).finished_command = id;
-                self.handle_command_result(id, result);
+                self.handle_command_result(id, result.map_err(|error| error.text));
             }
             FromWorker::Details { id, details } => self.apply_details(id, *details),
             FromWorker::Crashed { trace } => {

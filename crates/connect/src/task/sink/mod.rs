@@ -274,7 +274,8 @@ impl SinkTask {
                 )
             })?;
         }
-        task.pipeline.tolerate(failure, &format!("offset {} of {at}", record.offset), context)
+        let result = task.pipeline.tolerate(failure, &format!("offset {} of {at}", record.offset), context);
+        result.map_err(|error| error.at_offset(record.offset))
     }
 
     /// Advances the offsets, if the whole batch has reached the sink or the dead letter topic.

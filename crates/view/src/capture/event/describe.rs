@@ -16,7 +16,7 @@ use crate::text::{self, count, format_number, size};
 pub fn describe(event: &Event, node: impl Fn() -> Subject) -> Option<EventEntry> {
     let (subject, text, transition) = match event {
         Event::ControllerElected { epoch } => (node(), format!("Active controller, elected in epoch {epoch}"), None),
-        Event::AppendRefused { topic, partition, error, message } => {
+        Event::AppendRefused { topic, partition, error, message, .. } => {
             (partition_subject(topic, *partition), format!("Rejected an append with {}: {message}", error.name()), None)
         }
         Event::LogStartMoved { topic, partition, from, to } => {

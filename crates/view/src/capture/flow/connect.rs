@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use shore_sim::connect::{ConnectorView, System, TaskView, Worker};
+use shore_sim::connect::{ConnectorView, System, TaskFailure, TaskView, Worker};
 use shore_sim::external::HOME;
 use shore_sim::external::database::{ColumnDefault, Datum, Table};
 
@@ -118,7 +118,7 @@ fn system_id(system: &System) -> Rc<str> {
 
 fn describe_connector(connector: &ConnectorView) -> ConnectorNode {
     let state = connector.state();
-    let failed = connector.tasks.iter().enumerate().find_map(|(number, task)| Some((number, task.trace.as_ref()?)));
+    let failed = connector.tasks.iter().enumerate().find_map(|(number, task)| Some((number, task.failure.as_ref()?)));
     let retry = connector.tasks.iter().find_map(|task| task.retry_reason.as_ref());
     let counts =
         [(sum(connector, |task| task.buffered as u64), "buffered"), (sum(connector, |task| task.skipped), "skipped")];
@@ -143,20 +143,17 @@ fn describe_connector(connector: &ConnectorView) -> ConnectorNode {
         health,
         summary: text::join_non_empty([&activity, &buffered, &skipped]),
         problem: failed
-            .map(|(number, trace)| summarize_trace(number, trace))
+            .map(|(number, failure)| summarize_failure(number, failure))
             .or(retry.map(|reason| format!("Retrying: {reason}"))),
-        trace: failed.map(|(_, trace)| trace.clone()),
+        trace: failed.map(|(_, failure)| failure.trace.clone()),
         warning: connector.warning.clone(),
         config,
     }
 }
 
-/// Keeps the offset and the root cause.
-fn summarize_trace(task: usize, trace: &str) -> String {
-    let offset = trace.split_once(", for offset ").and_then(|(_, rest)| rest.split(' ').next());
-    let place = offset.map(|offset| format!(" at offset {offset}")).unwrap_or_default();
-    let (_, cause) = trace.rsplit_once("Exception: ").unwrap_or_default();
-    format!("Task {task} failed{place}. {cause}")
+fn summarize_failure(task: usize, failure: &TaskFailure) -> String {
+    let place = failure.offset.map(|offset| format!(" at offset {offset}")).unwrap_or_default();
+    format!("Task {task} failed{place}. {}", failure.root_cause)
 }
 
 fn describe_worker(worker: &Worker, connectors: &[ConnectorView]) -> ConnectWorker {
