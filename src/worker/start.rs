@@ -55,7 +55,7 @@ pub async fn open(name: &str) -> Result<Opened, StartError> {
     match Store::open_indexed(name, &page_url()).await {
         Ok(store) => {
             let layout = if store.bytes() == 0 { Ok(Layout::new(BROKERS)) } else { stored_layout(&store, None).await };
-            let layout = layout.map_err(failed)?;
+            let layout = layout.map_err(|error| failed(error.to_string()))?;
             let mirror = Mirror::read(Rc::new(store), layout.nodes()).await;
             let mirror = mirror.map_err(|error| failed(error.to_string()))?;
             Ok(Opened { mirror, layout, script: demo::script(), memory_only: None })

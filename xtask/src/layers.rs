@@ -37,7 +37,7 @@ const MAY_USE: &[(&str, &[&[&str]])] = &[
     ("shore-app", &[&["shore-base", "shore-client", "shore-external"]]),
     ("shore-java", &[&["shore-base"]]),
     ("shore-streams", &[&["shore-base", "shore-wire", "shore-client", "shore-app", "shore-java"]]),
-    ("shore-schema", &[]),
+    ("shore-schema", &[&["shore-base"]]),
     ("shore-registry", &[&["shore-base", "shore-wire", "shore-client", "shore-app", "shore-schema"]]),
     ("shore-tools", &[&["shore-base", "shore-wire", "shore-client", "shore-app", "shore-registry", "shore-connect"]]),
     ("shore-sim", &[CORE]),

@@ -4,6 +4,7 @@
 //! replayed from its inputs.
 
 pub mod calendar;
+mod error;
 mod id;
 pub mod java;
 mod random;

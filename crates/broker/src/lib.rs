@@ -40,7 +40,8 @@ pub use config::{
 };
 pub use node::{Input, Node, Output};
 pub use node_config::{
-    CONTROLLERS, Durability, NodeAddress, NodeConfig, Role, check_static_configs, default_configs, node_directory,
+    CONTROLLERS, ConfigError, Durability, NodeAddress, NodeConfig, Role, UnknownDurability, check_static_configs,
+    default_configs, node_directory,
 };
 pub use topic_name::is_internal as is_internal_topic;
 pub use view::NodeView;

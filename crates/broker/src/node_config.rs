@@ -182,14 +182,19 @@ pub fn default_configs(brokers: usize) -> BTreeMap<String, String> {
     configs.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 
+shore_base::message_error! {
+    /// Why a node cannot start with its static configs.
+    pub struct ConfigError;
+}
+
 /// Returns an error if a host cannot start its nodes with these static configs.
-pub fn check_static_configs(configs: &BTreeMap<String, String>) -> Result<(), String> {
+pub fn check_static_configs(configs: &BTreeMap<String, String>) -> Result<(), ConfigError> {
     refuse_host_configs(configs)?;
     match configs.get("controller.quorum.voters").filter(|voters| voters.contains(',')) {
-        Some(voters) => Err(format!(
+        Some(voters) => Err(ConfigError(format!(
             "controller.quorum.voters cannot be {voters}: the host starts the controllers and sets this config"
-        )),
-        None => Settings::new(configs.clone()).map(drop),
+        ))),
+        None => Settings::new(configs.clone()).map(drop).map_err(ConfigError),
     }
 }
 
@@ -217,15 +222,22 @@ pub enum Durability {
     Synced,
 }
 
-impl FromStr for Durability {
-    type Err = String;
+/// The text is not the name of a [`Durability`].
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("durability is memory, written or synced, not `{0}`")]
+pub struct UnknownDurability(String);
 
-    fn from_str(text: &str) -> Result<Self, String> {
+shore_base::into_string!(UnknownDurability);
+
+impl FromStr for Durability {
+    type Err = UnknownDurability;
+
+    fn from_str(text: &str) -> Result<Self, UnknownDurability> {
         match text {
             "memory" => Ok(Self::Memory),
             "written" => Ok(Self::Written),
             "synced" => Ok(Self::Synced),
-            _ => Err(format!("durability is memory, written or synced, not `{text}`")),
+            _ => Err(UnknownDurability(text.to_owned())),
         }
     }
 }

@@ -36,29 +36,29 @@ pub fn durability_parser() -> impl TypedValueParser<Value = Durability> {
     PossibleValuesParser::new(["memory", "written", "synced"]).try_map(|level| level.parse::<Durability>())
 }
 
-pub fn parse_port(text: &str) -> Result<u16, &'static str> {
+pub(crate) fn parse_port(text: &str) -> Result<u16, &'static str> {
     text.parse().map_err(|_| "expected a port from 0 to 65535")
 }
 
-pub fn parse_credentials(text: &str) -> Result<Credentials, &'static str> {
+pub(crate) fn parse_credentials(text: &str) -> Result<Credentials, &'static str> {
     let (user, password) =
         text.split_once(':').filter(|(_, password)| !password.is_empty()).ok_or("expected USER:PASSWORD")?;
     Ok(Credentials { user: user.to_owned(), password: password.to_owned() })
 }
 
-pub fn parse_count(text: &str) -> Result<u16, String> {
+pub(crate) fn parse_count(text: &str) -> Result<u16, String> {
     let count = text.parse().ok().filter(|count| (1..=MAX_BROKERS).contains(count));
     count.ok_or_else(|| format!("expected a number from 1 to {MAX_BROKERS}"))
 }
 
-pub fn parse_broker(text: &str) -> Result<(NodeId, u16), String> {
+pub(crate) fn parse_broker(text: &str) -> Result<(NodeId, u16), String> {
     let (id, port) = text.split_once(':').ok_or("expected an id and a port, such as 1:9092")?;
     let id = id.parse().ok().filter(|id| (0..=MAX_BROKERS).contains(id));
     let id = id.ok_or_else(|| format!("expected a broker id from 0 to {MAX_BROKERS}"))?;
     Ok((NodeId(id.into()), parse_port(port)?))
 }
 
-pub fn parse_address(text: &str) -> Result<ListenAddress, &'static str> {
+pub(crate) fn parse_address(text: &str) -> Result<ListenAddress, &'static str> {
     match strip_brackets(text) {
         "" => Err("expected an IP address"),
         "localhost" => Ok(ListenAddress::Ip([127, 0, 0, 1].into())),
@@ -66,7 +66,7 @@ pub fn parse_address(text: &str) -> Result<ListenAddress, &'static str> {
     }
 }
 
-pub fn parse_host_port(text: &str) -> Result<(String, u16), &'static str> {
+pub(crate) fn parse_host_port(text: &str) -> Result<(String, u16), &'static str> {
     let expected = "expected a host and a port, such as localhost:9092";
     let (host, port) = text.rsplit_once(':').ok_or(expected)?;
     let host = strip_brackets(host);
@@ -79,7 +79,7 @@ fn strip_brackets(host: &str) -> &str {
     host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(host)
 }
 
-pub fn parse_bytes(text: &str) -> Result<u64, &'static str> {
+pub(crate) fn parse_bytes(text: &str) -> Result<u64, &'static str> {
     let expected = "expected a number with an optional K, M or G";
     let (digits, shift) = match text.as_bytes().last() {
         Some(b'k' | b'K') => (&text[..text.len() - 1], 10),
@@ -91,7 +91,7 @@ pub fn parse_bytes(text: &str) -> Result<u64, &'static str> {
     number.checked_mul(1 << shift).ok_or(expected)
 }
 
-pub fn parse_topic(text: &str) -> Result<(String, u32), &'static str> {
+pub(crate) fn parse_topic(text: &str) -> Result<(String, u32), &'static str> {
     let (name, partitions) = text.rsplit_once(':').unwrap_or((text, "1"));
     match partitions.parse() {
         // As in Apache Kafka, the topic and its partitions must fit into one batch of 10,000 metadata records.
@@ -101,7 +101,7 @@ pub fn parse_topic(text: &str) -> Result<(String, u32), &'static str> {
     }
 }
 
-pub fn parse_config(text: &str) -> Result<(String, String), &'static str> {
+pub(crate) fn parse_config(text: &str) -> Result<(String, String), &'static str> {
     let config = text.split_once('=').filter(|(key, _)| !key.is_empty());
     let (key, value) = config.ok_or("expected a key and a value, such as num.partitions=3")?;
     Ok((key.to_owned(), value.to_owned()))

@@ -216,11 +216,16 @@ impl<'a> Reader<'a> {
     }
 }
 
+shore_base::message_error! {
+    /// Why the config of a worker, a connector or a transform is invalid.
+    pub struct ConfigError;
+}
+
 /// Reads a JSON object of configs, or the whole request that creates a connector.
-pub fn parse_json_config(text: &str) -> Result<Config, String> {
+pub fn parse_json_config(text: &str) -> Result<Config, ConfigError> {
     let json = Value::parse(text.as_bytes()).map_err(|error| format!("This is not valid JSON: {error}."))?;
     let name = json.get("name").as_str().map(|name| ("name".to_owned(), name.to_owned()));
-    merge_json(Config::from_iter(name), json.get("config").non_null().unwrap_or(&json))
+    merge_json(Config::from_iter(name), json.get("config").non_null().unwrap_or(&json)).map_err(ConfigError)
 }
 
 /// A null removes its config.

@@ -21,7 +21,7 @@ pub mod testing;
 mod transforms;
 mod worker;
 
-pub use config::{Config, parse_json_config};
+pub use config::{Config, ConfigError, parse_json_config};
 pub use connectors::{Connector, System};
 pub use data::Value;
 pub use rest::{put_config_request, request};

@@ -3,7 +3,7 @@
 use shore_client::TopicPartition;
 
 use crate::Config;
-use crate::config::{Reader, simple_name};
+use crate::config::{ConfigError, Reader, simple_name};
 use crate::converters::json::JsonConverter;
 use crate::data::{Data, Record, Value, object};
 use crate::error::{Error, Result};
@@ -11,7 +11,7 @@ use crate::transforms::Transform;
 
 /// Configures the transform whose class is in the config `type`. The result maps a record to a record, to "dropped" or
 /// to an error. Records have the form of `tests/connect/transforms.txt`, with all their fields.
-pub fn transform(config: &Config) -> Result<impl Fn(&str) -> String + use<>, String> {
+pub fn transform(config: &Config) -> Result<impl Fn(&str) -> String + use<>, ConfigError> {
     let mut reader = Reader::new(config);
     let transform = Transform::read(&mut reader).filter(|_| reader.errors().is_empty());
     let transform = transform.ok_or_else(|| format!("error ConfigException: {}", reader.errors()[0]))?;
@@ -21,7 +21,7 @@ pub fn transform(config: &Config) -> Result<impl Fn(&str) -> String + use<>, Str
 
 fn apply(transform: &Transform, record: &str) -> Result<String> {
     let converter = JsonConverter::read(&mut Reader::new(&Config::new()));
-    let json = Value::parse(record.as_bytes()).map_err(Error::data)?;
+    let json = Value::parse(record.as_bytes()).map_err(|error| Error::data(error.to_string()))?;
     let decode = |side| {
         json.get(side).non_null().map_or(Ok(Data::default()), |json| converter.decode(json.to_json().as_bytes()))
     };

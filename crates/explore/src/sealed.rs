@@ -6,8 +6,8 @@
 use shore_base::Instant;
 use shore_ledger::WithLedger;
 
-use shore_history::recording::{Recording, Setup};
-use shore_history::timeline::{Input, Timeline};
+use shore_history::recording::{Recording, RecordingError, Setup, StartError};
+use shore_history::timeline::{ActionError, Input, Timeline};
 use shore_sim::World;
 use shore_sim::remote::{Arrival, ProgramId};
 use shore_sim::{Action, Ticket};
@@ -27,7 +27,7 @@ pub struct SealedCluster {
 
 impl SealedCluster {
     /// Returns a cluster that is ready, and the world for the program's clients.
-    pub fn start(setup: Setup) -> Result<(Self, World), String> {
+    pub fn start(setup: Setup) -> Result<(Self, World), StartError> {
         let world = setup.start(|_, _| {})?;
         let mut program = World::without_nodes(setup.seed);
         program.follow(world.tick(Vec::new()));
@@ -40,7 +40,7 @@ impl SealedCluster {
     }
 
     /// Performs and records an action, without waiting for its outcome.
-    pub fn act(&mut self, action: Action) -> Result<(), String> {
+    pub fn act(&mut self, action: Action) -> Result<(), ActionError> {
         self.timeline.input(Input::Act(action)).map(drop)
     }
 
@@ -50,7 +50,7 @@ impl SealedCluster {
     }
 
     /// `None` while the action is still in progress.
-    pub fn take_action_result(&mut self, ticket: Ticket) -> Option<Result<(), String>> {
+    pub fn take_action_result(&mut self, ticket: Ticket) -> Option<Result<(), ActionError>> {
         self.timeline.take_action_result(ticket)
     }
 
@@ -90,7 +90,7 @@ impl SealedCluster {
             && !reports.is_empty()
         {
             let result = self.timeline.input(Input::Reports(PROGRAM, reports.into()));
-            self.error = self.error.take().or(result.err());
+            self.error = self.error.take().or(result.err().map(String::from));
         }
     }
 
@@ -114,7 +114,7 @@ impl SealedCluster {
     }
 
     /// Encodes the run as a recording that the page can open.
-    pub fn recording(&self) -> Result<Vec<u8>, String> {
+    pub fn recording(&self) -> Result<Vec<u8>, RecordingError> {
         Recording::new(self.setup.clone(), &self.timeline).encode()
     }
 

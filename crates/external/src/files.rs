@@ -17,14 +17,21 @@ pub struct SharedFiles {
     pub by_path: BTreeMap<String, Bytes>,
 }
 
+/// A write would exceed a limit of [`SharedFiles`].
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("No space left: the terminals keep at most {MAX_FILES} files and 8 MiB")]
+pub struct FilesFull;
+
+shore_base::into_string!(FilesFull);
+
 impl SharedFiles {
     /// Creates a file, and replaces or extends its content.
-    pub fn write(&mut self, path: &str, bytes: &[u8], appends: bool) -> Result<(), String> {
+    pub fn write(&mut self, path: &str, bytes: &[u8], appends: bool) -> Result<(), FilesFull> {
         let kept = self.by_path.iter().filter(|(other, _)| appends || *other != path);
         let kept_bytes: usize = kept.map(|(_, file)| file.len()).sum();
         let has_too_many = self.by_path.len() >= MAX_FILES && !self.by_path.contains_key(path);
         if has_too_many || kept_bytes + bytes.len() > MAX_BYTES {
-            return Err(format!("No space left: the terminals keep at most {MAX_FILES} files and 8 MiB"));
+            return Err(FilesFull);
         }
         let mut file = self.by_path.remove(path).filter(|_| appends).map(BytesMut::from).unwrap_or_default();
         file.extend_from_slice(bytes);

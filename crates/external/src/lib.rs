@@ -9,8 +9,8 @@ mod objects;
 use serde::{Deserialize, Serialize};
 
 pub use database::Database;
-pub use files::{HOME, SharedFiles};
-pub use objects::{Object, ObjectStore};
+pub use files::{FilesFull, HOME, SharedFiles};
+pub use objects::{Object, ObjectStore, ObjectStoreFull};
 
 /// Everything outside of Kafka.
 #[derive(Clone, Default)]

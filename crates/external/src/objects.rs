@@ -25,16 +25,21 @@ pub struct Object {
     pub modified: i64,
 }
 
+/// An object would exceed a limit of the [`ObjectStore`].
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("The object store holds at most {MAX_OBJECTS} objects and 8 MiB. Remove some with aws s3 rm --recursive.")]
+pub struct ObjectStoreFull;
+
+shore_base::into_string!(ObjectStoreFull);
+
 impl ObjectStore {
     /// Creates or replaces an object.
-    pub fn put(&mut self, path: &str, content: &[u8], now: WallTime) -> Result<(), String> {
+    pub fn put(&mut self, path: &str, content: &[u8], now: WallTime) -> Result<(), ObjectStoreFull> {
         let replaced = self.get(path).map(<[u8]>::len);
         let bytes = self.bytes - replaced.unwrap_or(0) + content.len();
         let has_too_many = replaced.is_none() && self.objects.len() >= MAX_OBJECTS;
         if has_too_many || bytes > MAX_BYTES {
-            return Err(format!(
-                "The object store holds at most {MAX_OBJECTS} objects and 8 MiB. Remove some with aws s3 rm --recursive."
-            ));
+            return Err(ObjectStoreFull);
         }
         self.bytes = bytes;
         let object = Object { content: content.into(), modified: now.as_millis() };

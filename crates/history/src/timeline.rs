@@ -126,6 +126,11 @@ pub struct BranchSummary {
     pub end: Instant,
 }
 
+shore_base::message_error! {
+    /// Why a world has refused an input, or why an action has failed.
+    pub struct ActionError;
+}
+
 impl<W: Watcher> Timeline<W> {
     /// The history begins with `world`. Its nodes must have modelled disks, because external ones cannot be rolled
     /// back.
@@ -253,12 +258,12 @@ impl<W: Watcher> Timeline<W> {
     }
 
     /// Changes the world. Before the live end, this forks a new branch.
-    pub fn input(&mut self, input: Input) -> Result<Option<ActionId>, String> {
+    pub fn input(&mut self, input: Input) -> Result<Option<ActionId>, ActionError> {
         self.fork();
         let position = self.state.position();
         let result = self.state.apply(input.clone());
         self.branches[self.current].inputs.push((position, input));
-        result
+        result.map_err(ActionError)
     }
 
     /// Like [`Self::input`] with an action, for a host that waits for [`Self::take_action_result`].
@@ -270,8 +275,8 @@ impl<W: Watcher> Timeline<W> {
     }
 
     /// See [`World::take_action_result`].
-    pub fn take_action_result(&mut self, ticket: Ticket) -> Option<Result<(), String>> {
-        self.state.world.take_action_result(ticket)
+    pub fn take_action_result(&mut self, ticket: Ticket) -> Option<Result<(), ActionError>> {
+        Some(self.state.world.take_action_result(ticket)?.map_err(ActionError))
     }
 
     /// Forks a new branch here, unless the world is at the live end. Returns whether it forked.

@@ -67,3 +67,5 @@ impl fmt::Display for Exception {
         f.write_str(&self.message)
     }
 }
+
+impl std::error::Error for Exception {}

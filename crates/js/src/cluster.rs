@@ -152,7 +152,7 @@ impl Cluster {
     /// Executes an action in text form, such as `kill-node node=2`.
     pub fn act(&self, action: &str) -> Result<(), String> {
         let action = parse_action(action)?;
-        self.with_host(|host| host.act(action))?
+        Ok(self.with_host(|host| host.act(action))??)
     }
 
     /// Like `act`, but `actionDone` follows with the number that this returns.
@@ -383,7 +383,7 @@ impl State {
         let (ticket, result) =
             self.tickets.iter().find_map(|&ticket| Some((ticket, host.take_action_result(ticket)?)))?;
         self.tickets.retain(|other| *other != ticket);
-        Some(Output::ActionDone { ticket, error: result.err() })
+        Some(Output::ActionDone { ticket, error: result.err().map(String::from) })
     }
 
     fn handle(&mut self, output: WorldOutput) {

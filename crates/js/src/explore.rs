@@ -19,7 +19,7 @@ pub struct Incidents(Vec<(f64, String, bool)>);
 impl Cluster {
     /// The file that opens the run on the page.
     pub fn recording(&self) -> Result<Vec<u8>, String> {
-        self.with_host(|host| host.sealed().ok_or(NOT_SEALED)?.recording())?
+        self.with_host(|host| Ok(host.sealed().ok_or(NOT_SEALED)?.recording()?))?
     }
 
     /// What has gone wrong with records so far. Fails unless the cluster is sealed.

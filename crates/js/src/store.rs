@@ -105,7 +105,7 @@ impl Store {
     /// Finds the nodes of the cluster in this store. `brokers` is the requested broker count. Rejects with a string if
     /// the store has more brokers.
     pub async fn layout(&self, brokers: Option<i32>) -> Result<Layout, String> {
-        host::stored_layout(&self.0, brokers).await.map(Layout)
+        Ok(Layout(host::stored_layout(&self.0, brokers).await?))
     }
 
     /// Deletes the files of every node. The cluster id stays.

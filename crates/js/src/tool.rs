@@ -10,7 +10,7 @@ use shore_base::{ConnId, Instant, WallTime};
 use shore_client::{ClientConfig, Input, Output};
 use shore_tools::rest::http::check_sender;
 use shore_tools::rest::{Credentials, HttpRequest};
-use shore_tools::{ClientId, ClientOutput, Environment, Files, Process, ProcessOutput, find_tool};
+use shore_tools::{ClientId, ClientOutput, Environment, FileError, Files, Process, ProcessOutput, find_tool};
 use shore_web::browser::{entropy, now_micros};
 use shore_wire::frame::FrameSplitter;
 use tsify::{Ts, Tsify};
@@ -178,7 +178,7 @@ fn now() -> Instant {
 struct JsFiles<'a>(&'a Function);
 
 impl Files for JsFiles<'_> {
-    fn read(&self, path: &str) -> Result<Bytes, String> {
+    fn read(&self, path: &str) -> Result<Bytes, FileError> {
         let bytes = self
             .0
             .call1(&JsValue::NULL, &path.into())

@@ -71,9 +71,20 @@ pub struct Term {
     pub is_basic: bool,
 }
 
+/// A mistake in the files of a course. `path` is relative to `lessons/`.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum CourseError {
+    #[error("lessons/{path}, {error}")]
+    File { path: String, error: LessonError },
+    #[error("lessons/{path}: its chapter is not in lessons/course/chapters.md")]
+    UnknownChapter { path: String },
+}
+
+shore_base::into_string!(CourseError);
+
 impl Course {
     /// Reads the files of `lessons/`, each with its path in that folder.
-    pub fn parse<'a>(files: impl IntoIterator<Item = (&'a str, &'a str)>) -> Result<Self, String> {
+    pub fn parse<'a>(files: impl IntoIterator<Item = (&'a str, &'a str)>) -> Result<Self, CourseError> {
         let mut course = Self::default();
         let mut entries = Vec::new();
         for (path, file) in files {
@@ -95,12 +106,12 @@ impl Course {
                 }
                 _ => Entry::read(path, file, &sections).map(|entry| entries.push(entry)),
             };
-            result.map_err(|error| format!("lessons/{path}, {error}"))?;
+            result.map_err(|error| CourseError::File { path: path.to_owned(), error })?;
         }
         entries.sort_by(|one, other| (one.header.order, &one.name).cmp(&(other.header.order, &other.name)));
         for entry in entries {
             let Some(chapter) = course.chapters.iter_mut().find(|chapter| chapter.title == entry.header.chapter) else {
-                return Err(format!("lessons/{}: its chapter is not in lessons/course/chapters.md", entry.path));
+                return Err(CourseError::UnknownChapter { path: entry.path });
             };
             let list = if entry.kind == Kind::Lesson { &mut chapter.lessons } else { &mut chapter.challenges };
             list.push(entry);

@@ -32,11 +32,11 @@ mod target;
 mod template;
 mod topologies;
 
-pub use course::{Chapter, Course, Entry, Question, Term};
+pub use course::{Chapter, Course, CourseError, Entry, Question, Term};
 pub use figure::{Figure, FlowFocus, SequenceFilter};
 pub use kind::Kind;
 pub use lesson::{ConfigNote, Header, Lesson, LessonText, StepText, TaskText};
-pub use play::{Page, Play, Progress, ProgressReport, Solver};
+pub use play::{NotPermitted, Page, Play, Progress, ProgressReport, Solver};
 pub use renamed::{RENAMED_LESSONS, current_name};
 pub use syntax::{Choice, LessonError};
 pub use target::{Control, Drawer};

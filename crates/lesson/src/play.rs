@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 use shore_base::{Duration, Instant, WallTime};
-use shore_history::recording::Setup;
+use shore_history::recording::{Setup, StartError};
 use shore_history::timeline::Watcher;
 use shore_sim::{Action, Event, EventKind, World};
 
@@ -76,6 +76,11 @@ pub struct Solver {
 const STALL_TIME: Duration = Duration::from_secs(45);
 const STALL_NOTICE: &str = "If you have done this and nothing happens, another change is in the way. Press *Reset*.";
 
+shore_base::message_error! {
+    /// Why a challenge or an incident does not let the learner do something.
+    pub struct NotPermitted;
+}
+
 impl Play {
     /// The cluster of a lesson. `wall` is the time of day at its start.
     pub fn setup(lesson: &Lesson, seed: u64, wall: WallTime) -> Setup {
@@ -87,7 +92,7 @@ impl Play {
         lesson: Rc<Lesson>,
         setup: &Setup,
         mut on_events: impl FnMut(&World, &[Event]),
-    ) -> Result<Self, String> {
+    ) -> Result<Self, StartError> {
         let mut history = History::default();
         let world = setup.start(|world, events| {
             for event in events {

@@ -100,7 +100,7 @@ pub fn run(options: &ServeOptions) -> Result<(), Failure> {
     }
     let nodes = cluster.node_configs(options, configs)?;
     for node in &nodes {
-        Node::new(node.clone(), Instant::ZERO, clock::wall()).map_err(Failure::Usage)?;
+        Node::new(node.clone(), Instant::ZERO, clock::wall()).map_err(|error| Failure::Usage(error.into()))?;
     }
     if let Some(directory) = directory {
         directory.save_brokers(&cluster.broker_ids())?;

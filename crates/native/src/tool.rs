@@ -10,7 +10,7 @@ use bytes::Bytes;
 use mio::{Events, Interest, Poll, Token, Waker};
 use shore_base::{ConnId, Instant};
 use shore_client::{ClientConfig, Input, Output};
-use shore_tools::{ClientId, ClientOutput, Environment, Files, Process, ProcessOutput, Tool};
+use shore_tools::{ClientId, ClientOutput, Environment, FileError, Files, Process, ProcessOutput, Tool};
 
 use crate::buffers::Buffers;
 use crate::clock;
@@ -236,7 +236,7 @@ fn read_stdin(waker: Arc<Waker>) -> Receiver<io::Result<Vec<u8>>> {
 struct RealFiles;
 
 impl Files for RealFiles {
-    fn read(&self, path: &str) -> Result<Bytes, String> {
-        std::fs::read(path).map(Bytes::from).map_err(|error| error.to_string())
+    fn read(&self, path: &str) -> Result<Bytes, FileError> {
+        std::fs::read(path).map(Bytes::from).map_err(|error| FileError(error.to_string()))
     }
 }

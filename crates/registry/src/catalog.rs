@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use serde_json::{Value, json};
-use shore_schema::{Import, Schema};
+use shore_schema::{Import, InvalidSchema, Schema};
 
 use crate::records::{Change, Key, Reference, Version};
 
@@ -120,10 +120,10 @@ impl Catalog {
     }
 
     /// Parses a version together with its references.
-    pub fn parse(&self, version: &Version) -> Result<Schema, String> {
+    pub fn parse(&self, version: &Version) -> Result<Schema, InvalidSchema> {
         let imports = self.find_imports(version)?;
         if imports.iter().map(|import| import.text.len()).sum::<usize>() > MAX_IMPORTED_BYTES {
-            return Err(format!("its references have more than {MAX_IMPORTED_BYTES} bytes"));
+            return Err(format!("its references have more than {MAX_IMPORTED_BYTES} bytes").into());
         }
         Schema::parse(version.schema_type, &version.schema, &imports)
     }

@@ -180,8 +180,8 @@ impl Call {
 
 impl RegistryError {
     /// An error that a retry does not fix.
-    pub fn permanent(message: String) -> Self {
-        Self { is_retriable: false, message }
+    pub fn permanent(message: impl Into<String>) -> Self {
+        Self { is_retriable: false, message: message.into() }
     }
 }
 

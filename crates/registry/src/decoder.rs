@@ -6,7 +6,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use shore_schema::{Data, Schema, split_schema_id};
+use shore_schema::{Data, DataError, InvalidSchema, Schema, split_schema_id};
 
 use crate::Catalog;
 
@@ -14,10 +14,25 @@ use crate::Catalog;
 #[derive(Clone, Default)]
 pub struct Decoder {
     catalog: Catalog,
-    parsed: RefCell<BTreeMap<i32, Result<Rc<Schema>, String>>>,
+    parsed: RefCell<BTreeMap<i32, Result<Rc<Schema>, DecodeError>>>,
     /// With these schemas, a few bytes have decoded to a huge value, such as an array of nulls.
     expanding_ids: RefCell<BTreeSet<i32>>,
 }
+
+/// Why a key or a value cannot be decoded.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum DecodeError {
+    #[error("it does not begin with the magic byte 0 and a schema id")]
+    NoSchemaId,
+    #[error("the registry has no schema with the id {0}")]
+    UnknownId(i32),
+    #[error("schema {id} is invalid: {reason}")]
+    InvalidSchema { id: i32, reason: InvalidSchema },
+    #[error("it does not match schema {id}: {reason}")]
+    Mismatch { id: i32, reason: DataError },
+}
+
+shore_base::into_string!(DecodeError);
 
 impl Decoder {
     /// See [`Catalog::apply`].
@@ -27,10 +42,9 @@ impl Decoder {
     }
 
     /// Returns the schema id and the data of a key or a value.
-    pub fn decode(&self, bytes: &[u8]) -> Result<(i32, Data), String> {
-        let (id, payload) = split_schema_id(bytes).ok_or("it does not begin with the magic byte 0 and a schema id")?;
-        let data =
-            self.schema(id)?.decode(payload).map_err(|reason| format!("it does not match schema {id}: {reason}"))?;
+    pub fn decode(&self, bytes: &[u8]) -> Result<(i32, Data), DecodeError> {
+        let (id, payload) = split_schema_id(bytes).ok_or(DecodeError::NoSchemaId)?;
+        let data = self.schema(id)?.decode(payload).map_err(|reason| DecodeError::Mismatch { id, reason })?;
         Ok((id, data))
     }
 
@@ -47,12 +61,12 @@ impl Decoder {
     }
 
     /// The schema with this id.
-    pub fn schema(&self, id: i32) -> Result<Rc<Schema>, String> {
+    pub fn schema(&self, id: i32) -> Result<Rc<Schema>, DecodeError> {
         if let Some(schema) = self.parsed.borrow().get(&id) {
             return schema.clone();
         }
-        let version = self.catalog.find_id(id).ok_or_else(|| format!("the registry has no schema with the id {id}"))?;
-        let schema = self.catalog.parse(version).map_err(|reason| format!("schema {id} is invalid: {reason}"));
+        let version = self.catalog.find_id(id).ok_or(DecodeError::UnknownId(id))?;
+        let schema = self.catalog.parse(version).map_err(|reason| DecodeError::InvalidSchema { id, reason });
         self.parsed.borrow_mut().entry(id).or_insert(schema.map(Rc::new)).clone()
     }
 

@@ -27,7 +27,7 @@ use shore_client::{AnyClient, Input};
 use self::api::{ApiError, Served};
 pub use self::catalog::{COMPATIBILITY_LEVELS, Catalog};
 pub use self::client::{RegistryClient, RegistryError};
-pub use self::decoder::Decoder;
+pub use self::decoder::{DecodeError, Decoder};
 use self::records::Change;
 pub use self::records::Version;
 use self::store::Store;

@@ -109,7 +109,7 @@ impl Store {
         (self.phase != Phase::Idle).then_some(self.last_progress + TIMEOUT)
     }
 
-    pub fn write(&mut self, clients: &mut Clients, clock: Clock, changes: Vec<Change>) -> Result<(), String> {
+    pub(crate) fn write(&mut self, clients: &mut Clients, clock: Clock, changes: Vec<Change>) -> Result<(), String> {
         self.phase = Phase::Sending { unacknowledged: changes.len() };
         self.last_progress = clock.now;
         let producer = clients.producer(self.producer);
@@ -123,7 +123,7 @@ impl Store {
     }
 
     /// Handles everything that the clients have received.
-    pub fn run(&mut self, clients: &mut Clients, clock: Clock) -> Result<(), String> {
+    pub(crate) fn run(&mut self, clients: &mut Clients, clock: Clock) -> Result<(), String> {
         loop {
             clients.collect();
             self.check_topic(clients)?;

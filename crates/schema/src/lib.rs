@@ -54,9 +54,19 @@ pub struct Import<'a> {
     pub text: &'a str,
 }
 
+shore_base::message_error! {
+    /// Why a text is not a schema.
+    pub struct InvalidSchema;
+}
+
+shore_base::message_error! {
+    /// Why data cannot be encoded or decoded with a schema.
+    pub struct DataError;
+}
+
 impl Schema {
     /// Each import must come after those that it uses. Protobuf may also be a file descriptor in Base64.
-    pub fn parse(format: Format, text: &str, imports: &[Import<'_>]) -> Result<Self, String> {
+    pub fn parse(format: Format, text: &str, imports: &[Import<'_>]) -> Result<Self, InvalidSchema> {
         check_size(text)?;
         let parsed = match format {
             Format::Avro => Parsed::Avro(avro::Avro::parse(text, imports)?),
@@ -110,31 +120,32 @@ impl Schema {
     }
 
     /// Decodes the bytes that follow the schema id.
-    pub fn decode(&self, payload: &[u8]) -> Result<Data, String> {
-        match &self.parsed {
+    pub fn decode(&self, payload: &[u8]) -> Result<Data, DataError> {
+        let data = match &self.parsed {
             Parsed::Avro(avro) => avro.decode(payload),
             Parsed::Json(_) => serde_json::from_slice(payload).map(Data::Json).map_err(|error| error.to_string()),
             Parsed::Protobuf(protobuf) => protobuf.decode(payload),
-        }
+        };
+        data.map_err(DataError)
     }
 
     /// Converts Avro's JSON encoding to the bytes that follow the schema id. Fails for the other formats.
-    pub fn encode(&self, value: &serde_json::Value) -> Result<Vec<u8>, String> {
-        self.as_avro()?.encode(value)
+    pub fn encode(&self, value: &serde_json::Value) -> Result<Vec<u8>, DataError> {
+        self.as_avro()?.encode(value).map_err(DataError)
     }
 
     /// The inverse of [`Self::encode`].
-    pub fn decode_to_avro_json(&self, payload: &[u8]) -> Result<Data, String> {
-        self.as_avro()?.decode_to_json(payload)
+    pub fn decode_to_avro_json(&self, payload: &[u8]) -> Result<Data, DataError> {
+        self.as_avro()?.decode_to_json(payload).map_err(DataError)
     }
 
     /// Encodes the members of a flat JSON object for which the schema has a field. The other fields get their
     /// defaults. Fails for a JSON Schema.
-    pub fn encode_fields(&self, object: &[u8]) -> Result<Vec<u8>, String> {
+    pub fn encode_fields(&self, object: &[u8]) -> Result<Vec<u8>, DataError> {
         let available = serde_json::from_slice(object).map_err(|error| error.to_string())?;
         match &self.parsed {
-            Parsed::Protobuf(protobuf) => protobuf.encode_fields(&available),
-            Parsed::Avro(_) | Parsed::Json(_) => self.as_avro()?.encode_fields(&available),
+            Parsed::Protobuf(protobuf) => protobuf.encode_fields(&available).map_err(DataError),
+            Parsed::Avro(_) | Parsed::Json(_) => self.as_avro()?.encode_fields(&available).map_err(DataError),
         }
     }
 

@@ -74,7 +74,7 @@ fn an_encoding_error_names_the_field() {
     ];
     for (field_type, json, expected) in cases {
         let schema = parse(Format::Avro, &record("R", &[field_type.to_owned()]));
-        let error = schema.encode(&serde_json::from_str(json).unwrap()).unwrap_err();
+        let error = schema.encode(&serde_json::from_str(json).unwrap()).unwrap_err().to_string();
         assert!(error.starts_with(expected), "{error}");
     }
 }
@@ -173,7 +173,7 @@ fn a_hostile_schema_gets_an_error() {
         (Format::Protobuf, "import 'default';".to_owned(), "cycle"),
     ];
     for (format, text, expected) in cases {
-        let error = Schema::parse(format, &text, &[]).err().unwrap_or_default();
+        let error = Schema::parse(format, &text, &[]).err().map(String::from).unwrap_or_default();
         assert!(error.contains(expected), "{text:.50}: {error}");
     }
 }
@@ -206,7 +206,7 @@ fn a_ref_finds_its_reference() {
             let conflicts = schema.unwrap().check_reading_within(&parse(Format::Json, text), &mut Budget::default());
             assert_eq!(conflicts, Ok(Vec::new()), "{url} in {id}");
         } else {
-            assert!(schema.err().unwrap_or_default().contains(error), "{url} in {id}");
+            assert!(schema.err().map(String::from).unwrap_or_default().contains(error), "{url} in {id}");
         }
     }
 }

@@ -15,7 +15,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     };
     let pairs = configs.iter().map(|config| config.split_once('=').unwrap_or((config, "")));
     let config = Config::new(id, &pairs.map(|(key, value)| (key.to_owned(), value.to_owned())).collect())?;
-    for (name, text) in maven_project(source, &config).map_err(|exception| exception.to_string())? {
+    for (name, text) in maven_project(source, &config)? {
         let path = Path::new(directory).join(name);
         fs::create_dir_all(path.with_file_name(""))?;
         fs::write(path, text)?;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use shore_base::Duration;
 use shore_client::{Isolation, OffsetReset};
+use shore_java::Exception;
 
 use crate::{Serde, Serdes};
 
@@ -80,15 +81,16 @@ pub struct Config {
 }
 
 impl Config {
-    pub fn new(application_id: &str, overrides: &BTreeMap<String, String>) -> Result<Self, String> {
-        check_name("the application id", application_id)?;
+    pub fn new(application_id: &str, overrides: &BTreeMap<String, String>) -> shore_java::Result<Self> {
+        check_name("the application id", application_id).map_err(Exception::invalid)?;
         let ours = [
             ("default.key.serde", "StringSerde"),
             ("default.value.serde", "StringSerde"),
             ("statestore.cache.max.bytes", "0"),
         ];
         let given = ours.into_iter().chain(overrides.iter().map(|(key, value)| (key.as_str(), value.as_str())));
-        let properties = given.map(|(key, value)| normalize(key, value)).collect::<Result<BTreeMap<_, _>, _>>()?;
+        let normalized = given.map(|(key, value)| normalize(key, value).map_err(Exception::invalid));
+        let properties = normalized.collect::<Result<BTreeMap<_, _>, _>>()?;
         let default = |key| CONFIGS.iter().find(|(known, ..)| *known == key).map_or("", |(_, default, _)| default);
         let text = |key| properties.get(key).map_or_else(|| default(key), String::as_str);
         let number = |key| text(key).parse::<i32>().unwrap_or_default();
@@ -128,7 +130,7 @@ impl Config {
             purge_interval: duration("repartition.purge.interval.ms"),
             properties,
         };
-        config.check_combination().map(|()| config).map_err(str::to_owned)
+        config.check_combination().map(|()| config).map_err(Exception::invalid)
     }
 
     fn check_combination(&self) -> Result<(), &'static str> {

@@ -21,7 +21,7 @@ mod streaming;
 mod table;
 
 pub use options::Tool;
-pub use process::{Files, Process, ProcessOutput};
+pub use process::{FileError, Files, Process, ProcessOutput};
 pub use shore_app::{ClientId, ClientOutput, Environment};
 
 /// The version of Apache Kafka whose tools these are modelled on.

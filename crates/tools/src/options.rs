@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 use crate::KAFKA_VERSION;
 use crate::failure::{ErrorStyle, Failure, Stop};
-use crate::process::{Files, Io, Started};
+use crate::process::{FileError, Files, Io, Started};
 use crate::script::ToolScript;
 
 /// One of Kafka's command-line tools.
@@ -53,7 +53,7 @@ pub(crate) struct Args {
     pub words: Vec<String>,
     /// The options and subcommands in their order, each with its value.
     pub given: Vec<(&'static str, Option<String>)>,
-    files: BTreeMap<String, Result<Bytes, String>>,
+    files: BTreeMap<String, Result<Bytes, FileError>>,
     /// Seeds the random choices of a script, which must be the same in each of its executions.
     pub seed: u64,
 }

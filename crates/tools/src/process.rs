@@ -38,8 +38,12 @@ pub enum ProcessOutput {
 
 /// The files that a command line can name.
 pub trait Files {
-    /// The error is the reason, without the path.
-    fn read(&self, path: &str) -> Result<Bytes, String>;
+    fn read(&self, path: &str) -> Result<Bytes, FileError>;
+}
+
+shore_base::message_error! {
+    /// Why a file cannot be read, without its path.
+    pub struct FileError;
 }
 
 /// The logic of a tool or of a shell command.

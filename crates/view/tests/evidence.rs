@@ -353,7 +353,7 @@ fn contradictory_producer_settings_are_refused() {
         ("delivery-timeout=5s", "plus the request timeout"),
     ] {
         let action = format!("add-producer topic=t {settings}").parse().unwrap();
-        assert!(cluster.0.input(Input::Act(action)).is_err_and(|reason| reason.contains(error)), "{settings}");
+        assert!(cluster.0.input(Input::Act(action)).is_err_and(|reason| reason.0.contains(error)), "{settings}");
     }
 }
 

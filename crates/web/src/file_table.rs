@@ -114,7 +114,7 @@ struct Chunk {
 
 impl FileTable {
     /// The table of an existing store. `names` has the id of each file, `chunks` has (position, length) for each id.
-    pub fn new(names: Vec<(FileName, u64)>, mut chunks: BTreeMap<u64, Vec<(u64, u32)>>) -> Result<Self, String> {
+    pub(crate) fn new(names: Vec<(FileName, u64)>, mut chunks: BTreeMap<u64, Vec<(u64, u32)>>) -> Result<Self, String> {
         let mut files = Self::default();
         for (name, id) in names {
             let mut file = File { id, ..File::default() };

@@ -13,8 +13,9 @@ use std::rc::Rc;
 use shore_base::{Duration, Instant, NodeId, WallTime};
 use shore_broker::{CONTROLLERS, Durability, NodeConfig};
 use shore_explore::SealedCluster;
-use shore_history::recording::Setup;
-use shore_log::storage::{StoreCall, StoreReply};
+use shore_history::recording::{Setup, StartError};
+use shore_history::timeline::ActionError;
+use shore_log::storage::{StoreCall, StoreError, StoreReply};
 use shore_sim::layout::{Layout, StoredNode, base_config, first_metadata_range, quorum_state_file};
 use shore_sim::pace::Pace;
 use shore_sim::{Action, Disk, Ticket, World, WorldOutput};
@@ -37,15 +38,28 @@ const STEPS_PER_CLOCK_READ: u64 = 16;
 const MAX_MEMORY_BYTES: u64 = 1 << 30;
 const MAX_CACHE_BYTES: u64 = 256 << 20;
 
+/// Why the nodes in a store cannot start.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum LayoutError {
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error("the store has {stored} brokers, so at least as many must start, not {requested}")]
+    TooFewBrokers { stored: i32, requested: i32 },
+    #[error("{0}; restore them, or start with an empty store")]
+    MissingFiles(String),
+}
+
+shore_base::into_string!(LayoutError);
+
 /// Returns the layout of the cluster in a store. `requested` is the broker count, and defaults to the stored one.
-pub async fn stored_layout(store: &Store, requested: Option<i32>) -> Result<Layout, String> {
+pub async fn stored_layout(store: &Store, requested: Option<i32>) -> Result<Layout, LayoutError> {
     let mut stored = 0;
     while store.has_node(NodeId(stored + 1)).await? {
         stored += 1;
     }
     let brokers = requested.unwrap_or(stored.max(1));
     if brokers < stored {
-        return Err(format!("the store has {stored} brokers, so at least as many must start, not {brokers}"));
+        return Err(LayoutError::TooFewBrokers { stored, requested: brokers });
     }
     let mut nodes = Vec::new();
     for id in (1..=stored).map(NodeId).chain(CONTROLLERS) {
@@ -56,7 +70,7 @@ pub async fn stored_layout(store: &Store, requested: Option<i32>) -> Result<Layo
             nodes.push(StoredNode { id, quorum_state, first_metadata, files });
         }
     }
-    Layout::restore(brokers, &nodes).map_err(|problem| format!("{problem}; restore them, or start with an empty store"))
+    Layout::restore(brokers, &nodes).map_err(LayoutError::MissingFiles)
 }
 
 /// A node with the defaults of `shore serve`, in a cluster with this many brokers.
@@ -119,7 +133,7 @@ impl Host {
     }
 
     /// Starts a deterministic cluster whose run is recorded. It is ready at once.
-    pub fn seal(setup: Setup) -> Result<Self, String> {
+    pub fn seal(setup: Setup) -> Result<Self, StartError> {
         let (sealed, world) = SealedCluster::start(setup)?;
         let host = Self::boot(world, Vec::new(), Rc::new(Store::in_memory()), Rc::new(|| {}));
         Ok(Self { sealed: Some(sealed), since_jump: Some(Duration::ZERO), ..host })
@@ -146,10 +160,10 @@ impl Host {
     }
 
     /// Begins an action in the world of the nodes. Does not wait for its result.
-    pub fn act(&mut self, action: Action) -> Result<(), String> {
+    pub fn act(&mut self, action: Action) -> Result<(), ActionError> {
         match &mut self.sealed {
             Some(sealed) => sealed.act(action),
-            None => self.world.act(action).map(drop),
+            None => self.world.act(action).map(drop).map_err(ActionError),
         }
     }
 
@@ -162,10 +176,10 @@ impl Host {
     }
 
     /// `None` until the action is done or has failed.
-    pub fn take_action_result(&mut self, ticket: Ticket) -> Option<Result<(), String>> {
+    pub fn take_action_result(&mut self, ticket: Ticket) -> Option<Result<(), ActionError>> {
         match &mut self.sealed {
             Some(sealed) => sealed.take_action_result(ticket),
-            None => self.world.take_action_result(ticket),
+            None => Some(self.world.take_action_result(ticket)?.map_err(ActionError)),
         }
     }
 

@@ -118,7 +118,7 @@ fn config_field(text: String) -> Html {
     let rows = (text.lines().count() + 1).min(14).to_string();
     let oninput = |event: InputEvent| {
         let field: HtmlTextAreaElement = event.target_unchecked_into();
-        field.set_custom_validity(&connector_form::parse(&field.value()).err().unwrap_or_default());
+        field.set_custom_validity(&connector_form::parse(&field.value()).err().map(String::from).unwrap_or_default());
     };
     html! {
         <label class="field connector-config"><span>{ "Config" }</span>

@@ -55,9 +55,9 @@ impl Inner {
             return Err("this is a replay; go back to your set-up to change something".to_owned());
         }
         if let Some(monitor) = &self.timeline.watcher().monitor {
-            return monitor.permit(action);
+            return Ok(monitor.permit(action)?);
         }
-        self.timeline.watcher().workbench.as_ref().map_or(Ok(()), |workbench| workbench.permit(action))
+        self.timeline.watcher().workbench.as_ref().map_or(Ok(()), |workbench| Ok(workbench.permit(action)?))
     }
 
     /// Sends the learner's changes to the page, if they differ from the last ones.

@@ -31,13 +31,15 @@ impl Inner {
                 result
             }
             Command::ShowBranch(number) => self.seek(|timeline| timeline.switch_branch(number)),
-            Command::RunUntil(goals) => Condition::new(&goals, self.timeline.world()).map(|until| {
-                self.until = Some(until);
-                self.is_paused = false;
-                self.release_clock();
-                self.handle_events(&[], false);
-                None
-            }),
+            Command::RunUntil(goals) => {
+                Condition::new(&goals, self.timeline.world()).map_err(String::from).map(|until| {
+                    self.until = Some(until);
+                    self.is_paused = false;
+                    self.release_clock();
+                    self.handle_events(&[], false);
+                    None
+                })
+            }
             Command::ResetStep => self.reset_step(false).map(|()| None),
             Command::ShowSolution => self.reset_step(true).map(|()| None),
             Command::Fork => self.permit_fork().map(|()| {
@@ -83,7 +85,7 @@ impl Inner {
                 self.permit(&action)?;
                 self.leave_protected_past();
                 self.resume_lesson();
-                return self.timeline.input(Input::Act(action));
+                return Ok(self.timeline.input(Input::Act(action))?);
             }
         }
         Ok(None)
@@ -106,7 +108,7 @@ impl Inner {
             config.cluster_id = cluster_id;
         }
         let disk = Disk::Model(start::disk_model(self.full_since_micros.is_some()));
-        self.timeline.input(Input::Boot(Box::new(config), disk))
+        Ok(self.timeline.input(Input::Boot(Box::new(config), disk))?)
     }
 
     /// Processes due events until something visible happens.

@@ -45,7 +45,7 @@ impl Cluster {
 impl Inner {
     pub(super) fn permit_fork(&self) -> Result<(), String> {
         let monitor = self.timeline.watcher().monitor.as_ref();
-        monitor.map_or(Ok(()), |monitor| monitor.permit_change_at(self.timeline.world().now()))
+        monitor.map_or(Ok(()), |monitor| Ok(monitor.permit_change_at(self.timeline.world().now())?))
     }
 
     /// The past of an incident cannot be changed, so a change that the learner makes there applies to the present.

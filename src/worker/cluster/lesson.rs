@@ -86,7 +86,7 @@ impl Inner {
             && let Err(reason) = self.timeline.input(Input::Act(action))
         {
             self.lesson.solver = None;
-            self.respond(0, Err(reason));
+            self.respond(0, Err(reason.into()));
         }
     }
 

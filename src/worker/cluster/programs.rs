@@ -121,7 +121,7 @@ impl Inner {
             }
             let result = program.take_reports().and_then(|reports| match reports.is_empty() {
                 true => Ok(None),
-                false => self.timeline.input(Input::Reports(program.id, reports.into())),
+                false => self.timeline.input(Input::Reports(program.id, reports.into())).map_err(String::from),
             });
             if let Err(reason) = result {
                 program.end_reason = Some(reason);

@@ -12,7 +12,7 @@ use crate::quorum::MetadataReplay;
 
 impl Broker {
     /// Applies the next batches of the metadata log.
-    pub fn apply_metadata(&mut self, bytes: &[u8]) -> Result<(), String> {
+    pub(crate) fn apply_metadata(&mut self, bytes: &[u8]) -> Result<(), String> {
         let changes = self.env.metadata.apply(bytes)?;
         self.apply_changes(changes);
         Ok(())

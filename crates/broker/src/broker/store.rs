@@ -28,7 +28,7 @@ impl Broker {
     }
 
     /// Handles the list of files of a log that is being truncated.
-    pub fn handle_listing(&mut self, id: PartitionId, files: Result<Vec<FileEntry>, String>) {
+    pub(crate) fn handle_listing(&mut self, id: PartitionId, files: Result<Vec<FileEntry>, String>) {
         self.manager.handle_listing(&mut self.env, id, files);
         self.handle_notices();
     }

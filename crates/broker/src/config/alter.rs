@@ -89,7 +89,7 @@ impl From<&incremental_alter_configs_request::AlterConfigsResource> for Alterati
 
 impl Alteration {
     /// Returns the new values of the changed configs; `None` removes one. Error messages match Kafka's.
-    pub fn outcome(&self, current: &ConfigMap) -> Result<Vec<(String, Option<String>)>, String> {
+    pub(crate) fn outcome(&self, current: &ConfigMap) -> Result<Vec<(String, Option<String>)>, String> {
         let mut outcome = Vec::with_capacity(self.changes.len());
         for change in &self.changes {
             let value = change.value.as_deref().unwrap_or_default();

@@ -190,7 +190,7 @@ pub(crate) struct Settings {
 
 impl Settings {
     /// Checks the static configs of a broker.
-    pub fn new(mut values: ConfigMap) -> Result<Self, String> {
+    pub(crate) fn new(mut values: ConfigMap) -> Result<Self, String> {
         // `node.id` and `broker.id` are synonyms, so setting one is enough.
         for (name, other) in [("node.id", "broker.id"), ("broker.id", "node.id")] {
             if let Some(id) = values.get(other).cloned() {

@@ -35,7 +35,7 @@ impl MetadataCache {
     }
 
     /// Applies the next batches of the metadata log to the image.
-    pub fn apply(&mut self, bytes: &[u8]) -> Result<Changes, String> {
+    pub(crate) fn apply(&mut self, bytes: &[u8]) -> Result<Changes, String> {
         let mut changes = Changes::default();
         let end = apply_batches(Arc::make_mut(&mut self.image), bytes, |image, record| {
             for record in self.transaction.add(record) {

@@ -28,7 +28,7 @@ use crate::connection::{Connections, End};
 use crate::controller::{Controller, ControllerOutput};
 use crate::env::BrokerOutput;
 use crate::event::Event;
-use crate::node_config::{Durability, NodeConfig, Role, refuse_host_configs};
+use crate::node_config::{ConfigError, Durability, NodeConfig, Role, refuse_host_configs};
 use crate::outgoing::Purpose;
 use crate::quorum::{Quorum, QuorumOutput};
 use crate::replica::PartitionId;
@@ -166,13 +166,13 @@ impl Phase {
 
 impl Node {
     /// Creates a node, which starts to boot. Returns an error if Kafka would not start with this config.
-    pub fn new(config: NodeConfig, now: Instant, wall_offset: WallTime) -> Result<Self, String> {
+    pub fn new(config: NodeConfig, now: Instant, wall_offset: WallTime) -> Result<Self, ConfigError> {
         refuse_host_configs(&config.static_configs)?;
         let settings = Arc::new(Settings::new(config.server_properties())?);
         let id = config.node_id;
         let configured = settings.int("node.id");
         if configured != id.0 {
-            return Err(format!("node.id cannot be {configured}: this node's id is {id}"));
+            return Err(format!("node.id cannot be {configured}: this node's id is {id}").into());
         }
         let config = Arc::new(config);
         let mut node = Self {

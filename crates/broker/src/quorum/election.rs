@@ -30,7 +30,7 @@ const RECOVERY_EPOCH: i32 = 1 << 30;
 
 impl Election {
     /// The state to start with, given the stored one and the epoch of the log's last record.
-    pub fn recover(self, log_epoch: i32) -> Result<Self, String> {
+    pub(crate) fn recover(self, log_epoch: i32) -> Result<Self, String> {
         let election = if self.epoch > ABSURD_EPOCH && log_epoch < RECOVERY_EPOCH {
             Self { epoch: RECOVERY_EPOCH, ..Self::default() }
         } else if log_epoch > self.epoch {

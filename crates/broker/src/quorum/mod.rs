@@ -261,7 +261,7 @@ impl Quorum {
     }
 
     /// Applies the newly committed records, and maintains the snapshots. Fails if this release cannot read a record.
-    pub fn apply_committed(&mut self) -> Result<(), String> {
+    pub(crate) fn apply_committed(&mut self) -> Result<(), String> {
         self.committed.advance(&self.log, self.log.high_watermark())?;
         self.maintain_snapshots();
         Ok(())

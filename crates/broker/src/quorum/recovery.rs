@@ -93,7 +93,7 @@ impl MetadataRecovery {
 
     /// Continues until files must be loaded or the log is open. After a disk error, this can be called again. Fails if
     /// the files are damaged.
-    pub fn step(&mut self) -> Result<RecoveryStep, String> {
+    pub(crate) fn step(&mut self) -> Result<RecoveryStep, String> {
         loop {
             self.stage = match std::mem::take(&mut self.stage) {
                 Stage::Snapshot(range) => {
@@ -247,7 +247,7 @@ pub(crate) struct MetadataReplay {
 
 impl MetadataReplay {
     /// Returns the state at the end of a log.
-    pub fn image_at_end(&self, log: &Log) -> Result<MetadataImage, String> {
+    pub(crate) fn image_at_end(&self, log: &Log) -> Result<MetadataImage, String> {
         let mut replay = self.clone();
         replay.advance(log, log.end_offset())?;
         Ok(replay.image)

@@ -178,7 +178,7 @@ impl Cleaner {
         schedule_tick(env, BYTES_PER_TICK);
     }
 
-    pub fn handle_load(
+    pub(crate) fn handle_load(
         &mut self,
         env: &mut Env,
         replicas: &mut Replicas,

@@ -271,7 +271,7 @@ impl ReplicaManager {
     }
 
     /// The store has listed the files of a log that is being truncated.
-    pub fn handle_listing(&mut self, env: &mut Env, id: PartitionId, files: Result<Vec<FileEntry>, String>) {
+    pub(crate) fn handle_listing(&mut self, env: &mut Env, id: PartitionId, files: Result<Vec<FileEntry>, String>) {
         let Some(topic) = env.metadata.topics.get(&id.topic) else { return };
         let name = topic.name.clone();
         let directory = env.directory_of(&name, id.partition);

@@ -145,7 +145,7 @@ impl ReplicaManager {
         }
     }
 
-    pub fn handle_salvage_load(
+    pub(crate) fn handle_salvage_load(
         &mut self,
         env: &mut Env,
         id: PartitionId,

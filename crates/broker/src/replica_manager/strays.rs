@@ -55,7 +55,7 @@ impl StartupDirectories {
     }
 
     /// Handles the contents of `partition.metadata` in each of these directories.
-    pub fn handle_stray_load(
+    pub(crate) fn handle_stray_load(
         &mut self,
         env: &mut Env,
         replicas: &mut Replicas,

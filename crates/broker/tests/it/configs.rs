@@ -113,7 +113,7 @@ fn a_node_does_not_start_with_invalid_or_unsupported_configs() {
     ] {
         let mut node_config = config();
         node_config.static_configs.insert(name.to_owned(), value.to_owned());
-        let refusal = Node::new(node_config, Instant::ZERO, WallTime::default()).err();
+        let refusal = Node::new(node_config, Instant::ZERO, WallTime::default()).err().map(String::from);
         assert_eq!(refusal.as_deref(), Some(message), "{name}");
     }
 }

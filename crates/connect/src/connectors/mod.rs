@@ -13,7 +13,7 @@ use shore_app::external::External;
 use shore_base::{Duration, Instant};
 use shore_client::TopicPartition;
 
-use crate::config::{MAX_INT, Reader, simple_name};
+use crate::config::{ConfigError, MAX_INT, Reader, simple_name};
 use crate::data::{Record, Value};
 use crate::error::Result;
 use crate::task::{Pipeline, SinkConfig, SourceConfig};
@@ -158,14 +158,14 @@ pub enum System {
 
 impl Connector {
     /// Validates a config that has no name. Returns the warning, or one line for each error.
-    pub fn check(name: &str, config: &Config) -> Result<Option<String>, String> {
+    pub fn check(name: &str, config: &Config) -> Result<Option<String>, ConfigError> {
         let mut config = config.clone();
         config.insert("name".to_owned(), name.to_owned());
         let mut reader = Reader::new(&config);
         let connector = Plugin::of(&config)?.read(&mut reader);
         let mut errors = reader.errors();
         errors.dedup();
-        if errors.is_empty() { Ok(connector.warning) } else { Err(errors.join("\n")) }
+        if errors.is_empty() { Ok(connector.warning) } else { Err(ConfigError(errors.join("\n"))) }
     }
 
     /// Validates a config. The error has the text of the REST API.
@@ -190,7 +190,7 @@ impl Plugin {
         Self { class, version: VERSION, task_class, read }
     }
 
-    pub fn of(config: &Config) -> Result<&'static Self, String> {
+    pub(crate) fn of(config: &Config) -> Result<&'static Self, String> {
         let Some(class) = config.get("connector.class") else {
             let pairs: Vec<String> = config.iter().map(|(key, value)| format!("{key}={value}")).collect();
             return Err(format!("Connector config {{{}}} contains no connector type", pairs.join(", ")));
@@ -198,7 +198,7 @@ impl Plugin {
         Self::find(class.trim())
     }
 
-    pub fn find(name: &str) -> Result<&'static Self, String> {
+    pub(crate) fn find(name: &str) -> Result<&'static Self, String> {
         let has_name = |plugin: &&Self| {
             let simple = simple_name(plugin.class);
             [plugin.class, simple, simple.trim_end_matches("Connector")].contains(&name)

@@ -2,7 +2,7 @@
 
 use shore_app::Clock;
 use shore_app::external::External;
-use shore_app::external::database::{Column, ColumnDefault, Database, Datum, Definition, Row, Transaction};
+use shore_app::external::database::{Column, ColumnDefault, Database, Datum, Definition, Row, SqlError, Transaction};
 use shore_base::Duration;
 
 use super::columns::to_column;
@@ -153,7 +153,7 @@ impl TableSink {
         }
     }
 
-    fn execute(&self, writes: &[Write], database: &mut Database, clock: Clock) -> Result<(), String> {
+    fn execute(&self, writes: &[Write], database: &mut Database, clock: Clock) -> Result<(), SqlError> {
         for write in writes.iter().filter(|write| !write.is_deletion) {
             self.prepare_table(&write.table, database, clock)?;
         }
@@ -167,29 +167,32 @@ impl TableSink {
         database.commit(transaction, clock.wall)
     }
 
-    fn prepare_table(&self, wanted: &Definition, database: &mut Database, clock: Clock) -> Result<(), String> {
+    fn prepare_table(&self, wanted: &Definition, database: &mut Database, clock: Clock) -> Result<(), SqlError> {
         let existing = match database.table(&wanted.name) {
             Ok(table) => table.definition.clone(),
             Err(_) if self.creates_tables => return database.create_table(wanted.clone()),
             Err(_) => {
-                return Err(format!("Table \"{}\" is missing. Create it, or set auto.create to true.", wanted.name));
+                return Err(SqlError(format!(
+                    "Table \"{}\" is missing. Create it, or set auto.create to true.",
+                    wanted.name
+                )));
             }
         };
         let missing: Vec<Column> =
             wanted.columns.iter().filter(|column| existing.position(&column.name).is_none()).cloned().collect();
         let Some(first) = missing.first() else { return Ok(()) };
         if !self.adds_columns {
-            return Err(format!(
+            return Err(SqlError(format!(
                 "Table \"{}\" has no column {}. Add it, or set auto.evolve to true.",
                 wanted.name, first.name
-            ));
+            )));
         }
         let mut extended = Definition::clone(&existing);
         extended.columns.extend(missing);
         database.alter_table(extended, clock.wall)
     }
 
-    fn apply(&self, write: &Write, transaction: &mut Transaction, database: &mut Database) -> Result<(), String> {
+    fn apply(&self, write: &Write, transaction: &mut Transaction, database: &mut Database) -> Result<(), SqlError> {
         let table = transaction.table(&write.table.name)?.definition.clone();
         let value_of = |column: &Column| Some(write.values[write.table.position(&column.name)?].clone());
         let values: Vec<Option<Datum>> = table.columns.iter().map(value_of).collect();
@@ -198,7 +201,11 @@ impl TableSink {
         }
         let wanted = &write.table.primary_key;
         if wanted.len() != table.primary_key.len() || !wanted.iter().all(|name| table.primary_key.contains(name)) {
-            return Err(format!("Table \"{}\" must have the primary key ({}).", table.name, wanted.join(", ")));
+            return Err(SqlError(format!(
+                "Table \"{}\" must have the primary key ({}).",
+                table.name,
+                wanted.join(", ")
+            )));
         }
         let key =
             table.key_columns().map(|index| table.columns[index].convert(values[index].clone().unwrap_or(Datum::Null)));

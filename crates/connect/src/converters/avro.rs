@@ -73,14 +73,14 @@ impl AvroConverter {
     }
 
     fn try_decode(&mut self, bytes: &[u8]) -> Poll<Result<Data, RegistryError>> {
-        let (id, payload) =
-            split_schema_id(bytes).ok_or_else(|| RegistryError::permanent("Unknown magic byte!".to_owned()))?;
+        let (id, payload) = split_schema_id(bytes).ok_or_else(|| RegistryError::permanent("Unknown magic byte!"))?;
         let avro = ready!(self.registry.fetch(id))?;
-        let mut decode = || {
-            let json = Value::parse(avro.decode_to_avro_json(payload)?.to_json().as_bytes())?;
+        let mut decode = || -> Result<Data, String> {
+            let parse = |json: &str| Value::parse(json.as_bytes()).map_err(|error| error.to_string());
+            let json = parse(&avro.decode_to_avro_json(payload)?.to_json())?;
             let schema = match self.read.get(&id) {
                 Some(schema) => schema.clone(),
-                None => Rc::new(SchemaReader::default().read(&Value::parse(avro.text().as_bytes())?, "")?),
+                None => Rc::new(SchemaReader::default().read(&parse(avro.text())?, "")?),
             };
             self.read.insert(id, schema.clone());
             Ok(Data { value: read_value(&schema, &json), schema: Some(schema) })

@@ -75,7 +75,7 @@ impl JsonConverter {
             }
             Value::Bytes(_) if self.has_numeric_decimals && schema.decimal_scale().is_some() => {
                 let data = Data { schema: Some(Rc::new(schema.clone())), value: value.clone() };
-                let json = Value::parse(data.to_text().as_bytes()).map_err(Error::data)?;
+                let json = Value::parse(data.to_text().as_bytes()).map_err(|error| Error::data(error.to_string()))?;
                 read_decimal(&json).map(|_| json)
             }
             _ => schema.map_children(value, |schema, value| self.write_value(schema, value)),

@@ -34,8 +34,8 @@ macro_rules! object {
 pub(crate) use object;
 
 impl Value {
-    pub fn parse(json: &[u8]) -> Result<Self, String> {
-        serde_json::from_slice(json).map_err(|error| error.to_string())
+    pub fn parse(json: &[u8]) -> serde_json::Result<Self> {
+        serde_json::from_slice(json)
     }
 
     pub fn to_json(&self) -> String {

@@ -4,7 +4,7 @@ use shore_base::Duration;
 use shore_client::ClientConfig;
 use shore_client::calls::NewTopic;
 
-use crate::config::Reader;
+use crate::config::{ConfigError, Reader};
 use crate::converters::{self, Converter};
 use crate::task::ConsumerOverrides;
 use crate::{Config, Connector, PORT};
@@ -49,13 +49,13 @@ pub(crate) struct Distributed {
 
 impl Settings {
     /// Validates the configs of the worker and of its connectors.
-    pub fn check(&self) -> Result<(), String> {
+    pub fn check(&self) -> Result<(), ConfigError> {
         WorkerConfig::read(self, ClientConfig::default())?;
         let connectors = self.standalone.as_deref().unwrap_or_default();
         for (index, config) in connectors.iter().enumerate() {
             Connector::parse(config)?;
             if connectors[..index].iter().any(|earlier| earlier["name"] == config["name"]) {
-                return Err(format!("Connector {} already exists", config["name"]));
+                return Err(format!("Connector {} already exists", config["name"]).into());
             }
         }
         Ok(())
@@ -68,7 +68,7 @@ impl Settings {
 }
 
 impl WorkerConfig {
-    pub fn read(settings: &Settings, client: ClientConfig) -> Result<Self, String> {
+    pub(crate) fn read(settings: &Settings, client: ClientConfig) -> Result<Self, String> {
         let mut configs = settings.configs.clone();
         for key in ["key.converter", "value.converter"] {
             configs.entry(key.to_owned()).or_insert_with(|| converters::CLASSES[0].to_owned());

@@ -83,7 +83,7 @@ impl Group {
         }
     }
 
-    pub fn handle_event(
+    pub(crate) fn handle_event(
         &mut self,
         event: ConsumerEvent,
         storage: &Storage,

@@ -35,6 +35,7 @@ use self::storage::Backend;
 pub(crate) use self::storage::{Storage, SyncTicket};
 use self::topics::Topics;
 pub use self::view::{ConnectorView, TaskFailure, TaskView};
+use crate::config::ConfigError;
 use crate::connectors::Direction;
 use crate::data::Value;
 use crate::rest::Requests;
@@ -91,7 +92,7 @@ pub(crate) enum Leader<'a> {
 
 impl Worker {
     /// Fails for settings that [`Settings::check`] refuses.
-    pub fn start(settings: Settings, client: ClientConfig, now: Instant) -> Result<Self, String> {
+    pub fn start(settings: Settings, client: ClientConfig, now: Instant) -> Result<Self, ConfigError> {
         let own_client = ClientConfig { tracks_records: false, ..client.clone() };
         let config = WorkerConfig::read(&settings, client)?;
         let mut clients = Clients::default();

@@ -70,7 +70,7 @@ impl Storage {
         if let Backend::Topics(topics) = &self.backend { Some(topics) } else { None }
     }
 
-    pub fn run(&mut self, clients: &mut Clients, files: &mut SharedFiles, clock: Clock) -> Result<(), String> {
+    pub(crate) fn run(&mut self, clients: &mut Clients, files: &mut SharedFiles, clock: Clock) -> Result<(), String> {
         match &mut self.backend {
             Backend::Topics(topics) => self.has_changed |= topics.run(&mut self.state, clients, clock)?,
             Backend::File { path, is_loaded: is_loaded @ false, .. } => {

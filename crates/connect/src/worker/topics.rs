@@ -93,7 +93,7 @@ impl Topics {
     }
 
     /// Returns whether the state has changed, or a sync has ended.
-    pub fn run(&mut self, state: &mut State, clients: &mut Clients, clock: Clock) -> Result<bool, String> {
+    pub(crate) fn run(&mut self, state: &mut State, clients: &mut Clients, clock: Clock) -> Result<bool, String> {
         while let Some((topic, key, value)) = self.unsent.pop_front() {
             let timestamp = clock.wall.as_millis();
             let record = Record {
@@ -181,7 +181,7 @@ impl Topics {
         self.calls.insert(clients.admin(self.admin).call(now, call.into(), CALL_OPTIONS));
     }
 
-    pub fn handle_producer_event(&mut self, event: ProducerEvent) -> Result<(), String> {
+    pub(crate) fn handle_producer_event(&mut self, event: ProducerEvent) -> Result<(), String> {
         match event {
             ProducerEvent::Delivered { records, .. } => self.unacknowledged.retain(|id| !records.contains(id)),
             ProducerEvent::Failed { topic, error, .. } => return Err(format!("Could not write to {topic}: {error}")),

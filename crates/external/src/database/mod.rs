@@ -66,11 +66,16 @@ struct Write {
     after: Option<(Row, Row)>,
 }
 
+shore_base::message_error! {
+    /// Why a statement failed, in PostgreSQL's words if it has the same error.
+    pub struct SqlError;
+}
+
 const CONFLICT: &str = "could not serialize access due to concurrent update";
 
 impl Database {
     /// Runs statements in a session of their own. If one fails, none has an effect.
-    pub fn execute(&mut self, statements: &str, now: WallTime) -> Result<(), String> {
+    pub fn execute(&mut self, statements: &str, now: WallTime) -> Result<(), SqlError> {
         let mut changed = self.clone();
         let mut session = Session::default();
         let mut rest = statements;
@@ -78,11 +83,11 @@ impl Database {
             let statement;
             (statement, rest) = split_statement(rest).unwrap_or((rest, ""));
             if let Outcome::Rows(..) = session.execute(&mut changed, statement, now)? {
-                return Err("the rows of a SELECT cannot be shown here; use psql in the terminal".to_owned());
+                return Err("the rows of a SELECT cannot be shown here; use psql in the terminal".into());
             }
         }
         if session.is_in_transaction() {
-            return Err("the transaction does not end; add COMMIT or ROLLBACK".to_owned());
+            return Err("the transaction does not end; add COMMIT or ROLLBACK".into());
         }
         *self = changed;
         Ok(())
@@ -94,7 +99,7 @@ impl Database {
     }
 
     /// Finds a table.
-    pub fn table(&self, name: &str) -> Result<&Arc<Table>, String> {
+    pub fn table(&self, name: &str) -> Result<&Arc<Table>, SqlError> {
         find_table(&self.tables, name)
     }
 
@@ -122,7 +127,7 @@ impl Database {
     }
 
     /// Applies all changes of a transaction, or none.
-    pub fn commit(&mut self, transaction: Transaction, now: WallTime) -> Result<(), String> {
+    pub fn commit(&mut self, transaction: Transaction, now: WallTime) -> Result<(), SqlError> {
         if transaction.writes.is_empty() {
             return Ok(());
         }
@@ -158,12 +163,12 @@ impl Database {
     }
 
     /// Adds an empty table.
-    pub fn create_table(&mut self, definition: Definition) -> Result<(), String> {
+    pub fn create_table(&mut self, definition: Definition) -> Result<(), SqlError> {
         if self.tables.contains_key(&definition.name) {
-            return Err(format!("relation \"{}\" already exists", definition.name));
+            return Err(format!("relation \"{}\" already exists", definition.name).into());
         }
         if self.tables.len() == MAX_TABLES {
-            return Err(format!("this database holds at most {MAX_TABLES} tables; drop one"));
+            return Err(format!("this database holds at most {MAX_TABLES} tables; drop one").into());
         }
         self.tables.insert(definition.name.clone(), Arc::new(Table::new(definition)?));
         Ok(())
@@ -177,7 +182,7 @@ impl Database {
 
     /// Replaces the definition of a table, but not its primary key. New columns get their defaults. As in PostgreSQL,
     /// the log gets no changes.
-    pub fn alter_table(&mut self, definition: Definition, now: WallTime) -> Result<(), String> {
+    pub fn alter_table(&mut self, definition: Definition, now: WallTime) -> Result<(), SqlError> {
         let old = self.table(&definition.name)?.clone();
         let mut table = Table::new(definition)?;
         for (key, row) in &old.rows {
@@ -238,7 +243,7 @@ impl Transaction {
         table: &str,
         key: Option<&Row>,
         values: Vec<Option<Datum>>,
-    ) -> Result<(), String> {
+    ) -> Result<(), SqlError> {
         let definition = self.table(table)?.definition.clone();
         let row = database.complete_row(&definition, values, self.started)?;
         let new_key = match key {
@@ -250,18 +255,20 @@ impl Transaction {
     }
 
     /// Deletes the row with `key`, which must exist.
-    pub fn delete(&mut self, table: &str, key: &Row) -> Result<(), String> {
+    pub fn delete(&mut self, table: &str, key: &Row) -> Result<(), SqlError> {
         self.write(table, Some(key), None)
     }
 
     /// Finds a table, with the changes of this transaction.
-    pub fn table(&self, name: &str) -> Result<&Arc<Table>, String> {
+    pub fn table(&self, name: &str) -> Result<&Arc<Table>, SqlError> {
         find_table(&self.tables, name)
     }
 
-    fn write(&mut self, table: &str, key: Option<&Row>, after: Option<(Row, Row)>) -> Result<(), String> {
+    fn write(&mut self, table: &str, key: Option<&Row>, after: Option<(Row, Row)>) -> Result<(), SqlError> {
         if self.writes.len() == MAX_LOGGED_CHANGES {
-            return Err(format!("a transaction can make at most {MAX_LOGGED_CHANGES} changes here; commit earlier"));
+            return Err(
+                format!("a transaction can make at most {MAX_LOGGED_CHANGES} changes here; commit earlier").into()
+            );
         }
         let table = self.table(table)?;
         let definition = table.definition.clone();
@@ -272,11 +279,11 @@ impl Transaction {
     }
 }
 
-fn find_table<'a>(tables: &'a Tables, name: &str) -> Result<&'a Arc<Table>, String> {
+fn find_table<'a>(tables: &'a Tables, name: &str) -> Result<&'a Arc<Table>, SqlError> {
     tables.get(name).ok_or_else(|| {
         let elsewhere = tables.keys().find(|known| known.ends_with(&format!(".{name}")));
         let hint = elsewhere.map(|known| format!("\nHINT:  Write {known}, or use SET search_path."));
-        format!("relation \"{name}\" does not exist{}", hint.unwrap_or_default())
+        format!("relation \"{name}\" does not exist{}", hint.unwrap_or_default()).into()
     })
 }
 

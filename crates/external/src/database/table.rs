@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::SqlError;
 use super::{Datum, Type};
 
 /// The schema of a table whose name has none.
@@ -133,8 +134,9 @@ impl Definition {
     }
 
     /// Like [`Self::position`], with PostgreSQL's error.
-    pub fn find(&self, column: &str) -> Result<usize, String> {
-        self.position(column).ok_or_else(|| format!("column \"{column}\" of relation \"{}\" does not exist", self.name))
+    pub fn find(&self, column: &str) -> Result<usize, SqlError> {
+        let missing = || SqlError(format!("column \"{column}\" of relation \"{}\" does not exist", self.name));
+        self.position(column).ok_or_else(missing)
     }
 
     /// The indexes of the primary key's columns.
@@ -154,10 +156,11 @@ impl Column {
     }
 
     /// Converts a value to the column's type.
-    pub fn convert(&self, value: Datum) -> Result<Datum, String> {
+    pub fn convert(&self, value: Datum) -> Result<Datum, SqlError> {
         self.kind.convert(&value)?.ok_or_else(|| {
             let given = value.kind().name();
-            format!("column \"{}\" is of type {} but expression is of type {given}", self.name, self.kind.name())
+            let expected = self.kind.name();
+            SqlError(format!("column \"{}\" is of type {expected} but expression is of type {given}", self.name))
         })
     }
 }

@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 use shore_base::{Instant, NodeId, Uuid, WallTime};
 use shore_broker::{Durability, NodeConfig};
 use shore_sim::remote::{Message, ProgramId, Reports};
-use shore_sim::{Disk, ParseActionError, format_script, parse_script};
-use shore_wire::compress::{Codec, MAX_DECOMPRESSED};
+use shore_sim::{Disk, ParseActionError, ScriptError, format_script, parse_script};
+use shore_wire::compress::{Codec, CompressError, MAX_DECOMPRESSED};
 
 use super::{Recording, Setup, VERSION, empty_disk};
 use crate::timeline::{Input, Position};
@@ -19,7 +19,25 @@ use crate::timeline::{Input, Position};
 const MAX_NODES: usize = 32;
 /// About 30 years. Later times could overflow.
 const MAX_MICROS: u64 = 1 << 50;
-const DAMAGED: &str = "it is incomplete or damaged";
+
+/// Why a recording cannot be encoded or decoded.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum RecordingError {
+    #[error("its programs have sent too much data")]
+    TooLarge,
+    #[error("a broker was added with a disk that was not new")]
+    UsedDisk,
+    #[error("{0}")]
+    Compression(CompressError),
+    #[error("it is incomplete or damaged")]
+    Damaged,
+    #[error("in its script, {0}")]
+    Script(ScriptError),
+    #[error("in `{text}`, {}", error.message)]
+    Action { text: String, error: ParseActionError },
+}
+
+shore_base::into_string!(RecordingError);
 
 #[derive(Serialize, Deserialize)]
 struct Stored {
@@ -65,7 +83,7 @@ enum StoredInput {
 
 impl Recording {
     /// Fails if a broker was added with a disk that was not new, because a recording contains no files.
-    pub fn encode(&self) -> Result<Vec<u8>, String> {
+    pub fn encode(&self) -> Result<Vec<u8>, RecordingError> {
         let position = |position: &Position| (position.steps, position.at.as_micros());
         let input = |(at, input): &(Position, Input)| Ok((position(at), store_input(input)?));
         let stored = Stored {
@@ -75,24 +93,24 @@ impl Recording {
             nodes: self.setup.nodes.iter().map(store_node).collect(),
             disk_capacity: self.setup.disk_capacity,
             script: format_script(&self.setup.script),
-            inputs: self.inputs.iter().map(input).collect::<Result<_, String>>()?,
+            inputs: self.inputs.iter().map(input).collect::<Result<_, RecordingError>>()?,
             end: position(&self.end),
             shown: position(&self.shown),
         };
         let bytes = postcard::to_allocvec(&stored).expect("plain data can always be encoded");
         if bytes.len() > MAX_DECOMPRESSED {
-            return Err("its programs have sent too much data".to_owned());
+            return Err(RecordingError::TooLarge);
         }
-        Codec::Gzip.compress(&bytes, None).map_err(|error| error.to_string())
+        Codec::Gzip.compress(&bytes, None).map_err(RecordingError::Compression)
     }
 
     /// A recording of another version keeps its actions and their times. It loses the reports of programs, which only
     /// fit the original run.
-    pub fn decode(bytes: &[u8]) -> Result<Self, String> {
-        let bytes = Codec::Gzip.decompress(bytes, MAX_DECOMPRESSED).map_err(|_| DAMAGED)?;
-        let stored: Stored = postcard::from_bytes(&bytes).map_err(|_| DAMAGED)?;
+    pub fn decode(bytes: &[u8]) -> Result<Self, RecordingError> {
+        let bytes = Codec::Gzip.decompress(bytes, MAX_DECOMPRESSED).map_err(|_| RecordingError::Damaged)?;
+        let stored: Stored = postcard::from_bytes(&bytes).map_err(|_| RecordingError::Damaged)?;
         if !stored.is_valid() {
-            return Err(DAMAGED.to_owned());
+            return Err(RecordingError::Damaged);
         }
 
         let is_exact = stored.version == VERSION;
@@ -110,9 +128,9 @@ impl Recording {
             wall: WallTime::from_millis(stored.wall_millis),
             nodes: stored.nodes.into_iter().map(load_node).collect::<Result<_, _>>()?,
             disk_capacity: stored.disk_capacity,
-            script: parse_script(&stored.script).map_err(|error| format!("in its script, {error}"))?,
+            script: parse_script(&stored.script).map_err(RecordingError::Script)?,
         };
-        let inputs = inputs.collect::<Result<_, String>>()?;
+        let inputs = inputs.collect::<Result<_, RecordingError>>()?;
         Ok(Self { version: stored.version, setup, inputs, end: position(stored.end), shown: position(stored.shown) })
     }
 }
@@ -133,28 +151,26 @@ impl Stored {
     }
 }
 
-fn store_input(input: &Input) -> Result<StoredInput, String> {
+fn store_input(input: &Input) -> Result<StoredInput, RecordingError> {
     Ok(match input {
         Input::Act(action) => StoredInput::Act(action.to_string()),
         Input::SetWall(wall) => StoredInput::SetWall(wall.as_millis()),
         Input::Boot(node, Disk::Model(model)) if model.fault.is_none() => {
             StoredInput::Boot(store_node(node), model.capacity)
         }
-        Input::Boot(..) => return Err("a broker was added with a disk that was not new".to_owned()),
+        Input::Boot(..) => return Err(RecordingError::UsedDisk),
         Input::Reports(program, reports) => StoredInput::Reports(program.0, reports.encode()),
         Input::EndProgram(program) => StoredInput::EndProgram(program.0),
     })
 }
 
-fn load_input(input: StoredInput) -> Result<Input, String> {
+fn load_input(input: StoredInput) -> Result<Input, RecordingError> {
     Ok(match input {
-        StoredInput::Act(text) => {
-            Input::Act(text.parse().map_err(|error: ParseActionError| format!("in `{text}`, {}", error.message))?)
-        }
+        StoredInput::Act(text) => Input::Act(text.parse().map_err(|error| RecordingError::Action { text, error })?),
         StoredInput::SetWall(millis) => Input::SetWall(WallTime::from_millis(millis)),
         StoredInput::Boot(node, capacity) => Input::Boot(Box::new(load_node(node)?), empty_disk(capacity)),
         StoredInput::Reports(program, bytes) => {
-            Input::Reports(ProgramId(program), Reports::decode(&bytes).ok_or(DAMAGED)?.into())
+            Input::Reports(ProgramId(program), Reports::decode(&bytes).ok_or(RecordingError::Damaged)?.into())
         }
         StoredInput::EndProgram(program) => Input::EndProgram(ProgramId(program)),
     })
@@ -176,7 +192,7 @@ fn store_node(config: &NodeConfig) -> StoredNode {
     }
 }
 
-fn load_node(node: StoredNode) -> Result<NodeConfig, String> {
+fn load_node(node: StoredNode) -> Result<NodeConfig, RecordingError> {
     Ok(NodeConfig {
         node_id: NodeId(node.id),
         cluster_id: Uuid(node.cluster_id),
@@ -184,7 +200,7 @@ fn load_node(node: StoredNode) -> Result<NodeConfig, String> {
         advertised_host: node.host,
         advertised_port: node.port,
         static_configs: node.configs,
-        durability: *DURABILITIES.get(usize::from(node.durability)).ok_or(DAMAGED)?,
+        durability: *DURABILITIES.get(usize::from(node.durability)).ok_or(RecordingError::Damaged)?,
         cache_bytes: node.cache_bytes,
         memory_ceiling_bytes: node.memory_ceiling_bytes,
         seed: node.seed,

@@ -11,6 +11,7 @@ use shore_base::{Duration, Instant, WallTime};
 use shore_broker::NodeConfig;
 use shore_ledger::WithLedger;
 
+pub use self::format::RecordingError;
 use crate::timeline::{Input, Position, Timeline, Watcher};
 use shore_sim::{Action, Disk, DiskModel, Event, ScriptLine, World};
 
@@ -42,9 +43,14 @@ pub struct Setup {
     pub script: Vec<ScriptLine>,
 }
 
+shore_base::message_error! {
+    /// Why a node could not boot, or which action of the start script has failed.
+    pub struct StartError;
+}
+
 impl Setup {
     /// Starts a world that keeps a ledger, and runs the script. `on_events` gets all events.
-    pub fn start(&self, on_events: impl FnMut(&World, &[Event])) -> Result<World, String> {
+    pub fn start(&self, on_events: impl FnMut(&World, &[Event])) -> Result<World, StartError> {
         let mut world = World::new(self.seed);
         world.keep_ledger();
         world.allow_speed_changes();

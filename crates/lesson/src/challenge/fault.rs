@@ -49,7 +49,7 @@ pub(super) enum Effect {
 
 impl Fault {
     /// Draws the effects for one run, each with its time since the start of the run.
-    pub fn draw(&self, mut random: Random, clients: &[ClientSpec]) -> Result<Vec<(Duration, Effect)>, String> {
+    pub(crate) fn draw(&self, mut random: Random, clients: &[ClientSpec]) -> Result<Vec<(Duration, Effect)>, String> {
         let mut effects = Vec::new();
         if !random.percent(self.percent.into()) {
             return Ok(effects);

@@ -75,11 +75,11 @@ impl Measure {
     }
 
     /// Fails on a misspelled name, for which most facts are 0, so that the guarantee would always hold.
-    pub fn check_names(&self, cluster: &ClusterState) -> Result<(), String> {
+    pub(crate) fn check_names(&self, cluster: &ClusterState) -> Result<(), String> {
         cluster.check_argument(&self.query).map_err(|reason| format!("for \"{}\", {reason}", self.text.label))
     }
 
-    pub fn evaluate(&self, cluster: &ClusterState) -> Result<i64, String> {
+    pub(crate) fn evaluate(&self, cluster: &ClusterState) -> Result<i64, String> {
         match self.query.evaluate(cluster) {
             Value::Number(number) => Ok(number.ceil() as i64),
             Value::Text(text) => Err(format!("\"{}\" measures \"{text}\", which is not a number", self.text.label)),

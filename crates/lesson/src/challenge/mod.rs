@@ -96,6 +96,11 @@ struct Observation {
 const REQUIRED_SECTIONS: [&str; 4] = ["Start", "Guarantees", "Test", "Solution"];
 const MAX_SECONDS: u32 = 900;
 
+shore_base::message_error! {
+    /// Why the cluster of a challenge cannot be prepared or tested. A broken guarantee is not an error.
+    pub struct ChallengeError;
+}
+
 impl Challenge {
     /// Reads the text of a challenge file, and stops at the first mistake.
     pub fn parse(file: &str) -> Result<Self, LessonError> {

@@ -10,7 +10,7 @@ use shore_ledger::MAX_DETAILED;
 use shore_sim::{Action, ClientSpec, World};
 
 use super::fault::Effect;
-use super::{Challenge, Change, Observation, Prepared, ProgramLine};
+use super::{Challenge, ChallengeError, Change, Observation, Prepared, ProgramLine};
 use crate::goal::{ClusterState, History, all_hold};
 
 /// The number of runs in a test on the page. The first run is 1.
@@ -68,7 +68,7 @@ impl RunReport {
 
 impl<'a> Test<'a> {
     /// Applies changes to the start state.
-    pub fn new(challenge: &'a Challenge, changes: &[Change]) -> Result<Self, String> {
+    pub fn new(challenge: &'a Challenge, changes: &[Change]) -> Result<Self, ChallengeError> {
         let mut history = History::default();
         let prepared = challenge.prepare(changes, |_, events| {
             for event in events {
@@ -84,7 +84,7 @@ impl<'a> Test<'a> {
     }
 
     /// The same number gives the same run. Fails if the challenge has a mistake, not if a guarantee is broken.
-    pub fn run(&self, number: u32) -> Result<RunReport, String> {
+    pub fn run(&self, number: u32) -> Result<RunReport, ChallengeError> {
         let challenge = self.challenge;
         let mut run = Run {
             challenge,
@@ -112,12 +112,12 @@ impl<'a> Test<'a> {
             run.sample(sample_at >= end)?;
         }
         if !effects.is_empty() {
-            return Err(format!("a fault of run {number} continues after its end; raise \"seconds:\""));
+            return Err(format!("a fault of run {number} continues after its end; raise \"seconds:\"").into());
         }
         let first_failure = run.report.steps.iter().find(|step| step.kind == StepKind::BrokenGuarantee);
         let shown = first_failure.map_or(end, |step| Instant::from_micros(step.at_micros));
         let recording = Recording::of_actions(self.prepared.setup.clone(), run.actions, end, shown);
-        Ok(RunReport { recording: recording.encode()?.into(), ..run.report })
+        Ok(RunReport { recording: recording.encode().map_err(String::from)?.into(), ..run.report })
     }
 
     fn draw_effects(&self, number: u32) -> Result<VecDeque<(Duration, Effect)>, String> {

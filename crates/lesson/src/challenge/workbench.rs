@@ -20,7 +20,8 @@ use shore_sim::{
 use shore_wire::records::metadata::MetadataRecord;
 
 use super::change::{Change, Setting, Settings, changes_between, with_changes};
-use super::{Challenge, apply};
+use super::{Challenge, ChallengeError, apply};
+use crate::NotPermitted;
 use crate::goal::{ClusterState, History};
 use crate::lesson::FIXED_WALL_TIME;
 
@@ -70,9 +71,13 @@ const FIXED_LOAD: &str = "the load is a part of the challenge";
 
 impl Challenge {
     /// Runs the start script, and applies changes. `on_events` gets all events.
-    pub fn prepare(&self, changes: &[Change], mut on_events: impl FnMut(&World, &[Event])) -> Result<Prepared, String> {
+    pub fn prepare(
+        &self,
+        changes: &[Change],
+        mut on_events: impl FnMut(&World, &[Event]),
+    ) -> Result<Prepared, ChallengeError> {
         let mut setup = self.text.header.empty_setup(SEED, FIXED_WALL_TIME);
-        let mut world = setup.start(&mut on_events)?;
+        let mut world = setup.start(&mut on_events).map_err(String::from)?;
         let ready_at = world.now();
         let mut run_script = |world: &mut World, script: &[ScriptLine]| {
             let offset = world.now().since(ready_at);
@@ -108,15 +113,15 @@ impl Challenge {
     }
 
     /// Takes actions as a learner would, and returns the resulting changes.
-    pub fn changes_of(&self, actions: &[ScriptLine]) -> Result<Vec<Change>, String> {
+    pub fn changes_of(&self, actions: &[ScriptLine]) -> Result<Vec<Change>, ChallengeError> {
         let Prepared { world, workbench, .. } = self.prepare(&[], |_, _| {})?;
         let begin = world.now();
         let mut timeline = Timeline::new(world, workbench, u64::MAX, || 0);
         for ScriptLine { at, action } in actions {
-            let fail = |reason| format!("{action}: {reason}");
+            let fail = |reason: String| format!("{action}: {reason}");
             timeline.advance(timeline.world().now().max(begin + *at));
-            timeline.watcher().permit(action).map_err(fail)?;
-            timeline.input(Input::Act(action.clone())).map_err(fail)?;
+            timeline.watcher().permit(action).map_err(|error| fail(error.0))?;
+            timeline.input(Input::Act(action.clone())).map_err(|error| fail(error.0))?;
             for event in timeline.advance(timeline.world().now() + ACTION_TIME) {
                 if let EventKind::Actor { event: ActorEvent::Done { result, .. }, .. } = event.kind {
                     result.map_err(fail)?;
@@ -158,20 +163,20 @@ impl Workbench {
     }
 
     /// Refuses an action that would change the problem instead of solving it.
-    pub fn permit(&self, action: &Action) -> Result<(), String> {
+    pub fn permit(&self, action: &Action) -> Result<(), NotPermitted> {
         match action {
-            Action::Add(client) | Action::Restart(client) => self.permit_client(client),
+            Action::Add(client) | Action::Restart(client) => self.permit_client(client).map_err(NotPermitted),
             Action::Client(_, ClientAction::SetRate { .. } | ClientAction::SetPace { .. }) => {
-                Err(format!("{FIXED_LOAD}, so the records per second cannot be changed"))
+                Err(format!("{FIXED_LOAD}, so the records per second cannot be changed").into())
             }
             Action::Client(name, ClientAction::Stop) if self.start_producer(name).is_some() => {
-                Err(format!("{FIXED_LOAD}, so {name} cannot be removed; change its settings instead"))
+                Err(format!("{FIXED_LOAD}, so {name} cannot be removed; change its settings instead").into())
             }
             Action::Connect(ConnectAction::Put { .. }) if !self.has_workers() => {
-                Err(format!("{FIXED_LOAD}, so no connectors can be added"))
+                Err(format!("{FIXED_LOAD}, so no connectors can be added").into())
             }
             Action::Node(_, NodeAction::SetRack { .. }) | Action::RollingRestart(RestartAction::AssignRacks { .. }) => {
-                Err("the brokers of a challenge stay in their racks; move replicas instead".to_owned())
+                Err("the brokers of a challenge stay in their racks; move replicas instead".into())
             }
             _ => Ok(()),
         }

@@ -69,9 +69,14 @@ pub struct Condition {
     next_check: Instant,
 }
 
+shore_base::message_error! {
+    /// Why a condition is malformed, or names something that the cluster lacks.
+    pub struct ConditionError;
+}
+
 impl Condition {
     /// The world must keep a ledger.
-    pub fn new(text: &str, world: &World) -> Result<Self, String> {
+    pub fn new(text: &str, world: &World) -> Result<Self, ConditionError> {
         let goals = parse_goals(text)
             .map_err(|(_, message)| format!("{message}. A condition looks like this: lag(billing) >= 100"))?;
         let history = History::default();

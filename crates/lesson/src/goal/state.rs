@@ -135,7 +135,7 @@ impl<'a> ClusterState<'a> {
     }
 
     /// Fails if the argument of a query names nothing in this cluster.
-    pub fn check_argument(&self, query: &Query) -> Result<(), String> {
+    pub(crate) fn check_argument(&self, query: &Query) -> Result<(), String> {
         let topics = || self.views().iter().flat_map(|view| &view.topics).map(|topic| topic.name.to_string());
         let groups = || self.groups().map(|group| group.group.to_string());
         let clients = || self.actors.iter().map(|actor| actor.name.clone());

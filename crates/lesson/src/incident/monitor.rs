@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 use shore_base::{Duration, Instant, Random};
-use shore_history::recording::Recording;
+use shore_history::recording::{Recording, StartError};
 use shore_history::timeline::Watcher;
 use shore_sim::{
     Action, AdminAction, ClientAction, ClientSpec, ConsumerSpec, Event, EventKind, LinkAction, NodeAction,
@@ -13,6 +13,7 @@ use shore_sim::{
 };
 
 use super::{Check, Incident};
+use crate::NotPermitted;
 use crate::challenge::{MeasureText, RunStep, StepKind, client_differences, permit_consumer};
 use crate::goal::{ClusterState, History, all_hold};
 use crate::lesson::FIXED_WALL_TIME;
@@ -92,7 +93,7 @@ const VERBS: [&str; 6] = ["--alter", "--create", "--delete", "--describe", "--li
 
 impl Incident {
     /// Runs the start script. `on_events` gets all events.
-    pub fn begin(self: &Rc<Self>, mut on_events: impl FnMut(&World, &[Event])) -> Result<IncidentStart, String> {
+    pub fn begin(self: &Rc<Self>, mut on_events: impl FnMut(&World, &[Event])) -> Result<IncidentStart, StartError> {
         let seed = self.text.seed.into();
         let mut setup = self.text.header.empty_setup(seed, FIXED_WALL_TIME);
         setup.script.clone_from(&self.start);
@@ -148,20 +149,20 @@ impl Monitor {
     }
 
     /// Refuses to change the past, in which the learner could prevent the fault.
-    pub fn permit_change_at(&self, now: Instant) -> Result<(), String> {
+    pub fn permit_change_at(&self, now: Instant) -> Result<(), NotPermitted> {
         if now < self.arrival {
-            return Err("this is before you were called; move the clock to the end to change something".to_owned());
+            return Err("this is before you were called; move the clock to the end to change something".into());
         }
         Ok(())
     }
 
     /// Refuses an action that would change the applications instead of repairing the incident.
-    pub fn permit(&self, action: &Action) -> Result<(), String> {
+    pub fn permit(&self, action: &Action) -> Result<(), NotPermitted> {
         match action {
             Action::Client(_, ClientAction::SetRate { .. } | ClientAction::SetPace { .. }) => {
-                Err("an operator cannot change how many records an application sends or handles".to_owned())
+                Err("an operator cannot change how many records an application sends or handles".into())
             }
-            Action::Add(new) | Action::Restart(new) => self.permit_client(new),
+            Action::Add(new) | Action::Restart(new) => self.permit_client(new).map_err(NotPermitted),
             _ => Ok(()),
         }
     }

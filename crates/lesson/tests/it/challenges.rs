@@ -155,7 +155,7 @@ fn the_problem_cannot_be_changed() {
         ("add-consumer group=packing topics=orders", "each consumer of packing handles 7 records per second"),
         ("set-rack node=1 rack=a", "stay in their racks"),
     ] {
-        let error = challenge.changes_of(&script(action)).unwrap_err();
+        let error = challenge.changes_of(&script(action)).unwrap_err().to_string();
         assert!(error.contains(expected), "{error}");
     }
 }
@@ -196,8 +196,10 @@ fn a_mistake_in_a_challenge_is_explained() {
             let test = Test::new(&challenge, &[])?;
             (1..=RUNS).map(|number| test.run(number).map(drop)).collect::<Result<Vec<_>, _>>()
         };
-        let error =
-            Challenge::parse(&file.replace(from, to)).map_err(|error| error.to_string()).and_then(run_all).unwrap_err();
+        let error = match Challenge::parse(&file.replace(from, to)) {
+            Ok(challenge) => run_all(challenge).unwrap_err().to_string(),
+            Err(error) => error.to_string(),
+        };
         assert!(error.contains(expected), "{to}: {error}");
     }
 }

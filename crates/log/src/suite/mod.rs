@@ -32,6 +32,11 @@ pub enum CaseStep {
     Reopen,
 }
 
+shore_base::message_error! {
+    /// How the reply of a store differs from the expected one.
+    pub struct Mismatch;
+}
+
 /// Parses all test cases.
 pub fn cases() -> Vec<Case> {
     let mut cases: Vec<Case> = Vec::new();
@@ -54,16 +59,16 @@ pub fn cases() -> Vec<Case> {
     cases
 }
 
-/// Compares a reply with the expected one. The error describes the difference.
-pub fn check(case: &Case, call: &StoreCall, expected: &str, reply: &StoreReply) -> Result<(), String> {
+/// Compares a reply with the expected one.
+pub fn check(case: &Case, call: &StoreCall, expected: &str, reply: &StoreReply) -> Result<(), Mismatch> {
     if call.token() != reply.token() {
-        return Err(format!("{}: the call has {:?}, the reply has {:?}", case.name, call.token(), reply.token()));
+        return Err(format!("{}: the call has {:?}, the reply has {:?}", case.name, call.token(), reply.token()).into());
     }
     let actual = reply_text(reply);
     if actual == expected {
         Ok(())
     } else {
-        Err(format!("{}: {call:?}\nexpected: {expected}\n  actual: {actual}", case.name))
+        Err(format!("{}: {call:?}\nexpected: {expected}\n  actual: {actual}", case.name).into())
     }
 }
 
@@ -72,7 +77,7 @@ pub fn run<S>(
     mut create: impl FnMut() -> S,
     mut execute: impl FnMut(&mut S, StoreCall) -> StoreReply,
     mut reopen: impl FnMut(S) -> S,
-) -> Result<usize, String> {
+) -> Result<usize, Mismatch> {
     let cases = cases();
     for case in &cases {
         let mut store = create();

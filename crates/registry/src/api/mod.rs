@@ -167,8 +167,8 @@ impl ApiError {
         Self { error_code, message: message.into() }
     }
 
-    fn invalid_schema(reason: String) -> Self {
-        Self::new(42201, format!("Invalid schema: {reason:.1000}"))
+    fn invalid_schema(reason: impl Into<String>) -> Self {
+        Self::new(42201, format!("Invalid schema: {:.1000}", reason.into()))
     }
 }
 

@@ -23,7 +23,7 @@ impl Avro {
         self.fields().iter().take(MAX_SPANS).map_while(locate).collect()
     }
 
-    pub fn encode_fields(&self, available: &Map<String, Json>) -> Result<Vec<u8>, String> {
+    pub(crate) fn encode_fields(&self, available: &Map<String, Json>) -> Result<Vec<u8>, String> {
         let mut record = Map::new();
         for field in self.fields() {
             let value = available.get(&field.name).or(field.custom_attributes.get(DEFAULT));

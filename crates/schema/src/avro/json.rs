@@ -13,13 +13,13 @@ use super::{Avro, definition, to_data, type_name};
 use crate::Data;
 
 impl Avro {
-    pub fn encode(&self, value: &Json) -> Result<Vec<u8>, String> {
+    pub(crate) fn encode(&self, value: &Json) -> Result<Vec<u8>, String> {
         let mut encoder = Encoder { names: self.names(), bytes: Vec::new() };
         encoder.write(self.root(), value, self.root().name().map_or("the value", |name| name.name()))?;
         Ok(encoder.bytes)
     }
 
-    pub fn decode_to_json(&self, payload: &[u8]) -> Result<Data, String> {
+    pub(crate) fn decode_to_json(&self, payload: &[u8]) -> Result<Data, String> {
         Ok(to_json(self.read(payload)?, self.root(), &self.names()))
     }
 }

@@ -25,7 +25,7 @@ pub(crate) struct Avro {
 }
 
 impl Avro {
-    pub fn parse(text: &str, imports: &[Import<'_>]) -> Result<Self, String> {
+    pub(crate) fn parse(text: &str, imports: &[Import<'_>]) -> Result<Self, String> {
         let mut rewriter = Rewriter::for_parser();
         let mut fields = Vec::new();
         for (index, import) in imports.iter().enumerate() {
@@ -41,7 +41,7 @@ impl Avro {
         Ok(Self { bundle: Box::new(bundle) })
     }
 
-    pub fn decode(&self, payload: &[u8]) -> Result<Data, String> {
+    pub(crate) fn decode(&self, payload: &[u8]) -> Result<Data, String> {
         self.read(payload).map(to_data)
     }
 

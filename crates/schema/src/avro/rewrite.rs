@@ -42,7 +42,7 @@ impl Rewriter {
         Self { is_for_parser: true, ..Self::default() }
     }
 
-    pub fn rewrite(&mut self, text: &str) -> Result<Value, String> {
+    pub(crate) fn rewrite(&mut self, text: &str) -> Result<Value, String> {
         let mut schema = parse_json(text)?;
         self.name_bytes = 0;
         self.rewrite_type(&mut schema, "")?;

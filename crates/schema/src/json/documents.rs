@@ -23,7 +23,7 @@ impl Document {
 
     /// Clients name a reference after the text of the `$ref`, or after the URL to which it resolves. Some leave out
     /// the first folders.
-    pub fn find_target<'a>(&self, url: &str, documents: &'a [Self]) -> Result<&'a Self, String> {
+    pub(crate) fn find_target<'a>(&self, url: &str, documents: &'a [Self]) -> Result<&'a Self, String> {
         let urls = [&self.base, &self.name, ""].map(|base| join(base, url));
         let resolved = &urls[0];
         let shares_suffix = |path: &String| ends_with(path, resolved) || ends_with(resolved, path);

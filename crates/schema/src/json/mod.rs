@@ -37,7 +37,7 @@ struct Node<'a> {
 }
 
 impl JsonSchema {
-    pub fn parse(text: &str, imports: &[Import<'_>]) -> Result<Self, String> {
+    pub(crate) fn parse(text: &str, imports: &[Import<'_>]) -> Result<Self, String> {
         let own = Import { name: "", text };
         let mut text_ids = BTreeMap::new();
         let mut documents = Vec::new();

@@ -10,7 +10,7 @@ use crate::Data;
 const MAX_FIELDS: usize = 500_000;
 
 impl Protobuf {
-    pub fn decode(&self, payload: &[u8]) -> Result<Data, String> {
+    pub(crate) fn decode(&self, payload: &[u8]) -> Result<Data, String> {
         let (message_type, rest) = self.split_indexes(payload)?;
         let message = DynamicMessage::decode(message_type, rest).map_err(|error| error.to_string())?;
         Converter::default().convert_message(&message)

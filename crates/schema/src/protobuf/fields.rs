@@ -24,7 +24,7 @@ impl Protobuf {
         spans
     }
 
-    pub fn encode_fields(&self, available: &Map<String, Json>) -> Result<Vec<u8>, String> {
+    pub(crate) fn encode_fields(&self, available: &Map<String, Json>) -> Result<Vec<u8>, String> {
         let descriptor = self.file.messages().next().ok_or("it has no message; declare one")?;
         let mut message = DynamicMessage::new(descriptor.clone());
         for field in descriptor.fields() {

@@ -34,7 +34,7 @@ pub(crate) struct Protobuf {
 }
 
 impl Protobuf {
-    pub fn parse(source: &str, imports: &[Import<'_>]) -> Result<Self, String> {
+    pub(crate) fn parse(source: &str, imports: &[Import<'_>]) -> Result<Self, String> {
         let mut file = compile(source, imports)?;
         let text = print::print_file(&file)?;
         // The registry stores the text, so the text must be valid too. A descriptor can contain anything.

@@ -77,7 +77,9 @@ impl World {
     pub(super) fn act_on_connect(&mut self, action: ConnectAction) -> Result<Option<ActionId>, String> {
         let now = self.wall();
         let (name, mut request, outcome) = match &action {
-            ConnectAction::Sql { text } => return self.external.stores.database.execute(text, now).map(|()| None),
+            ConnectAction::Sql { text } => {
+                return Ok(self.external.stores.database.execute(text, now).map(|()| None)?);
+            }
             ConnectAction::AppendLine { file, line } => {
                 self.external.files.write(&SharedFiles::resolve(HOME, file), format!("{line}\n").as_bytes(), true)?;
                 return Ok(None);

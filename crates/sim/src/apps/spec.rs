@@ -66,7 +66,7 @@ macro_rules! applications {
             }
 
             pub(crate) fn check(&self) -> Result<(), String> {
-                match self { $(Self::$variant(spec) => spec.check(),)* }
+                match self { $(Self::$variant(spec) => spec.check().map_err(String::from),)* }
             }
 
             pub(crate) fn start(self, client: ClientConfig, files: &LocalFiles, now: Instant) -> Box<dyn Application> {

@@ -162,7 +162,7 @@ type Partition = (TopicId, i32);
 
 impl Settings {
     pub fn compile(&self) -> Result<(Topology, Config), Box<shore_java::Exception>> {
-        let config = Config::new(&self.application_id, &self.configs).map_err(shore_java::Exception::invalid)?;
+        let config = Config::new(&self.application_id, &self.configs)?;
         Ok((compile(&self.source, &config)?, config))
     }
 }

@@ -74,5 +74,5 @@ fn read_config(path: &str, files: &dyn Files) -> Result<Config, String> {
     if !text.trim_start().starts_with('{') {
         return Ok(Properties::parse(&text).0);
     }
-    parse_json_config(&text)
+    Ok(parse_json_config(&text)?)
 }

@@ -9,7 +9,7 @@ use shore_app::external::SharedFiles;
 
 use super::connect;
 use crate::TOOLS;
-use crate::process::Files;
+use crate::process::{FileError, Files};
 
 /// The files as a terminal sees them.
 pub(super) struct View<'a> {
@@ -38,7 +38,7 @@ pub(super) fn write(files: &mut SharedFiles, path: &str, bytes: &[u8], appends: 
     if let Some(sample) = find_sample(path).filter(|_| !files.by_path.contains_key(path)) {
         files.write(path, &sample, false)?;
     }
-    files.write(path, bytes, appends)
+    Ok(files.write(path, bytes, appends)?)
 }
 
 pub(super) fn remove(files: &mut SharedFiles, path: &str) -> Result<(), String> {
@@ -69,7 +69,7 @@ impl View<'_> {
     }
 
     /// The paths that match a pattern with `*`. If no path matches, returns the pattern itself.
-    pub fn glob(&self, pattern: &str) -> Result<Vec<String>, String> {
+    pub(crate) fn glob(&self, pattern: &str) -> Result<Vec<String>, String> {
         let mut paths = vec![String::new()];
         for part in split_at_wildcards(pattern) {
             if paths.len() > MAX_GLOB_DIRECTORIES {
@@ -161,9 +161,9 @@ impl View<'_> {
 }
 
 impl Files for View<'_> {
-    fn read(&self, path: &str) -> Result<Bytes, String> {
+    fn read(&self, path: &str) -> Result<Bytes, FileError> {
         self.find(path).ok_or_else(|| {
-            if self.list(path).is_some() { "Is a directory".to_owned() } else { self.explain_missing(path) }
+            if self.list(path).is_some() { "Is a directory".into() } else { self.explain_missing(path).into() }
         })
     }
 }

@@ -15,7 +15,7 @@ impl<'a> Flags<'a> {
     }
 
     /// Takes the value of the option that was yielded last.
-    pub fn value(&mut self, option: &str) -> Result<&'a str, String> {
+    pub(crate) fn value(&mut self, option: &str) -> Result<&'a str, String> {
         if !self.letters.is_empty() {
             return Ok(core::mem::take(&mut self.letters));
         }

@@ -99,11 +99,22 @@ pub const MAX_TERMINALS: usize = 12;
 /// The exit status of a process that SIGKILL has ended.
 pub const KILLED: u8 = 137;
 
+/// Why a terminal refuses input.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum InputError {
+    #[error("there are {MAX_TERMINALS} terminals already; close one")]
+    TooManyTerminals,
+    #[error("a terminal accepts at most 1 MiB of input at a time")]
+    TooLong,
+}
+
+shore_base::into_string!(InputError);
+
 impl Shell {
     /// Passes input to the terminal with this number. The first input opens the terminal.
-    pub fn handle_input(&mut self, now: Instant, number: u32, input: TerminalInput) -> Result<(), String> {
+    pub fn handle_input(&mut self, now: Instant, number: u32, input: TerminalInput) -> Result<(), InputError> {
         if self.terminals.len() >= MAX_TERMINALS && !self.terminals.contains_key(&number) {
-            return Err(format!("there are {MAX_TERMINALS} terminals already; close one"));
+            return Err(InputError::TooManyTerminals);
         }
         self.terminals.entry(number).or_default().handle_input(now, input, &mut self.outputs)
     }

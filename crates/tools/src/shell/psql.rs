@@ -1,7 +1,7 @@
 //! `psql`, the client of the model database.
 
 use shore_app::external::External;
-use shore_app::external::database::{Database, Datum, Outcome, Session, Table, split_statement};
+use shore_app::external::database::{Database, Datum, Outcome, Session, SqlError, Table, split_statement};
 use shore_base::WallTime;
 
 use super::commands::Launch;
@@ -94,7 +94,10 @@ impl Psql {
             ["\\c" | "\\connect", ..] => io.print("In this model, every name leads to the same database."),
             ["\\d", table] => self.report(self.session.find_table(database, table).map(describe_table), io),
             [command, ..] if command.starts_with('\\') => {
-                self.report(Err(format!("invalid command {command}; this psql has \\dt, \\d TABLE and \\q")), io);
+                self.report(
+                    Err(format!("invalid command {command}; this psql has \\dt, \\d TABLE and \\q").into()),
+                    io,
+                );
             }
             _ if self.unfinished.len() + line.len() > MAX_STATEMENT_BYTES => {
                 io.print_error("psql: a statement can have at most 256 KiB here");
@@ -120,7 +123,7 @@ impl Psql {
         self.report(result, io);
     }
 
-    fn report(&mut self, result: Result<Outcome, String>, io: &mut Io) {
+    fn report(&mut self, result: Result<Outcome, SqlError>, io: &mut Io) {
         match result {
             Ok(outcome) => io.write(outcome.to_string()),
             Err(message) => {

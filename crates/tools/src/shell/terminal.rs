@@ -13,7 +13,7 @@ use super::pipeline::{self, Stage, Target, Work};
 use super::screen::{LineKind, Screen, TerminalView};
 use super::syntax::{self, Command, List, Part, Pipeline, Redirection, Stream, SyntaxError, Word};
 use super::tutorials::is_shell;
-use super::{Context, ProcessId, ShellOutput, TerminalInput, arithmetic};
+use super::{Context, InputError, ProcessId, ShellOutput, TerminalInput, arithmetic};
 use crate::process::{Files, INTERRUPTED, Process, ProcessOutput};
 use crate::streaming::kcat;
 
@@ -99,13 +99,13 @@ impl Terminal {
         now: Instant,
         input: TerminalInput,
         outputs: &mut VecDeque<ShellOutput>,
-    ) -> Result<(), String> {
+    ) -> Result<(), InputError> {
         match input {
             TerminalInput::Line(text) => {
                 if text.len() + self.unfinished.len() + self.typed.iter().flatten().map(String::len).sum::<usize>()
                     > MAX_INPUT_BYTES
                 {
-                    return Err("a terminal accepts at most 1 MiB of input at a time".to_owned());
+                    return Err(InputError::TooLong);
                 }
                 // Typing into a closed terminal opens it again.
                 self.is_closed = false;
@@ -357,7 +357,9 @@ impl Terminal {
             let failed = |reason| format!("{text}: {reason}");
             match *redirection {
                 Redirection::InputText => input = Some(text.clone().into()),
-                Redirection::InputFile => input = Some(self.files(context).read(&text).map_err(failed)?),
+                Redirection::InputFile => {
+                    input = Some(self.files(context).read(&text).map_err(|error| failed(error.0))?)
+                }
                 Redirection::Duplicate(Stream::Stderr) => stage.stderr = stage.stdout.clone(),
                 Redirection::Duplicate(Stream::Stdout) => stage.stdout = stage.stderr.clone(),
                 Redirection::Output { stream, appends } => {

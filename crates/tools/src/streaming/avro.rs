@@ -111,7 +111,7 @@ impl AvroWriter {
             SchemaSource::Text { subject, text } => ready!(registry.look_up(subject, text)),
         };
         let id = id.map_err(failure)?;
-        let payload = ready!(registry.fetch(id)).map_err(failure)?.encode(&value).map_err(invalid)?;
+        let payload = ready!(registry.fetch(id)).map_err(failure)?.encode(&value).map_err(|error| invalid(error.0))?;
         Poll::Ready(Ok(prepend_schema_id(id, &payload).into()))
     }
 }
@@ -172,7 +172,7 @@ impl AvroReader {
         })?;
         let invalid = |reason: String| failure(format!("Cannot decode the {name} with schema {id}: {reason}"));
         let schema = ready!(registry.fetch(id)).map_err(|error| invalid(error.message))?;
-        let mut json = schema.decode_to_avro_json(payload).map_err(invalid)?.to_json();
+        let mut json = schema.decode_to_avro_json(payload).map_err(|error| invalid(error.0))?.to_json();
         if let Some(separator) = &self.id_separator {
             json += &format!("{separator}{id}");
         }

@@ -126,7 +126,7 @@ fn shareable(world: &World, observer: &Observer, recording: Option<Recording>) -
     let screen = observer.capture(world, true).1;
     let brokers = screen.brokers().count() as i32;
     let script = share::script(world, &screen);
-    let run = recording.ok_or("it began from stored data".to_owned()).and_then(|recording| recording.encode());
+    let run = recording.ok_or("it began from stored data".to_owned()).and_then(|recording| Ok(recording.encode()?));
     Share { run: run.map(Into::into).map_err(Into::into), brokers, script: script.into() }
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use shore_base::{Duration, Instant, NodeId};
 use shore_broker::group::GroupView;
+use shore_history::recording::StartError;
 use shore_history::timeline::Watcher;
 use shore_sim::snapshot::NodeState;
 use shore_sim::{Action, Event, HOST_CLIENT_ID, LinkAction, LinkEnd, NodeAction, World, WorldOutput};
@@ -37,7 +38,7 @@ pub fn actions(world: &World) -> Vec<Action> {
 
 /// Starts a world whose nodes have just booted on their old disks, and applies [`actions`]. Returns the observer of
 /// that world, and the errors of the actions. Fails if a node cannot start.
-pub fn resume(world: &mut World, actions: Vec<Action>) -> Result<(Observer, Vec<String>), String> {
+pub fn resume(world: &mut World, actions: Vec<Action>) -> Result<(Observer, Vec<String>), StartError> {
     let cut_off = start_absent_brokers_last(world, &absent_brokers(world, &actions))?;
     world.start(&[], |_, _| {})?;
     remove_old_members(world);

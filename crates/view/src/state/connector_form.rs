@@ -1,6 +1,6 @@
 //! The form that creates or changes a connector.
 
-use shore_sim::connect::{Config, parse_json_config};
+use shore_sim::connect::{Config, ConfigError, parse_json_config};
 
 /// The suggested name, the label and the config of each kind of connector. `TOPIC` and `TABLE` are placeholders.
 pub const TEMPLATES: [(&str, &str, &str); 6] = [
@@ -62,12 +62,12 @@ pub fn format(config: &Config) -> String {
 }
 
 /// Reads a config, or the whole request of a tutorial. The name in the form replaces the one in the text.
-pub fn parse(text: &str) -> Result<Config, String> {
+pub fn parse(text: &str) -> Result<Config, ConfigError> {
     let mut config = parse_json_config(text)?;
     config.remove("name");
     let breaks_an_action = |character: char| character.is_whitespace() || "=\"".contains(character);
     match config.keys().find(|key| key.is_empty() || key.contains(breaks_an_action)) {
-        Some(key) => Err(format!("\"{key}\" is not the name of a config.")),
+        Some(key) => Err(format!("\"{key}\" is not the name of a config.").into()),
         None => Ok(config),
     }
 }

@@ -129,8 +129,8 @@ impl IndexedStore {
     }
 
     /// Returns the cluster id and all files of a store, even if this release cannot open it.
-    pub async fn export(name: &str) -> Result<(Option<Uuid>, BTreeMap<String, Vec<u8>>), String> {
-        let reader = Rexie::builder(name).build().await.map_err(|error| describe(&error))?;
+    pub async fn export(name: &str) -> Result<(Option<Uuid>, BTreeMap<String, Vec<u8>>), StoreError> {
+        let reader = Rexie::builder(name).build().await.map_err(|error| StoreError::Failed(describe(&error)))?;
         let read = || async {
             let transaction = reader.transaction(&[NAMES, CHUNKS], TransactionMode::ReadOnly)?;
             let names = transaction.store(NAMES)?;
@@ -146,7 +146,7 @@ impl IndexedStore {
             }
             Ok::<_, rexie::Error>(files)
         };
-        let files = read().await.map_err(|error| describe(&error));
+        let files = read().await.map_err(|error| StoreError::Failed(describe(&error)));
         let id = get_note(&reader, CLUSTER_ID).await.ok().flatten();
         reader.close();
         Ok((id.and_then(|id| Uuid::parse(str::from_utf8(&id).ok()?)), files?))

@@ -151,15 +151,15 @@ impl Store {
     }
 
     /// Whether there are files of a node.
-    pub async fn has_node(&self, node: NodeId) -> Result<bool, String> {
+    pub async fn has_node(&self, node: NodeId) -> Result<bool, StoreError> {
         Ok(!self.files_of(node).await?.is_empty())
     }
 
     /// Lists the directory of a node. Unlike [`Store::list`], this works for every kind of store.
-    pub async fn files_of(&self, node: NodeId) -> Result<Vec<FileEntry>, String> {
+    pub async fn files_of(&self, node: NodeId) -> Result<Vec<FileEntry>, StoreError> {
         let call = StoreCall::List { token: Token(0), directory: node_directory(node) };
         match self.execute(vec![call]).await.pop() {
-            Some(StoreReply::Listed { result, .. }) => result.map_err(|error| error.to_string()),
+            Some(StoreReply::Listed { result, .. }) => result,
             _ => Ok(Vec::new()),
         }
     }

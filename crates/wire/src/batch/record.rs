@@ -21,7 +21,7 @@ impl<'a> RawRecord<'a> {
     ///
     /// Always inlined, so that a caller pays only for the fields that it uses.
     #[inline(always)]
-    pub fn take_from(rest: &mut &'a [u8]) -> Result<Self, &'static str> {
+    pub(crate) fn take_from(rest: &mut &'a [u8]) -> Result<Self, &'static str> {
         let mut reader = FieldReader { rest };
         let length = reader.varint().ok_or("the length is truncated")?;
         let length = usize::try_from(length).map_err(|_| "the length is negative")?;

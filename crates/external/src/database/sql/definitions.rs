@@ -38,7 +38,7 @@ fn create(database: &mut Database, tokens: &mut Tokens, now: WallTime) -> Result
     if may_exist && database.table(&table.name).is_ok() {
         return Ok(());
     }
-    database.create_table(table)
+    Ok(database.create_table(table)?)
 }
 
 fn alter(database: &mut Database, tokens: &mut Tokens, now: WallTime) -> Result<(), String> {
@@ -61,7 +61,7 @@ fn alter(database: &mut Database, tokens: &mut Tokens, now: WallTime) -> Result<
     if table.primary_key != old.primary_key {
         return Err("this database cannot change a primary key; create a new table".to_owned());
     }
-    database.alter_table(table, now)
+    Ok(database.alter_table(table, now)?)
 }
 
 pub(super) fn alter_sequence(database: &mut Database, tokens: &mut Tokens) -> Result<(), String> {

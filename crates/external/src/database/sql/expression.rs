@@ -33,11 +33,11 @@ pub(super) enum Expression {
 }
 
 impl Expression {
-    pub fn parse(tokens: &mut Tokens, table: &Definition) -> Result<Self, String> {
+    pub(crate) fn parse(tokens: &mut Tokens, table: &Definition) -> Result<Self, String> {
         Parser { table, limit: tokens.position + MAX_TOKENS }.parse(tokens, 0)
     }
 
-    pub fn find_column(name: &str, table: &Definition) -> Result<usize, String> {
+    pub(crate) fn find_column(name: &str, table: &Definition) -> Result<usize, String> {
         table.position(name).ok_or_else(|| format!("column \"{name}\" does not exist"))
     }
 
@@ -164,7 +164,7 @@ pub(super) struct Scope<'a> {
 }
 
 impl Scope<'_> {
-    pub fn evaluate(&mut self, expression: &Expression) -> Result<Datum, String> {
+    pub(crate) fn evaluate(&mut self, expression: &Expression) -> Result<Datum, String> {
         match expression {
             Expression::Constant(value) => Ok(value.clone()),
             Expression::Column(index) => Ok(self.row[*index].clone()),
@@ -181,7 +181,7 @@ impl Scope<'_> {
         }
     }
 
-    pub fn test(&mut self, condition: &Expression, clause: &str) -> Result<Option<bool>, String> {
+    pub(crate) fn test(&mut self, condition: &Expression, clause: &str) -> Result<Option<bool>, String> {
         to_truth(&self.evaluate(condition)?, clause)
     }
 }

@@ -13,7 +13,7 @@ use shore_base::WallTime;
 use self::tokens::Tokens;
 pub use self::tokens::{quote_name, quote_table, quote_text, split_statement};
 use super::table::PUBLIC;
-use super::{Database, Datum, Table, Transaction};
+use super::{Database, Datum, SqlError, Table, Transaction};
 
 /// Statements with which tutorials prepare a server, and why the model does not need them.
 const UNNEEDED: [(&[&str], &str); 5] = [
@@ -52,14 +52,14 @@ pub enum Outcome {
 
 impl Session {
     /// Runs one statement, without its semicolon.
-    pub fn execute(&mut self, database: &mut Database, statement: &str, now: WallTime) -> Result<Outcome, String> {
+    pub fn execute(&mut self, database: &mut Database, statement: &str, now: WallTime) -> Result<Outcome, SqlError> {
         let search_path = self.search_path().to_owned();
         let result =
             Tokens::new(statement, &search_path).and_then(|mut tokens| self.dispatch(database, &mut tokens, now));
         if result.is_err() && self.is_in_transaction() {
             self.state = State::Aborted;
         }
-        result
+        result.map_err(SqlError)
     }
 
     /// Whether `COMMIT` or `ROLLBACK` is still to come.
@@ -73,7 +73,7 @@ impl Session {
     }
 
     /// Finds a table by its name in SQL.
-    pub fn find_table<'a>(&self, database: &'a Database, name: &str) -> Result<&'a Table, String> {
+    pub fn find_table<'a>(&self, database: &'a Database, name: &str) -> Result<&'a Table, SqlError> {
         Ok(database.table(&Tokens::new(name, self.search_path())?.table_name()?)?)
     }
 
@@ -92,7 +92,9 @@ impl Session {
             return match (verb, core::mem::take(&mut self.state)) {
                 ("rollback", _) | (_, State::Aborted) => done("ROLLBACK"),
                 (_, State::Idle) => done("COMMIT"),
-                (_, State::Open(transaction)) => database.commit(transaction, now).and(done("COMMIT")),
+                (_, State::Open(transaction)) => {
+                    database.commit(transaction, now).map_err(String::from).and(done("COMMIT"))
+                }
             };
         }
         if self.is_aborted() {

@@ -44,7 +44,7 @@ impl Query<'_> {
         let table = self.read_table(tokens)?;
         let names_columns = tokens.peek() == "(";
         let targets = if names_columns {
-            tokens.tuple(|tokens| table.find(&tokens.name()?))?
+            tokens.tuple(|tokens| Ok(table.find(&tokens.name()?)?))?
         } else {
             (0..table.columns.len()).collect()
         };

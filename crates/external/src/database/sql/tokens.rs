@@ -36,7 +36,7 @@ pub(super) struct Tokens<'a> {
 }
 
 impl<'a> Tokens<'a> {
-    pub fn new(mut text: &'a str, search_path: &'a str) -> Result<Self, String> {
+    pub(crate) fn new(mut text: &'a str, search_path: &'a str) -> Result<Self, String> {
         let mut tokens = Vec::new();
         while !text.is_empty() {
             let token;
@@ -72,11 +72,11 @@ impl<'a> Tokens<'a> {
         phrases.iter().copied().find(|phrase| self.accept(phrase))
     }
 
-    pub fn expect(&mut self, phrase: &str) -> Result<(), String> {
+    pub(crate) fn expect(&mut self, phrase: &str) -> Result<(), String> {
         if self.accept(phrase) { Ok(()) } else { Err(self.syntax_error()) }
     }
 
-    pub fn expect_end(&self) -> Result<(), String> {
+    pub(crate) fn expect_end(&self) -> Result<(), String> {
         if self.is_at_end() { Ok(()) } else { Err(self.syntax_error()) }
     }
 
@@ -91,24 +91,24 @@ impl<'a> Tokens<'a> {
     }
 
     /// Reads the next token, if `parse` accepts it.
-    pub fn read<T>(&mut self, parse: impl FnOnce(&str) -> Option<T>) -> Result<T, String> {
+    pub(crate) fn read<T>(&mut self, parse: impl FnOnce(&str) -> Option<T>) -> Result<T, String> {
         let value = parse(self.peek()).ok_or_else(|| self.syntax_error())?;
         self.position += 1;
         Ok(value)
     }
 
-    pub fn number(&mut self) -> Result<u32, String> {
+    pub(crate) fn number(&mut self) -> Result<u32, String> {
         self.read(|token| token.parse().ok())
     }
 
-    pub fn name(&mut self) -> Result<String, String> {
+    pub(crate) fn name(&mut self) -> Result<String, String> {
         let unquoted = |token: &str| Some(token.to_lowercase()).filter(|name| is_plain_name(name));
         let name = self.read(|token| unquote(token, "\"").or_else(|| unquoted(token)))?;
         check_name(&name)?;
         Ok(name)
     }
 
-    pub fn table_name(&mut self) -> Result<String, String> {
+    pub(crate) fn table_name(&mut self) -> Result<String, String> {
         let first = self.name()?;
         let (schema, table) =
             if self.accept(".") { (first, self.name()?) } else { (self.search_path.to_owned(), first) };
@@ -117,7 +117,7 @@ impl<'a> Tokens<'a> {
     }
 
     /// Reads items that commas separate.
-    pub fn list<T>(&mut self, mut item: impl FnMut(&mut Self) -> Result<T, String>) -> Result<Vec<T>, String> {
+    pub(crate) fn list<T>(&mut self, mut item: impl FnMut(&mut Self) -> Result<T, String>) -> Result<Vec<T>, String> {
         let mut items = vec![item(self)?];
         while self.accept(",") {
             items.push(item(self)?);
@@ -126,7 +126,7 @@ impl<'a> Tokens<'a> {
     }
 
     /// Reads a list in parentheses.
-    pub fn tuple<T>(&mut self, item: impl FnMut(&mut Self) -> Result<T, String>) -> Result<Vec<T>, String> {
+    pub(crate) fn tuple<T>(&mut self, item: impl FnMut(&mut Self) -> Result<T, String>) -> Result<Vec<T>, String> {
         self.expect("(")?;
         let items = self.list(item)?;
         self.expect(")")?;

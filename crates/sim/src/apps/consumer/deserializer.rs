@@ -29,7 +29,7 @@ impl Deserializer {
             split_schema_id(value).ok_or_else(|| RegistryError::permanent("the value has no schema id".to_owned()))?;
         let writer = ready!(self.registry.fetch(id))?;
         let verdict = self.verdicts.entry(id).or_insert_with(|| check_reading(&self.reader, &writer));
-        let decoded = verdict.clone().and_then(|()| writer.decode(payload));
+        let decoded = verdict.clone().and_then(|()| Ok(writer.decode(payload)?));
         Poll::Ready(decoded.map(drop).map_err(RegistryError::permanent))
     }
 }

@@ -56,7 +56,7 @@ fn transforms_have_the_results_of_kafka() {
             let actual = match (&transform, inputs.next()) {
                 (Ok(transform), Some(input)) => transform(&complete(input)),
                 (Ok(_), None) => "accepted".to_owned(),
-                (Err(error), _) => error.clone(),
+                (Err(error), _) => error.to_string(),
             };
             if complete(&actual) != complete(expected) {
                 differences += &format!("transform {title}\n- {expected}\n+ {actual}\n\n");

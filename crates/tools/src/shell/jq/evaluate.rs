@@ -116,7 +116,7 @@ fn call(name: &str, input: &Value, argument: &Value) -> Result<Option<Value>, St
         ("not", ..) => (!is_truthy(input)).into(),
         ("tostring", ..) => input.to_text().into(),
         ("tojson", ..) => input.to_json().into(),
-        ("fromjson", Value::String(text), _) => Value::parse(text.as_bytes())?,
+        ("fromjson", Value::String(text), _) => Value::parse(text.as_bytes()).map_err(|error| error.to_string())?,
         ("length", Value::String(text), _) => count(text.chars().count()),
         ("length", Value::Null | Value::Array(_) | Value::Map(_), _) => {
             count(input.items().len() + input.entries().len())

@@ -111,7 +111,7 @@ impl<'a> Source<'a> {
     }
 
     /// Reads the batches in `from..end`. Returns them with the next offset, which is `from` if the range has no batch.
-    pub fn read(&mut self, from: i64, end: i64, max_bytes: usize) -> Result<(Bytes, i64), String> {
+    pub(crate) fn read(&mut self, from: i64, end: i64, max_bytes: usize) -> Result<(Bytes, i64), String> {
         let result = self.with_loads(|log| {
             Ok(match log.read(from, end, max_bytes, true)? {
                 Read::Ready { mut slices, next_offset, .. } => {
@@ -125,7 +125,7 @@ impl<'a> Source<'a> {
     }
 
     /// The first offset with at least this timestamp, or the end.
-    pub fn offset_at(&mut self, millis: i64) -> Result<i64, String> {
+    pub(crate) fn offset_at(&mut self, millis: i64) -> Result<i64, String> {
         let found = self.with_loads(|log| log.offset_for_timestamp(millis));
         let found =
             found.map_err(|error| format!("Partition {} cannot be searched by time: {error}", self.partition))?;

@@ -94,7 +94,7 @@ impl Schemas {
             format: Some(format),
             prefix: split(&bytes[..bytes.len() - payload.len()], prefix),
             payload: split(payload, self.decoder.schema(id).ok()?.locate_fields(payload)),
-            error: self.decoder.decode(bytes).err(),
+            error: self.decoder.decode(bytes).err().map(String::from),
         })
     }
 }
