@@ -22,95 +22,74 @@ const MAX_TEXT_BYTES: usize = 2_000;
 /// Batches that decompress to more bytes are not shown.
 const MAX_DECOMPRESSED_BYTES: usize = 16 * 1024 * 1024;
 
-/// Decodes the message of an API into its `Debug` text.
-macro_rules! by_api {
-    ($key:expr, $decode:ident, $body:expr, $version:expr, $($api:literal => $message:ident),* $(,)?) => {
-        match $key {
-            $($api => debug($decode::<$message>($body, $version)),)*
-            _ => None,
+/// The APIs whose messages the page splits into fields. Each one adds code to the worker.
+const SHOWN_APIS: &[ShownApi] = &[
+    ShownApi::of::<ProduceRequest>(),
+    ShownApi::of::<FetchRequest>(),
+    ShownApi::of::<ListOffsetsRequest>(),
+    ShownApi::of::<MetadataRequest>(),
+    ShownApi::of::<OffsetCommitRequest>(),
+    ShownApi::of::<OffsetFetchRequest>(),
+    ShownApi::of::<FindCoordinatorRequest>(),
+    ShownApi::of::<JoinGroupRequest>(),
+    ShownApi::of::<HeartbeatRequest>(),
+    ShownApi::of::<LeaveGroupRequest>(),
+    ShownApi::of::<SyncGroupRequest>(),
+    ShownApi::of::<DescribeGroupsRequest>(),
+    ShownApi::of::<ListGroupsRequest>(),
+    ShownApi::of::<ApiVersionsRequest>(),
+    ShownApi::of::<CreateTopicsRequest>(),
+    ShownApi::of::<DeleteTopicsRequest>(),
+    ShownApi::of::<DeleteRecordsRequest>(),
+    ShownApi::of::<InitProducerIdRequest>(),
+    ShownApi::of::<AddPartitionsToTxnRequest>(),
+    ShownApi::of::<AddOffsetsToTxnRequest>(),
+    ShownApi::of::<EndTxnRequest>(),
+    ShownApi::of::<TxnOffsetCommitRequest>(),
+    ShownApi::of::<DescribeConfigsRequest>(),
+    ShownApi::of::<CreatePartitionsRequest>(),
+    ShownApi::of::<DeleteGroupsRequest>(),
+    ShownApi::of::<ElectLeadersRequest>(),
+    ShownApi::of::<IncrementalAlterConfigsRequest>(),
+    ShownApi::of::<AlterPartitionReassignmentsRequest>(),
+    ShownApi::of::<OffsetDeleteRequest>(),
+    ShownApi::of::<DescribeClusterRequest>(),
+    ShownApi::of::<ConsumerGroupHeartbeatRequest>(),
+    ShownApi::of::<ConsumerGroupDescribeRequest>(),
+    ShownApi::of::<ShareGroupHeartbeatRequest>(),
+    ShownApi::of::<ShareGroupDescribeRequest>(),
+    ShownApi::of::<ShareFetchRequest>(),
+    ShownApi::of::<ShareAcknowledgeRequest>(),
+];
+
+struct ShownApi {
+    key: i16,
+    request_fields: fn(Bytes, i16) -> Option<Vec<Field>>,
+    response_fields: fn(Bytes, i16) -> Option<Vec<Field>>,
+}
+
+impl ShownApi {
+    const fn of<M: RequestResponsePair<Response: Debug> + Debug>() -> Self {
+        Self {
+            key: M::API_KEY.value(),
+            request_fields: |body, version| Some(fields::message(&decode_request::<M>(body, version).ok()?)),
+            response_fields: |frame, version| {
+                let (_, response) = decode_response::<M::Response>(frame, version).ok()?;
+                Some(fields::message(&response))
+            },
         }
-    };
+    }
 }
 
-fn debug<M: Debug, E>(decoded: Result<M, E>) -> Option<String> {
-    decoded.ok().map(|message| format!("{message:?}"))
+/// Empty if the page does not show the API, or if the body is malformed.
+fn request_fields(api_key: i16, version: i16, body: Bytes) -> Vec<Field> {
+    let api = SHOWN_APIS.iter().find(|api| api.key == api_key);
+    api.and_then(|api| (api.request_fields)(body, version)).unwrap_or_default()
 }
 
-/// The `Debug` text of a request's body.
-fn request_text(api_key: i16, version: i16, body: Bytes) -> Option<String> {
-    by_api!(api_key, decode_request, body, version,
-        0 => ProduceRequest,
-        1 => FetchRequest,
-        2 => ListOffsetsRequest,
-        3 => MetadataRequest,
-        8 => OffsetCommitRequest,
-        9 => OffsetFetchRequest,
-        10 => FindCoordinatorRequest,
-        11 => JoinGroupRequest,
-        12 => HeartbeatRequest,
-        13 => LeaveGroupRequest,
-        14 => SyncGroupRequest,
-        15 => DescribeGroupsRequest,
-        16 => ListGroupsRequest,
-        18 => ApiVersionsRequest,
-        19 => CreateTopicsRequest,
-        20 => DeleteTopicsRequest,
-        21 => DeleteRecordsRequest,
-        22 => InitProducerIdRequest,
-        24 => AddPartitionsToTxnRequest,
-        25 => AddOffsetsToTxnRequest,
-        26 => EndTxnRequest,
-        28 => TxnOffsetCommitRequest,
-        32 => DescribeConfigsRequest,
-        37 => CreatePartitionsRequest,
-        42 => DeleteGroupsRequest,
-        43 => ElectLeadersRequest,
-        44 => IncrementalAlterConfigsRequest,
-        45 => AlterPartitionReassignmentsRequest,
-        47 => OffsetDeleteRequest,
-        60 => DescribeClusterRequest,
-        68 => ConsumerGroupHeartbeatRequest, 69 => ConsumerGroupDescribeRequest, 76 => ShareGroupHeartbeatRequest,
-        77 => ShareGroupDescribeRequest, 78 => ShareFetchRequest, 79 => ShareAcknowledgeRequest,
-    )
-}
-
-fn response_text(api_key: i16, version: i16, frame: Bytes) -> Option<String> {
-    by_api!(api_key, decode_response, frame, version,
-        0 => ProduceResponse,
-        1 => FetchResponse,
-        2 => ListOffsetsResponse,
-        3 => MetadataResponse,
-        8 => OffsetCommitResponse,
-        9 => OffsetFetchResponse,
-        10 => FindCoordinatorResponse,
-        11 => JoinGroupResponse,
-        12 => HeartbeatResponse,
-        13 => LeaveGroupResponse,
-        14 => SyncGroupResponse,
-        15 => DescribeGroupsResponse,
-        16 => ListGroupsResponse,
-        18 => ApiVersionsResponse,
-        19 => CreateTopicsResponse,
-        20 => DeleteTopicsResponse,
-        21 => DeleteRecordsResponse,
-        22 => InitProducerIdResponse,
-        24 => AddPartitionsToTxnResponse,
-        25 => AddOffsetsToTxnResponse,
-        26 => EndTxnResponse,
-        28 => TxnOffsetCommitResponse,
-        32 => DescribeConfigsResponse,
-        37 => CreatePartitionsResponse,
-        42 => DeleteGroupsResponse,
-        43 => ElectLeadersResponse,
-        44 => IncrementalAlterConfigsResponse,
-        45 => AlterPartitionReassignmentsResponse,
-        47 => OffsetDeleteResponse,
-        60 => DescribeClusterResponse,
-        68 => ConsumerGroupHeartbeatResponse, 69 => ConsumerGroupDescribeResponse, 76 => ShareGroupHeartbeatResponse,
-        77 => ShareGroupDescribeResponse, 78 => ShareFetchResponse, 79 => ShareAcknowledgeResponse,
-    )
-    // The text is a tuple of the correlation id and the message. Keep only the message.
-    .map(|pair| pair.split_once(", ").map_or(String::new(), |(_, message)| message.trim_end_matches(')').to_owned()))
+fn response_fields(api_key: i16, version: i16, frame: Bytes) -> Vec<Field> {
+    let api = SHOWN_APIS.iter().find(|api| api.key == api_key);
+    api.and_then(|api| (api.response_fields)(frame, version)).unwrap_or_default()
 }
 
 /// The records of one partition in a request or a response.
@@ -175,10 +154,7 @@ pub fn summarize_request(api_key: i16, version: i16, body: &Bytes) -> Summary {
                 summary.name = Some("same partitions as before".into());
             }
         }
-        _ => {
-            let lines = request_text(api_key, version, body.clone()).map(|text| fields::message(&text));
-            summary.name = lines.and_then(|lines| first_name(&lines));
-        }
+        _ => summary.name = first_name(&request_fields(api_key, version, body.clone())),
     }
     summary
 }
@@ -222,8 +198,8 @@ pub fn summarize_response(api_key: i16, version: i16, frame: &Bytes) -> Summary 
             summary.error = first_error(codes.into_iter());
         }
         _ => {
-            let lines = response_text(api_key, version, frame.clone()).map(|text| fields::message(&text));
-            let codes = lines.iter().flatten().filter(|line| &*line.name == "ErrorCode");
+            let lines = response_fields(api_key, version, frame.clone());
+            let codes = lines.iter().filter(|line| &*line.name == "ErrorCode");
             summary.error = first_error(codes.filter_map(|line| line.value.parse().ok()));
         }
     }
@@ -304,8 +280,7 @@ pub fn request_details(frame: &Bytes) -> FrameDetails {
         line("CorrelationId", head.correlation_id.to_string(), 4);
         let client_bytes = head.client_id.as_ref().map_or(0, |id| id.as_str().len() as u32);
         line("ClientId", client, 2 + client_bytes);
-        let text = request_text(head.api_key, head.api_version, body);
-        lines.extend(text.iter().flat_map(|text| fields::message(text)));
+        lines.extend(request_fields(head.api_key, head.api_version, body));
     }
     frame_details(frame, lines)
 }
@@ -315,8 +290,7 @@ pub fn response_details(api_key: i16, version: i16, frame: &Bytes) -> FrameDetai
     if let Some(correlation) = shore_wire::frame::response_correlation_id(frame) {
         let value = correlation.to_string().into();
         lines.push(Field { name: "CorrelationId".into(), value, bytes: Some((0, 4)), ..Field::default() });
-        let text = response_text(api_key, version, frame.clone());
-        lines.extend(text.iter().flat_map(|text| fields::message(text)));
+        lines.extend(response_fields(api_key, version, frame.clone()));
     }
     frame_details(frame, lines)
 }
@@ -369,6 +343,8 @@ fn record_details(record: &batch::Record<'_>, schemas: &Schemas) -> RecordDetail
 mod tests {
     use shore_wire::batch::{BatchBuilder, BatchOptions};
     use shore_wire::frame::{encode_request, encode_response};
+    use shore_wire::message;
+    use shore_wire::messages::metadata_response::{MetadataResponsePartition, MetadataResponseTopic};
     use shore_wire::messages::produce_request::{PartitionProduceData, TopicProduceData};
 
     use super::*;
@@ -425,6 +401,44 @@ mod tests {
         let frame = encode_response(1, 4, &response).unwrap().body();
         assert_eq!(summarize_response(12, 4, &frame).error.as_deref(), Some("REBALANCE_IN_PROGRESS"));
         assert!(response_details(12, 4, &frame).fields.iter().any(|line| &*line.name == "ErrorCode"));
+    }
+
+    /// Fails if a new version of Rust or of the generated messages changes their `Debug` output.
+    #[test]
+    fn a_response_shows_each_kind_of_field() {
+        let partition = message!(MetadataResponsePartition { leader_id: 1, isr_nodes: vec![1, 2] });
+        let topic = message!(MetadataResponseTopic { name: Some("orders".into()), partitions: vec![partition] });
+        let frame = encode_response(7, 12, &message!(MetadataResponse { topics: vec![topic] })).unwrap().body();
+        let line = |field: &Field| format!("{}{}={}", " ".repeat(field.depth.into()), field.name, field.value);
+        let lines: Vec<_> = response_details(3, 12, &frame).fields.iter().map(line).collect();
+        let expected = [
+            "CorrelationId=7",
+            "ThrottleTimeMs=0",
+            "Brokers=[]",
+            "ClusterId=null",
+            "ControllerId=-1",
+            "Topics=1 entry",
+            " [0]=",
+            "  ErrorCode=0",
+            "  Name=\"orders\"",
+            "  TopicId=AAAAAAAAAAAAAAAAAAAAAA",
+            "  IsInternal=false",
+            "  Partitions=1 entry",
+            "   [0]=",
+            "    ErrorCode=0",
+            "    PartitionIndex=0",
+            "    LeaderId=1",
+            "    LeaderEpoch=-1",
+            "    ReplicaNodes=[]",
+            "    IsrNodes=2 entries",
+            "     [0]=1",
+            "     [1]=2",
+            "    OfflineReplicas=[]",
+            "  TopicAuthorizedOperations=-2147483648",
+            "ClusterAuthorizedOperations=-2147483648",
+            "ErrorCode=0",
+        ];
+        assert_eq!(lines, expected);
     }
 
     #[test]

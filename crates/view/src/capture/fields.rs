@@ -1,5 +1,7 @@
 //! Splits batches and messages into fields, for the panel.
 
+use std::fmt::Debug;
+
 use crate::message::Field;
 use crate::text;
 
@@ -91,9 +93,13 @@ fn attributes(value: i64) -> String {
     parts.join(", ")
 }
 
-/// Splits the `Debug` text of a message into fields. The entries of lists are numbered.
-pub fn message(debug: &str) -> Vec<Field> {
-    let mut parser = Parser { rest: debug, lines: Vec::new() };
+/// Splits a message into fields. The entries of lists are numbered.
+///
+/// This parses the `Debug` text, because the generated messages have the names of their fields nowhere else: they have
+/// no schema, no visitor and no support for serde.
+pub fn message(message: &dyn Debug) -> Vec<Field> {
+    let text = format!("{message:?}");
+    let mut parser = Parser { rest: &text, lines: Vec::new() };
     parser.parse_value(0, "");
     parser.lines
 }
@@ -258,7 +264,10 @@ mod tests {
     use super::*;
 
     fn lines(debug: &str) -> Vec<(u8, String, String)> {
-        message(debug).into_iter().map(|field| (field.depth, field.name.to_string(), field.value.to_string())).collect()
+        message(&format_args!("{debug}"))
+            .into_iter()
+            .map(|field| (field.depth, field.name.to_string(), field.value.to_string()))
+            .collect()
     }
 
     #[test]
@@ -309,7 +318,7 @@ mod tests {
     #[test]
     fn parsing_malformed_text_terminates() {
         for debug in ["", "{", "[", "[[[", "Some(", "A { b: ", "A { b: \"", "]", "a, b"] {
-            message(debug);
+            lines(debug);
         }
     }
 
