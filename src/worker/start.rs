@@ -55,7 +55,7 @@ pub async fn open(name: &str) -> Result<Opened, StartError> {
     match Store::open_indexed(name, &page_url()).await {
         Ok(store) => {
             let layout = if store.bytes() == 0 { Ok(Layout::new(BROKERS)) } else { stored_layout(&store, None).await };
-            let layout = layout.map_err(failed)?;
+            let layout = layout.map_err(|error| failed(error.to_string()))?;
             let mirror = Mirror::read(Rc::new(store), layout.nodes()).await;
             let mirror = mirror.map_err(|error| failed(error.to_string()))?;
             Ok(Opened { mirror, layout, script: demo::script(), memory_only: None })
@@ -94,7 +94,8 @@ pub async fn replace_stored_cluster(name: &str, world: &World) -> Result<(), Str
     let cluster_id = world.cluster_id().ok_or("the cluster has no nodes")?;
     let Opened { mirror, memory_only, .. } = open(name).await.map_err(|error| match error {
         StartError::Locked { .. } => "Your sandbox is open in another tab. Close that tab first.".to_owned(),
-        StartError::NewerVersion { reason } | StartError::Failed { reason } => reason.to_string(),
+        StartError::NewerVersion { reason } => reason.to_string(),
+        StartError::Failed { reason } => reason.text.to_string(),
     })?;
     if let Some(reason) = memory_only {
         return Err(reason.to_string());

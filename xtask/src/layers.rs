@@ -39,7 +39,7 @@ const MAY_USE: &[(&str, &[&[&str]])] = &[
     ("shore-engine", &[&["shore-base", "shore-wire", "shore-log", "shore-broker", "shore-client", "shore-app"]]),
     ("shore-java", &[&["shore-base"]]),
     ("shore-streams", &[&["shore-base", "shore-wire", "shore-client", "shore-app", "shore-java"]]),
-    ("shore-schema", &[]),
+    ("shore-schema", &[&["shore-base"]]),
     ("shore-registry", &[&["shore-base", "shore-wire", "shore-client", "shore-app", "shore-schema"]]),
     ("shore-tools", &[&["shore-base", "shore-wire", "shore-client", "shore-app", "shore-registry"]]),
     ("shore-sim", &[CORE]),

@@ -29,8 +29,8 @@ pub enum Value {
 pub type Config = BTreeMap<String, String>;
 
 impl Value {
-    pub fn parse(json: &[u8]) -> Result<Self, String> {
-        serde_json::from_slice(json).map_err(|error| error.to_string())
+    pub fn parse(json: &[u8]) -> serde_json::Result<Self> {
+        serde_json::from_slice(json)
     }
 
     pub fn to_json(&self) -> String {
@@ -82,11 +82,16 @@ impl Value {
     }
 }
 
+shore_base::message_error! {
+    /// Why the config of a worker, a connector or a transform of Kafka Connect is invalid.
+    pub struct ConfigError;
+}
+
 /// Reads a JSON object of configs, or the whole request that creates a connector.
-pub fn parse_json_config(text: &str) -> Result<Config, String> {
+pub fn parse_json_config(text: &str) -> Result<Config, ConfigError> {
     let json = Value::parse(text.as_bytes()).map_err(|error| format!("This is not valid JSON: {error}."))?;
     let name = json.get("name").as_str().map(|name| ("name".to_owned(), name.to_owned()));
-    merge_json(Config::from_iter(name), json.get("config").non_null().unwrap_or(&json))
+    merge_json(Config::from_iter(name), json.get("config").non_null().unwrap_or(&json)).map_err(ConfigError)
 }
 
 /// Adds the entries of a JSON object to `config`. A null removes its config.

@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use regex_lite::{Regex, RegexBuilder};
 use shore_base::Duration;
 
-pub use shore_app::json::Config;
+pub use shore_app::json::{Config, ConfigError};
 
 pub(crate) const MAX_INT: i64 = i32::MAX as i64;
 const MAX_LIST_ITEMS: usize = 200;

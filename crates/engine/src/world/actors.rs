@@ -236,7 +236,7 @@ impl Engine {
                 if let Some(Body::Client(card)) = self.actors.body_mut(id) {
                     card.observe(&event);
                 }
-                if let ActorEvent::Problem(problem) = &event {
+                if let Some(problem) = &event.problem() {
                     self.log_to_parent(id, problem);
                 }
                 self.track_actor_event(id, &event);

@@ -70,7 +70,10 @@ impl ConnectAction {
     pub(super) fn perform(self, engine: &mut Engine) -> Result<Option<ActionId>, String> {
         let now = engine.wall();
         let (name, mut request, outcome) = match &self {
-            Self::Sql { text } => return engine.external_mut().stores.database.execute(text, now).map(|()| None),
+            Self::Sql { text } => {
+engine.external_mut().stores.database.execute(text, now)?;
+return Ok(None);
+}
             Self::AppendLine { file, line } => {
                 let path = SharedFiles::resolve(HOME, file);
                 engine.external_mut().files.write(&path, format!("{line}\n").as_bytes(), true)?;
