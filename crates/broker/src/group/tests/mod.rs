@@ -1,10 +1,9 @@
-//! Tests of the group coordinator: transcripts, a large group, and randomized tests.
+//! Tests of the group coordinator: transcripts and a large group. The random runs are in `crates/check`.
 
 mod formatting;
 mod large;
 mod names;
 mod requests;
-mod simulation;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

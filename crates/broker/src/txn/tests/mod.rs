@@ -6,7 +6,6 @@
 //! of topic `t`.
 
 mod formatting;
-mod simulation;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -85,15 +84,6 @@ fn number_at<T: std::str::FromStr>(line: &Line<'_>, index: usize) -> T {
 /// The transactional id. `-` is an empty one.
 fn transactional_id(line: &Line<'_>) -> StrBytes {
     if line.word(2) == "-" { StrBytes::default() } else { line.word(2).into() }
-}
-
-/// Loads partition 0 of `__transaction_state` from `log`.
-fn load(transactions: &mut TxnCoordinator, log: &Records, epoch: i32, now: Instant) {
-    transactions.begin_load(0, epoch, 1);
-    for (key, value) in log {
-        transactions.replay(0, None, key, value.as_deref()).expect("our own record");
-    }
-    transactions.set_time(now, WALL.at(now)).finish_load(0);
 }
 
 /// A coordinator and its log. Time moves only with `advance`.
@@ -197,8 +187,13 @@ impl Harness {
         WALL.at(self.now)
     }
 
+    /// Loads partition 0 of `__transaction_state` from the log.
     fn load(&mut self) {
-        load(&mut self.transactions, &self.log, self.epoch, self.now);
+        self.transactions.begin_load(0, self.epoch, 1);
+        for (key, value) in &self.log {
+            self.transactions.replay(0, None, key, value.as_deref()).expect("our own record");
+        }
+        self.transactions.set_time(self.now, self.wall()).finish_load(0);
     }
 
     /// Assigns an id to a request, so that its response can be shown with the request's name. Checks that it encodes.
