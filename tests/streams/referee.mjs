@@ -22,13 +22,14 @@ const ROOT = join(HERE, '../..');
 const EXPORT = join(ROOT, 'crates/streams/export');
 const TARGET = join(ROOT, 'target/streams');
 const CLASS_PATH = `classes:${TARGET}/jars/lib/*`;
-const RECORDED_SEEDS = 150;
+/** Together, these topologies use each operator. */
+const RECORDED_SEEDS = [4, 22, 37, 43, 56, 74, 83, 90, 98, 105, 107, 131, 147];
 
 const { values } = parseArgs({
   options: {
     update: { type: 'boolean' },
     count: { type: 'string', default: '1000' },
-    from: { type: 'string', default: `${RECORDED_SEEDS + 1}` },
+    from: { type: 'string', default: '1' },
   },
 });
 
@@ -41,10 +42,10 @@ compileExamples();
 checkRecorded('expressions.txt', evaluate(read(HERE, 'expressions.txt')));
 const written = read(HERE, 'written.txt').split(/^(?==== )/m);
 checkRecorded('written.txt', judge(written.map((text) => text.split(/^---\n/m)[0])));
-checkRecorded('random.txt', judge(seeds(1, RECORDED_SEEDS)));
+checkRecorded('random.txt', judge(RECORDED_SEEDS.map((seed) => generateCase(seed))));
 if (!values.update) {
   writeFileSync(join(TARGET, 'random.txt'), judge(seeds(Number(values.from), Number(values.count))));
-  console.log(`Kafka Streams has run ${values.count} more topologies`);
+  console.log(`Kafka Streams has run ${values.count} random topologies`);
 }
 
 /** What learners read must also be valid for javac, which checks more types than we do. */
