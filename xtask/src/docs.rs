@@ -17,7 +17,7 @@ const DOCUMENTS: &[Document] = &[
     Document { path: "js/src/generated/actions.ts", generator: "examples/actions typescript" },
     Document { path: "docs/apis.md", generator: "examples/apis" },
     Document { path: "docs/configs.md", generator: "examples/configs" },
-    Document { path: "docs/goals.md", generator: "examples/goals" },
+    Document { path: "docs/lesson-facts.md", generator: "examples/lesson-facts" },
     Document { path: "docs/streams-api.md", generator: "examples/streams-api" },
 ];
 

@@ -1,9 +1,19 @@
-//! The former names of lessons. Links, browser storage and saved progress files still contain them.
+//! The former names of lessons and facts. Links, browser storage and saved progress files still contain them.
 
 /// Translates the former name of a lesson. Any other name stays as it is.
 pub fn current_name(name: &str) -> &str {
     let renamed = RENAMED_LESSONS.iter().find(|(former, _)| *former == name);
     renamed.map_or(name, |(_, current)| current)
+}
+
+/// The same for a fact. The link to a teacher's lesson contains the whole file, as it was written.
+pub(crate) fn current_fact_name(name: &str) -> &str {
+    match name {
+        "others" => "other_producers_rate",
+        "passed" => "share_start_offset",
+        "size" => "bytes_per_record",
+        _ => name,
+    }
 }
 
 /// Pairs of former and current name. No lesson may use a former name again.

@@ -17,7 +17,7 @@ impl Template {
         let mut done = 0;
         for (open, _) in text.match_indices('{') {
             let rest = &text[open + 1..];
-            let after_name = rest.trim_start_matches(|ch: char| ch.is_ascii_lowercase());
+            let after_name = rest.trim_start_matches(|ch: char| ch.is_ascii_lowercase() || ch == '_');
             if open < done || after_name.len() == rest.len() || !after_name.starts_with('(') {
                 continue;
             }

@@ -22,7 +22,7 @@ pub struct Fact {
     pub name: &'static str,
     pub(super) argument: Argument,
     pub(super) options: &'static [&'static str],
-    /// The description in docs/goals.md.
+    /// The description in docs/lesson-facts.md.
     pub doc: &'static str,
     pub(super) evaluate: fn(&ClusterState, &Query) -> Value,
 }
@@ -69,10 +69,10 @@ pub const FACTS: &[Fact] = &[
         evaluate: |cluster, query| of_logs(cluster, query, |log| log.segments.len() as i64),
     },
     Fact {
-        name: "size",
+        name: "bytes_per_record",
         argument: Argument::Topic,
         options: &[],
-        doc: "`size(t)`: the bytes per record in the newest batch",
+        doc: "`bytes_per_record(t)`: the bytes per record in the newest batch",
         evaluate: |cluster, query| {
             let per_record = |batch: &BatchHeader| i64::from(batch.size) / (batch.last_offset - batch.base_offset + 1);
             of_logs(cluster, query, |log| log.batches.last().map_or(0, per_record))
@@ -349,10 +349,10 @@ pub const FACTS: &[Fact] = &[
         },
     },
     Fact {
-        name: "others",
+        name: "other_producers_rate",
         argument: Argument::Client,
         options: &[],
-        doc: "`others(c)`: records per second that all other producers have sent, in the last 10 s",
+        doc: "`other_producers_rate(c)`: records per second that all other producers have sent, in the last 10 s",
         evaluate: delivery::rate_of_others,
     },
     Fact {
@@ -522,10 +522,10 @@ pub const FACTS: &[Fact] = &[
         },
     },
     Fact {
-        name: "passed",
+        name: "share_start_offset",
         argument: Argument::Group,
         options: &[],
-        doc: "`passed(g)`: the start offset of a share group, or the sum of all",
+        doc: "`share_start_offset(g)`: the start offset of a share group, or the sum of all",
         evaluate: |cluster, query| {
             Value::count(of_share_group(cluster, query).map(|view| view.start_offset).sum::<i64>())
         },

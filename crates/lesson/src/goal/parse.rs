@@ -5,6 +5,7 @@ use std::cmp::Ordering::{self, Equal, Greater, Less};
 use shore_base::Duration;
 
 use super::{FACTS, Goal, Operand, Query, Value};
+use crate::renamed::current_fact_name;
 
 /// The column, counted from 1, and a message.
 pub(crate) type SyntaxError = (usize, String);
@@ -107,15 +108,15 @@ impl<'a> Parser<'a> {
             return self.fail("a comparison must follow: ==, !=, >=, <=, > or <");
         };
         let is_query = self.rest().starts_with(|ch: char| ch.is_ascii_alphabetic())
-            && self.rest().trim_start_matches(|ch: char| ch.is_ascii_alphabetic()).starts_with('(');
+            && self.rest().trim_start_matches(is_name_char).starts_with('(');
         let right = if is_query { Operand::Query(self.query()?) } else { Operand::Value(self.value()?) };
         Ok(Goal::Compare(left, orders, right))
     }
 
     fn query(&mut self) -> Result<Query, SyntaxError> {
         let start = self.position;
-        let name = self.take_while(|ch| ch.is_ascii_alphabetic());
-        let Some(fact) = FACTS.iter().find(|fact| fact.name == name) else {
+        let name = self.take_while(is_name_char);
+        let Some(fact) = FACTS.iter().find(|fact| fact.name == current_fact_name(name)) else {
             self.position = start;
             return self.fail(format!(
                 "\"{name}\" cannot be measured; use records, lag, lost, insync, rate or time, for example"
@@ -167,6 +168,10 @@ impl<'a> Parser<'a> {
     }
 }
 
+fn is_name_char(ch: char) -> bool {
+    ch.is_ascii_alphabetic() || ch == '_'
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -174,13 +179,24 @@ mod tests {
     #[test]
     fn goals_can_be_combined() {
         let text = "isr(orders-0) == 2,3,4, for(20s, rate(shop) > 0.5, ever(owned(my-app) == 2+1)), \
-                    partition(a, by=old) == partition(a, by=new)";
+                    bytes_per_record(a) == bytes_per_record(b)";
         let goals = parse_goals(text).expect("good goals");
         let [Goal::Compare(_, _, isr), Goal::For { goals: inner, .. }, Goal::Compare(..)] = &goals[..] else {
             panic!("{goals:?}");
         };
         assert_eq!(*isr, Operand::Value(Value::Text("2,3,4".into())));
         assert!(matches!(&inner[..], [Goal::Compare(..), Goal::Ever { .. }]), "{inner:?}");
+    }
+
+    #[test]
+    fn the_former_names_of_facts_still_work() {
+        for (text, name) in [
+            ("others(c)", "other_producers_rate"),
+            ("passed(g)", "share_start_offset"),
+            ("size(t)", "bytes_per_record"),
+        ] {
+            assert_eq!(parse_query(text).expect(text).fact.name, name);
+        }
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Prints docs/goals.md.
+//! Prints docs/lesson-facts.md.
 
 #![allow(clippy::disallowed_macros)] // The example prints.
 
