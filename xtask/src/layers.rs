@@ -113,8 +113,22 @@ const MUST_NOT_USE: &[(&str, &str)] = &[
     ("src/worker", "shore_view::state"),
 ];
 
-/// The parts of the broker, from the top down. None of them may use one above it.
-const BROKER_PARTS: &[&str] = &["broker", "api", "group", "txn", "coordinator", "replica_manager", "env", "replica"];
+/// All folders of the broker's crate, from the top down. None of them may use one above it.
+const BROKER_PARTS: &[&str] = &[
+    "node",
+    "broker",
+    "api",
+    "share",
+    "group",
+    "txn",
+    "coordinator",
+    "controller",
+    "replica_manager",
+    "env",
+    "quorum",
+    "replica",
+    "config",
+];
 
 pub fn run(_: &[String]) -> Outcome {
     let mut wrong = forbidden_dependencies(&packages()?);
@@ -128,6 +142,7 @@ pub fn run(_: &[String]) -> Outcome {
     for (folder, module) in MUST_NOT_USE {
         wrong.extend(find_uses(folder, module)?);
     }
+    wrong.extend(find_unlisted_broker_parts()?);
     for (index, part) in BROKER_PARTS.iter().enumerate() {
         for above in &BROKER_PARTS[..index] {
             wrong.extend(find_uses(&format!("crates/broker/src/{part}"), &format!("crate::{above}::"))?);
@@ -138,6 +153,16 @@ pub fn run(_: &[String]) -> Outcome {
         return Ok(());
     }
     Err(format!("forbidden dependencies:\n  {}", wrong.join("\n  ")))
+}
+
+fn find_unlisted_broker_parts() -> Outcome<Vec<String>> {
+    let entries = fs::read_dir(root().join("crates/broker/src")).map_err(|error| error.to_string())?;
+    let folders = entries.flatten().filter(|entry| entry.path().is_dir());
+    let names = folders.map(|folder| folder.file_name().to_string_lossy().into_owned());
+    let unlisted = names.filter(|name| !BROKER_PARTS.contains(&name.as_str()));
+    Ok(unlisted
+        .map(|name| format!("crates/broker/src/{name} is missing in BROKER_PARTS (xtask/src/layers.rs)"))
+        .collect())
 }
 
 /// Describes each file of a folder that uses a module. Tests may use any.

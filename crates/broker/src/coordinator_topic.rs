@@ -104,6 +104,21 @@ pub fn partition_for(key: &str, partitions: i32) -> i32 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::config::{Effect, broker_config};
+
+    /// Otherwise docs/configs.md would list them as without effect.
+    #[test]
+    fn the_configs_of_the_topics_are_marked_as_used() {
+        for topic in CoordinatorTopic::ALL {
+            let initial = topic.configs.iter().filter_map(|(_, value)| match value {
+                InitialValue::Fixed(_) => None,
+                InitialValue::BrokerConfig(name) => Some(*name),
+            });
+            for name in initial.chain([topic.partitions_config, topic.replication_factor_config]) {
+                assert_eq!(broker_config(name).map(|config| config.effect), Some(Effect::Used), "{name}");
+            }
+        }
+    }
 
     #[test]
     fn partitions_match_kafka() {

@@ -1,17 +1,17 @@
 //! Rules for topic names.
 
+use crate::coordinator_topic::CoordinatorTopic;
 use crate::limits::quoted_topic;
 
 pub(crate) const METADATA_TOPIC: &str = "__cluster_metadata";
 pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 pub(crate) const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 pub(crate) const SHARE_STATE_TOPIC: &str = "__share_group_state";
-const INTERNAL_TOPICS: [&str; 3] = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC];
 const MAX_NAME_LEN: usize = 249;
 
 /// Whether the topic is internal, so that ordinary clients cannot write to it.
 pub fn is_internal(name: &str) -> bool {
-    INTERNAL_TOPICS.contains(&name)
+    CoordinatorTopic::ALL.iter().any(|topic| topic.name == name)
 }
 
 /// Checks a name. The error messages are Kafka's.

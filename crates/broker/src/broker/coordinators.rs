@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use shore_base::Random;
 
 use crate::coordinator::{AnyCoordinator, Coordinator, Runtime};
+use crate::coordinator_topic::CoordinatorTopic;
 use crate::env::Env;
 use crate::group::{self, GroupConfig, Groups};
 use crate::share::coordinator::{ShareStates, StateConfig};
@@ -33,11 +34,14 @@ impl Coordinators {
 
     pub fn all(&self) -> impl Iterator<Item = &dyn AnyCoordinator> {
         let Self { groups, transactions, share } = self;
-        [groups as &dyn AnyCoordinator, transactions, share].into_iter()
+        // The length makes the compiler check that each coordinator has a topic, and each topic a coordinator.
+        let all: [&dyn AnyCoordinator; CoordinatorTopic::ALL.len()] = [groups, transactions, share];
+        all.into_iter()
     }
 
     pub fn all_mut(&mut self) -> impl Iterator<Item = &mut dyn AnyCoordinator> {
         let Self { groups, transactions, share } = self;
-        [groups as &mut dyn AnyCoordinator, transactions, share].into_iter()
+        let all: [&mut dyn AnyCoordinator; CoordinatorTopic::ALL.len()] = [groups, transactions, share];
+        all.into_iter()
     }
 }

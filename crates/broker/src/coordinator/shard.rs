@@ -6,6 +6,7 @@ use shore_wire::error::ErrorCode;
 
 use super::effects::{Effects, Marker, Output, Producer, Records};
 use super::state_machine::{Origin, StateMachine};
+use crate::coordinator_topic::CoordinatorTopic;
 use crate::replica::WriteId;
 
 #[derive(Clone)]
@@ -39,6 +40,10 @@ impl<M: StateMachine> Shard<M> {
         producer: Option<Producer>,
         follow_up: M::FollowUp,
     ) {
+        debug_assert!(
+            producer.is_none() || M::TOPIC.name == CoordinatorTopic::GROUPS.name,
+            "k27_write_txn_markers.rs must pass the markers of transactions to this coordinator too"
+        );
         if records.is_empty() {
             return self.after_writes(fx, follow_up);
         }

@@ -6,8 +6,9 @@ use shore_base::NodeId;
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::view::{BrokerView, LogView, NodeView, PartitionView, StoreView};
 use shore_log::BatchHeader;
-use shore_sim::{Action, Event, EventKind, NodeAction};
+use shore_sim::{Action, Event, EventKind};
 
+use super::effects::is_loss_of_files;
 use super::{Partition, partitions_of};
 use crate::checker::BrokenInvariant;
 
@@ -30,7 +31,9 @@ impl AgreementChecker {
         if let EventKind::NodeStarted { node } = &event.kind {
             self.epochs.insert(*node, self.stored_epochs.get(node).copied().unwrap_or(0));
         }
-        if let EventKind::Acted(Action::Node(node, NodeAction::ReplaceDisk)) = &event.kind {
+        if let EventKind::Acted(Action::Node(node, action)) = &event.kind
+            && is_loss_of_files(action)
+        {
             self.stored_epochs.remove(node);
         }
         let EventKind::Node { node, event: NodeEvent::ControllerElected { epoch } } = &event.kind else { return None };

@@ -11,11 +11,12 @@ use shore_broker::event::Event as NodeEvent;
 use shore_broker::{Durability, node_directory};
 use shore_log::Log;
 use shore_log::storage::ReadRange;
-use shore_sim::{Action, Event, EventKind, NodeAction, World};
+use shore_sim::{Action, Event, EventKind, World};
 use shore_wire::batch::batches;
 use shore_wire::records::metadata::{MetadataRecord, PartitionRecord};
 
 use super::Partition;
+use super::effects::is_loss_of_files;
 use crate::checker::BrokenInvariant;
 
 const INVARIANT: &str = "7: each in-sync replica holds the committed records";
@@ -102,7 +103,7 @@ impl InSyncChecker {
 
     pub fn node_that_loses_files(&self, event: &Event) -> Option<NodeId> {
         match event.kind {
-            EventKind::Acted(Action::Node(node, NodeAction::ReplaceDisk)) => Some(node),
+            EventKind::Acted(Action::Node(node, ref action)) if is_loss_of_files(action) => Some(node),
             EventKind::NodeKilled { node, reason: "without power" } if self.durability != Durability::Synced => {
                 Some(node)
             }

@@ -8,6 +8,7 @@ mod agreement;
 mod bit_flips;
 mod connect;
 mod coordinators;
+mod effects;
 mod in_sync;
 mod ledger;
 mod modern_groups;
@@ -24,9 +25,7 @@ use shore_broker::view::{LogView, NodeView, PartitionView, TopicView};
 use shore_ledger::WithLedger;
 use shore_sim::rest::HttpResponse;
 use shore_sim::snapshot::NodeState;
-use shore_sim::{
-    Action, Disk, DiskModel, Event, EventKind, FaultAction, LinkAction, LinkEnd, NodeAction, Speed, World,
-};
+use shore_sim::{Action, Disk, DiskModel, Event, EventKind, FaultAction, LinkAction, LinkEnd, NodeAction, World};
 
 use crate::auditor::Auditor;
 use crate::checker::BrokenInvariant;
@@ -278,21 +277,17 @@ impl Run<Cluster> {
     /// Ends all faults. [`Self::wait_until`] starts the nodes, because some may still be stopping.
     fn repair(&mut self, plan: &[(Instant, FaultStep)]) -> Outcome {
         for (_, step) in plan {
-            let repair = match step.clone() {
-                FaultStep::Act(Action::Link(LinkAction::Cut { from, to, .. })) => LinkAction::Heal { from, to },
-                FaultStep::Act(Action::Link(LinkAction::Isolate { of })) => LinkAction::Reconnect { of },
-                FaultStep::Act(Action::Link(LinkAction::SetLatency { of: of @ Some(LinkEnd::Node(_)), .. })) => {
-                    LinkAction::SetLatency { of, latency: Duration::from_millis(1), jitter: Duration::ZERO }
-                }
-                _ => continue,
-            };
-            self.take_step(&FaultStep::Act(Action::Link(repair)))?;
+            if let FaultStep::Act(Action::Link(fault)) = step
+                && let Some(repair) = effects::link_repair(fault.clone())
+            {
+                self.take_step(&FaultStep::Act(Action::Link(repair)))?;
+            }
         }
         self.act(Action::Fault(FaultAction::RemoveRule { name: None }))?;
         for node in self.scenario.setup.nodes() {
-            self.act(Action::Node(node, NodeAction::HealDisk))?;
-            self.act(Action::Node(node, NodeAction::DriftClock { speed: Speed::REAL_TIME }))?;
-            self.cancel_crash(node)?;
+            for repair in effects::NODE_REPAIRS {
+                self.act(Action::Node(node, repair))?;
+            }
         }
         Ok(())
     }

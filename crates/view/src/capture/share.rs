@@ -64,7 +64,20 @@ pub fn fault_actions(world: &World) -> Vec<Action> {
 }
 
 fn faults(node: &NodeSnapshot, nodes: &[NodeSnapshot]) -> Vec<Action> {
-    let disk = node.disk_fault.map(|fault| match fault {
+    // The pattern has no `..`, so that the field of a new fault cannot be overlooked.
+    let &NodeSnapshot {
+        id,
+        state,
+        disk_fault,
+        ref cut_off,
+        latency,
+        is_broker: _,
+        is_controller: _,
+        rack: _,
+        advertised_address: _,
+        write_latency: _,
+    } = node;
+    let disk = disk_fault.map(|fault| match fault {
         DiskFault::Slow { latency } => NodeAction::SlowDisk { latency },
         DiskFault::Full => NodeAction::FillDisk,
         DiskFault::Failing => NodeAction::FailDisk,
@@ -72,15 +85,15 @@ fn faults(node: &NodeSnapshot, nodes: &[NodeSnapshot]) -> Vec<Action> {
     });
     let end = LinkEnd::Node;
     let is_cut = |from: NodeId, to| nodes.iter().any(|node| node.id == from && node.cut_off.contains(&to));
-    let cut = node.cut_off.iter().filter_map(|&to| match is_cut(to, node.id) {
+    let cut = cut_off.iter().filter_map(|&to| match is_cut(to, id) {
         // The other node's action already cuts both directions.
-        true if to < node.id => None,
-        is_two_way => Some(LinkAction::Cut { from: end(node.id), to: end(to), oneway: !is_two_way }),
+        true if to < id => None,
+        is_two_way => Some(LinkAction::Cut { from: end(id), to: end(to), oneway: !is_two_way }),
     });
-    let slow = LinkAction::SetLatency { of: Some(end(node.id)), latency: node.latency, jitter: Duration::ZERO };
-    let links = cut.chain((node.latency >= SLOW_LINK).then_some(slow));
-    let kill = (node.state == NodeState::Down).then_some(NodeAction::Kill);
-    let node_actions = disk.into_iter().chain(kill).map(|action| Action::Node(node.id, action));
+    let slow = LinkAction::SetLatency { of: Some(end(id)), latency, jitter: Duration::ZERO };
+    let links = cut.chain((latency >= SLOW_LINK).then_some(slow));
+    let kill = (state == NodeState::Down).then_some(NodeAction::Kill);
+    let node_actions = disk.into_iter().chain(kill).map(|action| Action::Node(id, action));
     links.map(Action::Link).chain(node_actions).collect()
 }
 
