@@ -6,8 +6,9 @@ use shore_base::NodeId;
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::view::{BrokerView, LogView, NodeView, PartitionView, StoreView};
 use shore_log::BatchHeader;
-use shore_sim::{Action, Event, EventKind, NodeAction};
+use shore_sim::{Action, Event, EventKind};
 
+use super::effects::is_loss_of_files;
 use super::{Partition, partitions_of};
 use crate::checker::BrokenInvariant;
 
@@ -31,7 +32,8 @@ impl AgreementChecker {
             self.epochs.insert(*node, self.stored_epochs.get(node).copied().unwrap_or(0));
         }
         if let EventKind::Acted(action) = &event.kind
-            && let Some(Action::Node(node, NodeAction::ReplaceDisk)) = action.downcast_ref()
+            && let Some(Action::Node(node, action)) = action.downcast_ref()
+ && is_loss_of_files(action)
         {
             self.stored_epochs.remove(node);
         }
