@@ -1,15 +1,27 @@
 // The failover test (see README.md): brokers die while a client works.
+import { createInterface } from 'node:readline';
 
 const pause = (seconds) => new Promise((resolve) => setTimeout(resolve, seconds * 1000));
 
-/** Kills the brokers one after the other until `isOver` returns true. Each is restarted after a while. */
-export async function killBrokers(cluster, isOver) {
-  for (let id = 1; !isOver(); id = (id % 3) + 1) {
+/**
+ * Kills and restarts the brokers one after the other, from the end of the client's set-up until its process exits.
+ * Returns the number of kills.
+ */
+export async function killBrokers(cluster, client) {
+  await new Promise((resolve) => {
+    createInterface({ input: client.stdout }).on('line', (line) => line === 'ready' && resolve());
+    client.on('close', resolve);
+  });
+  let kills = 0;
+  while (client.exitCode === null && client.signalCode === null) {
+    const id = (kills % 3) + 1;
     await pause(3);
     await cluster.act(`kill-node node=${id}`);
+    kills += 1;
     await pause(5);
     await cluster.act(`start-node node=${id}`);
   }
+  return kills;
 }
 
 /**

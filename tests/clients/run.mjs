@@ -149,16 +149,16 @@ async function runClient([toolchain, program, args = () => []], bootstrap, failo
     KEYS: join(HERE, 'keys.json'),
   };
   const [command, ...options] = toolchain.command(installDir, join(HERE, program));
-  let isOver = false;
-  const kills = failover && broker && killBrokers(broker, () => isOver);
+  const child = spawn(command, [...options, ...args()], { env, stdio: ['ignore', 'pipe', 'pipe'] });
+  const kills = failover && broker && killBrokers(broker, child);
   try {
-    const output = await outputOf(spawn(command, [...options, ...args()], { env, stdio: ['ignore', 'pipe', 'pipe'] }));
+    const output = await outputOf(child);
+    if (kills && (await kills) === 0) throw new Error('no broker was killed; the client must print `ready`');
     await broker?.checkHits?.();
     return failover ? checkFailover(output) : output;
   } catch (error) {
     throw new Error(`${error.message}\n${broker?.log() ?? ''}`);
   } finally {
-    isOver = true;
     await kills;
     if (broker) await stopCleanly(broker);
   }

@@ -32,6 +32,7 @@ def read(seconds):
 
 
 producer = Producer(COMMON | {"enable.idempotence": True})
+print("ready", flush=True)
 start = time.monotonic()
 sent = 0
 while (elapsed := time.monotonic() - start) < SECONDS:

@@ -35,6 +35,7 @@ public class Failover {
         if (args.length > 0) config.put("transactional.id", TOPIC);
         try (var producer = new KafkaProducer<>(config, new StringSerializer(), new StringSerializer())) {
             if (args.length > 0) producer.initTransactions();
+            System.out.println("ready");
             var end = System.nanoTime() + TIME.toNanos();
             for (int next = 0; System.nanoTime() < end; next += BATCH) {
                 if (args.length > 0) sendTransaction(producer, next);

@@ -15,24 +15,14 @@ const kafka = new Kafka({
   retry: { initialRetryTime: 100, maxRetryTime: 2000, retries: 50 },
 });
 
-/** On a busy machine, the first broker dies during the set-up, where kafkajs does not retry a closed connection. */
-async function retryIfClosed(call) {
-  try {
-    await call();
-  } catch (error) {
-    if (error.name !== 'KafkaJSConnectionClosedError') throw error;
-    await call();
-  }
-}
-
 const admin = kafka.admin();
 await admin.connect();
-await retryIfClosed(() => admin.createTopics({ topics: [{ topic, numPartitions: 3 }] }));
+await admin.createTopics({ topics: [{ topic, numPartitions: 3 }] });
 
 const found = {};
 const consumer = kafka.consumer({ groupId: topic, sessionTimeout: 10_000 });
 await consumer.connect();
-await retryIfClosed(() => consumer.subscribe({ topics: [topic], fromBeginning: true }));
+await consumer.subscribe({ topics: [topic], fromBeginning: true });
 await consumer.run({
   eachMessage: async ({ partition, message }) => {
     found[`${partition}-${message.offset}`] = message.value.toString();
@@ -44,7 +34,8 @@ const producer = kafka.producer({
   maxInFlightRequests: 1,
   createPartitioner: Partitioners.DefaultPartitioner,
 });
-await retryIfClosed(() => producer.connect());
+await producer.connect();
+console.log('ready');
 const acknowledged = [];
 const end = Date.now() + SECONDS * 1000;
 for (let next = 0; Date.now() < end; next += 10) {

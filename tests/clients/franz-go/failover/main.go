@@ -30,6 +30,7 @@ func main() {
 	created, err := kadm.NewClient(client).CreateTopic(ctx, 3, -1, nil, topic)
 	must(err)
 	must(created.Err)
+	fmt.Println("ready")
 
 	var lock sync.Mutex
 	acknowledged, found, values := []string{}, map[string]string{}, map[string]bool{}
