@@ -3,11 +3,14 @@ import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 
 /** Opens the page in a new tab. */
-export async function open(browser, url) {
-  const page = await browser.newPage();
+export async function open(context, url) {
+  const page = await context.newPage();
   await page.goto(url);
   return page;
 }
+
+/** The URL of the Sandbox, relative to `baseURL`. */
+export const SANDBOX = './';
 
 /** The route of a cluster that starts with these actions. */
 export const sharedRoute = (brokers, actions) =>

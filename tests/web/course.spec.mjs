@@ -1,0 +1,132 @@
+// What surrounds the lessons: the search, the glossary, reviews, embedding, and a teacher's own lesson.
+import assert from 'node:assert/strict';
+import { assertAccessible } from './appearance.mjs';
+import { takePicture, test } from './fixtures.mjs';
+import { dialog, lesson, open, tape, until, untilEqual, waitForNewRecords } from './page.mjs';
+
+test('the index searches titles, terms and configs', async ({ page }) => {
+  await page.goto('#/learn');
+  await page.getByRole('link', { name: /^Log or queue\?.*\d min$/ }).waitFor();
+  await assertAccessible(page, 'the index');
+  await takePicture(page, 'index', { fullPage: true });
+  const results = page.getByRole('region', { name: 'Results' });
+  for (const [search, link] of [
+    ['compaction', /^Log compaction and tombstones/],
+    ['zookeeper', /^Tutorials from the time of ZooKeeper/],
+    ['linger.ms', /^linger\.ms Batching and compression/],
+  ]) {
+    await page.getByRole('searchbox').fill(search);
+    await results.getByRole('link', { name: link }).waitFor();
+  }
+  await assertAccessible(page, 'the results');
+  await page.getByRole('searchbox').fill('giraffe');
+  await results.getByText('0 lessons').waitFor();
+});
+
+test('terms in a lesson and on the stage open the glossary', async ({ page, context }) => {
+  const loaded = [];
+  context.on('request', (request) => request.url().endsWith('lessons.txt') && loaded.push(request.url()));
+  await page.goto('#/');
+  await waitForNewRecords(page);
+  assert.deepEqual(loaded, [], 'the texts load when they are needed');
+  await page
+    .locator('.stage-region')
+    .getByRole('button', { name: /^Producers$/i })
+    .click();
+  await page.getByRole('note').getByRole('link', { name: 'Lesson: Records and offsets' }).click();
+  await lesson(page).getByRole('button', { name: 'topic', exact: true }).click();
+  await page.getByRole('note').getByText('Topic', { exact: true }).waitFor();
+  await takePicture(page, 'term');
+  await assertAccessible(page, 'a definition');
+  await page.goto('#/glossary');
+  await until(async () => (await page.getByRole('term').count()) >= 60);
+  await assertAccessible(page, 'the glossary');
+  await takePicture(page, 'glossary');
+  assert.equal(loaded.length, 1);
+});
+
+test('a review explains each answer', async ({ page }) => {
+  await page.goto('#/learn');
+  // In a low window, the links to the reviews are far down.
+  await page.setViewportSize({ width: 1280, height: 400 });
+  await page
+    .getByRole('link', { name: /^Review/ })
+    .first()
+    .click();
+  await page.getByRole('heading', { name: 'Review' }).waitFor();
+  await untilEqual(() => page.evaluate(() => scrollY), 0);
+  await page.setViewportSize({ width: 1280, height: 800 });
+  await page.getByRole('radio', { name: 'The broker deletes it' }).check();
+  await page.getByText('Not correct. That is how a queue works.').waitFor();
+  await assertAccessible(page, 'a review');
+  for (const name of ['It stays in the log', '42', 'Nothing']) await page.getByRole('radio', { name }).check();
+  await page.getByText('3 of 3 correct').waitFor();
+  await takePicture(page, 'review');
+  await page.getByRole('link', { name: 'All lessons' }).click();
+  await page.getByRole('link', { name: /^Review.*done$/ }).waitFor();
+});
+
+test('embedded pages wait for a click, run side by side, and store nothing', async ({ page, baseURL }) => {
+  await page.goto('#/learn/records-and-offsets');
+  await page.getByRole('textbox', { name: 'Value' }).fill('tea');
+  await page.keyboard.press('Enter');
+  await tape(page, 'orders-0').getByRole('button').waitFor();
+  await page.getByRole('button', { name: 'Share' }).click();
+  const frames = [];
+  for (const what of ['lesson', 'run']) {
+    frames.push(await dialog(page).getByLabel(`HTML that embeds this ${what}`).inputValue());
+  }
+
+  // The article has the same origin, so its frames could reach the visitor's storage.
+  await page.route(`${baseURL}article`, (route) => route.fulfill({ contentType: 'text/html', body: frames.join('') }));
+  await page.goto(`${baseURL}article`);
+  const stored = () => page.evaluate(async () => [{ ...localStorage }, await indexedDB.databases()]);
+  const before = await stored();
+  const wasm = [];
+  page.on('request', (request) => request.url().endsWith('.wasm') && wasm.push(request.url()));
+  await page.reload();
+  await page.locator('iframe').evaluateAll((all) => {
+    for (const frame of all) Object.assign(frame.style, { width: '720px', height: '480px' });
+  });
+  const [embeddedLesson, embeddedRun] = [0, 1].map((index) => page.frameLocator('iframe').nth(index));
+  await embeddedRun.getByRole('button').waitFor();
+  assert.deepEqual(wasm, []);
+  for (const frame of [embeddedLesson, embeddedRun]) await frame.getByRole('button').click();
+  await tape(embeddedRun, 'orders-0').getByRole('button', { name: /tea/ }).waitFor();
+  await lesson(embeddedLesson).getByText('Step 1 of 2').waitFor();
+  await embeddedLesson.getByRole('textbox', { name: 'Value' }).fill('tea');
+  await page.keyboard.press('Enter');
+  await lesson(embeddedLesson).getByRole('button', { name: 'Next' }).click();
+  await lesson(embeddedLesson).getByText('Step 2 of 2').waitFor();
+  await takePicture(page, 'embedded', { fullPage: true });
+  assert.equal(await embeddedLesson.getByRole('navigation', { name: 'Main' }).count(), 0);
+  assert.deepEqual(await stored(), before);
+});
+
+test('a teacher checks a lesson and shares it, and its text is not trusted', async ({ page, context }) => {
+  await page.goto('#/learn');
+  await page.getByRole('link', { name: 'Write your own lesson' }).click();
+  const file = page.getByLabel('Lesson file');
+  const example = await file.inputValue();
+  await file.fill(example.replace('partitions=2', 'partitions=two'));
+  await page.getByRole('button', { name: 'Check' }).click();
+  await page
+    .getByRole('alert')
+    .getByText(/line 7, column/)
+    .waitFor();
+  await assertAccessible(page, 'the editor');
+  await takePicture(page, 'editor');
+
+  const hostile =
+    '<img src=x onerror="document.title=1"> ![image](https://example.com/x.png) [link](javascript:alert(1))';
+  const program = '\n## Program main.ts\n```\nconsole.log("it has", "run")\n```\n';
+  await file.fill(example.replace('This text is CommonMark.', `${hostile}\ntab: code\n`) + program);
+  await page.getByRole('button', { name: 'Check' }).click();
+  const shared = await open(context, await page.getByLabel('Link to your lesson').inputValue());
+  await lesson(shared).getByText('<img src=x').waitFor();
+  assert.equal(await lesson(shared).locator('img, a[href^="javascript"]').count(), 0);
+  await shared.getByRole('tabpanel').getByText('console').waitFor();
+  assert.equal(await shared.getByText('it has run').count(), 0);
+  await shared.getByRole('button', { name: 'Run', exact: true }).click();
+  await shared.getByText('it has run').waitFor();
+});

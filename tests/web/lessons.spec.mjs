@@ -1,0 +1,263 @@
+// The lesson column, and each lesson.
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { basename, dirname } from 'node:path';
+import { assertAccessible } from './appearance.mjs';
+import { takePicture, test } from './fixtures.mjs';
+import {
+  clock,
+  dialog,
+  download,
+  fill,
+  lesson,
+  panel,
+  SANDBOX,
+  tabTo,
+  tape,
+  until,
+  waitForDialogClose,
+  waitForNewRecords,
+} from './page.mjs';
+
+const DIRECTORY = new URL('../../lessons/', import.meta.url);
+const hasSteps = (path) => readFileSync(new URL(path, DIRECTORY), 'utf8').includes('## Step');
+const FILES = readdirSync(DIRECTORY, { recursive: true }).filter(
+  (path) => path.endsWith('.md') && dirname(path) !== 'course' && hasSteps(path),
+);
+const PATHS_BY_NAME = new Map(FILES.map((path) => [basename(path, '.md'), path]));
+const NAMES = [...PATHS_BY_NAME.keys()];
+
+const button = (page, name) => lesson(page).getByRole('button', { name, exact: true });
+const records = (page) => tape(page, 'orders-0').getByRole('button');
+
+async function sendValue(page, value) {
+  await page.getByRole('textbox', { name: 'Value' }).fill(value);
+  await page.getByRole('button', { name: 'Send', exact: true }).click();
+}
+
+/** The letters of the callouts that can be seen on the page. */
+const visibleCallouts = (page) =>
+  page.evaluate(() =>
+    [...document.querySelectorAll('[data-callout]')]
+      .filter((element) => {
+        const { top, left, bottom, right } = element.getBoundingClientRect();
+        return bottom > 0 && right > 0 && top < innerHeight && left < innerWidth;
+      })
+      .flatMap((element) => element.dataset.callout.split(' ')),
+  );
+
+/** The control that a task highlights must work by keyboard. */
+async function assertHighlightTakesFocus(page) {
+  const highlight = page.locator('[data-highlight]');
+  const control = ':is(button, input, select, a, [tabindex="0"]):not(:disabled)';
+  await highlight.and(page.locator(`${control}, :has(${control})`)).waitFor();
+}
+
+/**
+ * Plays a lesson with "Show me". Each callout in its texts must point at something. `onPage` is called for each page.
+ */
+async function play(page, name, onPage) {
+  await page.goto(`#/learn/${name}`);
+  const file = readFileSync(new URL(PATHS_BY_NAME.get(name), DIRECTORY), 'utf8');
+  const pages = file.split(/^## /m).filter((section) => /^(Step|What happened)/.test(section));
+  await lesson(page)
+    .getByRole('heading', { name: file.match(/^# (.*)/)[1], exact: true })
+    .waitFor();
+  for (const [index, text] of pages.entries()) {
+    const isEnd = index === pages.length - 1;
+    await lesson(page)
+      .getByText(isEnd ? 'Lesson complete' : `Step ${index + 1} of`)
+      .waitFor();
+    const count = text.match(/^callout:/gm)?.length ?? 0;
+    const hasCallouts = async () => new Set(await visibleCallouts(page)).size === count;
+    const isComplete = await until(hasCallouts).catch(() => false);
+    await onPage(isEnd ? 'end' : `${index + 1}`);
+    assert.ok(isComplete, `page ${index + 1} shows the callouts [${await visibleCallouts(page)}] of ${count}`);
+    if (isEnd) return;
+    if (/^predict:/m.test(text)) await lesson(page).getByRole('radio').first().check();
+    if (/^task:.*(\n .*)*\n +highlight:/.test(text.slice(text.indexOf('\ntask:') + 1))) {
+      await assertHighlightTakesFocus(page);
+    }
+    if (/^ +do:/m.test(text)) await button(page, 'Show me').click();
+    await button(page, 'Next').click({ timeout: 180_000 });
+  }
+}
+
+for (const name of NAMES) {
+  test(`every lesson can be played: ${name}`, { tag: '@long' }, async ({ page }) => {
+    await page.setViewportSize({ width: 1280, height: 720 });
+    await play(page, name, async (step) => {
+      await takePicture(page, `lesson-${name}-${step}`);
+      if (step === '1' || step === 'end') await assertAccessible(page, `${name}, ${step}`);
+    });
+  });
+}
+
+test('Start over resets the code of a lesson after a reload', { tag: '@long' }, async ({ page }) => {
+  await play(page, 'repartitioning', () => {});
+  await page.reload();
+  await button(page, 'Start over').click();
+  await page.getByLabel('Code of sales.java').getByText('by-customer').waitFor();
+});
+
+test('a lesson leads from the index to its advice', async ({ page }) => {
+  await page.goto(SANDBOX);
+  await waitForNewRecords(page);
+  await page.getByRole('link', { name: 'Learn', exact: true }).click();
+  await page.getByText(/^0 of \d+ lessons done/).waitFor();
+  await page.getByRole('link', { name: 'Start', exact: true }).click();
+  await sendValue(page, 'tea');
+  // The step does not advance by itself.
+  await lesson(page).getByText('1 of 1 done').waitFor();
+  await lesson(page).getByText('Step 1 of 2').waitFor();
+  await button(page, 'Next').click();
+  assert.equal(await lesson(page).getByRole('group', { name: 'Tasks' }).count(), 0, 'the prediction comes first');
+  await lesson(page).getByRole('radio', { name: 'Two records' }).check();
+  // Reset undoes what was done in this step.
+  await sendValue(page, 'coffee');
+  await records(page).nth(1).waitFor();
+  await button(page, 'Reset').click();
+  await until(async () => (await records(page).count()) === 1);
+  await sendValue(page, 'tea');
+  await button(page, 'Next').click();
+  await lesson(page).getByText('As you predicted: Two records').waitFor();
+  await lesson(page)
+    .getByRole('row', { name: /message\.max\.bytes/ })
+    .waitFor();
+  await until(async () => (await visibleCallouts(page)).join() === 'A,B');
+  await button(page, 'Back').click();
+  await lesson(page).getByText('Step 2 of 2').waitFor();
+  await button(page, 'Next').click();
+  await button(page, 'Start over').click();
+  await lesson(page).getByText('Step 1 of 2').waitFor();
+  await until(async () => (await records(page).count()) === 0);
+
+  // Progress can move to another browser, and the sandbox is unchanged.
+  await page.getByRole('link', { name: 'Learn', exact: true }).click();
+  await page.getByText(/^1 of \d+ lessons done/).waitFor();
+  const file = await download(page, page.getByRole('button', { name: 'Save to a file' }));
+  await page.evaluate(() => localStorage.clear());
+  await page.reload();
+  await page.getByText(/^0 of \d+ lessons done/).waitFor();
+  await page.getByLabel('Load from a file').setInputFiles(file);
+  await page.getByText(/^1 of \d+ lessons done/).waitFor();
+  await page.getByRole('link', { name: 'Sandbox' }).click();
+  await waitForNewRecords(page);
+});
+
+test('a lesson keeps its step, prediction and hints through a panel and a reload', async ({ page }) => {
+  await page.goto('#/learn/records-and-offsets');
+  await sendValue(page, 'tea');
+  await button(page, 'Next').click();
+  await lesson(page).getByRole('radio', { name: 'Two records' }).check();
+  await button(page, 'Hint').click();
+  const assertUnchanged = async () => {
+    await lesson(page).getByText('Now a second customer').waitFor();
+    await lesson(page).locator('.hint').waitFor();
+    await lesson(page).getByText('Send tea again.').waitFor();
+    assert.ok(await lesson(page).getByRole('radio', { name: 'Two records', includeHidden: true }).isChecked());
+    await until(async () => (await records(page).count()) === 1);
+  };
+  await records(page).first().click();
+  await panel(page).getByText('tea').first().waitFor();
+  await assertUnchanged();
+  await page.reload();
+  await assertUnchanged();
+  await sendValue(page, 'tea');
+  await button(page, 'Next').click();
+  await lesson(page).getByRole('heading', { name: 'What happened' }).waitFor();
+});
+
+test('links and progress with the former name of a lesson still work', async ({ page }) => {
+  await page.goto('#/learn/first-record');
+  const stored = (key) => page.evaluate((name) => localStorage.getItem(`kafka-shore ${name}`), key);
+  await sendValue(page, 'tea');
+  await button(page, 'Next').click();
+  await until(() => stored('notes records-and-offsets'));
+  await until(() => stored('run records-and-offsets'));
+  await page.getByRole('link', { name: 'Learn', exact: true }).click();
+  await page.getByText(/^0 of \d+ lessons done/).waitFor();
+  await page.evaluate(() => {
+    for (const [key, value] of Object.entries(localStorage)) {
+      localStorage.removeItem(key);
+      localStorage.setItem(key.replace('records-and-offsets', 'first-record'), value);
+    }
+    localStorage.setItem('kafka-shore lessons', 'first-program');
+    localStorage.setItem('kafka-shore programs first-program', '{"mine.ts":""}');
+  });
+  await page.reload();
+  await page.getByText(/^1 of \d+ lessons done/).waitFor();
+  assert.equal(await stored('programs kafkajs-clients'), '{"mine.ts":""}');
+  assert.equal(await stored('programs first-program'), null);
+
+  const file = { name: 'lessons.txt', mimeType: 'text/plain', buffer: Buffer.from('calm-rebalance') };
+  await page.getByLabel('Load from a file').setInputFiles(file);
+  await page.getByText(/^2 of \d+ lessons done/).waitFor();
+
+  await page.goto('#/learn/records-and-offsets');
+  await lesson(page).getByText('Step 2 of 2').waitFor();
+  await until(async () => (await records(page).count()) === 1);
+});
+
+test('a lesson pauses at its evidence, and its figures are those of the stage', async ({ page }) => {
+  await play(page, 'acks', () => {});
+  await page.getByRole('button', { name: 'Play', exact: true }).waitFor();
+  const time = await clock(page);
+  const [, lost] = (await lesson(page).innerText()).match(/shop \(acks=1\) lost (\d+) record/);
+  assert.ok(lost > 0);
+  assert.match(await page.getByRole('article').filter({ hasText: 'acks=1' }).innerText(), new RegExp(`\\b${lost}\\b`));
+  assert.equal(await clock(page), time);
+});
+
+test('a lesson offers to rewind when a task can no longer be done', async ({ page }) => {
+  await page.goto('#/learn/transactions');
+  await lesson(page).getByRole('radio').first().check();
+  assert.equal(await page.getByRole('button', { name: 'New topic' }).count(), 0);
+  await page.getByRole('button', { name: 'Show all controls' }).click();
+  await page.getByRole('button', { name: 'New topic' }).waitFor();
+  await page.getByRole('button', { name: 'Add consumer' }).click();
+  await dialog(page).getByText('More settings').click();
+  await dialog(page).getByLabel('Isolation level').selectOption('read_committed');
+  await fill(page, {}, 'Add');
+  await lesson(page).getByText('This task can no longer be done.').waitFor();
+  await button(page, 'Rewind to the start of this step').click();
+  await lesson(page).getByRole('alert').waitFor({ state: 'detached' });
+  // The dialog has the values that the task needs.
+  await page.getByRole('button', { name: 'Add consumer' }).click();
+  await fill(page, {}, 'Add');
+  await button(page, 'Next').click();
+});
+
+test('a lesson has topics of its own', async ({ page }) => {
+  await page.goto('#/learn/consumers');
+  await page.getByRole('button', { name: 'Show all controls' }).click();
+  await page.getByRole('link', { name: 'Topics', exact: true }).click();
+  await page.getByRole('link', { name: 'orders', exact: true }).click();
+  await page.getByRole('button', { name: 'Record 2 of partition 0' }).waitFor();
+  assert.match(page.url(), /#\/learn\/consumers\/topics\/orders$/);
+  await lesson(page).getByText('Step 1 of').waitFor();
+  await page.getByRole('link', { name: 'Cluster', exact: true }).click();
+  await records(page).first().waitFor();
+});
+
+test('a lesson can be done by keyboard alone', async ({ page }) => {
+  await page.goto('#/learn/consumers');
+  const press = async (name, within, key = 'Enter') => {
+    await tabTo(page, name, within);
+    await page.keyboard.press(key);
+  };
+  for (const step of [1, 2]) {
+    await lesson(page).getByText(`Step ${step} of 2`).waitFor();
+    const [answer] = await lesson(page)
+      .getByRole('group', { name: /^Predict/ })
+      .locator('label')
+      .allInnerTexts();
+    if (answer) await press(answer, lesson(page), 'Space');
+    await press('Add consumer');
+    await press('Add', dialog(page));
+    await waitForDialogClose(page);
+    await until(() => button(page, 'Next').isEnabled());
+    await press('Next', lesson(page));
+  }
+  await lesson(page).getByRole('heading', { name: 'What happened' }).waitFor();
+});

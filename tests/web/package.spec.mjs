@@ -1,0 +1,66 @@
+// The page and the npm package keep clusters in the same store.
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { takePicture, test } from './fixtures.mjs';
+import { batches, highWatermarks, panel, SANDBOX, sendRecord, until, waitForNewRecords } from './page.mjs';
+
+const inRepository = (path) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
+
+test('a failed run of explore opens on the page', async ({ page }) => {
+  const { explore } = await import('../../js/dist/node.js');
+  const { default: example } = await import('../../examples/retry-duplicates.mjs');
+  const error = await explore({ timeout: 60_000 }, (shore) => example(shore, { isFixed: false })).catch(
+    (error) => error,
+  );
+  assert.equal(error.code, 'RUN_FAILED', error.stack);
+
+  await page.goto(SANDBOX);
+  await page.getByRole('button', { name: 'Share' }).click();
+  await page.getByLabel('Open a run from a file').setInputFiles(error.file);
+  await page.getByText(/^Replayed the shared run/).waitFor();
+  rmSync(error.file);
+  await takePicture(page, 'explore');
+  // 100 orders and one duplicate.
+  await until(async () => (await highWatermarks(page)).reduce((sum, end) => sum + end, 0) === 101);
+  await page.getByRole('article').getByText('1 duplicated').waitFor();
+});
+
+test('the npm package and the page open the same cluster', { tag: '@long' }, async ({ page, context, baseURL }) => {
+  // Only this test needs the packages of js/.
+  const { bundleForPage } = await import('../../js/packaging/bundle.mjs');
+  const directory = mkdtempSync(join(tmpdir(), 'shore-package-'));
+  const program = join(directory, 'program.js');
+  await bundleForPage(inRepository('tests/web/package-program.js'), program, {
+    'kafka-shore': inRepository('js/dist/browser.js'),
+  });
+  await context.route('**/npm/*', (route) => {
+    const html = '<!doctype html><link rel="icon" href="data:," /><script type="module" src="program.js"></script>';
+    const files = { 'program.js': program, 'kafka-shore.wasm': inRepository('js/dist/kafka-shore.wasm') };
+    const path = files[basename(route.request().url())];
+    return route.fulfill(path ? { path } : { contentType: 'text/html', body: html });
+  });
+
+  await page.goto(SANDBOX);
+  await waitForNewRecords(page);
+  await sendRecord(page, 0, 'from the page');
+  const ends = await highWatermarks(page);
+
+  await page.goto(new URL('npm/index.html', baseURL).href);
+  const records = await page.evaluate(() => globalThis.readTopic('orders'));
+  for (const [index, end] of ends.entries()) {
+    const offsets = records.filter(({ partition }) => partition === index).map(({ offset }) => offset);
+    assert.ok(offsets.length >= end, `${offsets.length} of ${end} records of orders-${index}`);
+    assert.deepEqual(offsets, [...offsets.keys()]);
+  }
+  assert.ok(records.some(({ value }) => value === 'from the page'));
+  await page.evaluate(() => globalThis.writeTopic('parcels', 'from the package'));
+
+  await page.goto(SANDBOX);
+  await waitForNewRecords(page, ends);
+  await batches(page, 'parcels-0').click();
+  await panel(page).getByText('from the package').waitFor();
+  rmSync(directory, { recursive: true });
+});
