@@ -86,9 +86,9 @@ test('a missing URL and a missing partition get a hint', async ({ page }) => {
   await waitForOutput(page, 'Hint: The topic orders has no partition 70.');
 });
 
-test('the editor is loaded when it is opened, and keeps its programs', async ({ page, context, assets }) => {
+test('the editor is loaded when it is opened, and keeps its programs', async ({ page, assets }) => {
   const loaded = [];
-  context.on('request', (request) => request.url().includes('/code/') && loaded.push(request.url()));
+  page.on('request', (request) => request.url().includes('/code/') && loaded.push(request.url()));
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   assert.deepEqual(loaded, []);

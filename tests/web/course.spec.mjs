@@ -23,9 +23,9 @@ test('the index searches titles, terms and configs', async ({ page }) => {
   await results.getByText('0 lessons').waitFor();
 });
 
-test('terms in a lesson and on the stage open the glossary', async ({ page, context }) => {
+test('terms in a lesson and on the stage open the glossary', async ({ page }) => {
   const loaded = [];
-  context.on('request', (request) => request.url().endsWith('lessons.txt') && loaded.push(request.url()));
+  page.on('request', (request) => request.url().endsWith('lessons.txt') && loaded.push(request.url()));
   await page.goto('#/');
   await waitForNewRecords(page);
   assert.deepEqual(loaded, [], 'the texts load when they are needed');

@@ -115,7 +115,7 @@ test('a tab that outlives its build asks for a reload instead of mixing two buil
 }) => {
   allowErrors();
   const requested = [];
-  context.on('request', (request) => requested.push(request.url()));
+  page.on('request', (request) => requested.push(request.url()));
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   // A cache can mix builds only if they share a URL.

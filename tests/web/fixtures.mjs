@@ -1,9 +1,10 @@
-// What each test gets beside Playwright's `page` and `context`.
+// The fixtures of all tests. Each test gets a new tab and empty storage, in a browser that other tests have used.
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { test as base } from '@playwright/test';
 import { TARGET } from '../oracle/brokers.mjs';
+import { waitForFreeStore } from './page.mjs';
 import { serve } from './server.mjs';
 
 const PAGE_FOLDER = resolve(process.env.SHORE_PAGE ?? join(TARGET, 'page'));
@@ -14,32 +15,54 @@ export const WORKER_WASM = '**/worker_bg.wasm';
 export const WORKER_LOADER = 'worker_loader.js';
 
 export const test = base.extend({
-  server: [
-    // biome-ignore lint/correctness/noEmptyPattern: Playwright reads the dependencies of a fixture from this pattern.
-    async ({}, use) => {
-      const server = await serve(PAGE_FOLDER);
-      await use(server);
-      await server.close();
+  /** The server and the browser of a Playwright worker. `clear` removes what a test has left behind. */
+  site: [
+    async ({ playwright }, use, { project }) => {
+      const { url, close } = await serve(PAGE_FOLDER, { 'cache-control': 'max-age=3600' });
+      const { viewport, reducedMotion, actionTimeout } = project.use;
+      // Only a persistent context has IndexedDB and the HTTP cache on disk, as a visitor's browser does.
+      const context = await playwright.chromium.launchPersistentContext('', { baseURL: url, viewport, reducedMotion });
+      context.setDefaultTimeout(actionTimeout);
+      let cacheTab = await openCacheTab(context, url);
+      const clear = async () => {
+        await context.unrouteAll({ behavior: 'ignoreErrors' });
+        // A test can kill the tab's process.
+        if (!(await cacheTab.evaluate(() => true).catch(() => false))) cacheTab = await openCacheTab(context, url);
+        for (const page of context.pages()) if (page !== cacheTab) await page.close();
+        await waitForFreeStore(cacheTab);
+        const session = await context.newCDPSession(cacheTab);
+        await session.send('Storage.clearDataForOrigin', { origin: new URL(url).origin, storageTypes: 'all' });
+        await session.detach();
+      };
+      await use({ url, context, clear });
+      await context.close();
+      await close();
     },
     { scope: 'worker' },
   ],
 
-  baseURL: ({ server }, use) => use(server.url),
+  context: async ({ site }, use) => {
+    await use(site.context);
+    await site.clear();
+  },
+
+  baseURL: ({ site }, use) => use(site.url),
 
   /** The URL of the folder with all files but index.html. */
-  assets: ({ baseURL }, use) =>
-    use(`${baseURL}${readdirSync(PAGE_FOLDER).find((name) => name.startsWith('assets-'))}/`),
+  assets: ({ baseURL }, use) => use(`${baseURL}${findAssetsFolder()}/`),
 
   /** An uncaught exception or a console error in any tab fails the test, unless the test calls this function. */
   allowErrors: [
     async ({ context }, use) => {
       const errors = [];
       let areAllowed = false;
-      context.on('weberror', (event) => errors.push(`page error: ${event.error().message}`));
-      context.on('console', (message) => message.type() === 'error' && errors.push(`console: ${message.text()}`));
+      const onException = (event) => errors.push(`page error: ${event.error().message}`);
+      const onMessage = (message) => message.type() === 'error' && errors.push(`console: ${message.text()}`);
+      context.on('weberror', onException).on('console', onMessage);
       await use(() => {
         areAllowed = true;
       });
+      context.off('weberror', onException).off('console', onMessage);
       if (!areAllowed) assert.deepEqual(errors, []);
     },
     { auto: true },
@@ -49,4 +72,26 @@ export const test = base.extend({
 /** Saves a screenshot for a person to look at, if SHORE_PICTURES is set. No test compares it. */
 export async function takePicture(page, name, options) {
   if (process.env.SHORE_PICTURES) await page.screenshot({ path: join(TARGET, `web-shots/${name}.png`), ...options });
+}
+
+/**
+ * Opens a tab that holds the page's wasm modules and starts no cluster. While a module is alive, V8 reuses its compiled
+ * code for the same bytes, so each function is compiled once for all tests.
+ */
+async function openCacheTab(context, url) {
+  const assets = findAssetsFolder();
+  const files = readdirSync(join(PAGE_FOLDER, assets)).filter((name) => name.endsWith('.wasm'));
+  const tab = await context.newPage();
+  await tab.goto(`${url}?embed`);
+  await tab.evaluate(
+    async (paths) => {
+      globalThis.modules = await Promise.all(paths.map((path) => WebAssembly.compileStreaming(fetch(path))));
+    },
+    files.map((name) => `${assets}/${name}`),
+  );
+  return tab;
+}
+
+function findAssetsFolder() {
+  return readdirSync(PAGE_FOLDER).find((name) => name.startsWith('assets-'));
 }

@@ -4,10 +4,14 @@ import { defineConfig } from '@playwright/test';
 import { TARGET } from '../oracle/brokers.mjs';
 import { EXECUTABLE, FLAGS } from './chromium.mjs';
 
+const TRUNK = 'trunk-serve.spec.mjs';
+
 export default defineConfig({
   projects: [
-    { name: 'page', testIgnore: 'trunk-serve.spec.mjs' },
-    { name: 'trunk', testMatch: 'trunk-serve.spec.mjs', default: false },
+    // Without a GPU, animations double the CPU time of an open page.
+    { name: 'gate', testIgnore: TRUNK, grepInvert: /@long/, use: { reducedMotion: 'reduce' } },
+    { name: 'long', grep: /@long/ },
+    { name: 'trunk', testMatch: TRUNK, default: false },
   ],
   outputDir: join(TARGET, 'web-tests'),
   reporter: 'list',
@@ -18,10 +22,11 @@ export default defineConfig({
   timeout: 600_000,
   use: {
     actionTimeout: 60_000,
-    navigationTimeout: 60_000,
-    launchOptions: { executablePath: EXECUTABLE, args: FLAGS },
+    // Tabs share compiled wasm only within a process.
+    launchOptions: { executablePath: EXECUTABLE, args: [...FLAGS, '--process-per-site'] },
     viewport: { width: 1280, height: 800 },
     screenshot: 'only-on-failure',
+    // DOM snapshots and a screencast would slow down each test that passes.
     trace: { mode: 'retain-on-failure', screenshots: false, snapshots: false },
   },
 });

@@ -15,8 +15,8 @@ const TYPES = {
 /** The page must work in a subfolder, so all tests use one. */
 const SUBFOLDER = '/kafka-shore/';
 
-/** Serves the files below `root` on a free local port. Returns `{ url, close }`. */
-export function serve(root) {
+/** Serves the files below `root` on a free local port, with these response headers. Returns `{ url, close }`. */
+export function serve(root, headers = {}) {
   const server = createServer((request, response) => {
     const path = decodeURIComponent(new URL(request.url, 'http://x').pathname);
     const file = join(root, path.slice(SUBFOLDER.length), path.endsWith('/') ? 'index.html' : '');
@@ -24,7 +24,7 @@ export function serve(root) {
       response.writeHead(404).end();
       return;
     }
-    response.writeHead(200, { 'content-type': TYPES[extname(file)] ?? 'application/octet-stream' });
+    response.writeHead(200, { 'content-type': TYPES[extname(file)] ?? 'application/octet-stream', ...headers });
     createReadStream(file).pipe(response);
   });
   return new Promise((resolve) => {

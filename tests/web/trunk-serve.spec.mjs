@@ -5,8 +5,9 @@ import { spawn } from 'node:child_process';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { test } from '@playwright/test';
 import { freePort } from '../oracle/brokers.mjs';
-import { test, WORKER_LOADER } from './fixtures.mjs';
+import { WORKER_LOADER } from './fixtures.mjs';
 import { until, waitForNewRecords } from './page.mjs';
 
 const BUILD_TIMEOUT = 900_000;
@@ -23,6 +24,9 @@ test('trunk serve shows the page, and builds it once after a change', async ({ p
   let log = '';
   for (const stream of [trunk.stdout, trunk.stderr]) stream.on('data', (chunk) => (log += chunk));
   const count = (text) => log.split(text).length - 1;
+  const errors = [];
+  page.on('pageerror', (error) => errors.push(error.message));
+  page.on('console', (message) => message.type() === 'error' && errors.push(message.text()));
 
   try {
     await until(() => count('server listening') > 0 || trunk.exitCode !== null, BUILD_TIMEOUT);
@@ -42,8 +46,7 @@ test('trunk serve shows the page, and builds it once after a change', async ({ p
     await page.getByRole('tab', { name: 'Code' }).click();
     await page.locator('.cm-editor').waitFor();
     assert.equal(count('starting build'), 2, 'one build at the start, and one for the change');
-    // The page logs an error when it loses its connection to Trunk.
-    await page.close();
+    assert.deepEqual(errors, []);
   } catch (error) {
     console.log(log);
     throw error;
