@@ -152,7 +152,7 @@ test('everything works by keyboard', { tag: '@long' }, async ({ page }) => {
     .waitFor();
 });
 
-test('every control has a name, and all text has enough contrast', async ({ page }) => {
+test('every control has a name, and all text has enough contrast', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await addTopic(page, 'transfers', 1);
@@ -205,7 +205,7 @@ test('every control has a name, and all text has enough contrast', async ({ page
   }
 });
 
-test('important events are announced to screen readers', async ({ page }) => {
+test('important events are announced to screen readers', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await page.evaluate(recordTexts, '[role=log][aria-label=Announcements]');
@@ -216,7 +216,7 @@ test('important events are announced to screen readers', async ({ page }) => {
   await waitForAnnouncement(/billing: Generation \d+.*3 members/);
 });
 
-test('nothing moves for visitors who prefer reduced motion', async ({ page }) => {
+test('nothing moves for visitors who prefer reduced motion', { tag: '@long' }, async ({ page }) => {
   await page.emulateMedia({ reducedMotion: 'reduce' });
   await page.goto(SANDBOX);
   await waitForNewRecords(page);

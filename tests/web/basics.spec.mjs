@@ -37,68 +37,105 @@ import {
   waitUntilCaughtUp,
 } from './page.mjs';
 
-test('a new cluster starts running immediately', async ({ page }) => {
+test('the Sandbox runs, fits all screens, takes a new topic, and is reset', async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
-  assert.equal(await partitions(page, 'orders').count(), 3);
-  assert.equal(
-    await group(page, 'billing')
+
+  await test.step('the page fits all screens', async () => {
+    await waitUntilCaughtUp(page);
+    for (const colorScheme of ['light', 'dark']) {
+      for (const [width, height] of [
+        [360, 800],
+        [1280, 800],
+        [1920, 1080],
+      ]) {
+        await page.setViewportSize({ width, height });
+        await page.emulateMedia({ colorScheme });
+        const overflow = () => page.evaluate(() => Math.max(document.documentElement.scrollWidth - innerWidth, 0));
+        await untilEqual(overflow, 0, `at ${width} px the page is too wide`);
+        const truncated = () =>
+          page
+            .locator('.log td:first-child, .log .number, .log .name')
+            .evaluateAll((cells) =>
+              cells
+                .filter((cell) => cell.clientWidth > 0 && cell.scrollWidth > cell.clientWidth)
+                .map((cell) => cell.textContent),
+            );
+        await untilEqual(truncated, [], `truncated cells in the list at ${width} px`);
+        await takePicture(page, `${width}-${colorScheme}`, { fullPage: width === 360 });
+      }
+    }
+    await page.setViewportSize({ width: 1280, height: 800 });
+  });
+
+  await test.step('a new cluster starts running immediately', async () => {
+    assert.equal(await partitions(page, 'orders').count(), 3);
+    assert.equal(
+      await group(page, 'billing')
+        .getByRole('button', { name: /^Consumer / })
+        .count(),
+      2,
+    );
+    await waitUntilCaughtUp(page);
+    // A click on a batch shows its bytes and records.
+    await batches(page, 'orders-0').last().click();
+    await panel(page).getByText('partitionLeaderEpoch').waitFor();
+    await panel(page)
+      .getByText(/CRC-32C.*matches/)
+      .waitFor();
+    await panel(page).getByRole('listitem').first().getByText('Value').waitFor();
+    // A click on a request shows its fields.
+    await showTab(page, 'Requests');
+    await rows(page).filter({ hasText: 'Produce' }).first().click();
+    await panel(page).getByText('TimeoutMs').waitFor();
+    await page.keyboard.press('Escape');
+    // While the cluster is paused, only steps advance its clock.
+    await pause(page);
+    const paused = await clock(page);
+    await page.getByRole('button', { name: 'Step', exact: true }).click();
+    await until(async () => (await clock(page)) >= paused);
+    await resume(page);
+    await until(async () => (await clock(page)) > paused);
+  });
+
+  await test.step('a topic is created, used and deleted', async () => {
+    await addTopic(page, 'payments', 2);
+    await sendTo(page, 'payments', { Partition: '1', Key: '<b>bold</b>', Value: 'paid\u202e!', Headers: 'trace: 42' });
+    await batches(page, 'payments-1').click();
+    const record = panel(page).getByRole('listitem').first();
+    await record.waitFor();
+    const text = await record.innerText();
+    assert.match(text, /<b>bold<\/b>/, 'markup is shown as text');
+    assert.match(text, /paid\\u\{202e\}!/, 'invisible characters are shown as escapes');
+    assert.match(text, /trace: 42/);
+
+    // A consumer in a new group reads the record.
+    await page.getByRole('button', { name: 'Add consumer' }).click();
+    await dialog(page)
+      .getByLabel(/^Topic/)
+      .selectOption('payments');
+    await fill(page, { Group: 'audit' }, 'Add');
+    const read = assigned(page, 'audit').filter({ hasText: 'payments-1' });
+    await read.getByText(/lag 0$/).waitFor();
+    assert.match(await read.innerText(), /\b1\b/);
+
+    // Remove the consumer first: as with Apache Kafka, its requests would create the topic again.
+    await group(page, 'audit')
       .getByRole('button', { name: /^Consumer / })
-      .count(),
-    2,
-  );
-  await waitUntilCaughtUp(page);
-  // A click on a batch shows its bytes and records.
-  await batches(page, 'orders-0').last().click();
-  await panel(page).getByText('partitionLeaderEpoch').waitFor();
-  await panel(page)
-    .getByText(/CRC-32C.*matches/)
-    .waitFor();
-  await panel(page).getByRole('listitem').first().getByText('Value').waitFor();
-  // A click on a request shows its fields.
-  await showTab(page, 'Requests');
-  await rows(page).filter({ hasText: 'Produce' }).first().click();
-  await panel(page).getByText('TimeoutMs').waitFor();
-  await page.keyboard.press('Escape');
-  // While the cluster is paused, only steps advance its clock.
-  await pause(page);
-  const paused = await clock(page);
-  await page.getByRole('button', { name: 'Step', exact: true }).click();
-  await until(async () => (await clock(page)) >= paused);
-  await resume(page);
-  await until(async () => (await clock(page)) > paused);
-});
+      .click();
+    await panel(page).getByRole('button', { name: 'Remove' }).click();
+    await group(page, 'audit').getByText('No consumers').waitFor();
+    await deleteTopic(page, 'payments');
+  });
 
-test('a topic is created, used and deleted', async ({ page }) => {
-  await page.goto(SANDBOX);
-  await waitForNewRecords(page);
-  await addTopic(page, 'payments', 2);
-  await sendTo(page, 'payments', { Partition: '1', Key: '<b>bold</b>', Value: 'paid\u202e!', Headers: 'trace: 42' });
-  await batches(page, 'payments-1').click();
-  const record = panel(page).getByRole('listitem').first();
-  await record.waitFor();
-  const text = await record.innerText();
-  assert.match(text, /<b>bold<\/b>/, 'markup is shown as text');
-  assert.match(text, /paid\\u\{202e\}!/, 'invisible characters are shown as escapes');
-  assert.match(text, /trace: 42/);
-
-  // A consumer in a new group reads the record.
-  await page.getByRole('button', { name: 'Add consumer' }).click();
-  await dialog(page)
-    .getByLabel(/^Topic/)
-    .selectOption('payments');
-  await fill(page, { Group: 'audit' }, 'Add');
-  const read = assigned(page, 'audit').filter({ hasText: 'payments-1' });
-  await read.getByText(/lag 0$/).waitFor();
-  assert.match(await read.innerText(), /\b1\b/);
-
-  // Remove the consumer first: as with Apache Kafka, its requests would create the topic again.
-  await group(page, 'audit')
-    .getByRole('button', { name: /^Consumer / })
-    .click();
-  await panel(page).getByRole('button', { name: 'Remove' }).click();
-  await group(page, 'audit').getByText('No consumers').waitFor();
-  await deleteTopic(page, 'payments');
+  await test.step('a reset starts a new cluster', async () => {
+    await addTopic(page, 'payments', 1);
+    await topic(page, 'payments').waitFor();
+    await page.getByRole('button', { name: /^Storage/ }).click();
+    await reset(page);
+    await waitForNewRecords(page);
+    assert.equal(await topic(page, 'payments').count(), 0);
+  });
 });
 
 test('a reload keeps records, groups and clients', { tag: '@long' }, async ({ page }) => {
@@ -118,23 +155,28 @@ test('a reload keeps records, groups and clients', { tag: '@long' }, async ({ pa
   assert.ok((await maxCommittedOffset(page)) > 0);
 });
 
-test('killed browser processes lose no acknowledged record', async ({ page, context, allowErrors }) => {
-  allowErrors();
-  await page.goto(SANDBOX);
-  await waitForNewRecords(page);
-  await speedUpShop(page, 5);
-  for (let round = 0; round < 3; round += 1) {
-    const current = context.pages().at(-1);
-    await waitForNewRecords(current);
-    const acknowledged = card(current, 'Producer shop').getByText(/acknowledged/);
-    await until(async () => Number((await acknowledged.innerText()).replace(/\D/g, '')) > 150);
-    const seen = await highWatermarks(current);
-    await killRenderers(context);
-    await current.close().catch(() => {});
-    const next = await open(context, SANDBOX);
-    await waitForNewRecords(next, seen);
-  }
-});
+for (const [rounds, name, tag] of [
+  [1, 'a killed browser process loses no acknowledged record', []],
+  [3, 'repeated kills of the browser process lose no acknowledged record', '@long'],
+]) {
+  test(name, { tag }, async ({ page, context, allowErrors }) => {
+    allowErrors();
+    await page.goto(SANDBOX);
+    await waitForNewRecords(page);
+    await speedUpShop(page, 5);
+    for (let round = 0; round < rounds; round += 1) {
+      const current = context.pages().at(-1);
+      await waitForNewRecords(current);
+      const acknowledged = card(current, 'Producer shop').getByText(/acknowledged/);
+      await until(async () => Number((await acknowledged.innerText()).replace(/\D/g, '')) > 150);
+      const seen = await highWatermarks(current);
+      await killRenderers(context);
+      await current.close().catch(() => {});
+      const next = await open(context, SANDBOX);
+      await waitForNewRecords(next, seen);
+    }
+  });
+}
 
 test('a paused consumer stays paused after a reload', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
@@ -158,45 +200,6 @@ test('a paused consumer stays paused after a reload', { tag: '@long' }, async ({
   await member().click();
   await page.getByRole('button', { name: 'Resume fetching' }).click();
   await waitUntilCaughtUp(page);
-});
-
-test('a reset starts a new cluster', async ({ page }) => {
-  await page.goto(SANDBOX);
-  await waitForNewRecords(page);
-  await addTopic(page, 'payments', 1);
-  await topic(page, 'payments').waitFor();
-  await page.getByRole('button', { name: /^Storage/ }).click();
-  await reset(page);
-  await waitForNewRecords(page);
-  assert.equal(await topic(page, 'payments').count(), 0);
-});
-
-test('the page fits all screens', async ({ page }) => {
-  await page.goto(SANDBOX);
-  await waitForNewRecords(page);
-  await waitUntilCaughtUp(page);
-  for (const colorScheme of ['light', 'dark']) {
-    for (const [width, height] of [
-      [360, 800],
-      [1280, 800],
-      [1920, 1080],
-    ]) {
-      await page.setViewportSize({ width, height });
-      await page.emulateMedia({ colorScheme });
-      const overflow = () => page.evaluate(() => Math.max(document.documentElement.scrollWidth - innerWidth, 0));
-      await untilEqual(overflow, 0, `at ${width} px the page is too wide`);
-      const truncated = () =>
-        page
-          .locator('.log td:first-child, .log .number, .log .name')
-          .evaluateAll((cells) =>
-            cells
-              .filter((cell) => cell.clientWidth > 0 && cell.scrollWidth > cell.clientWidth)
-              .map((cell) => cell.textContent),
-          );
-      await untilEqual(truncated, [], `truncated cells in the list at ${width} px`);
-      await takePicture(page, `${width}-${colorScheme}`, { fullPage: width === 360 });
-    }
-  }
 });
 
 test('requests in flight follow the layout of the page', { tag: '@long' }, async ({ page }) => {
@@ -244,7 +247,7 @@ test('requests in flight follow the clock of the cluster', { tag: '@long' }, asy
   await until(drawn);
 });
 
-test('only visible elements are rendered', async ({ page }) => {
+test('only visible elements are rendered', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await addTopic(page, 'wide', 50);

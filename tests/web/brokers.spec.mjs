@@ -28,7 +28,7 @@ import {
 const kill = (page, id) => page.getByRole('button', { name: `Kill broker ${id}` }).click();
 const start = (page, id) => page.getByRole('button', { name: `Start broker ${id}` }).click();
 
-test('the cluster survives the loss of any broker', async ({ page }) => {
+test('the cluster survives the loss of any broker', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await waitUntilCaughtUp(page);
@@ -73,20 +73,52 @@ test('the cluster survives the loss of any broker', async ({ page }) => {
     .waitFor();
 });
 
-test('records are rejected while too few replicas are in sync', async ({ page }) => {
+test('brokers are killed and started by keyboard and by mouse', async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
-  await setSpeed(page, 5);
-  await kill(page, 1);
-  await kill(page, 2);
-  await topic(page, 'orders').getByText('1 in sync, needs 2').nth(2).waitFor();
-  await showTab(page, 'Requests');
-  await rows(page).getByText('NOT_ENOUGH_REPLICAS').first().waitFor();
-  await start(page, 1);
-  await waitForNewRecords(page, await highWatermarks(page));
+
+  await test.step('the arrow keys move the focus across the stage, Enter opens, and K kills and starts', async () => {
+    const { keyboard } = page;
+    const press = async (...keys) => {
+      for (const key of keys) await keyboard.press(key);
+      return page.evaluate(
+        () => document.activeElement.getAttribute('aria-label') ?? document.activeElement.textContent,
+      );
+    };
+    await broker(page, 1).getByRole('button', { name: 'Broker 1', exact: true }).focus();
+    assert.match(await press('ArrowRight'), /^orders-0 on broker 1: /);
+    assert.match(await press('ArrowRight', 'ArrowDown'), /^orders-1 on broker 2: /);
+    assert.equal(await press('ArrowUp', 'ArrowUp'), 'Partition 1');
+    assert.match(await press('ArrowLeft', 'ArrowDown', 'ArrowDown', 'ArrowDown'), /^orders-0 on broker 3: /);
+    await press('Enter');
+    await panel(page).getByRole('heading', { name: 'orders-0' }).waitFor();
+    await until(async () => (await press()) === 'orders-0');
+    await press('Escape');
+    await until(async () => (await press()).startsWith('orders-0 on broker 3: '));
+    assert.equal(await press('ArrowUp', 'ArrowLeft'), 'Broker 2');
+    await press('k');
+    await broker(page, 2)
+      .getByText(/^down for/)
+      .waitFor();
+    await press('Shift+K');
+    await broker(page, 2)
+      .getByText(/^down for/)
+      .waitFor({ state: 'detached' });
+  });
+
+  await test.step('records are rejected while too few replicas are in sync', async () => {
+    await setSpeed(page, 5);
+    await kill(page, 1);
+    await kill(page, 2);
+    await topic(page, 'orders').getByText('1 in sync, needs 2').nth(2).waitFor();
+    await showTab(page, 'Requests');
+    await rows(page).getByText('NOT_ENOUGH_REPLICAS').first().waitFor();
+    await start(page, 1);
+    await waitForNewRecords(page, await highWatermarks(page));
+  });
 });
 
-test('another controller takes over, and a majority is needed', async ({ page }) => {
+test('another controller takes over, and a majority is needed', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await setSpeed(page, 5);
@@ -181,35 +213,6 @@ test('all nodes and all records come back after a reload', { tag: '@long' }, asy
     .waitFor({ state: 'detached' });
 });
 
-test('the arrow keys move the focus across the stage, Enter opens, and K kills and starts', async ({ page }) => {
-  await page.goto(SANDBOX);
-  await waitForNewRecords(page);
-  const { keyboard } = page;
-  const press = async (...keys) => {
-    for (const key of keys) await keyboard.press(key);
-    return page.evaluate(() => document.activeElement.getAttribute('aria-label') ?? document.activeElement.textContent);
-  };
-  await broker(page, 1).getByRole('button', { name: 'Broker 1', exact: true }).focus();
-  assert.match(await press('ArrowRight'), /^orders-0 on broker 1: /);
-  assert.match(await press('ArrowRight', 'ArrowDown'), /^orders-1 on broker 2: /);
-  assert.equal(await press('ArrowUp', 'ArrowUp'), 'Partition 1');
-  assert.match(await press('ArrowLeft', 'ArrowDown', 'ArrowDown', 'ArrowDown'), /^orders-0 on broker 3: /);
-  await press('Enter');
-  await panel(page).getByRole('heading', { name: 'orders-0' }).waitFor();
-  await until(async () => (await press()) === 'orders-0');
-  await press('Escape');
-  await until(async () => (await press()).startsWith('orders-0 on broker 3: '));
-  assert.equal(await press('ArrowUp', 'ArrowLeft'), 'Broker 2');
-  await press('k');
-  await broker(page, 2)
-    .getByText(/^down for/)
-    .waitFor();
-  await press('Shift+K');
-  await broker(page, 2)
-    .getByText(/^down for/)
-    .waitFor({ state: 'detached' });
-});
-
 test('disks and links fail and are repaired', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
@@ -250,7 +253,7 @@ test('disks and links fail and are repaired', { tag: '@long' }, async ({ page })
   await waitForNewRecords(page, await highWatermarks(page));
 });
 
-test('a broker can be added, stays after a reload, and receives partitions', async ({ page }) => {
+test('a broker can be added, stays after a reload, and receives partitions', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await page.getByRole('button', { name: 'Add broker' }).click();

@@ -42,7 +42,7 @@ async function replaceLine(page, text, line) {
   await page.keyboard.insertText(line);
 }
 
-test('a challenge is solved in code, after a crash was replayed', async ({ page }) => {
+test('a challenge is solved in code, after a crash was replayed', { tag: '@long' }, async ({ page }) => {
   await page.goto('#/learn/charge-exactly-once');
   const bank = page.getByRole('region', { name: 'Outside system' });
   await button(page, 'Run').click();
@@ -75,7 +75,7 @@ test('a challenge is solved in code, after a crash was replayed', async ({ page 
   await assertSolved(page);
 });
 
-test('the Requests tab draws a sequence diagram of any client', async ({ page }) => {
+test('the Requests tab draws a sequence diagram of any client', { tag: '@long' }, async ({ page }) => {
   await page.goto('#/learn/book-every-payment');
   await changes(page).waitFor();
   await showTab(page, 'Requests');
@@ -148,7 +148,7 @@ test('an incident hides its fault until it is named, and ends with a post-mortem
   await page.waitForURL(/troubleshooting\.8$/);
 });
 
-test('a challenge is solved with dialogs, after a failed run was replayed', async ({ page }) => {
+test('a challenge is solved with dialogs, after a failed run was replayed', { tag: '@long' }, async ({ page }) => {
   await page.goto('#/learn');
   await page.getByRole('link', { name: /^Challenge: Book every payment/ }).click();
   await openSettings(page, 'Producer shop');
@@ -197,7 +197,7 @@ test('a challenge is solved with dialogs, after a failed run was replayed', asyn
   await page.getByRole('link', { name: /^Challenge: Book every payment.*done$/ }).waitFor();
 });
 
-test('a challenge is solved in the terminal, and a change can be undone', { tag: '@long' }, async ({ page }) => {
+test('a challenge is solved in the terminal, and a change can be undone', async ({ page }) => {
   await page.goto('#/learn/addresses-within-a-budget');
   await changes(page).waitFor();
   await showTab(page, 'Terminal');

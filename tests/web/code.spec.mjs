@@ -72,7 +72,7 @@ test('the Upstash samples run in the sandbox', { tag: '@long' }, async ({ page }
   await waitForOutput(page, 'mild morning air');
 });
 
-test('a missing URL and a missing partition get a hint', async ({ page }) => {
+test('a missing URL and a missing partition get a hint', { tag: '@long' }, async ({ page }) => {
   await openCode(page);
   await add(page, 'Empty program');
   await run(page, `new (require('@upstash/kafka').Kafka)({ url: '<UPSTASH_KAFKA_REST_URL>' });`);
@@ -86,7 +86,7 @@ test('a missing URL and a missing partition get a hint', async ({ page }) => {
   await waitForOutput(page, 'Hint: The topic orders has no partition 70.');
 });
 
-test('the editor is loaded when it is opened, and keeps its programs', async ({ page, assets }) => {
+test('the editor is loaded when it is opened, and keeps its programs', { tag: '@long' }, async ({ page, assets }) => {
   const loaded = [];
   page.on('request', (request) => request.url().includes('/code/') && loaded.push(request.url()));
   await page.goto(SANDBOX);
@@ -149,7 +149,7 @@ test('the editor is loaded when it is opened, and keeps its programs', async ({ 
   await untilEqual(programs, ['producer.ts', 'consumer.ts']);
 });
 
-test('an error of a program points to its line', async ({ page }) => {
+test('an error of a program points to its line', { tag: '@long' }, async ({ page }) => {
   await openCode(page, EMPTY_CLUSTER);
   const types = `${KAFKA}\ninterface Order {\n  item: string\n}\n`;
   for (const [fifthLine, error] of [
@@ -500,7 +500,7 @@ test('a lesson says that a reload has stopped its programs', { tag: '@long' }, a
   await pressInLesson(page, 'Next');
 });
 
-test('the lesson partitioners is solved with its hint', async ({ page }) => {
+test('the lesson partitioners is solved with its hint', { tag: '@long' }, async ({ page }) => {
   await openCode(page, '#/learn/partitioners');
   await predict(page);
   await press(page, 'Run');
@@ -521,7 +521,7 @@ test('the lesson partitioners is solved with its hint', async ({ page }) => {
   await pressInLesson(page, 'Next');
 });
 
-test('the lesson serverless-and-rest is solved with its programs', async ({ page }) => {
+test('the lesson serverless-and-rest is solved with its programs', { tag: '@long' }, async ({ page }) => {
   await openCode(page, '#/learn/serverless-and-rest');
   await addTopic(page, 'ulysses', 3);
   await press(page, 'Run');

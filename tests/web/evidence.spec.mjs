@@ -83,7 +83,7 @@ test('an isolated leader loses the records that it has acknowledged with acks=1'
   await checkAppearance(page, 'loss-record');
 });
 
-test('a lost response duplicates a record without idempotence', async ({ page }) => {
+test('a lost response duplicates a record without idempotence', { tag: '@long' }, async ({ page }) => {
   await page.goto(EMPTY_CLUSTER);
   await topic(page, 'orders').waitFor();
   await addProducer(page, 'orders', { 'Records per second': '0.5', 'Different keys': '3' }, { Idempotence: 'off' });
@@ -114,7 +114,7 @@ test('a lost response duplicates a record without idempotence', async ({ page })
   await checkAppearance(page, 'duplicate');
 });
 
-test('a compacted log has the same number of records everywhere', async ({ page }) => {
+test('a compacted log has the same number of records everywhere', { tag: '@long' }, async ({ page }) => {
   await page.goto(EMPTY_CLUSTER);
   await topic(page, 'orders').waitFor();
   await page.getByRole('button', { name: 'New topic' }).click();
@@ -140,7 +140,7 @@ test('a compacted log has the same number of records everywhere', async ({ page 
   await until(async () => (await page.getByRole('button', { name: /^Record \d+ of partition 0$/ }).count()) === count);
 });
 
-test('a record is sent from the stage, and a malformed header is refused', async ({ page }) => {
+test('a record is sent from the stage, and a malformed header is refused', { tag: '@long' }, async ({ page }) => {
   await page.goto(EMPTY_CLUSTER);
   const form = page.getByRole('form', { name: 'Your record' });
   await form.getByLabel('Key').fill('alice');
@@ -193,7 +193,7 @@ test('metrics show an outage, also in the past and as CSV', async ({ page }) => 
   await underReplicated.getByText('0', { exact: true }).waitFor();
 });
 
-test('metrics have a time range, and the latency of each group', async ({ page }) => {
+test('metrics have a time range, and the latency of each group', { tag: '@long' }, async ({ page }) => {
   const script = ['create-topic name=orders partitions=1', 'add-producer topic=orders rate=2'];
   script.push('add-consumer group=billing topics=orders', 'add-consumer group=audit topics=orders pace=1');
   await page.goto(sharedRoute(1, script));
@@ -214,7 +214,7 @@ test('metrics have a time range, and the latency of each group', async ({ page }
   assert.equal(csv.trim().split('\n').length, 61);
 });
 
-test('a partition is reassigned, and gets its preferred leader', async ({ page }) => {
+test('a partition is reassigned, and gets its preferred leader', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   const leader = await leaderOf(page, 'orders-0');
@@ -233,7 +233,7 @@ test('a partition is reassigned, and gets its preferred leader', async ({ page }
   await until(async () => (await leaderOf(page, 'orders-0')) === preferred);
 });
 
-test('brokers keep their racks after a reload, and a rack can be killed', async ({ page }) => {
+test('brokers keep their racks after a reload, and a rack can be killed', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   const show = (id) =>
@@ -253,7 +253,7 @@ test('brokers keep their racks after a reload, and a rack can be killed', async 
   await page.getByText('1 of 3 running').waitFor();
 });
 
-test('big clusters fit without scrolling', async ({ page }) => {
+test('big clusters fit without scrolling', { tag: '@long' }, async ({ page }) => {
   const topics = Object.entries({ clicks: 24, orders: 3, payments: 1 });
   const script = [
     ...topics.map(([name, partitions]) => `create-topic name=${name} partitions=${partitions} replication=3`),
@@ -277,7 +277,7 @@ test('big clusters fit without scrolling', async ({ page }) => {
   await takePicture(page, 'big');
 });
 
-test('the sandbox waits while a lesson is open', async ({ page }) => {
+test('the sandbox waits while a lesson is open', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await page.getByRole('button', { name: 'Kill broker 2' }).click();

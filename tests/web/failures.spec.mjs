@@ -135,7 +135,9 @@ test('a tab that outlives its build asks for a reload instead of mixing two buil
   await waitForNewRecords(page, seen);
 });
 
-test('commands wait until the cluster has started, and fail if it cannot start', async ({ context }) => {
+test('commands wait until the cluster has started, and fail if it cannot start', { tag: '@long' }, async ({
+  context,
+}) => {
   const openWithHeldDownload = async () => {
     const request = new Promise((resolve) => context.route(WORKER_WASM, resolve, { times: 1 }));
     const page = await open(context, SANDBOX);
@@ -157,7 +159,11 @@ test('commands wait until the cluster has started, and fail if it cannot start',
   await waitForDialogError(secondTab, 'No cluster is running.');
 });
 
-test('a failed download of the cluster program can be retried', async ({ page, context, allowErrors }) => {
+test('a failed download of the cluster program can be retried', { tag: '@long' }, async ({
+  page,
+  context,
+  allowErrors,
+}) => {
   allowErrors();
   await context.route(WORKER_WASM, (route) => route.fulfill({ status: 404 }));
   await page.goto(SANDBOX);
@@ -232,7 +238,7 @@ test('shore serve runs on a saved copy', async ({ page }) => {
   }
 });
 
-test('without IndexedDB the cluster runs in memory', async ({ page, context }) => {
+test('without IndexedDB the cluster runs in memory', { tag: '@long' }, async ({ page, context }) => {
   await context.route(`**/${WORKER_LOADER}`, async (route) => {
     const response = await route.fetch();
     const removeIndexedDb = "Object.defineProperty(self, 'indexedDB', { value: undefined });";

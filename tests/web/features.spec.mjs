@@ -34,7 +34,7 @@ import {
 /** The transaction states in the labels of batches. */
 const TRANSACTION_STATES = ['in an open transaction', 'aborted', 'committed', 'commit marker', 'abort marker'];
 
-test('topics can be created, configured, extended and truncated', async ({ page }) => {
+test('topics can be created, configured, extended and truncated', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
 
@@ -117,7 +117,7 @@ test('topics can be created, configured, extended and truncated', async ({ page 
   await topic(page, 'payments').waitFor({ state: 'detached' });
 });
 
-test('the panel of a group shows each step of a rebalance', async ({ page }) => {
+test('the panel of a group shows each step of a rebalance', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await waitUntilCaughtUp(page);
@@ -214,7 +214,7 @@ test('a cooperative rebalance can be compared with an eager one', { tag: '@long'
   await takePicture(page, 'rebalances');
 });
 
-test('clients restart with new settings', async ({ page }) => {
+test('clients restart with new settings', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   const settings = async (card) => {
@@ -247,7 +247,7 @@ test('clients restart with new settings', async ({ page }) => {
   await fact(page, 'Fails on').getByText('then skips the record').waitFor();
 });
 
-test('the offsets of a group can be reset while it has no members', async ({ page }) => {
+test('the offsets of a group can be reset while it has no members', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await waitUntilCaughtUp(page);
@@ -325,7 +325,7 @@ test('compaction and retention can be watched at high speed', { tag: '@long' }, 
   await waitUntilCaughtUp(page);
 });
 
-test('a partition shows the transactions in it', async ({ page }) => {
+test('a partition shows the transactions in it', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await addTopic(page, 'transfers', 1);

@@ -92,7 +92,7 @@ test('a record is followed through a topology, whose code is then changed', asyn
   );
 });
 
-test('a link and another browser tab leave the saved code alone', async ({ page }) => {
+test('a link and another browser tab leave the saved code alone', { tag: '@long' }, async ({ page }) => {
   const key = 'kafka-shore programs';
   await page.goto(WORD_COUNT);
   const save = (files) => page.evaluate((item) => localStorage.setItem(...item), [key, JSON.stringify(files)]);
@@ -213,7 +213,7 @@ test('a failed task shows no figures, which would become stale', { tag: '@long' 
   assert.equal(await page.getByText('The count is').count(), 0);
 });
 
-test('a lesson shows its application again after another lesson', async ({ page }) => {
+test('a lesson shows its application again after another lesson', { tag: '@long' }, async ({ page }) => {
   for (const [lesson, instance] of [
     ['filter-and-transform', 'audit-1'],
     ['repartitioning', 'sales-1'],
@@ -265,7 +265,7 @@ test('windows accept new records after a fast run and a reload', { tag: '@long' 
   assert.doesNotMatch(await count.innerText(), /dropped/);
 });
 
-test('an application does not hide a consumer group with its name', async ({ page }) => {
+test('an application does not hide a consumer group with its name', { tag: '@long' }, async ({ page }) => {
   const source = JSON.stringify('builder.stream("a").to("b");');
   const actions = [
     'create-topic name=a partitions=1',
@@ -278,7 +278,7 @@ test('an application does not hide a consumer group with its name', async ({ pag
   await node(page, 'group:billing').waitFor();
 });
 
-test('a topic in the column of an application is readable', async ({ page }) => {
+test('a topic in the column of an application is readable', { tag: '@long' }, async ({ page }) => {
   const source = JSON.stringify('builder.stream("b").to("c");');
   const actions = [
     'create-topic name=a partitions=1',
@@ -293,7 +293,7 @@ test('a topic in the column of an application is readable', async ({ page }) => 
   assert.ok(topic.width >= 250, `${topic.width}`);
 });
 
-test('a phone begins with the flow of the Sandbox', async ({ page }) => {
+test('a phone begins with the flow of the Sandbox', { tag: '@long' }, async ({ page }) => {
   await page.setViewportSize({ width: 390, height: 800 });
   await page.goto(SANDBOX);
   await node(page, 'topic:orders').locator('.lane-record').first().waitFor();

@@ -56,7 +56,7 @@ test('records of a share group are released, rejected and accepted by hand', asy
   await fact(page, 'Lock duration').getByText('20 s').waitFor();
 });
 
-test('a new consumer gets the assignor of its group', async ({ page }) => {
+test('a new consumer gets the assignor of its group', { tag: '@long' }, async ({ page }) => {
   const route = sharedRoute(1, [
     'create-topic name=t partitions=2',
     'add-consumer name=a-1 group=a topics=t assignors=range',
@@ -68,7 +68,9 @@ test('a new consumer gets the assignor of its group', async ({ page }) => {
   await card(page, 'Consumer b-2').getByText('t-1').waitFor();
 });
 
-test('a group migrates to the consumer protocol, and a reload leaves no old members', async ({ page }) => {
+test('a group migrates to the consumer protocol, and a reload leaves no old members', { tag: '@long' }, async ({
+  page,
+}) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await addConsumer(page, { Group: 'billing' }, { Protocol: 'consumer' });

@@ -100,7 +100,7 @@ test('Start over resets the code of a lesson after a reload', { tag: '@long' }, 
   await page.getByLabel('Code of sales.java').getByText('by-customer').waitFor();
 });
 
-test('a lesson leads from the index to its advice', async ({ page }) => {
+test('a lesson leads from the index to its advice', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await page.getByRole('link', { name: 'Learn', exact: true }).click();
@@ -168,7 +168,7 @@ test('a lesson keeps its step, prediction and hints through a panel and a reload
   await lesson(page).getByRole('heading', { name: 'What happened' }).waitFor();
 });
 
-test('links and progress with the former name of a lesson still work', async ({ page }) => {
+test('links and progress with the former name of a lesson still work', { tag: '@long' }, async ({ page }) => {
   await page.goto('#/learn/first-record');
   const stored = (key) => page.evaluate((name) => localStorage.getItem(`kafka-shore ${name}`), key);
   await sendValue(page, 'tea');
@@ -199,7 +199,7 @@ test('links and progress with the former name of a lesson still work', async ({ 
   await until(async () => (await records(page).count()) === 1);
 });
 
-test('a lesson pauses at its evidence, and its figures are those of the stage', async ({ page }) => {
+test('a lesson pauses at its evidence, and its figures are those of the stage', { tag: '@long' }, async ({ page }) => {
   await play(page, 'acks', () => {});
   await page.getByRole('button', { name: 'Play', exact: true }).waitFor();
   const time = await clock(page);
@@ -209,7 +209,7 @@ test('a lesson pauses at its evidence, and its figures are those of the stage', 
   assert.equal(await clock(page), time);
 });
 
-test('a lesson offers to rewind when a task can no longer be done', async ({ page }) => {
+test('a lesson offers to rewind when a task can no longer be done', { tag: '@long' }, async ({ page }) => {
   await page.goto('#/learn/transactions');
   await lesson(page).getByRole('radio').first().check();
   assert.equal(await page.getByRole('button', { name: 'New topic' }).count(), 0);
@@ -228,7 +228,7 @@ test('a lesson offers to rewind when a task can no longer be done', async ({ pag
   await button(page, 'Next').click();
 });
 
-test('a lesson has topics of its own', async ({ page }) => {
+test('a lesson has topics of its own', { tag: '@long' }, async ({ page }) => {
   await page.goto('#/learn/consumers');
   await page.getByRole('button', { name: 'Show all controls' }).click();
   await page.getByRole('link', { name: 'Topics', exact: true }).click();
@@ -240,7 +240,7 @@ test('a lesson has topics of its own', async ({ page }) => {
   await records(page).first().waitFor();
 });
 
-test('a lesson can be done by keyboard alone', async ({ page }) => {
+test('a lesson can be done by keyboard alone', { tag: '@long' }, async ({ page }) => {
   await page.goto('#/learn/consumers');
   const press = async (name, within, key = 'Enter') => {
     await tabTo(page, name, within);

@@ -9,7 +9,7 @@ import { batches, highWatermarks, panel, SANDBOX, sendRecord, until, waitForNewR
 
 const inRepository = (path) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 
-test('a failed run of explore opens on the page', async ({ page }) => {
+test('a failed run of explore opens on the page', { tag: '@long' }, async ({ page }) => {
   const { explore } = await import('../../js/dist/node.js');
   const { default: example } = await import('../../examples/retry-duplicates.mjs');
   const error = await explore({ timeout: 60_000 }, (shore) => example(shore, { isFixed: false })).catch(
@@ -28,7 +28,7 @@ test('a failed run of explore opens on the page', async ({ page }) => {
   await page.getByRole('article').getByText('1 duplicated').waitFor();
 });
 
-test('the npm package and the page open the same cluster', { tag: '@long' }, async ({ page, context, baseURL }) => {
+test('the npm package and the page open the same cluster', async ({ page, context, baseURL }) => {
   // Only this test needs the packages of js/.
   const { bundleForPage } = await import('../../js/packaging/bundle.mjs');
   const directory = mkdtempSync(join(tmpdir(), 'shore-package-'));

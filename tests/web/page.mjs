@@ -26,7 +26,7 @@ export async function until(check, timeout = 60_000) {
     const value = await check();
     if (value) return value;
     assert.ok(Date.now() < deadline, `still false after ${timeout} ms: ${check}`);
-    await new Promise((resolve) => setTimeout(resolve, 50));
+    await new Promise((resolve) => setTimeout(resolve, 100));
   }
 }
 

@@ -28,7 +28,7 @@ import {
   waitUntilCaughtUp,
 } from './page.mjs';
 
-test('a consumer stays selected while it joins its group', async ({ page }) => {
+test('a consumer stays selected while it joins its group', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await waitUntilCaughtUp(page);
@@ -48,7 +48,7 @@ test('a consumer stays selected while it joins its group', async ({ page }) => {
   assert.equal(await member.count(), 1);
 });
 
-test('the panel of a request shows its response as soon as it arrives', async ({ page }) => {
+test('the panel of a request shows its response as soon as it arrives', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   // A consumer that has caught up always has a waiting fetch.
@@ -68,7 +68,7 @@ test('the panel of a request shows its response as soon as it arrives', async ({
   assert.match(await fact(page, 'Latency').innerText(), /ms$/);
 });
 
-test('a request can be made to fail', async ({ page }) => {
+test('a request can be made to fail', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await pause(page);
@@ -89,7 +89,7 @@ test('a request can be made to fail', async ({ page }) => {
     .waitFor();
 });
 
-test('a click hits the row under the pointer while the list moves', async ({ page }) => {
+test('a click hits the row under the pointer while the list moves', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await showTab(page, 'Requests');
@@ -118,7 +118,7 @@ test('a click hits the row under the pointer while the list moves', async ({ pag
   }
 });
 
-test('forms keep their content', async ({ page }) => {
+test('forms keep their content', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await page.getByRole('button', { name: 'New topic' }).click();
@@ -149,7 +149,7 @@ test('forms keep their content', async ({ page }) => {
   await fact(page, 'Log end offset').getByText('1', { exact: true }).waitFor();
 });
 
-test('a new panel has the keyboard focus and starts at its top', async ({ page }) => {
+test('a new panel has the keyboard focus and starts at its top', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await showTopic(page, 'orders');
@@ -165,7 +165,7 @@ test('a new panel has the keyboard focus and starts at its top', async ({ page }
   assert.equal(await panel(page).evaluate((panel) => panel.scrollTop), 0);
 });
 
-test('long names do not widen the page', async ({ page }) => {
+test('long names do not widen the page', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   const name = 'com.example.warehouse.inventory-adjustments.of-all-countries.v2';
@@ -194,7 +194,7 @@ test('long names do not widen the page', async ({ page }) => {
   assert.equal(await dialog(page).evaluate((dialog) => dialog.scrollTop), 0);
 });
 
-test('an empty cluster says what to do next', async ({ page }) => {
+test('an empty cluster says what to do next', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   for (const client of ['Producer shop', 'Consumer billing-1', 'Consumer billing-2']) {

@@ -14,7 +14,7 @@ export default defineConfig({
     { name: 'trunk', testMatch: TRUNK, default: false },
   ],
   outputDir: join(TARGET, 'web-tests'),
-  reporter: 'list',
+  reporter: 'line',
   fullyParallel: true,
   workers: 2,
   retries: 0,

@@ -24,7 +24,7 @@ import {
   waitUntilCaughtUp,
 } from './page.mjs';
 
-test('a link replays a run with the same leaders and records', async ({ page, context }) => {
+test('a link replays a run with the same leaders and records', { tag: '@long' }, async ({ page, context }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await page.getByRole('button', { name: 'Kill broker 2' }).click();
@@ -109,7 +109,7 @@ test('a link starts a cluster with the same topics, clients and faults', { tag: 
   assert.equal(new URL(other.url()).hash, '#/');
 });
 
-test('a cluster whose nodes are all down can become the sandbox', async ({ page }) => {
+test('a cluster whose nodes are all down can become the sandbox', { tag: '@long' }, async ({ page }) => {
   const route = sharedRoute(1, ['create-topic name=payments partitions=1', '@2s kill-node node=1']);
   await page.goto(route);
   const openInSandbox = page.getByRole('button', { name: 'Open in the sandbox' });

@@ -23,7 +23,7 @@ import {
 
 const rack = (page, name) => page.getByRole('region', { name: `Rack ${name}`, exact: true });
 
-test('the width goes to the selected topic, or else to the active ones', async ({ page }) => {
+test('the width goes to the selected topic, or else to the active ones', { tag: '@long' }, async ({ page }) => {
   const script = [
     'create-topic name=audit partitions=1',
     'create-topic name=clicks partitions=6',
@@ -48,7 +48,7 @@ test('the width goes to the selected topic, or else to the active ones', async (
 
 // Each cluster is checked while a broker is down, at several widths and with a selected topic.
 for (let seed = 2; seed <= 16; seed += 1) {
-  const tag = seed > 3 ? '@long' : [];
+  const tag = seed > 2 ? '@long' : [];
   test(`a generated cluster has no clipped or overlapping text: seed ${seed}`, { tag }, async ({ page }) => {
     const { brokers, names, script } = generateCluster(seed);
     await page.goto(sharedRoute(brokers, script));
@@ -67,7 +67,7 @@ for (let seed = 2; seed <= 16; seed += 1) {
   });
 }
 
-test('racks are assigned in one step, killed and started', async ({ page }) => {
+test('racks are assigned in one step, killed and started', { tag: '@long' }, async ({ page }) => {
   const script = ['create-topic name=orders partitions=3', 'add-producer topic=orders rate=2 keys=6'];
   await page.goto(sharedRoute(6, script));
   await page.getByText('6 of 6 running').waitFor();
@@ -108,6 +108,7 @@ test('a record has the colour of its key in flight, on each replica and at its c
     'add-producer topic=orders rate=4 keys=1',
     'add-consumer group=billing topics=orders',
   ];
+  await page.emulateMedia({ reducedMotion: 'no-preference' });
   await page.goto(sharedRoute(3, script));
   await group(page, 'billing').locator('.record-key.hue-1:visible').waitFor();
   for (const id of [1, 2, 3]) await broker(page, id).locator('.keyed[style*="--hue-1"]').first().waitFor();
@@ -141,7 +142,7 @@ test('a group counts the records that it has handled twice', async ({ page }) =>
   await assertAccessible(page, 'repeated records');
 });
 
-test('a rebalance that took milliseconds is folded', async ({ page }) => {
+test('a rebalance that took milliseconds is folded', { tag: '@long' }, async ({ page }) => {
   const consumer = 'add-consumer group=billing topics=orders assignors=range';
   const script = ['create-topic name=orders partitions=3', consumer, `@8s ${consumer}`, '@14s pause'];
   await page.goto(sharedRoute(3, script));

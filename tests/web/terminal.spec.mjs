@@ -93,7 +93,7 @@ test('the quickstart of Apache Kafka works word for word', async ({ page }) => {
   await card(page, 'Producer console-producer').waitFor({ state: 'detached' });
 });
 
-test('a tutorial with Docker and kafkajs works in the terminal', async ({ page }) => {
+test('a tutorial with Docker and kafkajs works in the terminal', { tag: '@long' }, async ({ page }) => {
   await openCode(page, NO_TOPICS);
   const start =
     "import { Kafka } from 'kafkajs'; const kafka = new Kafka({ clientId: 'my-app', brokers: ['localhost:9092'] });";
@@ -154,7 +154,9 @@ test('a tutorial with Docker and kafkajs works in the terminal', async ({ page }
   await interrupt(page, 2);
 });
 
-test('programs register schemas in all formats, which curl finds after a reload', async ({ page }) => {
+test('programs register schemas in all formats, which curl finds after a reload', { tag: '@long' }, async ({
+  page,
+}) => {
   await openCode(page);
   await add(page, 'Avro producer');
   await page.getByRole('button', { name: 'Run', exact: true }).click();
@@ -178,7 +180,7 @@ test('programs register schemas in all formats, which curl finds after a reload'
   await check(page, [['curl localhost:8081/subjects', /^\["JSON","PROTOBUF","payments-value"\]$/]]);
 });
 
-test('a tutorial with ZooKeeper and kafka-node works in the terminal', async ({ page }) => {
+test('a tutorial with ZooKeeper and kafka-node works in the terminal', { tag: '@long' }, async ({ page }) => {
   await openTerminal(page);
   await check(page, [
     ['brew install kafka', /^[^\n]+$/],
@@ -204,7 +206,7 @@ test('a tutorial with ZooKeeper and kafka-node works in the terminal', async ({ 
   await waitFor(page, "{ test: { '0': 0 } }");
 });
 
-test('kafka-node in the Code tab prints what the real package prints', async ({ page }) => {
+test('kafka-node in the Code tab prints what the real package prints', { tag: '@long' }, async ({ page }) => {
   const read = (name) => readFileSync(new URL(`../clients/kafka-node/${name}`, import.meta.url), 'utf8');
   await openCode(page, sharedRoute(1, ['create-topic name=one partitions=1', 'create-topic name=three partitions=3']));
   await topic(page, 'three').waitFor();
@@ -230,7 +232,9 @@ test('kafka-node in the Code tab prints what the real package prints', async ({ 
   await until(async () => /one +0 +4 +4 +0/.test(await output(page, describe)));
 });
 
-test('a terminal has history, completion and Ctrl-D, and rewinds with the clock', async ({ page }) => {
+test('a terminal has history, completion and Ctrl-D, and rewinds with the clock', { tag: '@long' }, async ({
+  page,
+}) => {
   await openTerminal(page, sharedRoute(1, ['create-topic name=orders partitions=1']));
   await topic(page, 'orders').waitFor();
   const keys = async (text, key, expected) => {
@@ -275,7 +279,7 @@ test('a terminal has history, completion and Ctrl-D, and rewinds with the clock'
   await waitFor(page, 'orders:0:1');
 });
 
-test('a reload keeps files and killed brokers, and shows each consumer once', async ({ page }) => {
+test('a reload keeps files and killed brokers, and shows each consumer once', { tag: '@long' }, async ({ page }) => {
   await openTerminal(page, SANDBOX);
   await waitUntilCaughtUp(page);
   await output(page, 'echo tea > notes.txt');
@@ -293,7 +297,7 @@ test('a reload keeps files and killed brokers, and shows each consumer once', as
   await page.getByText('3 of 3 running').waitFor();
 });
 
-test('a click on a command in a lesson or a dialog types it', async ({ page, context }) => {
+test('a click on a command in a lesson or a dialog types it', { tag: '@long' }, async ({ page, context }) => {
   await page.goto('#/learn/command-line-tools');
   await broker(page, 1).waitFor();
   await lesson(page)
@@ -317,7 +321,7 @@ test('a click on a command in a lesson or a dialog types it', async ({ page, con
   await topic(sandbox, 'typed').waitFor();
 });
 
-test('a phone has buttons for the keys of a terminal', async ({ page }) => {
+test('a phone has buttons for the keys of a terminal', { tag: '@long' }, async ({ page }) => {
   await openTerminal(page);
   await page.setViewportSize({ width: 390, height: 800 });
   await type(page, `kafka-console-producer.sh ${SERVER} --topic orders`);

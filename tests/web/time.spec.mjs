@@ -10,6 +10,7 @@ import {
   resume,
   rows,
   SANDBOX,
+  setSpeed,
   topic,
   until,
   waitForDialogClose,
@@ -25,8 +26,11 @@ const total = (numbers) => numbers.reduce((sum, number) => sum + number, 0);
 
 test('the history can be rewound and replayed', async ({ page }) => {
   await page.goto(SANDBOX);
+  await waitForNewRecords(page);
+  await setSpeed(page, 5);
   await waitUntilCaughtUp(page);
   await until(async () => total(await highWatermarks(page)) > 12);
+  await setSpeed(page, 1);
   const atKill = await clock(page);
   await broker(page, 2).getByRole('button', { name: 'Kill' }).click();
   await bar(page).getByRole('button', { name: 'Broker 2 killed' }).waitFor();
@@ -70,7 +74,7 @@ test('the cluster runs until a condition holds', { tag: '@long' }, async ({ page
   assert.ok(end >= 300 && end < 310, `orders-0 ends at ${end}`);
 });
 
-test('a change in the history begins a new branch, which a reload keeps', async ({ page }) => {
+test('a change in the history begins a new branch, which a reload keeps', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitUntilCaughtUp(page);
   const early = await highWatermarks(page);

@@ -102,7 +102,7 @@ test('topics have URLs, and the cluster continues to run', { tag: '@long' }, asy
   await page.getByText('This topic does not exist').waitFor();
 });
 
-test('records can be found, opened and followed', async ({ page }) => {
+test('records can be found, opened and followed', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await addTopic(page, 'letters', 1);
@@ -191,7 +191,7 @@ add-producer name=counter topic=numbers rate=100000 generator=numbered limit=100
   await waitForFocus(page, 'Record 1 of partition 0');
 });
 
-test('records of killed brokers and of the history can be read', async ({ page }) => {
+test('records of killed brokers and of the history can be read', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await waitForNewRecords(page, await highWatermarks(page));

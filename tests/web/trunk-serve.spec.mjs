@@ -19,8 +19,7 @@ test('trunk serve shows the page, and builds it once after a change', async ({ p
   rmSync(NEW_FILE, { force: true });
   const port = await freePort();
   const options = ['--skip-version-check', '--log', 'trunk=info', '--port', port, '--dist', 'target/trunk-serve'];
-  // Playwright sets FORCE_COLOR in its workers, and the log must be plain text.
-  const trunk = spawn('trunk', ['serve', ...options], { cwd: ROOT, env: { ...process.env, FORCE_COLOR: undefined } });
+  const trunk = spawn('trunk', ['serve', ...options], { cwd: ROOT });
   let log = '';
   for (const stream of [trunk.stdout, trunk.stderr]) stream.on('data', (chunk) => (log += chunk));
   const count = (text) => log.split(text).length - 1;
