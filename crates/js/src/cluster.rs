@@ -152,7 +152,7 @@ impl Cluster {
     /// Executes an action in text form, such as `kill-node node=2`.
     pub fn act(&self, action: &str) -> Result<(), String> {
         let action = parse_action(action)?;
-        Ok(self.with_host(|host| host.act(action))??)
+        self.with_host(|host| host.act(action))?.map_err(String::from)
     }
 
     /// Like `act`, but `actionDone` follows with the number that this returns.

@@ -20,7 +20,8 @@ impl Inner {
             Command::Streams(application, command) => {
                 let result = self.execute_for_application(&application, &command);
                 self.handle_branch_change();
-                return self.messages.push(FromWorker::CommandResult { id, result: result.map(Into::into) });
+                self.messages.push(FromWorker::CommandResult { id, result: result.map(Into::into) });
+                return;
             }
             Command::Step => self.step().map(|()| None),
             Command::StepBack => self.seek(Timeline::step_back),
