@@ -1,6 +1,6 @@
 //! Follows actions until their effect is complete, for hosts that report the result of each action.
 //!
-//! Most actions end later than the call that begins them: a node takes time to stop, and a partition takes time to move.
+//! Most actions end later than the call that begins them: a node takes time to stop, and a partition to move.
 
 use std::collections::BTreeMap;
 

@@ -41,7 +41,9 @@ macro_rules! actions {
                 fields: &mut $crate::action::syntax::Fields,
             ) -> Result<Option<Self>, $crate::action::syntax::ParseActionError> {
                 Ok(Some(match fields.verb() {
-                    $( $verb => Self::$variant $({ $($field: $crate::actions!(@read fields, $field $(= $default)?)),* })?, )*
+                    $( $verb => Self::$variant $({
+                        $($field: $crate::actions!(@read fields, $field $(= $default)?)),*
+                    })?, )*
                     _ => return Ok(None),
                 }))
             }

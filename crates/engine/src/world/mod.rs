@@ -43,8 +43,8 @@ const DEFAULT_WALL: WallTime = WallTime::from_millis(1_767_225_600_000);
 
 /// Nodes, disks, links and actors on one virtual clock.
 ///
-/// A host calls `advance`, `receive`, `store_reply` and actions, then [`Engine::poll`] until it returns `None`, and then
-/// waits until [`Engine::next_due`]. Cloning a world is cheap; both continue independently.
+/// A host calls `advance`, `receive`, `store_reply` and actions, then [`Engine::poll`] until it returns `None`, and
+/// then waits until [`Engine::next_due`]. Cloning a world is cheap; both continue independently.
 #[derive(Clone)]
 pub struct Engine {
     pub(crate) seed: u64,

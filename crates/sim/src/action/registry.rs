@@ -13,7 +13,11 @@ actions! {
     /// Changes of a subject.
     pub enum RegistryAction {
         /// Adds a version to a subject of the schema registry. The format is `avro`, `protobuf` or `json`.
-        "register-schema" => Register { subject: String, format: FormatName = FormatName(Format::Avro), schema: String },
+        "register-schema" => Register {
+            subject: String,
+            format: FormatName = FormatName(Format::Avro),
+            schema: String,
+        },
         /// Sets the compatibility level of a subject, such as `FULL`.
         "set-compatibility" => SetCompatibility { subject: String, level: String },
     }
