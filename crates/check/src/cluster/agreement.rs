@@ -33,7 +33,7 @@ impl AgreementChecker {
         }
         if let EventKind::Acted(action) = &event.kind
             && let Some(Action::Node(node, action)) = action.downcast_ref()
- && is_loss_of_files(action)
+            && is_loss_of_files(action)
         {
             self.stored_epochs.remove(node);
         }

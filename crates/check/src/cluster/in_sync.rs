@@ -104,7 +104,8 @@ impl InSyncChecker {
     pub fn node_that_loses_files(&self, event: &Event) -> Option<NodeId> {
         match event.kind {
             EventKind::Acted(ref action)
-                if let Some(Action::Node(node, action)) = action.downcast_ref() && is_loss_of_files(action) =>
+                if let Some(Action::Node(node, action)) = action.downcast_ref()
+                    && is_loss_of_files(action) =>
             {
                 Some(*node)
             }

@@ -71,9 +71,9 @@ impl ConnectAction {
         let now = engine.wall();
         let (name, mut request, outcome) = match &self {
             Self::Sql { text } => {
-engine.external_mut().stores.database.execute(text, now)?;
-return Ok(None);
-}
+                engine.external_mut().stores.database.execute(text, now)?;
+                return Ok(None);
+            }
             Self::AppendLine { file, line } => {
                 let path = SharedFiles::resolve(HOME, file);
                 engine.external_mut().files.write(&path, format!("{line}\n").as_bytes(), true)?;

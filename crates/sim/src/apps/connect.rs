@@ -39,7 +39,7 @@ impl AppSpec for Settings {
     }
 
     fn check(&self) -> Result<(), String> {
-        Settings::check(self)
+        Ok(Settings::check(self)?)
     }
 
     fn read(fields: &mut Fields) -> Result<Self, ParseActionError> {
