@@ -5,6 +5,7 @@ import { TARGET } from '../oracle/brokers.mjs';
 import { EXECUTABLE, FLAGS } from './chromium.mjs';
 
 const TRUNK = 'trunk-serve.spec.mjs';
+const hasPictures = Boolean(process.env.SHORE_PICTURES);
 
 export default defineConfig({
   projects: [
@@ -27,6 +28,6 @@ export default defineConfig({
     viewport: { width: 1280, height: 800 },
     screenshot: 'only-on-failure',
     // DOM snapshots and a screencast would slow down each test that passes.
-    trace: { mode: 'retain-on-failure', screenshots: false, snapshots: false },
+    trace: { mode: 'retain-on-failure', screenshots: hasPictures, snapshots: hasPictures },
   },
 });
