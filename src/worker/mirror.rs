@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 use shore_app::external::{External, SharedFiles, Stores};
-use shore_base::{NodeId, WallTime};
+use shore_base::{Collect, NodeId, WallTime};
 use shore_broker::node_directory;
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{FileEntry, ReadRange, StoreCall, StoreError, StoreOp, StoreReply, Token};
@@ -72,7 +72,7 @@ impl Mirror {
         let shell_files = store.get_note(SHELL_FILES).await?.unwrap_or_default();
         let shell_files: Vec<(String, &[u8])> = decode(&shell_files).unwrap_or_default();
         stored.shell_files =
-            shell_files.into_iter().map(|(path, bytes)| (path, Bytes::copy_from_slice(bytes))).collect();
+            shell_files.into_iter().map(|(path, bytes)| (path, Bytes::copy_from_slice(bytes))).collect_map();
         let stores = store.get_note(EXTERNAL_STORES).await?.unwrap_or_default();
         stored.stores = decode(&stores).unwrap_or_default();
         let wall_clock = store.get_note(WALL_CLOCK).await?.unwrap_or_default();

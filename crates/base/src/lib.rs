@@ -8,10 +8,12 @@ mod error;
 mod id;
 pub mod java;
 mod random;
+mod small_code;
 mod time;
 
 pub use id::{ConnId, NodeId, Uuid};
 pub use random::Random;
+pub use small_code::{Collect, SmallSort};
 pub use time::{Instant, WallTime, earlier};
 
 pub use core::time::Duration;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::{Random, Uuid, WallTime};
+use shore_base::{Collect, Random, Uuid, WallTime};
 use shore_log::storage::{FileEntry, FileName, ReadRange, StoreCall, StoreOp, StoreReply, Token};
 use shore_log::{CLEANER_OFFSET_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, OffsetCheckpoint, START_OFFSET_CHECKPOINT};
 
@@ -201,7 +201,7 @@ impl Boot {
         let image = metadata.base.image_at_end(&metadata.log)?;
         let disk = DiskState {
             directory_id,
-            topic_ids: image.topics.iter().map(|(id, topic)| (topic.name.clone(), *id)).collect(),
+            topic_ids: image.topics.iter().map(|(id, topic)| (topic.name.clone(), *id)).collect_map(),
             // Without `meta.properties`, the directory was deleted while the node ran.
             clean_epoch: self.state_files.directory_id.and(self.state_files.clean_epoch).unwrap_or(-1),
             partition_files: self.partition_files(),

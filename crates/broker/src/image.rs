@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use shore_base::Uuid;
+use shore_base::{Collect, SmallSort, Uuid};
 use shore_wire::batch::{ControlKind, Record};
 use shore_wire::records::metadata::{
     ClientQuotaRecord, ConfigRecord, EndPoint, MetadataRecord, PartitionChangeRecord, PartitionRecord,
@@ -128,7 +128,7 @@ impl MetadataImage {
             }
             MetadataRecord::ClientQuota(ClientQuotaRecord { entity, key, value }) => {
                 let mut entity = entity.clone();
-                entity.sort();
+                entity.small_sort();
                 let key = (entity, key.clone());
                 match value {
                     Some(value) => self.quotas.insert(key, *value),
@@ -278,7 +278,7 @@ impl MetadataImage {
 
     pub fn group_configs(&self) -> BTreeMap<String, ConfigMap> {
         let of_groups = self.configs.iter().filter(|((kind, _), _)| *kind == GROUP);
-        of_groups.map(|((_, group), configs)| (group.clone(), configs.clone())).collect()
+        of_groups.map(|((_, group), configs)| (group.clone(), configs.clone())).collect_map()
     }
 
     pub fn dynamic_configs(&self, broker: i32) -> Dynamic<'_> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::str::FromStr;
 
-use shore_base::{NodeId, Random, Uuid};
+use shore_base::{Collect, NodeId, Random, Uuid};
 use shore_log::storage::FileName;
 
 use crate::config::Settings;
@@ -179,7 +179,7 @@ pub fn default_configs(brokers: usize) -> BTreeMap<String, String> {
     }
     // With a single broker, this is Kafka's default.
     configs.retain(|config| *config != ("default.replication.factor", "1"));
-    configs.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+    configs.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect_map()
 }
 
 shore_base::message_error! {

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 
 use clap::Parser;
-use shore_base::NodeId;
+use shore_base::{Collect, NodeId};
 use shore_broker::Durability;
 use shore_tools::rest::Credentials;
 
@@ -187,7 +187,7 @@ impl ServeArgs {
             durability,
             memory_ceiling: self.memory_ceiling.unwrap_or(if has_data { 256 << 20 } else { 1 << 30 }),
             topics,
-            configs: self.configs.into_iter().collect(),
+            configs: self.configs.into_iter().collect_map(),
             reads_actions: self.actions.is_some(),
             http_port: self.http,
             http_credentials: self.http_auth,

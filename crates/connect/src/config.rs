@@ -4,7 +4,7 @@
 use std::ops::RangeInclusive;
 
 use regex_lite::{Regex, RegexBuilder};
-use shore_base::Duration;
+use shore_base::{Collect, Duration};
 
 pub use shore_app::json::{Config, ConfigError};
 
@@ -174,7 +174,7 @@ impl<'a> Reader<'a> {
     /// All configs whose keys start with the current prefix, without it.
     pub fn all(&mut self) -> Config {
         let keys: Vec<&str> = self.config.keys().filter_map(|key| key.strip_prefix(&self.prefix)).collect();
-        keys.into_iter().filter_map(|key| Some((key.to_owned(), self.optional(key)?))).collect()
+        keys.into_iter().filter_map(|key| Some((key.to_owned(), self.optional(key)?))).collect_map()
     }
 
     pub fn invalid(&mut self, key: &str, reason: &str) {

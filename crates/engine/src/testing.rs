@@ -1,6 +1,6 @@
 //! Node configs for tests. The known trace hashes of `shore-check` depend on them.
 
-use shore_base::{NodeId, Random, Uuid};
+use shore_base::{Collect, NodeId, Random, Uuid};
 use shore_broker::{Durability, NodeConfig};
 
 use crate::layout::{FIRST_BROKER, Layout, on_own_host};
@@ -23,7 +23,7 @@ pub fn node_config(seed: u64, durability: Durability) -> NodeConfig {
         directory: "n1/d0".into(),
         advertised_host: "n1".into(),
         advertised_port: 9092,
-        static_configs: configs.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
+        static_configs: configs.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect_map(),
         durability,
         cache_bytes: 64 << 20,
         memory_ceiling_bytes: None,

@@ -29,7 +29,7 @@ impl Cluster {
     /// Drains the pending reports, which are the reply to a tick.
     #[wasm_bindgen(js_name = takeReports)]
     pub fn take_reports(&self) -> Vec<u8> {
-        self.with_world(World::take_reports).unwrap_or_default().encode()
+        self.with_world(|world| world.take_reports()).unwrap_or_default().encode()
     }
 
     /// Reports that a handler has received a record.

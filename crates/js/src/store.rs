@@ -6,7 +6,7 @@ use std::rc::Rc;
 use js_sys::Error;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
-use shore_base::Uuid;
+use shore_base::{Collect, Uuid};
 use shore_web::browser::entropy;
 use shore_web::host;
 use shore_web::store::{Files, OpenError, cluster_id_of};
@@ -59,7 +59,7 @@ impl Store {
 
     /// Copies all files. Returns `undefined` if they are not in memory.
     pub fn contents(&self) -> Option<Ts<StoreContents>> {
-        let files = self.0.memory_files()?.into_iter().map(|(name, bytes)| (name, bytes.into())).collect();
+        let files = self.0.memory_files()?.into_iter().map(|(name, bytes)| (name, bytes.into())).collect_map();
         Some(to_js(&StoreContents { cluster_id: self.cluster_id(), files }))
     }
 
@@ -67,7 +67,7 @@ impl Store {
     pub fn replace(&mut self, contents: Ts<StoreContents>) -> Result<(), String> {
         let StoreContents { cluster_id, files } = from_js(contents)?;
         let cluster_id = Uuid::parse(&cluster_id).ok_or("its cluster id is malformed")?;
-        let files = files.into_iter().map(|(name, bytes)| (name, bytes.into_vec().into())).collect();
+        let files = files.into_iter().map(|(name, bytes)| (name, bytes.into_vec().into())).collect_map();
         self.0 = Rc::new(shore_web::store::Store::in_memory_with(cluster_id, files));
         Ok(())
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::rc::Rc;
 
-use shore_base::{Duration, Instant};
+use shore_base::{Duration, Instant, SmallSort};
 use shore_client::GroupProtocol;
 use shore_sim::{ActorId, ClientSpec, Engine};
 
@@ -97,7 +97,9 @@ impl Ledger {
         let mut positions: BTreeMap<(Rc<str>, Rc<str>, i32), i64> = BTreeMap::new();
         let mut groups: Vec<_> = engine.running_nodes().flat_map(|node| node.groups()).collect();
         // A coordinator that is cut off has an old state of the group.
-        groups.sort_by_key(|group| (group.generation, group.offsets.iter().map(|offset| offset.committed_at).max()));
+        groups.small_sort_by_key(|group| {
+            (group.generation, group.offsets.iter().map(|offset| offset.committed_at).max())
+        });
         for group in groups {
             let key = |topic: &str, partition| ((*group.group).into(), topic.into(), partition);
             positions.extend(group.offsets.iter().map(|offset| (key(&offset.topic, offset.partition), offset.offset)));
@@ -111,7 +113,7 @@ impl Ledger {
             }));
         }
         // A removed member can still read the partition of another one. The later position counts.
-        of_consumers.sort_by_key(|(_, position)| *position);
+        of_consumers.small_sort_by_key(|(_, position)| *position);
         positions.extend(of_consumers);
         let lag = |((group, topic, partition), position): ((Rc<str>, Rc<str>, i32), i64)| {
             let lag = self.partition(&topic, partition)?.lag(position);
@@ -125,7 +127,7 @@ impl Ledger {
             position: view.start_offset,
             lag: self.share_lag(view),
         }));
-        lags.sort_by(|one, other| one.group.cmp(&other.group));
+        lags.small_sort_by(|one, other| one.group.cmp(&other.group));
         lags
     }
 

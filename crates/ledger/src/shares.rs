@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_base::Instant;
+use shore_base::{Instant, SmallSort};
 use shore_broker::share::{Change, RecordState, ShareEvent, SharePartitionView};
 use shore_sim::Engine;
 
@@ -25,7 +25,7 @@ pub struct ShareStep {
 pub fn share_partitions(engine: &Engine) -> Vec<SharePartitionView> {
     let name = |view: &SharePartitionView| (view.group.clone(), view.topic.clone(), view.partition);
     let mut views: Vec<_> = engine.running_nodes().flat_map(|node| node.share_partitions()).collect();
-    views.sort_by_key(|view| (name(view), -view.leader_epoch, view.is_stored));
+    views.small_sort_by_key(|view| (name(view), -view.leader_epoch, view.is_stored));
     views.dedup_by_key(|view| name(view));
     views
 }

@@ -1,5 +1,7 @@
 //! All lessons in their chapters, the reviews of the chapters, and the glossary.
 
+use shore_base::SmallSort;
+
 use crate::Kind;
 use crate::lesson::{ConfigNote, Header};
 use crate::syntax::{Choice, LessonError, Section, join, sections};
@@ -108,7 +110,7 @@ impl Course {
             };
             result.map_err(|error| CourseError::File { path: path.to_owned(), error })?;
         }
-        entries.sort_by(|one, other| (one.header.order, &one.name).cmp(&(other.header.order, &other.name)));
+        entries.small_sort_by(|one, other| (one.header.order, &one.name).cmp(&(other.header.order, &other.name)));
         for entry in entries {
             let Some(chapter) = course.chapters.iter_mut().find(|chapter| chapter.title == entry.header.chapter) else {
                 return Err(CourseError::UnknownChapter { path: entry.path });

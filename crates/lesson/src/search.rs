@@ -2,6 +2,8 @@
 
 use std::cmp::Reverse;
 
+use shore_base::SmallSort;
+
 use crate::course::{Course, Entry, Term};
 use crate::syntax::sections;
 
@@ -24,7 +26,7 @@ impl Course {
                 found.push((Reverse((is_in_title, is_subject, mentions)), entry));
             }
         }
-        found.sort_by_key(|(rank, _)| *rank);
+        found.small_sort_by_key(|(rank, _)| *rank);
         found.into_iter().map(|(_, entry)| entry).collect()
     }
 

@@ -1,5 +1,6 @@
 //! The sections `## Topology NAME`, whose Java code the actions of a file use as `source=$NAME`.
 
+use shore_base::Collect;
 use shore_sim::{Action, ClientSpec, ScriptLine};
 
 use crate::LessonError;
@@ -33,7 +34,7 @@ pub(crate) fn files(start: &[ScriptLine]) -> Vec<(String, String)> {
         }
         _ => None,
     });
-    std::collections::BTreeMap::from_iter(files).into_iter().collect()
+    files.collect_map().into_iter().collect()
 }
 
 /// A section has code, or changes one part of an earlier section.

@@ -12,6 +12,7 @@ use std::cmp::Ordering;
 use std::ops::RangeInclusive;
 
 use bytes::Bytes;
+use shore_base::SmallSort;
 use shore_wire::batch::BATCH_HEADER;
 
 use crate::header::BatchHeader;
@@ -237,7 +238,7 @@ impl KeptSearch {
         let is_compacted = log.config.cleanup_policy.compact;
         let usable = log.kept.0.iter().filter(|file| file.is_of_current_repair());
         let (mut earlier, later): (Vec<_>, Vec<_>) = usable.partition(|file| file.base_offset <= offset);
-        earlier.sort_by_key(|file| file.base_offset);
+        earlier.small_sort_by_key(|file| file.base_offset);
         let mut cursors: Vec<Cursor> = earlier.into_iter().map(|file| Cursor::at_start(file, is_compacted)).collect();
         let is_kept = |cursor: &Cursor| log.kept.0.iter().any(|file| file.entry == cursor.file.entry);
         let previous = previous.and_then(|mut search| search.cursors.pop());

@@ -5,6 +5,7 @@ use std::collections::btree_map::Entry;
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
+use shore_base::Collect;
 
 use crate::cache::Cache;
 use crate::storage::{FileEntry, FileName, ReadRange, StoreCall, StoreError, StoreOp, StoreReply};
@@ -106,7 +107,7 @@ impl MemoryStore {
             .iter()
             .filter(|(name, _)| !self.files.contains_key(*name))
             .map(|(name, content)| (Arc::as_ptr(content), name))
-            .collect();
+            .collect_map();
         let mut renames = Vec::new();
         let mut writes = Vec::new();
         for (name, content) in self.files.iter() {

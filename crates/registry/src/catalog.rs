@@ -1,10 +1,11 @@
 //! The contents of `_schemas` in memory.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::Deserialize;
 use serde_json::{Value, json};
+use shore_base::Collect;
 use shore_schema::{Import, InvalidSchema, Schema};
 
 use crate::records::{Change, Key, Reference, Version};
@@ -152,7 +153,7 @@ impl Catalog {
         names: &mut Vec<&'a str>,
         imports: &mut Vec<Import<'a>>,
     ) -> Result<(), String> {
-        for reference in BTreeSet::from_iter(references) {
+        for reference in references.iter().collect_set() {
             let direct = root.references.iter().filter(|direct| direct.name == reference.name).min();
             let Reference { name, subject, version } = direct.unwrap_or(reference);
             if names.contains(&name.as_str()) {

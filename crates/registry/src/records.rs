@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+use shore_base::SmallSort;
 use shore_schema::Format;
 
 /// Compaction compares bytes, so the order of the fields matters. A config or a mode without a subject is global.
@@ -86,7 +87,7 @@ impl Version {
 
     pub(crate) fn with_guid(mut self) -> Self {
         let mut references = self.references.clone();
-        references.sort();
+        references.small_sort();
         let identity = (self.schema_type, self.schema_type.normalize(&self.schema), references);
         let hex = format!("{:x}", Sha256::digest(encode(&identity)));
         self.guid = [&hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..32]].join("-");

@@ -3,6 +3,7 @@
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde::{Serialize, Serializer};
 use serde_json::Value;
+use shore_base::SmallSort;
 
 /// Like a JSON value, but fields keep the order of their schema.
 #[derive(Clone, Debug, PartialEq)]
@@ -51,7 +52,7 @@ impl Data {
 
     /// Sorts the entries, because the libraries return hash maps.
     pub(crate) fn map(mut entries: Vec<(String, Self)>) -> Self {
-        entries.sort_by(|one, other| one.0.cmp(&other.0));
+        entries.small_sort_by(|one, other| one.0.cmp(&other.0));
         Self::Fields(entries)
     }
 

@@ -4,6 +4,7 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
+use shore_base::Collect;
 use shore_client::TopicPartition;
 
 /// Partitions with their replicas, of which the first is the preferred leader.
@@ -16,7 +17,7 @@ pub(crate) type Racks = BTreeMap<i32, Option<String>>;
 pub(crate) fn spread(partitions: &Placement, racks: &Racks) -> Placement {
     let mut target = partitions.clone();
     // The number of replicas on each broker, over the topics that are already placed.
-    let mut totals: BTreeMap<i32, usize> = racks.keys().map(|&broker| (broker, 0)).collect();
+    let mut totals: BTreeMap<i32, usize> = racks.keys().map(|&broker| (broker, 0)).collect_map();
     for topic in target.chunk_by_mut(|(one, _), (other, _)| one.topic == other.topic) {
         let mut replicas: Vec<&mut Vec<i32>> = topic.iter_mut().map(|(_, replicas)| replicas).collect();
         while let Some(Move { partition, from, to }) = next_move(&replicas, &totals, racks) {

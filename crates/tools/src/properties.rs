@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use core::str::FromStr;
 use core::time::Duration;
+use shore_base::Collect;
 use shore_client::{
     Acks, Assignor, ClientConfig, ConsumerConfig, GroupProtocol, Isolation, OffsetReset, ProducerConfig,
 };
@@ -28,7 +29,7 @@ impl Properties {
         let text = text.replace("\\\r\n", "").replace("\\\n", "");
         let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with(['#', '!']));
         let pairs = lines.map(|line| line.split_once(['=', ':']).unwrap_or((line, "")));
-        Self(pairs.map(|(key, value)| (key.trim().to_owned(), value.trim().replace("\\t", "\t"))).collect())
+        Self(pairs.map(|(key, value)| (key.trim().to_owned(), value.trim().replace("\\t", "\t"))).collect_map())
     }
 
     /// The file of one option, overridden by the `KEY=VALUE` pairs of another.

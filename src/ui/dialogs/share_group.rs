@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use shore_base::Collect;
 use shore_sim::{Action, AdminAction};
 use shore_view::message::SharePartition;
 use yew::prelude::*;
@@ -26,7 +27,7 @@ pub fn ShareGroupConfigs(props: &ShareGroupProps) -> Html {
     let group = props.group.to_string();
     let onsubmit = OnSubmit::from(move |form: Form| {
         let changed = fields.iter().filter(|(field, _, old)| form.text(field) != *old);
-        let config = changed.map(|(field, name, _)| ((*name).to_owned(), form.text(field))).collect();
+        let config = changed.map(|(field, name, _)| ((*name).to_owned(), form.text(field))).collect_map();
         Some(Action::Admin(AdminAction::ConfigureGroup { group: group.clone(), config, reset: Vec::new() }).into())
     });
     html! {

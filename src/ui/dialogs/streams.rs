@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use shore_base::Collect;
 use shore_streams::{CONFIGS, Values};
 use shore_view::message::{Command, StreamsCommand};
 use shore_view::state::FlowState;
@@ -56,8 +57,8 @@ pub fn configs(application: &Rc<str>, state: &FlowState) -> Html {
             (!is_default).then(|| ((*name).to_owned(), value))
         });
         let command = match new_source.clone() {
-            Some(source) => StreamsCommand::Run(source, overrides.collect()),
-            None => StreamsCommand::Configure(overrides.collect()),
+            Some(source) => StreamsCommand::Run(source, overrides.collect_map()),
+            None => StreamsCommand::Configure(overrides.collect_map()),
         };
         Some(Command::Streams(id.clone(), command))
     });

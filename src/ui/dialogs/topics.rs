@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use shore_base::Collect;
 use shore_sim::{Action, AdminAction};
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
@@ -58,7 +59,7 @@ pub fn NewTopic(props: &NewTopicProps) -> Html {
                 name: form.trimmed("name"),
                 partitions: form.text("partitions").parse().unwrap_or(-1),
                 replication: form.text("replicas").parse().unwrap_or(-1),
-                config: overrides.iter().map(|row| (row.name.to_string(), row.value.trim().to_owned())).collect(),
+                config: overrides.iter().map(|row| (row.name.to_string(), row.value.trim().to_owned())).collect_map(),
             };
             Some(Action::Admin(create).into())
         })
@@ -141,7 +142,7 @@ fn ConfigsForm(props: &ConfigsProps) -> Html {
         _ => None,
     });
     let overrides = use_state(|| {
-        let mut all: BTreeMap<&str, &str> = initial.iter().map(|(name, value)| (&**name, &**value)).collect();
+        let mut all: BTreeMap<&str, &str> = initial.iter().map(|(name, value)| (&**name, &**value)).collect_map();
         all.extend(preset.iter().flatten().map(|(name, value)| (&**name, &**value)));
         rows(0, &Vec::from_iter(all))
     });
@@ -156,7 +157,7 @@ fn ConfigsForm(props: &ConfigsProps) -> Html {
             let reset = initial.iter().filter(|(name, _)| !overrides.iter().any(|row| row.name == *name));
             let alter = AdminAction::AlterConfigs {
                 topic: topic.to_string(),
-                config: overrides.iter().map(|row| (row.name.to_string(), row.value.trim().to_owned())).collect(),
+                config: overrides.iter().map(|row| (row.name.to_string(), row.value.trim().to_owned())).collect_map(),
                 reset: reset.map(|(name, _)| name.to_string()).collect(),
             };
             Some(Action::Admin(alter).into())

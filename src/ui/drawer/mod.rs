@@ -12,6 +12,7 @@ pub mod topology;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
+use shore_base::Collect;
 use shore_lesson::SequenceFilter;
 use shore_view::message::Counts;
 use shore_view::state::{App, Filter, Msg, Selection, Tab};
@@ -71,7 +72,7 @@ pub fn drawer(app: &App, lesson: Option<AttrValue>) -> Html {
 
 fn diagram_clients(app: &App) -> BTreeSet<Rc<str>> {
     let recent = app.log.iter().filter(|exchange| app.tab == Tab::Requests && !exchange.is_from_node);
-    recent.map(|exchange| exchange.client.clone()).chain(app.filter.diagram_client.clone()).collect()
+    recent.map(|exchange| exchange.client.clone()).chain(app.filter.diagram_client.clone()).collect_set()
 }
 
 fn client_diagram(app: &App) -> Html {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use shore_base::Collect;
 use shore_view::message::{Group, GroupType, Member, Ownership, Screen};
 use shore_view::text;
 use yew::prelude::*;
@@ -30,7 +31,7 @@ pub fn figure(screen: &Screen, id: &str) -> Html {
 /// Members are rows. Where there is room, each partition has a column.
 pub fn assignment_table(group: &Group) -> Html {
     let assigned = group.members.iter().flat_map(|member| &member.assignment);
-    let mut partitions: BTreeSet<_> = assigned.map(|it| (&*it.topic, it.partition)).collect();
+    let mut partitions: BTreeSet<_> = assigned.map(|it| (&*it.topic, it.partition)).collect_set();
     if partitions.len() > MAX_COLUMNS {
         partitions.clear();
     }

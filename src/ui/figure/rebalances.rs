@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use shore_base::SmallSort;
 use shore_view::message::{Group, Lane, Rebalance, Screen};
 use shore_view::state::Guide;
 use shore_view::text;
@@ -62,7 +63,7 @@ fn current_owners(group: &Group) -> Html {
     for member in &group.members {
         owners.extend(member.assignment.iter().map(|it| (&it.topic, it.partition, member.name())));
     }
-    owners.sort();
+    owners.small_sort();
     let row = |(topic, partition, name): (&Rc<str>, i32, &Rc<str>)| {
         lane_row(topic, partition, bar(consumer_color(group, name), "width:100%".to_owned(), name.to_string()))
     };

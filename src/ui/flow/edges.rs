@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use gloo::timers::callback::Timeout;
 use gloo::utils::document;
+use shore_base::Collect;
 use shore_view::message::{Edge, EdgeKind};
 use shore_view::state::FlowState;
 use shore_view::state::layout::flow::{Area, back_edge_path, edge_path, edge_path_around};
@@ -61,7 +62,8 @@ pub fn use_edges(board: &NodeRef, state: &Rc<FlowState>) -> Html {
 fn measure(board: &Element, edges: &[Edge]) -> Vec<String> {
     let origin = board.get_bounding_client_rect();
     let anchors = query_all(board, "[data-anchor]:not(button.lane-record)");
-    let nodes: BTreeMap<_, _> = anchors.iter().filter_map(|it| Some((it.get_attribute("data-anchor")?, it))).collect();
+    let nodes: BTreeMap<_, _> =
+        anchors.iter().filter_map(|it| Some((it.get_attribute("data-anchor")?, it))).collect_map();
     let axis = usize::from(browser::is_narrow());
     let bounds = |node: &Element| -> Area {
         let rect = node.get_bounding_client_rect();

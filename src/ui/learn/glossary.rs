@@ -3,6 +3,7 @@
 use std::cell::Cell;
 use std::rc::Rc;
 
+use shore_base::SmallSort;
 use shore_lesson::{Course, Term};
 use yew::prelude::*;
 use yew_router::components::Link;
@@ -20,7 +21,7 @@ pub struct GlossaryProps {
 #[component]
 pub fn Glossary(props: &GlossaryProps) -> Html {
     let mut terms: Vec<&Term> = props.course.terms.iter().collect();
-    terms.sort_by_key(|term| term.name.to_lowercase());
+    terms.small_sort_by_key(|term| term.name.to_lowercase());
     html! {
         <>
             <header>

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use shore_base::SmallSort;
 use shore_lesson::{RENAMED_LESSONS, current_name};
 use shore_view::message::{decode, encode};
 use shore_view::state::Notes;
@@ -18,7 +19,7 @@ pub fn finished() -> Vec<String> {
 pub fn add_finished(names: &[&str]) {
     let mut all = finished();
     all.extend(names.iter().map(|name| (*name).to_owned()));
-    all.sort();
+    all.small_sort();
     all.dedup();
     browser::store(FINISHED_KEY, Some(&all.join(" ")));
 }

@@ -13,6 +13,7 @@ use std::rc::Rc;
 use gloo::events::{EventListener, EventListenerOptions};
 use gloo::render::{AnimationFrame, request_animation_frame};
 use gloo::utils::window;
+use shore_base::Collect;
 use shore_ledger::HUES;
 use shore_view::message::{Clock, Delta, Exchange, KeyHues, Partition, TopicChange};
 use shore_view::state::RequestKind;
@@ -319,7 +320,10 @@ impl Motion {
         };
         *colors = Colors {
             read_at_millis: now,
-            kinds: RequestKind::ALL.into_iter().map(|kind| (kind, read(&format!("kind-{}", kind.slug())))).collect(),
+            kinds: RequestKind::ALL
+                .into_iter()
+                .map(|kind| (kind, read(&format!("kind-{}", kind.slug()))))
+                .collect_map(),
             hues: (0..HUES).map(|hue| read(&format!("hue-{hue}"))).collect(),
             outline: read("muted"),
         };

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use shore_base::NodeId;
+use shore_base::{Collect, NodeId};
 use shore_lesson::Control;
 use shore_sim::{Action, NodeAction};
 use shore_view::message::{EventEntry, MachineMetrics, Node, NodeState, Subject};
@@ -163,7 +163,7 @@ fn rack_controls(ui: &Ui, props: &NodeProps) -> Html {
         })
     };
     let racks: BTreeSet<&str> =
-        props.racks.iter().filter_map(|rack| rack.name.as_deref()).chain(SUGGESTED_RACKS).collect();
+        props.racks.iter().filter_map(|rack| rack.name.as_deref()).chain(SUGGESTED_RACKS).collect_set();
     let own_rack = props.racks.iter().find(|rack| rack.name == props.node.rack);
     let [up, down] = [false, true].map(|are_down| own_rack.map(|rack| rack.broker_ids(are_down)).unwrap_or_default());
     html! {

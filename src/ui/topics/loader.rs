@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use shore_base::Collect;
 use shore_view::message::{
     BatchState, Direction, Offsets, Partition, RecordFilter, RecordPage, RecordPart, RecordQuery, SeekTarget, Topic,
 };
@@ -120,7 +121,7 @@ impl LogState {
         let all = |offset: fn(&Partition) -> i64| {
             let shown =
                 topic.partitions.iter().filter(|candidate| partition.is_none_or(|index| index == candidate.index));
-            shown.map(|partition| (partition.index, offset(partition))).collect()
+            shown.map(|partition| (partition.index, offset(partition))).collect_map()
         };
         Self {
             ends: all(|partition| partition.high_watermark),

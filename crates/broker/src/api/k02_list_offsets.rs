@@ -9,7 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use shore_base::{Uuid, WallTime};
+use shore_base::{Collect, Uuid, WallTime};
 use shore_log::storage::ReadRange;
 use shore_log::{Log, Lookup, SegmentInfo, TimestampOffset};
 use shore_wire::codec::{DecodeError, Reader, Writer};
@@ -339,5 +339,5 @@ fn unsupported_timestamp(version: i16, timestamp: i64) -> Option<ErrorCode> {
 
 fn duplicates(partitions: &[ListOffsetsPartition]) -> BTreeSet<i32> {
     let mut seen = BTreeSet::new();
-    partitions.iter().map(|requested| requested.partition_index).filter(|&index| !seen.insert(index)).collect()
+    partitions.iter().map(|requested| requested.partition_index).filter(|&index| !seen.insert(index)).collect_set()
 }

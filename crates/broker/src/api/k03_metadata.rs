@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use shore_base::Uuid;
+use shore_base::{Collect, Uuid};
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::metadata_response::{
@@ -114,7 +114,7 @@ fn topics(env: &Env, version: i16, request: &MetadataRequest) -> Vec<MetadataRes
         return all();
     }
     let ids: BTreeSet<Uuid> =
-        requested.iter().map(|topic| from_wire(topic.topic_id)).filter(|&id| id != Uuid::ZERO).collect();
+        requested.iter().map(|topic| from_wire(topic.topic_id)).filter(|&id| id != Uuid::ZERO).collect_set();
     if !ids.is_empty() {
         let by_id = |id| match env.metadata.topics.get(&id) {
             Some(topic) => describer.topic(id, topic),

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use shore_base::Collect;
 use shore_wire::codec::DecodeError;
 use shore_wire::messages::describe_log_dirs_response::{
     DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
@@ -20,7 +21,7 @@ pub(crate) fn handle(env: &Env, replicas: &Replicas, ctx: RequestContext, body: 
     let request: DescribeLogDirsRequest = ctx.decode(body)?;
     let requested: Option<BTreeSet<(&str, i32)>> = request.topics.as_ref().map(|topics| {
         let partitions = topics.iter().map(|topic| topic.partitions.iter().map(|&index| (topic.topic.as_str(), index)));
-        partitions.flatten().collect()
+        partitions.flatten().collect_set()
     });
     let mut topics: BTreeMap<&str, Vec<DescribeLogDirsPartition>> = BTreeMap::new();
     for partition in replicas.iter() {

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use shore_base::Uuid;
+use shore_base::{Collect, Uuid};
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::describe_topic_partitions_response::{
@@ -34,7 +34,7 @@ fn describe(env: &Env, request: &DescribeTopicPartitionsRequest) -> DescribeTopi
     };
     let existing = env.metadata.named_topics().map(|(name, ..)| &**name);
     let requested = request.topics.iter().map(|topic| topic.name.as_str());
-    let names: BTreeSet<&str> = if is_all_topics { existing.collect() } else { requested.collect() };
+    let names: BTreeSet<&str> = if is_all_topics { existing.collect_set() } else { requested.collect_set() };
     let is_cursor_invalid = request.cursor.is_some() && !is_all_topics && !names.contains(first_topic);
     if is_cursor_invalid || first_partition < 0 {
         response.topics = request

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use shore_base::Uuid;
+use shore_base::{Collect, Uuid};
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 use shore_wire::message;
@@ -76,7 +76,7 @@ pub(crate) fn handle(
             group.topics.iter().flat_map(|topic| topic.partitions.iter().map(|it| partition_id(topic.topic_id, it)));
         let existing =
             ids.filter(|id| !group.group_id.is_empty() && env.metadata.partition(id.topic, id.partition).is_some());
-        let partitions = existing.map(|id| (id, ShareState::default())).collect();
+        let partitions = existing.map(|id| (id, ShareState::default())).collect_map();
         let request =
             StateRequest { operation: Operation::Summarize, group: group.group_id.as_str().into(), partitions };
         env.notify(Notice::ShareJob(Job { requester: Requester::Description { request: id, index }, request }));

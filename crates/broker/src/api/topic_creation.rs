@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::{Duration, Instant};
+use shore_base::{Collect, Duration, Instant};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use shore_wire::messages::{CreateTopicsRequest, CreateTopicsResponse};
@@ -168,7 +168,7 @@ impl RecentDeletions {
     }
 
     fn contains_any(&self, topics: &[String], now: Instant) -> bool {
-        let topics: BTreeSet<&str> = topics.iter().map(String::as_str).collect();
+        let topics: BTreeSet<&str> = topics.iter().map(String::as_str).collect_set();
         self.0.iter().any(|(topic, at)| now < *at + RECENT_DELETION && topics.contains(&**topic))
     }
 }

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use shore_base::Collect;
 use shore_log::VerificationGuard;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::add_partitions_to_txn_request::{AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction};
@@ -144,7 +145,7 @@ fn finish_verification(env: &mut Env, verification: &Verification, unverified: U
 
 impl Verification {
     fn fail_all(&self, error: ErrorCode) -> Unverified {
-        self.partitions.iter().map(|partition| (partition.clone(), error)).collect()
+        self.partitions.iter().map(|partition| (partition.clone(), error)).collect_map()
     }
 
     /// Replaces errors that the client does not support.

@@ -1,7 +1,7 @@
 //! The lifecycle of a broker: it registers, applies the metadata log, opens its partitions, and serves clients once it
 //! is unfenced. Before it stops, it hands over its partitions and is fenced.
 
-use shore_base::Duration;
+use shore_base::{Collect, Duration};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::broker_registration_request::{Feature, Listener};
 use shore_wire::messages::{
@@ -141,7 +141,7 @@ impl Broker {
             };
             (partition.id, end)
         };
-        leaderless.map(log_end).collect()
+        leaderless.map(log_end).collect_map()
     }
 
     /// Records whether the store fails. While it does, heartbeats ask for fencing if another broker is live.

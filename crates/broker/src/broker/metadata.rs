@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use shore_base::Uuid;
+use shore_base::{Collect, Uuid};
 
 use super::Broker;
 use crate::env::{Changes, CoordinatorNotice, Notice};
@@ -50,7 +50,7 @@ impl Broker {
     pub(super) fn apply_image(&mut self) {
         let dynamic = self.env.metadata.dynamic_configs(self.env.id());
         self.env.settings = Arc::new(self.env.settings.with_dynamic(dynamic));
-        self.reconcile_topics(self.env.metadata.topics.keys().copied().collect());
+        self.reconcile_topics(self.env.metadata.topics.keys().copied().collect_set());
     }
 
     fn reconcile_topics(&mut self, topics: BTreeSet<Uuid>) {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use shore_base::Collect;
 use shore_wire::messages::{alter_configs_request, incremental_alter_configs_request};
 
 use super::{ConfigMap, Kind, broker_config, topic_config};
@@ -108,7 +109,7 @@ impl Alteration {
             outcome.push((change.name.clone(), new_value));
         }
         if self.replaces {
-            let named: BTreeSet<&String> = self.changes.iter().map(|change| &change.name).collect();
+            let named: BTreeSet<&String> = self.changes.iter().map(|change| &change.name).collect_set();
             let removed = current.keys().filter(|name| !named.contains(name));
             outcome.extend(removed.map(|name| (name.clone(), None)));
         }
@@ -142,7 +143,7 @@ impl Alteration {
 fn alter_list(current: &str, operation: Operation, operand: &str) -> String {
     let mut items: Vec<&str> = current.split(',').filter(|item| !item.is_empty()).collect();
     if operation == Operation::Append {
-        let mut known: BTreeSet<&str> = items.iter().copied().collect();
+        let mut known: BTreeSet<&str> = items.iter().copied().collect_set();
         items.extend(operand.split(',').filter(|item| known.insert(item)));
     } else {
         let mut removals: BTreeMap<&str, usize> = BTreeMap::new();

@@ -1,6 +1,8 @@
 //! Validation of broker configs, individually and in combination. Error messages are those of Apache Kafka, oddities
 //! included; `tests/configs` compares them with it.
 
+use shore_base::Collect;
+
 use super::check::{check_kind, check_value};
 use super::{BrokerConfig, Dynamic, Kind, Settings, TOPIC_CONFIGS, TopicConfig, check_topic_configs, topic_value};
 
@@ -183,7 +185,7 @@ fn check_overrides(text: &str) -> Result<(), String> {
 /// Checks the static configs that a broker starts with. These checks do not apply to dynamic configs.
 pub(super) fn check_startup_configs(settings: &Settings) -> Result<(), String> {
     let value = |config: &TopicConfig| topic_value(config, None, Dynamic::default(), settings).0;
-    check_topic_configs(&TOPIC_CONFIGS.iter().map(|config| (config.name.to_owned(), value(config))).collect())?;
+    check_topic_configs(&TOPIC_CONFIGS.iter().map(|config| (config.name.to_owned(), value(config))).collect_map())?;
     check_supported(settings)
 }
 

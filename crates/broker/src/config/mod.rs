@@ -10,6 +10,7 @@ pub(crate) mod dynamic;
 mod group;
 mod topic;
 
+use shore_base::Collect;
 use shore_log::{CleanupPolicy, Compression, LogConfig};
 use shore_wire::batch::TimestampType;
 use std::collections::BTreeMap;
@@ -212,7 +213,7 @@ impl Settings {
         let valid = configs.filter(|(name, value)| {
             broker_config(name).is_some_and(|config| config.dynamic) && check_broker_config(name, value).is_ok()
         });
-        let dynamic = valid.map(|(name, value)| (name.clone(), value.clone())).collect();
+        let dynamic = valid.map(|(name, value)| (name.clone(), value.clone())).collect_map();
         Self { values: self.values.clone(), dynamic }
     }
 

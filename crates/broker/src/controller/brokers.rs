@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use shore_base::{Instant, Uuid};
+use shore_base::{Collect, Instant, Uuid};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::broker_registration_request::Feature;
 use shore_wire::messages::{
@@ -136,7 +136,7 @@ impl Controller {
     /// A broker needs at least one directory, and each needs an id of its own.
     fn has_valid_directories(&self, request: &BrokerRegistrationRequest) -> bool {
         let others = self.image.brokers.iter().filter(|(id, _)| **id != request.broker_id);
-        let mut used_ids: BTreeSet<Uuid> = others.flat_map(|(_, other)| other.log_dirs.iter().copied()).collect();
+        let mut used_ids: BTreeSet<Uuid> = others.flat_map(|(_, other)| other.log_dirs.iter().copied()).collect_set();
         let is_free = |id: Uuid| !is_reserved_directory(id) && used_ids.insert(id);
         !request.log_dirs.is_empty() && request.log_dirs.iter().copied().map(from_wire).all(is_free)
     }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shore_base::Uuid;
+use shore_base::{Collect, Uuid};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::create_topics_request::CreatableTopic;
 use shore_wire::messages::create_topics_response::{CreatableTopicConfigs, CreatableTopicResult};
@@ -201,7 +201,7 @@ impl Controller {
 
 pub(super) fn duplicate_names<'a>(names: impl Iterator<Item = &'a str>) -> BTreeSet<&'a str> {
     let mut seen = BTreeSet::new();
-    names.filter(|&name| !seen.insert(name)).collect()
+    names.filter(|&name| !seen.insert(name)).collect_set()
 }
 
 fn requested_configs(topic: &CreatableTopic) -> Result<ConfigMap, ApiError> {
@@ -213,7 +213,7 @@ fn requested_configs(topic: &CreatableTopic) -> Result<ConfigMap, ApiError> {
     }
     let requested =
         topic.configs.iter().filter_map(|config| Some((config.name.to_string(), config.value.as_ref()?.to_string())));
-    Ok(requested.collect())
+    Ok(requested.collect_map())
 }
 
 fn creation_records(name: &str, topic_id: Uuid, new: &NewTopic, image: &MetadataImage) -> Vec<MetadataRecord> {

@@ -27,7 +27,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::{Duration, Instant, Random, WallTime};
+use shore_base::{Collect, Duration, Instant, Random, WallTime};
 use shore_wire::api::ApiKey;
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
@@ -122,7 +122,7 @@ impl Controller {
             outputs: VecDeque::new(),
         };
         let live = controller.image.live_brokers();
-        controller.sessions = live.map(|(id, _)| (id, Session::new(quorum.now))).collect();
+        controller.sessions = live.map(|(id, _)| (id, Session::new(quorum.now))).collect_map();
         controller.bootstrap();
         controller
     }

@@ -1,7 +1,7 @@
 //! Changes of a partition's in-sync replicas, leader and replicas. The same rules apply whatever the reason for a
 //! change is.
 
-use shore_base::Uuid;
+use shore_base::{SmallSort, Uuid};
 use shore_wire::records::metadata::{PartitionChangeRecord, PartitionRecord};
 
 use crate::image::assigned_directory;
@@ -148,7 +148,7 @@ impl<'a> PartitionChange<'a> {
             old.filter(|replica| !self.isr.contains(replica) && self.unclean_replica != Some(*replica)).collect();
         // A removed replica deletes its log, so it would be empty if a reassignment added it again.
         eligible.retain(|replica| self.replicas.contains(replica));
-        eligible.sort();
+        eligible.small_sort();
         eligible.dedup();
         eligible
     }

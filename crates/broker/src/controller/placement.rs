@@ -1,6 +1,6 @@
 //! Placement: which brokers hold the replicas of a partition.
 
-use shore_base::{Random, Uuid};
+use shore_base::{Random, SmallSort, Uuid};
 use shore_wire::error::ErrorCode;
 use shore_wire::records::metadata::{MetadataRecord, PartitionRecord};
 use std::collections::BTreeMap;
@@ -169,7 +169,7 @@ impl Controller {
             return invalid("The manual partition assignment includes an empty replica list.".to_owned());
         }
         let mut sorted = replicas.to_vec();
-        sorted.sort();
+        sorted.small_sort();
         if let Some(replica) = sorted.iter().find(|replica| !self.image.brokers.contains_key(replica)) {
             return invalid(format!(
                 "The manual partition assignment includes broker {replica}, but no such broker is registered."

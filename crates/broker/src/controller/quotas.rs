@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use shore_base::Collect;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::alter_client_quotas_request::EntryData as RequestedEntry;
 use shore_wire::messages::alter_client_quotas_response::{EntityData, EntryData};
@@ -68,7 +69,7 @@ fn entity(requested: &RequestedEntry) -> QuotaEntity {
         .entity
         .iter()
         .map(|part| (part.entity_type.to_string(), part.entity_name.as_ref().map(ToString::to_string)))
-        .collect();
+        .collect_map();
     parts.into_iter().collect()
 }
 

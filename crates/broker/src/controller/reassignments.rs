@@ -3,6 +3,7 @@
 //! A reassignment first adds the new replicas to the old ones. It ends when the new replicas are in sync, see
 //! [`PartitionChange`](super::partition_change::PartitionChange).
 
+use shore_base::SmallSort;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::alter_partition_reassignments_request::ReassignablePartition;
 use shore_wire::messages::alter_partition_reassignments_response::{
@@ -102,8 +103,8 @@ impl Controller {
         let mut change = self.partition_change(topic, old);
         let mut adding = without(target, &old.replicas);
         let mut removing = without(&old.replicas, target);
-        adding.sort();
-        removing.sort();
+        adding.small_sort();
+        removing.small_sort();
         change.replicas = [&target[..], &removing].concat();
         // As in Apache Kafka, an empty `adding` or `removing` list does not replace the list of an earlier
         // reassignment.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::Deref;
 use std::sync::Arc;
 
-use shore_base::Uuid;
+use shore_base::{Collect, Uuid};
 use shore_wire::records::metadata::MetadataRecord;
 
 use crate::config::alter::{BROKER, TOPIC};
@@ -56,7 +56,7 @@ impl MetadataCache {
         let removed = old.topics.iter().filter(|(id, _)| !self.image.topics.contains_key(id));
         let created = self.image.topics.iter().filter(|(id, _)| !old.topics.contains_key(id));
         Changes {
-            created: created.map(|(_, topic)| topic.name.to_string()).collect(),
+            created: created.map(|(_, topic)| topic.name.to_string()).collect_set(),
             topics: BTreeSet::new(),
             removed: removed.map(|(&id, topic)| (id, topic.name.clone(), topic.partitions.len() as i32)).collect(),
             all_configs: true,

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::Uuid;
+use shore_base::{Collect, Uuid};
 use shore_wire::codec::{DecodeError, Reader, Writer};
 use shore_wire::records::modern_group::{ClassicMember, Partitions, Subscription, by_topic};
 
@@ -68,7 +68,7 @@ impl EmbeddedSubscription {
         let bytes = preferred_metadata(member);
         let version = Reader::new(bytes).i16()?;
         let mut reader = versioned(bytes)?;
-        let topics = reader.array(Reader::string)?.into_iter().map(Arc::from).collect();
+        let topics = reader.array(Reader::string)?.into_iter().map(Arc::from).collect_set();
         let _user_data = reader.nullable_bytes()?;
         let owned = if version >= 1 { read_partitions(&mut reader)? } else { Vec::new() };
         let _generation = if version >= 2 { reader.i32()? } else { -1 };
@@ -89,7 +89,7 @@ fn preferred_metadata(member: &ClassicMember) -> &[u8] {
 }
 
 fn with_ids(partitions: &[(Arc<str>, i32)], metadata: &dyn ClusterMetadata) -> Partitions {
-    partitions.iter().filter_map(|(name, number)| Some((metadata.topic_id(name)?, *number))).collect()
+    partitions.iter().filter_map(|(name, number)| Some((metadata.topic_id(name)?, *number))).collect_set()
 }
 
 fn read_partitions(reader: &mut Reader<'_>) -> Result<Vec<(Arc<str>, i32)>, DecodeError> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use shore_base::{Duration, Uuid, WallTime};
+use shore_base::{Collect, Duration, Uuid, WallTime};
 use shore_wire::records::group::GroupRecord;
 use shore_wire::records::modern_group::ModernRecord;
 
@@ -45,7 +45,7 @@ impl GroupCoordinator {
         let orphaned = shard.state.offsets.iter().filter(|(key, stored)| is_orphaned(key, stored)).map(|(key, _)| key);
         let pending =
             shard.state.pending.iter().filter(|(key, stored)| is_orphaned(key, stored)).map(|(key, _)| key.clone());
-        let keys = orphaned.chain(pending).collect();
+        let keys = orphaned.chain(pending).collect_set();
         delete_offsets(shard, &mut self.fx, &keys);
     }
 }

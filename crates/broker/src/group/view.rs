@@ -1,9 +1,8 @@
 //! Snapshots of groups for the UI and tests.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use shore_base::{Uuid, WallTime};
+use shore_base::{Collect, Uuid, WallTime};
 use shore_wire::records::modern_group::GroupKind;
 
 use super::classic::ClassicGroup;
@@ -116,7 +115,7 @@ impl Shard {
     fn view_modern(&self, group: &ModernGroup, config: &GroupConfig, metadata: &dyn ClusterMetadata) -> GroupView {
         let named = |partitions: &mut dyn Iterator<Item = &(Uuid, i32)>| {
             let named = partitions.filter_map(|(topic, number)| Some((metadata.topic_name(*topic)?.into(), *number)));
-            named.collect::<BTreeSet<_>>().into_iter().collect()
+            named.collect_set().into_iter().collect()
         };
         let members = group.members.iter().map(|(id, member)| {
             let subscription = &member.subscription;
@@ -129,7 +128,7 @@ impl Shard {
                 session_timeout_ms: group.session_timeout_ms(member, metadata),
                 rebalance_timeout_ms: subscription.rebalance_timeout_ms,
                 protocols: protocols.map(|(name, _)| name.clone()).collect(),
-                subscribed: group.topics_of(member).cloned().collect::<BTreeSet<_>>().into_iter().collect(),
+                subscribed: group.topics_of(member).cloned().collect_set().into_iter().collect(),
                 assignment: named(&mut member.current.owned()),
                 target: named(&mut member.target.iter().flatten()),
                 epoch: member.current.member_epoch,

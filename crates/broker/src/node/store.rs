@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use shore_base::{Duration, Instant};
+use shore_base::{Duration, Instant, SmallSort};
 use shore_log::storage::{FileName, StoreCall, StoreError, StoreOp, StoreReply, Token};
 
 use super::{Machines, Node, Output, Phase};
@@ -217,7 +217,7 @@ impl Node {
         if let Some(broker) = broker {
             let mut extents: Vec<PartitionId> = write.extents.iter().map(|stored| stored.id).collect();
             extents.extend(broker.manager.replicas.dirty_ids());
-            extents.sort();
+            extents.small_sort();
             extents.dedup();
             broker.roll_back(&extents);
             broker.set_store_failing(true);

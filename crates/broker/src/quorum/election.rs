@@ -4,7 +4,7 @@
 //! it begin a new epoch and request real votes. A voter with a broken link therefore never disrupts a healthy leader.
 
 use bytes::Bytes;
-use shore_base::{Duration, Instant};
+use shore_base::{Collect, Duration, Instant};
 use shore_log::storage::StoreOp;
 use shore_wire::error::ErrorCode;
 use shore_wire::frame;
@@ -134,7 +134,7 @@ impl Quorum {
             State::Prospective(_) | State::Candidate(_) | State::Leader(_) | State::Resigned { .. }
         );
         let now = RequestState::Waiting { until: self.now };
-        self.voter_requests = self.other_voters().filter(|_| sends_requests).map(|voter| (voter, now)).collect();
+        self.voter_requests = self.other_voters().filter(|_| sends_requests).map(|voter| (voter, now)).collect_map();
         if was_leader && !self.is_leader() {
             self.refuse_parked_fetches();
         }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use shore_base::{Duration, Instant, Uuid, WallTime};
+use shore_base::{Duration, Instant, SmallSort, Uuid, WallTime};
 use shore_wire::error::ErrorCode;
 use shore_wire::frame;
 use shore_wire::messages::{
@@ -189,8 +189,9 @@ impl Quorum {
 
     pub(super) fn end_quorum_epoch_request(&self) -> EndQuorumEpochRequest {
         let mut successors: Vec<i32> = self.other_voters().collect();
-        successors
-            .sort_by_key(|voter| std::cmp::Reverse(self.replicas.get(voter).map_or(0, |progress| progress.end_offset)));
+        successors.small_sort_by_key(|voter| {
+            std::cmp::Reverse(self.replicas.get(voter).map_or(0, |progress| progress.end_offset))
+        });
         let mut partition = end_quorum_epoch_request::PartitionData::default();
         partition.leader_id = self.id();
         partition.leader_epoch = self.election.epoch;

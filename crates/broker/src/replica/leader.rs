@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use shore_base::{Duration, Instant};
+use shore_base::{Collect, Duration, Instant};
 use shore_wire::records::metadata::PartitionRecord;
 
 use crate::image::{BrokerRegistration, MetadataImage};
@@ -116,7 +116,7 @@ impl Leadership {
             let new = || Follower { broker_epoch: -1, end_offset: -1, log_start: -1, ..Follower::default() };
             (id, self.followers.get(&id).cloned().unwrap_or_else(new))
         };
-        self.followers = followers.map(follower).collect();
+        self.followers = followers.map(follower).collect_map();
     }
 
     /// The controller has confirmed these in-sync replicas.
@@ -300,7 +300,7 @@ impl Leadership {
     }
 
     fn with_broker_epochs(&self, replicas: impl Iterator<Item = i32>) -> BTreeMap<i32, i64> {
-        replicas.map(|id| (id, self.followers.get(&id).map_or(-1, |follower| follower.broker_epoch))).collect()
+        replicas.map(|id| (id, self.followers.get(&id).map_or(-1, |follower| follower.broker_epoch))).collect_map()
     }
 }
 

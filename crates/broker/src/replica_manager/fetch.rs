@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use shore_base::{Duration, Instant, Uuid};
+use shore_base::{Collect, Duration, Instant, Uuid};
 use shore_log::Read;
 use shore_log::storage::ReadRange;
 use shore_wire::error::ErrorCode;
@@ -380,7 +380,7 @@ impl ReplicaManager {
         if names_leaders {
             let leaders = included.iter().filter_map(|&index| Some(results[index].current_leader.as_ref()?.leader_id));
             response.node_endpoints =
-                leaders.collect::<BTreeSet<i32>>().into_iter().filter_map(|id| node_endpoint(env, id)).collect();
+                leaders.collect_set().into_iter().filter_map(|id| node_endpoint(env, id)).collect();
         }
         included.sort_by_key(|&index| unknown_topic_rank(&results[index]));
         let mut last = None;

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shore_base::{Duration, Instant};
+use shore_base::{Collect, Duration, Instant};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::fetch_request::{FetchTopic, ForgottenTopic, ReplicaState};
 use shore_wire::messages::fetch_response::{EpochEndOffset, PartitionData};
@@ -44,7 +44,7 @@ impl Fetcher {
     /// Makes the next fetch a full one, which replaces the session.
     fn reset_session(&mut self) {
         self.session = Session { id: self.session.id, ..Session::default() };
-        self.changed = self.partitions.keys().copied().collect();
+        self.changed = self.partitions.keys().copied().collect_set();
     }
 }
 
@@ -164,7 +164,7 @@ impl ReplicaManager {
         };
         let followed = fetcher.changed.iter().filter_map(|id| fetcher.partitions.get_key_value(id));
         let paused: BTreeSet<PartitionId> =
-            followed.filter(|(id, from)| is_paused(**id, **from)).map(|(id, _)| *id).collect();
+            followed.filter(|(id, from)| is_paused(**id, **from)).map(|(id, _)| *id).collect_set();
         let Some(fetcher) = self.fetchers.get_mut(&leader) else { return };
         if paused.len() == fetcher.partitions.len() {
             if let Some(&next) = fetcher.partitions.values().filter(|from| **from > env.now).min() {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use shore_base::Collect;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use shore_wire::messages::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
@@ -85,7 +86,7 @@ impl TxnCoordinator {
 /// so that its marker is sent again.
 fn marker_results(markers: &Markers, response: Option<&WriteTxnMarkersResponse>) -> Vec<(Arc<str>, i32, ErrorCode)> {
     let missing = markers.partitions.iter().map(|partition| (partition.clone(), ErrorCode::NetworkException));
-    let mut results: BTreeMap<(Arc<str>, i32), ErrorCode> = missing.collect();
+    let mut results: BTreeMap<(Arc<str>, i32), ErrorCode> = missing.collect_map();
     let reported = response.into_iter().flat_map(|response| &response.markers);
     let reported = reported.filter(|marker| marker.producer_id == markers.producer_id);
     for topic in reported.flat_map(|marker| &marker.topics) {

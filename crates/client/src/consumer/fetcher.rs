@@ -5,7 +5,7 @@ use core::ops::Bound::{Excluded, Included, Unbounded};
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use shore_base::{Duration, Instant};
+use shore_base::{Collect, Duration, Instant};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::fetch_request::{FetchPartition, FetchTopic};
 use shore_wire::messages::fetch_response::PartitionData;
@@ -80,7 +80,7 @@ impl Consumer {
             request.rack_id = StrBytes::from(self.config.rack.as_str());
         }
         let requested: BTreeMap<TopicPartition, i64> =
-            partitions.iter().map(|(tp, position)| (tp.clone(), position.offset)).collect();
+            partitions.iter().map(|(tp, position)| (tp.clone(), position.offset)).collect_map();
         let keys = TopicKeys { cluster: &self.network.cluster, by_id: version >= 13 };
         if version >= 7 {
             request.session_id = session.id;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use core::time::Duration;
+use shore_base::Collect;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::join_group_request::JoinGroupRequestProtocol;
 use shore_wire::messages::join_group_response::JoinGroupResponseMember;
@@ -181,7 +182,7 @@ impl Consumer {
             return;
         }
         let counts: BTreeMap<String, i32> =
-            topics.filter_map(|topic| Some((topic.clone(), cluster.partition_count(topic)?))).collect();
+            topics.filter_map(|topic| Some((topic.clone(), cluster.partition_count(topic)?))).collect_map();
         let encode = |(member, partitions): (String, Vec<_>)| (member, protocol::encode_assignment(&partitions));
         let assignments = assignor.assign(&counts, members).into_iter().map(encode).collect();
         self.assigned_counts = Some(counts);

@@ -32,7 +32,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 use core::time::Duration;
-use shore_base::{Instant, earlier};
+use shore_base::{Instant, SmallSort, earlier};
 use shore_wire::error::ErrorCode;
 use shore_wire::frame::MAX_STRING_BYTES;
 
@@ -241,7 +241,7 @@ impl Consumer {
         assert!(self.config.group_id.is_some(), "a subscription needs a group.id");
         self.now = now;
         self.topics = topics.to_vec();
-        self.topics.sort();
+        self.topics.small_sort();
         self.topics.dedup();
         if self.topics.extract_if(.., |topic| topic.len() > MAX_STRING_BYTES).count() > 0 {
             let error = ClientError::BadRequest(format!("a topic name has more than {MAX_STRING_BYTES} bytes"));

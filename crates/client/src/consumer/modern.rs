@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use core::time::Duration;
-use shore_base::{Random, Uuid};
+use shore_base::{Collect, Random, Uuid};
 use shore_wire::error::ErrorCode;
 use shore_wire::message;
 use shore_wire::messages::consumer_group_heartbeat_request::TopicPartitions;
@@ -89,7 +89,8 @@ impl Consumer {
             return self.send_or_fail(target, "ShareGroupHeartbeat", 1, &request, purpose);
         }
         // The member may switch to the pending partitions before the response arrives, so they count as owned.
-        let owned: Partitions = self.modern.owned.keys().chain(self.modern.pending.iter().flatten()).copied().collect();
+        let owned: Partitions =
+            self.modern.owned.keys().chain(self.modern.pending.iter().flatten()).copied().collect_set();
         let topic = |(id, partitions)| message!(TopicPartitions { topic_id: to_wire(id), partitions });
         let request = message!(ConsumerGroupHeartbeatRequest {
             group_id,
@@ -127,7 +128,7 @@ impl Consumer {
                         let topics = assignment.topic_partitions.iter();
                         topics
                             .flat_map(|it| it.partitions.iter().map(|number| (from_wire(it.topic_id), *number)))
-                            .collect()
+                            .collect_set()
                     });
                     (response.error_code, response.member_epoch, response.heartbeat_interval_ms, partitions)
                 })

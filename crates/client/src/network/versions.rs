@@ -1,7 +1,7 @@
 //! Negotiates the versions of all APIs with each broker.
 
 use bytes::Bytes;
-use shore_base::{ConnId, Instant};
+use shore_base::{Collect, ConnId, Instant};
 use shore_wire::api::ApiKey;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::api_versions_response::ApiVersion;
@@ -93,7 +93,7 @@ impl<T> Network<T> {
         }
         let allowed =
             |api: &ApiVersion| (api.api_key, (api.min_version, api.max_version.min(self.newest_allowed(api.api_key))));
-        let versions = response.api_keys.iter().map(allowed).collect();
+        let versions = response.api_keys.iter().map(allowed).collect_map();
         if let Some(connection) = self.conns.get_mut(&conn) {
             connection.state = ConnState::Ready { versions };
         }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use regex_lite::Regex;
 use shore_app::external::External;
 use shore_app::external::database::{Column, ColumnDefault, Datum, Definition, Row, Table, Type};
-use shore_base::Duration;
+use shore_base::{Duration, SmallSort};
 
 use super::columns::to_data;
 use super::{MAX_BATCH, Source, SourceContext, SourceRecord, System, check_offset_field};
@@ -115,7 +115,7 @@ impl PollingSource {
                 rows.push((definition.clone(), row.clone(), position));
             }
         }
-        rows.sort_by_key(|(.., position)| *position);
+        rows.small_sort_by_key(|(.., position)| *position);
         self.positions.insert(definition.name.clone(), rows.last().map_or(last, |(.., position)| *position));
         self.selected.extend(rows);
         Ok(())

@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use shore_app::{ClientId, Clients};
-use shore_base::{Duration, Instant};
+use shore_base::{Duration, Instant, SmallSort};
 use shore_client::{ClientConfig, ConsumerConfig, ConsumerEvent};
 use shore_wire::codec::{DecodeError, Reader, Writer};
 
@@ -95,7 +95,7 @@ impl Group {
             ConsumerEvent::NeedsProtocols => self.phase = Phase::Revoking,
             ConsumerEvent::NeedsAssignment { generation, mut members, .. } => {
                 self.known_jobs = storage.state.jobs();
-                members.sort();
+                members.small_sort();
                 let assignments = members.iter().enumerate().map(|(index, (id, _))| {
                     let jobs: Vec<&Job> = self.known_jobs.iter().skip(index).step_by(members.len()).collect();
                     (id.clone(), self.encode_assignment(member.member_id(), jobs, storage))
@@ -118,7 +118,7 @@ impl Group {
     }
 
     fn encode_assignment(&self, leader: &str, mut jobs: Vec<&Job>, storage: &Storage) -> Bytes {
-        jobs.sort_by_key(|job| job.connector());
+        jobs.small_sort_by_key(|job| job.connector());
         let by_connector: Vec<_> = jobs.chunk_by(|one, other| one.connector() == other.connector()).collect();
         let mut w = Writer::new();
         w.i16(PROTOCOL_VERSION);

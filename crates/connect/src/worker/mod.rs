@@ -20,7 +20,7 @@ use shore_app::{
     ActorEvent, ActorState, Application, ClientId, ClientOutput, Clients, Clock, Context, HttpRequest, HttpResponse,
     Output, RequestId,
 };
-use shore_base::{Duration, Instant, WallTime, calendar};
+use shore_base::{Duration, Instant, SmallSort, WallTime, calendar};
 use shore_client::{
     AdminEvent, AnyClient, AnyEvent, CallId, CallOptions, ClientConfig, Input, ProducerConfig, ProducerEvent, calls,
 };
@@ -208,7 +208,7 @@ impl Worker {
             let topics =
                 response.into_message::<MetadataResponse>().topics.into_iter().filter(|topic| !topic.is_internal);
             self.cluster_topics = topics.filter_map(|topic| Some(topic.name?.into_string())).collect();
-            self.cluster_topics.sort();
+            self.cluster_topics.small_sort();
         }
     }
 

@@ -4,6 +4,8 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use shore_base::Collect;
+
 use super::group::Phase;
 use super::state::{Job, Target, Topic};
 use super::{Life, Worker};
@@ -45,7 +47,7 @@ impl Worker {
             }
             _ => None,
         };
-        let wanted: BTreeMap<TaskId, Rc<Connector>> = jobs.iter().filter_map(runnable).collect();
+        let wanted: BTreeMap<TaskId, Rc<Connector>> = jobs.iter().filter_map(runnable).collect_map();
         for (id, task) in &mut self.tasks {
             let is_outdated = wanted.get(id).is_none_or(|connector| !Rc::ptr_eq(connector, &task.connector));
             let is_restarted =
@@ -72,7 +74,7 @@ impl Worker {
     fn report_statuses(&mut self, jobs: &[Job], is_current: bool) -> bool {
         let state = &self.storage.state;
         let statuses: BTreeMap<Job, Value> =
-            jobs.iter().filter_map(|job| Some((job.clone(), self.status_of(job)?))).collect();
+            jobs.iter().filter_map(|job| Some((job.clone(), self.status_of(job)?))).collect_map();
         let mut writes = Vec::new();
         for job in state.jobs() {
             let stored = state.status(&job);

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use shore_base::{Collect, SmallSort};
+
 use crate::data::{Value, object};
 use crate::task::TaskId;
 use crate::{Config, Connector};
@@ -173,10 +175,10 @@ impl Target {
 
 pub(crate) fn offset_key(connector: &str, partition: &Value) -> String {
     let mut fields = partition.entries().to_vec();
-    fields.sort_by(|(one, _), (other, _)| one.cmp(other));
+    fields.small_sort_by(|(one, _), (other, _)| one.cmp(other));
     Value::Array(vec![connector.into(), Value::Map(fields)]).to_json()
 }
 
 fn read_config(json: &Value) -> Config {
-    json.entries().iter().filter_map(|(key, value)| Some((key.to_string(), value.as_str()?.to_owned()))).collect()
+    json.entries().iter().filter_map(|(key, value)| Some((key.to_string(), value.as_str()?.to_owned()))).collect_map()
 }

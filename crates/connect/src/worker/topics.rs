@@ -6,7 +6,7 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use shore_app::{ClientId, Clients, Clock};
-use shore_base::{Duration, Instant};
+use shore_base::{Duration, Instant, SmallSort};
 use shore_client::calls::{self, NewTopic};
 use shore_client::{
     AdminEvent, AnyCall, CallId, ClientConfig, ConsumerConfig, Isolation, OffsetReset, ProducerEvent, Record, Response,
@@ -237,7 +237,7 @@ impl Topics {
                 count => partitions.extend((0..count).map(|index| TopicPartition::new(&spec.name, index))),
             }
         }
-        partitions.sort();
+        partitions.small_sort();
         let consumer = clients.consumer(self.consumer);
         if !consumer.assignment().eq(&partitions) {
             let position = |partition: &TopicPartition| Some((partition.clone(), consumer.position(partition)?));

@@ -2,6 +2,7 @@
 use std::collections::BTreeSet;
 
 use shore_app::external::External;
+use shore_base::Collect;
 
 use super::Worker;
 use super::config::Mode;
@@ -63,7 +64,7 @@ impl ConnectorView {
     /// The connectors that any of the workers knows, ordered by name.
     pub fn all(workers: &[&Worker], external: &External) -> Vec<Self> {
         let names: BTreeSet<&String> =
-            workers.iter().flat_map(|worker| worker.storage.state.connectors.keys()).collect();
+            workers.iter().flat_map(|worker| worker.storage.state.connectors.keys()).collect_set();
         let view = |name: &String| workers.iter().find_map(|worker| worker.view(name, workers, external));
         names.into_iter().filter_map(view).collect()
     }
@@ -106,7 +107,7 @@ impl Worker {
 
             config: state.connectors[name].config.clone(),
             target: state.target(name).name(),
-            topics: state.active_topics(name).map(|(topic, _)| topic.to_owned()).collect(),
+            topics: state.active_topics(name).map(|(topic, _)| topic.to_owned()).collect_set(),
             warning: connector.warning.clone(),
             ..ConnectorView::default()
         };
@@ -123,7 +124,7 @@ impl Worker {
             }
             Direction::Sink(sink, config) => {
                 if config.regex.is_none() {
-                    view.topics = config.topics.iter().cloned().collect();
+                    view.topics = config.topics.iter().cloned().collect_set();
                 }
                 if view.systems.is_empty() {
                     view.systems.extend(view.topics.iter().filter_map(|topic| sink.system(topic)));

@@ -6,6 +6,7 @@
 use core::fmt;
 use std::collections::BTreeMap;
 
+use shore_base::Collect;
 use shore_wire::frame::MAX_STRING_BYTES;
 
 use super::values::Field;
@@ -67,7 +68,7 @@ impl<'a> Fields<'a> {
     }
 
     pub fn into_values(self) -> BTreeMap<String, String> {
-        self.fields.into_iter().map(|(name, (_, value))| (name, value)).collect()
+        self.fields.into_iter().map(|(name, (_, value))| (name, value)).collect_map()
     }
 
     /// Returns an error about the line as a whole.
@@ -131,7 +132,7 @@ impl<'a> Fields<'a> {
         self.accepted.push(FieldInfo::new(name, "map"));
         let key = |field: &str| Some(field.strip_prefix(name)?.strip_prefix('.')?.to_owned());
         let taken = self.fields.extract_if(.., |field, _| key(field).is_some());
-        taken.filter_map(|(field, (_, text))| Some((key(&field)?, text))).collect()
+        taken.filter_map(|(field, (_, text))| Some((key(&field)?, text))).collect_map()
     }
 }
 

@@ -30,6 +30,10 @@ pub(super) struct Api {
     pub key: ApiKey,
     /// The filters that can select requests of this API.
     pub filters: &'static [Filter],
+}
+
+/// Separate from [`Api`], so that a program that only parses rules, like the page's UI, links no codecs.
+struct Handlers {
     split: fn(&RequestHead, Bytes, &mut Injector) -> Option<Bytes>,
     respond: fn(&RequestHead, Bytes, Option<Bytes>, Injector) -> Option<Frame>,
 }
@@ -63,7 +67,7 @@ pub(super) fn remove_parts(request: &Bytes, scope: &Scope) -> Option<Bytes> {
 /// Adds the errors to the broker's response. If `response` is `None`, all parts fail.
 pub(super) fn respond(request: &Bytes, response: Option<Bytes>, scope: &Scope, error: ErrorCode) -> Option<Frame> {
     let (head, body) = decode_request_head(request).ok()?;
-    (find(ApiKey::from_key(head.api_key)?)?.respond)(&head, body, response, Injector::new(&head, scope, error))
+    (handlers(ApiKey::from_key(head.api_key)?)?.respond)(&head, body, response, Injector::new(&head, scope, error))
 }
 
 pub(super) fn is_incremental_fetch(request: &Bytes) -> bool {
@@ -75,7 +79,7 @@ pub(super) fn is_incremental_fetch(request: &Bytes) -> bool {
 fn split_request(request: &Bytes, scope: &Scope) -> Option<(Injector, Option<Bytes>)> {
     let (head, body) = decode_request_head(request).ok()?;
     let mut injector = Injector::new(&head, scope, ErrorCode::UnknownServerError);
-    let rest = (find(ApiKey::from_key(head.api_key)?)?.split)(&head, body, &mut injector);
+    let rest = (handlers(ApiKey::from_key(head.api_key)?)?.split)(&head, body, &mut injector);
     Some((injector, rest))
 }
 
@@ -235,9 +239,15 @@ fn items<T>(list: &mut Vec<T>, mut fail_if_selected: impl FnMut(&T) -> Option<()
 
 macro_rules! apis {
     (|$request:ident, $response:ident, $injector:ident| $($key:ident $type:ident [$($filter:ident),*] $body:block)*) => {
-        pub(super) const APIS: &[Api] = &[$(
-            Api { key: ApiKey::$key, filters: &[$(Filter::$filter),*], split: split::<$type>, respond: respond_to::<$type> },
-        )*];
+        pub(super) const APIS: &[Api] = &[$(Api { key: ApiKey::$key, filters: &[$(Filter::$filter),*] },)*];
+
+        fn handlers(key: ApiKey) -> Option<Handlers> {
+            match key {
+                $(ApiKey::$key => Some(Handlers { split: split::<$type>, respond: respond_to::<$type> }),)*
+                _ => None,
+            }
+        }
+
         $(impl Injectable for $type {
             fn inject(&mut self, $response: &mut Self::Response, $injector: &mut Injector) {
                 #[allow(unused_variables, reason = "some requests have no parts")]

@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use shore_base::{WallTime, calendar};
+use shore_base::{SmallSort, WallTime, calendar};
 
 const DAY_MICROS: i64 = 86_400_000_000;
 
@@ -220,7 +220,7 @@ fn format_jsonb(json: &serde_json::Value) -> String {
         }
         serde_json::Value::Object(fields) => {
             let mut names: Vec<&String> = fields.keys().collect();
-            names.sort_by_key(|name| name.len());
+            names.small_sort_by_key(|name| name.len());
             let field = |name: &String| format!("{}: {}", serde_json::json!(name), format_jsonb(&fields[name]));
             format!("{{{}}}", names.into_iter().map(field).collect::<Vec<_>>().join(", "))
         }

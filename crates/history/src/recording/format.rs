@@ -3,10 +3,10 @@
 //! Every version must be able to read every other one, so these types must not change. Actions are text, and the
 //! reports of programs are opaque bytes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use shore_base::{Instant, NodeId, Uuid, WallTime};
+use shore_base::{Collect, Instant, NodeId, Uuid, WallTime};
 use shore_broker::{Durability, NodeConfig};
 use shore_sim::remote::{Message, ProgramId, Reports};
 use shore_sim::{Disk, ParseActionError, ScriptError, format_script, parse_script};
@@ -144,7 +144,7 @@ impl Stored {
         let ids: Vec<i32> = self.nodes.iter().chain(added).map(|node| node.id).collect();
         let positions = self.inputs.iter().map(|(position, _)| *position).chain([self.end]);
         (1..=MAX_NODES).contains(&ids.len())
-            && BTreeSet::from_iter(&ids).len() == ids.len()
+            && ids.iter().collect_set().len() == ids.len()
             && positions.is_sorted_by(|one, next| one.0 <= next.0 && one.1 <= next.1)
             && self.end.1 < MAX_MICROS
             && self.shown.1 <= self.end.1

@@ -1,5 +1,7 @@
 //! Lists, sets, maps, arrays and streams. A stream runs each operation at once, on all its items.
 
+use shore_base::SmallSort;
+
 use super::compare;
 use crate::CollectionKind::{Array, ArrayList, FixedList, List, Map, Set, Stream};
 use crate::{Collection, Exception, Interpreter, Result, Value};
@@ -150,7 +152,7 @@ fn sort_by_first(items: &[Value], width: usize) -> Result<Vec<&[Value]>> {
     for pair in entries.windows(2) {
         compare(&pair[0][0], &pair[1][0])?;
     }
-    entries.sort_by(|a, b| compare(&a[0], &b[0]).unwrap_or_default().cmp(&0));
+    entries.small_sort_by(|a, b| compare(&a[0], &b[0]).unwrap_or_default().cmp(&0));
     Ok(entries)
 }
 

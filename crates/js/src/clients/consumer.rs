@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use serde::Deserialize;
 use serde_bytes::ByteBuf;
-use shore_base::{Duration, Instant};
+use shore_base::{Collect, Duration, Instant};
 use shore_client::{Commit, Consumer, ConsumerConfig, Isolation, OffsetReset, TopicPartition};
 use shore_sim::AnyClient;
 use tsify::{Ts, Tsify};
@@ -80,7 +80,7 @@ impl Cluster {
                     .topics
                     .into_iter()
                     .map(|(topic, is_earliest)| (topic, reset(is_earliest)))
-                    .collect(),
+                    .collect_map(),
                 isolation: if options.read_uncommitted { Isolation::ReadUncommitted } else { Isolation::ReadCommitted },
                 // The JavaScript side commits offsets and assigns partitions.
                 auto_commit: None,

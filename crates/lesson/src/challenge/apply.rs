@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shore_base::Duration;
+use shore_base::{Collect, Duration};
 use shore_sim::{
     Action, AdminAction, ClientAction, ClientSpec, ClockAction, ConnectAction, ScriptLine, TerminalAction,
 };
@@ -53,7 +53,7 @@ pub(super) fn script(start: &Settings, target: &Settings) -> Vec<ScriptLine> {
 /// The ids of the Kafka Streams applications.
 pub(super) fn applications(settings: &Settings) -> BTreeSet<String> {
     let instances = clients(settings).filter(|client| matches!(client, ClientSpec::Streams(_)));
-    instances.filter_map(|client| client.group().map(str::to_owned)).collect()
+    instances.filter_map(|client| client.group().map(str::to_owned)).collect_set()
 }
 
 pub(super) fn clients(settings: &Settings) -> impl Iterator<Item = ClientSpec> {

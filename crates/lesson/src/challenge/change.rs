@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use shore_base::Collect;
 use shore_sim::Action;
 
 /// A setting whose value differs from the start state.
@@ -74,7 +75,7 @@ pub struct Difference {
 
 pub(super) fn changes_between(start: &Settings, current: &Settings) -> Vec<Change> {
     let is_of_deleted_topic = |setting: &Setting| setting.owner().is_some_and(|topic| !current.contains_key(&topic));
-    let all: BTreeSet<&Setting> = start.keys().chain(current.keys()).collect();
+    let all: BTreeSet<&Setting> = start.keys().chain(current.keys()).collect_set();
     let change = |setting: &Setting| Change {
         setting: setting.clone(),
         from: start.get(setting).cloned(),
@@ -100,7 +101,7 @@ pub(super) fn with_changes(start: &Settings, changes: &[Change]) -> Settings {
         Setting::TopicConfig { topic, .. } => partition_count(&settings, topic) > 0,
         _ => true,
     };
-    settings.clone().into_iter().filter(|(setting, _)| exists(setting)).collect()
+    settings.clone().into_iter().filter(|(setting, _)| exists(setting)).collect_map()
 }
 
 /// 0 without the topic.
@@ -180,7 +181,7 @@ pub(crate) fn client_differences(from: &str, to: &str) -> Vec<Difference> {
     };
     let from = fields(from);
     let to = fields(to);
-    let names: BTreeSet<&String> = from.keys().chain(to.keys()).collect();
+    let names: BTreeSet<&String> = from.keys().chain(to.keys()).collect_set();
     let changed = names.into_iter().filter(|name| from.get(*name) != to.get(*name));
     let difference = |name: &String| match name.as_str() {
         "source" => Difference { lead: "code ".to_owned(), value: "changed".to_owned() },

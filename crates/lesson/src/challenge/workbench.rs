@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
-use shore_base::Duration;
+use shore_base::{Collect, Duration};
 use shore_broker::Node;
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::group::GroupEvent;
@@ -356,7 +356,7 @@ fn connectors(world: &World) -> Settings {
     let setting = |ConnectorView { name, config, .. }| {
         (Setting::Connector { name: name.clone() }, Action::Connect(ConnectAction::Put { name, config }).to_string())
     };
-    world.connectors().into_iter().map(setting).collect()
+    world.connectors().into_iter().map(setting).collect_map()
 }
 
 fn running_clients(world: &World) -> impl Iterator<Item = (Setting, String)> {

@@ -1,8 +1,7 @@
 //! The facts that goals can compare, and that the text of a lesson can contain as figures.
 
-use std::collections::BTreeSet;
-
 use bytes::Bytes;
+use shore_base::Collect;
 use shore_broker::group::StateName;
 use shore_broker::share::{RecordState, SharePartitionView, Span};
 use shore_broker::view::LogView;
@@ -109,7 +108,7 @@ pub const FACTS: &[Fact] = &[
         options: RECORD_FILTERS,
         doc: "`spread(t, FILTERS)`: how many partitions have such records",
         evaluate: |cluster, query| {
-            Value::count(BTreeSet::from_iter(filtered(cluster, query).iter().map(|record| record.partition)).len())
+            Value::count(filtered(cluster, query).iter().map(|record| record.partition).collect_set().len())
         },
     },
     Fact {
@@ -118,9 +117,7 @@ pub const FACTS: &[Fact] = &[
         options: RECORD_FILTERS,
         doc: "`keys(t, FILTERS)`: how many different keys they have",
         evaluate: |cluster, query| {
-            Value::count(
-                BTreeSet::from_iter(filtered(cluster, query).into_iter().filter_map(|record| record.key)).len(),
-            )
+            Value::count(filtered(cluster, query).into_iter().filter_map(|record| record.key).collect_set().len())
         },
     },
     Fact {
@@ -413,7 +410,7 @@ pub const FACTS: &[Fact] = &[
         argument: Argument::Other,
         options: &[],
         doc: "`groups()`: how many there are",
-        evaluate: |cluster, _| Value::count(BTreeSet::from_iter(cluster.groups().map(|group| &group.group)).len()),
+        evaluate: |cluster, _| Value::count(cluster.groups().map(|group| &group.group).collect_set().len()),
     },
     Fact {
         name: "owned",
@@ -909,7 +906,7 @@ pub const FACTS: &[Fact] = &[
         doc: "`isr(t-p)`: the brokers with an in-sync replica, such as `1,2,3`",
         evaluate: |cluster, query| {
             let isr = cluster.named_partition(&query.argument).into_iter().flat_map(|partition| &partition.isr);
-            Value::parse(Some(join(BTreeSet::from_iter(isr), ",")))
+            Value::parse(Some(join(isr.collect_set(), ",")))
         },
     },
     Fact {

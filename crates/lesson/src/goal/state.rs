@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use bytes::Bytes;
-use shore_base::NodeId;
+use shore_base::{Collect, NodeId, SmallSort};
 use shore_broker::NodeView;
 use shore_broker::group::GroupView;
 use shore_broker::view::{LogView, PartitionView, TopicView};
@@ -111,7 +111,7 @@ impl<'a> ClusterState<'a> {
                 ControlFlow::Continue(())
             });
         }
-        records.sort_by_key(|record| (record.entry.map(|entry| entry.sent_at), record.offset));
+        records.small_sort_by_key(|record| (record.entry.map(|entry| entry.sent_at), record.offset));
         records
     }
 
@@ -144,9 +144,9 @@ impl<'a> ClusterState<'a> {
         }
         let (kind, names): (_, BTreeSet<String>) = match query.fact.argument {
             Argument::Topic if !self.partitions(&query.argument).is_empty() => return Ok(()),
-            Argument::Topic => ("topic", topics().filter(|name| !name.starts_with("__")).collect()),
-            Argument::Group => ("group", groups().collect()),
-            Argument::Client => ("client", clients().chain(groups()).collect()),
+            Argument::Topic => ("topic", topics().filter(|name| !name.starts_with("__")).collect_set()),
+            Argument::Group => ("group", groups().collect_set()),
+            Argument::Client => ("client", clients().chain(groups()).collect_set()),
             Argument::Other => return Ok(()),
         };
         if names.iter().any(|name| matches(&query.argument, name)) {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use shore_base::SmallSort;
 use shore_streams::instance::{Role, Status};
 use shore_streams::task::{Failure, Row, Task};
 use shore_streams::topology::TopicKind;
@@ -134,7 +135,7 @@ fn reference_output(cluster: &ClusterState, topic: &str) -> Option<Vec<shore_cli
     for id in topology.external_inputs() {
         inputs.extend(cluster.records(&topology.topics[id].name).into_iter().map(|record| (id, record)));
     }
-    inputs.sort_by_key(|(_, record)| record.timestamp);
+    inputs.small_sort_by_key(|(_, record)| record.timestamp);
     for (id, Record { key, value, timestamp, .. }) in inputs {
         driver.pipe(id, shore_client::Record { key, value, timestamp, ..Default::default() }).ok()?;
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
-use shore_base::{Duration, Instant, Random};
+use shore_base::{Collect, Duration, Instant, Random};
 use shore_history::recording::{Recording, StartError};
 use shore_history::timeline::Watcher;
 use shore_sim::{
@@ -122,7 +122,7 @@ impl Incident {
             clients: self
                 .start_clients()
                 .map(|client| (client.name().to_owned(), Action::Add(client).to_string()))
-                .collect(),
+                .collect_map(),
             alerts: self.alerts.clone(),
             requirements: self.requirements.clone(),
             last_held: vec![Instant::ZERO; self.alerts.len()],

@@ -3,6 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use shore_base::SmallSort;
+
 use crate::producers::EndMarker;
 use crate::txn_index::AbortedTransaction;
 
@@ -29,7 +31,7 @@ pub(crate) enum ControlBatch {
 
 impl CleanedTransactions {
     pub fn new(mut aborted: Vec<AbortedTransaction>) -> Self {
-        aborted.sort_by_key(|transaction| transaction.first_offset);
+        aborted.small_sort_by_key(|transaction| transaction.first_offset);
         Self { aborted, begun_count: 0, ongoing_aborted: BTreeMap::new(), ongoing_committed: BTreeSet::new() }
     }
 

@@ -1,11 +1,10 @@
 //! Finds the segments of a log in its files, and loads what recovery needs before it scans records: checkpoints,
 //! indexes and single headers.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::Uuid;
+use shore_base::{Collect, SmallSort, Uuid};
 use shore_wire::batch::BATCH_HEADER;
 
 use super::{Recovery, SegmentFiles};
@@ -65,9 +64,9 @@ impl Recovery {
             }
         }
         self.log.kept = KeptFiles::among(files);
-        self.snapshots.sort();
+        self.snapshots.small_sort();
         self.last_snapshot = self.snapshots.last().copied().unwrap_or(0);
-        self.log.snapshots = BTreeSet::from_iter(self.snapshots.iter().copied());
+        self.log.snapshots = self.snapshots.iter().copied().collect_set();
         // Indexes without a `.log` file are leftovers of an interrupted deletion or roll.
         let orphans: Vec<i64> =
             self.sizes.iter().filter(|(_, files)| files.log.is_none()).map(|(&base, _)| base).collect();

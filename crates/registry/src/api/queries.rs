@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde::Serialize;
 use serde_json::json;
 use shore_app::HttpResponse;
+use shore_base::Collect;
 use shore_schema::Format;
 
 use super::{ApiError, Call, Outcome, ok};
@@ -44,7 +45,7 @@ impl<'a> Call<'a> {
     }
 
     pub(super) fn list_subjects(&self) -> Outcome {
-        let mut subjects: BTreeSet<_> = self.listed(self.catalog.all()).map(|version| &version.subject).collect();
+        let mut subjects: BTreeSet<_> = self.listed(self.catalog.all()).map(|version| &version.subject).collect_set();
         if self.wants_only_deleted() {
             subjects.retain(|subject| self.find_subject(subject, false).is_err());
         }
@@ -69,7 +70,7 @@ impl<'a> Call<'a> {
     }
 
     pub(super) fn list_subjects_of(&self, id: &str) -> Outcome {
-        let subjects: BTreeSet<_> = self.uses_of(id)?.map(|version| &version.subject).collect();
+        let subjects: BTreeSet<_> = self.uses_of(id)?.map(|version| &version.subject).collect_set();
         ok(&self.page(subjects))
     }
 
@@ -81,7 +82,7 @@ impl<'a> Call<'a> {
     pub(super) fn list_referrers(&self, subject: &str, number: &str) -> Outcome {
         let target = self.find_version(subject, number, true)?;
         let referrers = self.listed(self.catalog.all()).filter(|version| version.refers_to(target));
-        ok(&self.page(referrers.map(|version| version.id).collect::<BTreeSet<_>>()))
+        ok(&self.page(referrers.map(|version| version.id).collect_set()))
     }
 
     /// Also finds soft-deleted schemas, because old records still have their ids.

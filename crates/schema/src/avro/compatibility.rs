@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use apache_avro::Schema;
 use apache_avro::schema::{EnumSchema, RecordSchema, ResolvedSchema};
+use shore_base::Collect;
 
 use super::rewrite::{ALIASES, DEFAULT};
 use super::{Avro, definition};
@@ -94,12 +95,12 @@ impl<'a> Check<'a> {
         }
         self.records.insert(pair, Findings::default());
         self.budget.spend(writer.fields.len())?;
-        let written: BTreeMap<_, _> = writer.fields.iter().map(|field| (&field.name, &field.schema)).collect();
+        let written: BTreeMap<_, _> = writer.fields.iter().map(|field| (&field.name, &field.schema)).collect_map();
         let mut found = Findings::default();
         for field in &reader.fields {
             self.budget.spend(1 + field.aliases.len())?;
             let path = format!("{}.{}", reader.name.name(), field.name);
-            let names: BTreeSet<_> = field.aliases.iter().chain([&field.name]).collect();
+            let names: BTreeSet<_> = field.aliases.iter().chain([&field.name]).collect_set();
             let sources: Vec<_> = names.into_iter().filter_map(|name| written.get(name)).collect();
             match sources[..] {
                 [source] => found.merge(self.compare(&field.schema, source, &path)?),
@@ -117,7 +118,7 @@ impl<'a> Check<'a> {
 
     fn compare_enums(&mut self, reader: &EnumSchema, writer: &EnumSchema, path: &str) -> Outcome {
         self.budget.spend(reader.symbols.len() + writer.symbols.len())?;
-        let known: BTreeSet<_> = reader.symbols.iter().collect();
+        let known: BTreeSet<_> = reader.symbols.iter().collect_set();
         let mut found = Findings::default();
         if reader.default.is_none()
             && let Some(symbol) = writer.symbols.iter().find(|symbol| !known.contains(symbol))

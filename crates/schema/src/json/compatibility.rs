@@ -3,10 +3,11 @@
 //! So a new optional property is incompatible if the writer has an *open content model*, which allows additional
 //! properties: an old document can have that property with any type.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use regex_lite::{Regex, RegexBuilder};
 use serde_json::Value;
+use shore_base::Collect;
 
 use super::unevaluated::{Scope, has_unevaluated};
 use super::{JsonSchema, Node, constraints};
@@ -265,7 +266,7 @@ impl Check<'_> {
         let writer = scope.node;
         let mut found = Findings::default();
         let properties = reader.entries("properties").chain(writer.entries("properties"));
-        for name in properties.map(|(name, _)| name).collect::<BTreeSet<_>>() {
+        for name in properties.map(|(name, _)| name).collect_set() {
             let path = format!("{path}/properties/{name}");
             self.budget.spend(scope.subschemas.len() * (1 + name.len() / 32))?;
             let all_written = self.find_property(writer, name, scope.certain_for_property(Some(name)))?;
@@ -326,7 +327,7 @@ impl Check<'_> {
         }
         // Different patterns are assumed not to overlap, so each is compared on its own.
         let patterns = reader.entries("patternProperties").chain(writer.entries("patternProperties"));
-        for pattern in patterns.map(|(pattern, _)| pattern).collect::<BTreeSet<_>>() {
+        for pattern in patterns.map(|(pattern, _)| pattern).collect_set() {
             let read = reader.value["patternProperties"].get(pattern).map_or(read, |value| reader.at(value));
             let written = writer.value["patternProperties"].get(pattern).map_or(certain, |value| writer.at(value));
             found.merge(self.compare(read, written, &format!("{path}/patternProperties/{pattern}"))?);

@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
 use serde_json::Value;
+use shore_base::Collect;
 
 use super::unevaluated::has_unevaluated;
 use super::validate::{WITH_LIST, WITH_MAP, WITH_SCHEMA};
@@ -145,7 +146,7 @@ fn subtract<'a>(values: &'a [Value], others: &[Value]) -> Vec<&'a Value> {
         let text = value.to_string();
         text.strip_suffix(".0").map(str::to_owned).unwrap_or(text)
     };
-    let others: BTreeSet<_> = others.iter().map(to_key).collect();
+    let others: BTreeSet<_> = others.iter().map(to_key).collect_set();
     values.iter().filter(|value| !others.contains(&to_key(value))).collect()
 }
 

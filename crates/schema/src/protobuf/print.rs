@@ -6,6 +6,7 @@ use protox::prost_reflect::{
     DynamicMessage, EnumDescriptor, ExtensionDescriptor, FieldDescriptor, FileDescriptor, Kind, MessageDescriptor,
     OneofDescriptor, ServiceDescriptor, Syntax, Value,
 };
+use shore_base::SmallSort;
 
 use super::items_of;
 use crate::MAX_SCHEMA_BYTES;
@@ -268,7 +269,7 @@ impl OptionPrinter {
                     let value = self.print_value(value, None)?;
                     entries.push(format!("{{ key: {}, value: {value} }}", Value::from(key.clone())));
                 }
-                entries.sort();
+                entries.small_sort();
                 format!("[{}]", entries.join(", "))
             }
             _ => value.to_string(),

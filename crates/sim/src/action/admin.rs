@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use shore_app::{ActionId, HttpRequest};
-use shore_base::NodeId;
+use shore_base::{Collect, NodeId};
 use shore_broker::NodeView;
 use shore_client::calls::{self, ConfigResource, NewTopic};
 use shore_client::{AnyCall, TopicPartition};
@@ -164,7 +164,7 @@ fn resolve_offsets(engine: &Engine, topic: &str, offset: i64) -> BTreeMap<TopicP
         };
         Some((TopicPartition::new(&*topic.name, partition), offset))
     };
-    leaders.into_iter().filter_map(resolve).collect()
+    leaders.into_iter().filter_map(resolve).collect_map()
 }
 
 /// The partitions that have to move to balance the running brokers.
@@ -172,7 +172,7 @@ pub(super) fn spread_partitions(engine: &Engine) -> Placement {
     let Some(view) = newest_view(engine) else { return Vec::new() };
     let rack = |broker: i32| engine.rack_of(NodeId(broker));
     let running = view.brokers.iter().filter(|broker| !broker.is_fenced);
-    let racks = running.map(|broker| (broker.id, rack(broker.id))).collect();
+    let racks = running.map(|broker| (broker.id, rack(broker.id))).collect_map();
     let partitions = view.topics.iter().flat_map(|topic| {
         let at = |index| TopicPartition::new(&*topic.name, index);
         topic.partitions.iter().map(move |partition| (at(partition.partition), partition.replicas.clone()))
@@ -182,6 +182,6 @@ pub(super) fn spread_partitions(engine: &Engine) -> Placement {
 
 fn alter_configs(kind: i8, name: String, config: BTreeMap<String, String>, reset: Vec<String>) -> AnyCall {
     let set = config.into_iter().map(|(name, value)| (name, Some(value)));
-    let changes: BTreeMap<_, _> = reset.into_iter().map(|name| (name, None)).chain(set).collect();
+    let changes: BTreeMap<_, _> = reset.into_iter().map(|name| (name, None)).chain(set).collect_map();
     calls::alter_configs(&ConfigResource::new(kind, name), changes).into()
 }

@@ -1,5 +1,6 @@
 //! Describes all actions. `examples/actions.rs` generates docs/actions.md and the typed JavaScript API from this.
 
+use shore_base::SmallSort;
 pub use shore_engine::action::syntax::FieldInfo;
 use shore_engine::action::syntax::Fields;
 
@@ -24,7 +25,7 @@ pub fn actions() -> impl Iterator<Item = ActionInfo> {
             fields.accepted
         };
         let mut fields = examples_of(verb).map(fields_of).max_by_key(Vec::len).unwrap_or_default();
-        fields.sort_by_key(|field| !field.is_required);
+        fields.small_sort_by_key(|field| !field.is_required);
         ActionInfo { verb, about: about.trim(), fields, example }
     })
 }

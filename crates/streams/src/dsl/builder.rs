@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use shore_base::{Collect, SmallSort};
 use shore_java::{Call, Exception, Position, Result, Value};
 
 use super::options::Options;
@@ -197,14 +198,14 @@ impl<'a> Builder<'a> {
                 moved.insert(id);
             }
         }
-        self.order.sort_by_key(|id| moved.contains(id));
+        self.order.small_sort_by_key(|id| moved.contains(id));
     }
 
     /// Requires the same number of partitions for all topics that reach these nodes directly.
     pub fn copartition(&mut self, nodes: [NodeId; 2]) {
         let ancestors = reachable(&nodes, |id| self.topology.nodes[id].parents.clone());
         let mut group: BTreeSet<TopicId> =
-            ancestors.iter().flat_map(|id| self.topology.nodes[*id].input_topics()).copied().collect();
+            ancestors.iter().flat_map(|id| self.topology.nodes[*id].input_topics()).copied().collect_set();
         let overlapping: Vec<_> =
             self.topology.copartitioned.extract_if(.., |other| !other.is_disjoint(&group)).collect();
         group.extend(overlapping.into_iter().flatten());
@@ -240,7 +241,7 @@ impl<'a> Builder<'a> {
             self.topology.dead_letter_topic = Some(topic);
         }
         for node in &mut self.topology.nodes {
-            node.children.sort_by_key(|child| self.order.iter().position(|id| id == child));
+            node.children.small_sort_by_key(|child| self.order.iter().position(|id| id == child));
         }
         Ok(self.topology)
     }
@@ -263,7 +264,7 @@ impl<'a> Builder<'a> {
                 continue;
             }
             let members = reachable(&[*first], neighbours);
-            let own_stores: BTreeSet<StoreId> = members.iter().flat_map(|id| stores_of(*id)).collect();
+            let own_stores: BTreeSet<StoreId> = members.iter().flat_map(|id| stores_of(*id)).collect_set();
             subtopologies.push(Subtopology {
                 nodes: self.order.iter().copied().filter(|id| members.contains(id)).collect(),
                 inputs: members

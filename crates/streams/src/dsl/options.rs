@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use shore_base::Collect;
 use shore_java::{CollectionKind, Exception, Native, Result, Type, Value};
 
 use super::{Arguments, StatedSerdes};
@@ -110,7 +111,8 @@ impl Options {
 fn topic_configs(map: &Value) -> Option<BTreeMap<String, String>> {
     let Value::Collection(entries) = map else { return None };
     let is_small_map = entries.kind == CollectionKind::Map && map.weight() < 10_000;
-    is_small_map.then(|| entries.items.chunks(2).map(|entry| (entry[0].to_string(), entry[1].to_string())).collect())
+    is_small_map
+        .then(|| entries.items.chunks(2).map(|entry| (entry[0].to_string(), entry[1].to_string())).collect_map())
 }
 
 fn serde(arguments: &mut Arguments<'_>) -> Result<Serde> {

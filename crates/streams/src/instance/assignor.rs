@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use shore_base::SmallSort;
 
 use super::TaskId;
 
@@ -36,7 +37,9 @@ pub(super) fn assign(
     for task in stateful {
         let mut others: Vec<usize> =
             (0..candidates.len()).filter(|index| !assignments[*index].active.contains(task)).collect();
-        others.sort_by_key(|index| (Reverse(candidates[*index].state.get(task)), assignments[*index].standby.len()));
+        others.small_sort_by_key(|index| {
+            (Reverse(candidates[*index].state.get(task)), assignments[*index].standby.len())
+        });
         for index in others.into_iter().take(standby_replicas) {
             assignments[index].standby.insert(*task);
         }

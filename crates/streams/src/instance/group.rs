@@ -2,8 +2,8 @@
 
 use bytes::Bytes;
 use shore_app::consumer_event;
-use shore_base::Duration;
 use shore_base::java::string_hash;
+use shore_base::{Collect, Duration};
 use shore_client::consumer::protocol::{Subscription, encode_assignment_with};
 use shore_client::{ConsumerEvent, TopicPartition, TransactionState};
 use shore_wire::error::ErrorCode;
@@ -102,7 +102,7 @@ impl Instance {
             (candidate.topology == own_topology).then_some((member, candidate))
         };
         // A member id starts with the name of its instance.
-        let by_id: std::collections::BTreeMap<String, Candidate> = members.into_iter().filter_map(read).collect();
+        let by_id: std::collections::BTreeMap<String, Candidate> = members.into_iter().filter_map(read).collect_map();
         let (ids, candidates): (Vec<_>, Vec<_>) = by_id.into_iter().unzip();
         let has_changelog = |task: &TaskId| {
             let stores = &self.topology.subtopologies[task.subtopology].stores;
@@ -142,7 +142,7 @@ impl Instance {
                 .queues
                 .iter()
                 .map(|queue| (queue.topic, self.topic_partition((queue.topic, id.partition))));
-            assigned.inputs = inputs.filter(|(_, tp)| partitions.contains(tp)).collect();
+            assigned.inputs = inputs.filter(|(_, tp)| partitions.contains(tp)).collect_map();
             if assigned.role == Role::Standby {
                 assigned.task.nodes.clear();
             }

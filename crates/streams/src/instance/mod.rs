@@ -25,7 +25,7 @@ use serde::{Deserialize, Serialize};
 use shore_app::{
     ActorEvent, ActorState, Application, ClientId, Context, LocalFiles, Output, Source, assigned_partitions,
 };
-use shore_base::{Duration, Instant};
+use shore_base::{Collect, Duration, Instant};
 use shore_client::{Admin, ClientConfig, Consumer, ConsumerConfig, Input, OffsetReset, Producer, TopicPartition};
 
 use self::commit::{Commits, new_producer};
@@ -187,7 +187,7 @@ impl Instance {
         let external = topology.topics.iter().filter(|topic| topic.kind == crate::topology::TopicKind::External);
         let member = ConsumerConfig {
             group_id: Some(config.application_id.clone()),
-            topic_offset_resets: external.map(|topic| (topic.name.to_string(), config.offset_reset)).collect(),
+            topic_offset_resets: external.map(|topic| (topic.name.to_string(), config.offset_reset)).collect_map(),
             session_timeout: config.session_timeout,
             heartbeat_interval: config.heartbeat_interval,
             assignors: Vec::new(),

@@ -15,6 +15,7 @@ mod trace;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use shore_base::Collect;
 use shore_client::ConsumedRecord;
 use shore_java::{Machine, Value};
 
@@ -100,7 +101,7 @@ struct Record {
 
 impl Task {
     pub(crate) fn new(topology: &Topology, subtopology: &Subtopology, partition: i32) -> Self {
-        let stores = subtopology.stores.iter().map(|id| (*id, Store::new(topology.stores[*id].kind))).collect();
+        let stores = subtopology.stores.iter().map(|id| (*id, Store::new(topology.stores[*id].kind))).collect_map();
         Self { partition, inputs: Inputs::new(&subtopology.inputs, partition), stores, nodes: BTreeMap::new() }
     }
 
@@ -130,5 +131,5 @@ impl Task {
 }
 
 pub(crate) fn global_stores(topology: &Topology) -> Stores {
-    topology.global_stores().map(|id| (id, Store::new(topology.stores[id].kind))).collect()
+    topology.global_stores().map(|id| (id, Store::new(topology.stores[id].kind))).collect_map()
 }

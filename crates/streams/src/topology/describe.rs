@@ -5,6 +5,7 @@
 
 use std::cmp::Reverse;
 
+use shore_base::SmallSort;
 use shore_base::java::{sort_like_hash_map, string_hash};
 
 use super::{NodeId, Subtopology, Topology};
@@ -53,7 +54,7 @@ impl Topology {
                 }
             }
         }
-        order.sort_by_key(|node| rank(&sizes, *node));
+        order.small_sort_by_key(|node| rank(&sizes, *node));
         (order, links)
     }
 

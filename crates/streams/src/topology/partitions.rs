@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use shore_base::Collect;
+
 use super::{Subtopology, TopicId, TopicKind, Topology};
 
 impl Topology {
@@ -32,7 +34,7 @@ impl Topology {
 
     fn copartition(&self, group: &BTreeSet<TopicId>, counts: &mut [i32]) -> Result<(), String> {
         let fixed = group.iter().filter(|topic| !self.is_flexible(**topic));
-        let fixed: BTreeMap<&str, i32> = fixed.map(|topic| (&*self.topics[*topic].name, counts[*topic])).collect();
+        let fixed: BTreeMap<&str, i32> = fixed.map(|topic| (&*self.topics[*topic].name, counts[*topic])).collect_map();
         let largest = group.iter().map(|topic| counts[*topic]).max().unwrap_or(1);
         let wanted = fixed.values().next().copied().unwrap_or(largest);
         if fixed.values().any(|count| *count != wanted) {

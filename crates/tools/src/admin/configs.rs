@@ -1,5 +1,6 @@
 //! `kafka-configs`. The quotas of users, clients and addresses are in `quotas`, and credentials in `scram`.
 
+use shore_base::SmallSort;
 use shore_client::calls::{self, ConfigResource};
 use shore_client::{Call, Route};
 use shore_wire::message;
@@ -226,7 +227,7 @@ fn describe(
         let source = if name.is_empty() { DYNAMIC_DEFAULT_BROKER_CONFIG } else { source };
         let mut configs = response.results.pop().unwrap_or_default().configs;
         configs.retain(|config| shows_all || config.config_source == source);
-        configs.sort_by(|one, other| one.name.cmp(&other.name));
+        configs.small_sort_by(|one, other| one.name.cmp(&other.name));
         for config in &configs {
             script.print(config_line(config));
         }
@@ -253,7 +254,7 @@ fn existing_names(args: &Args, script: &mut Script, resource: i8) -> Result<Vec<
     if resource == ConfigResource::GROUP {
         names.extend(list_groups(script)?.into_iter().map(|group| group.group_id.into_string()));
     }
-    names.sort();
+    names.small_sort();
     names.dedup();
     Ok(names)
 }

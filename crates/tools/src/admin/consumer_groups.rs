@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use shore_base::Collect;
 use shore_client::consumer::protocol::decode_assignment;
 use shore_client::{Call, Route, TopicPartition, calls};
 use shore_wire::error::ErrorCode;
@@ -137,7 +138,7 @@ pub(super) fn chosen_groups(
 ) -> Result<Vec<String>, Stop> {
     let error = format!("Option [{action}] takes one of these options: [all-groups], [group]");
     if args.one_of(&["all-groups", "group"], &error)? == "group" {
-        let unique: std::collections::BTreeSet<&str> = args.values("group").collect();
+        let unique: std::collections::BTreeSet<&str> = args.values("group").collect_set();
         return Ok(unique.into_iter().map(str::to_owned).collect());
     }
     Ok(list_groups(script)?.into_iter().filter(has_type).map(|group| group.group_id.into_string()).collect())
@@ -269,7 +270,7 @@ pub(super) fn committed_offsets(script: &mut Script, groups: &[Group]) -> Result
                     (partition.committed_offset, partition.committed_leader_epoch),
                 )
             });
-        committed.collect()
+        committed.collect_map()
     });
     Ok(offsets.collect())
 }
@@ -278,11 +279,12 @@ fn offset_tables(script: &mut Script, groups: &[Group], is_verbose: bool) -> Res
     let committed = committed_offsets(script, groups)?;
     let assigned = groups.iter().flat_map(|group| &group.members).flat_map(|member| &member.assigned);
     let topics = committed.iter().flat_map(Committed::keys).chain(assigned).map(|tp| tp.topic.clone());
-    let topics: Vec<String> = topics.collect::<std::collections::BTreeSet<_>>().into_iter().collect();
+    let topics: Vec<String> = topics.collect_set().into_iter().collect();
     let partitions = partitions(script, Some(&topics))?;
     let ends = list_offsets(script, &partitions, calls::LATEST)?;
     let table = |(group, committed): (&Group, &Committed)| {
-        let mut owners: BTreeMap<&TopicPartition, Option<&Member>> = committed.keys().map(|tp| (tp, None)).collect();
+        let mut owners: BTreeMap<&TopicPartition, Option<&Member>> =
+            committed.keys().map(|tp| (tp, None)).collect_map();
         owners.extend(group.members.iter().flat_map(|member| member.assigned.iter().map(move |tp| (tp, Some(member)))));
         let rows = owners.into_iter().map(|(tp, owner)| {
             let (offset, epoch) = committed.get(tp).copied().unzip();

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use shore_base::{Collect, SmallSort};
 use shore_client::calls::TIMEOUT_MS;
 use shore_client::{Call, Route};
 use shore_wire::message;
@@ -101,7 +102,7 @@ fn levels_of(name: &str) -> Option<Range<i16>> {
 fn describe(args: &Args, script: &mut Script) -> Result<(), Stop> {
     let mut response =
         script.call(api_versions().via(args.number("node-id")?.map_or(Route::AnyBroker, Route::Broker)))?;
-    response.supported_features.sort_by(|one, other| one.name.cmp(&other.name));
+    response.supported_features.small_sort_by(|one, other| one.name.cmp(&other.name));
     for feature in &response.supported_features {
         let finalized = response.finalized_features.iter().find(|finalized| finalized.name == feature.name);
         let levels =
@@ -118,8 +119,11 @@ fn describe(args: &Args, script: &mut Script) -> Result<(), Stop> {
 
 fn update(args: &Args, script: &mut Script, change: &str) -> Result<(), Stop> {
     args.forbid(&["release-version"], &["feature", "metadata"])?;
-    let mut levels =
-        if change == "disable" { args.values("feature").map(|name| (name, 0)).collect() } else { named_levels(args)? };
+    let mut levels = if change == "disable" {
+        args.values("feature").map(|name| (name, 0)).collect_map()
+    } else {
+        named_levels(args)?
+    };
     if let Some(release) = args.value("metadata")? {
         script.print(" `metadata` flag is deprecated and may be removed in a future release.");
         levels.insert(METADATA, parse_release(release)?);

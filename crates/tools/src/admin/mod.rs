@@ -24,6 +24,7 @@ pub mod transactions;
 use std::collections::BTreeMap;
 
 use serde::de::DeserializeOwned;
+use shore_base::{Collect, SmallSort};
 use shore_client::{AdminRequest, Call, Isolation, Route, TopicPartition, calls};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::list_groups_response::ListedGroup;
@@ -42,7 +43,7 @@ pub(crate) type Partitions = BTreeMap<TopicPartition, MetadataResponsePartition>
 /// The running brokers, by id.
 fn brokers(script: &mut Script) -> Result<Vec<MetadataResponseBroker>, Stop> {
     let mut brokers = script.call(calls::metadata(Some(&[])))?.brokers;
-    brokers.sort_by_key(|broker| broker.node_id);
+    brokers.small_sort_by_key(|broker| broker.node_id);
     Ok(brokers)
 }
 
@@ -53,7 +54,7 @@ fn describe_cluster(args: &Args, script: &mut Script) -> Result<DescribeClusterR
         request.endpoint_type = CONTROLLER_ENDPOINT;
     }
     let mut cluster = script.call(Call::new(Route::AnyBroker, request))?;
-    cluster.brokers.sort_by_key(|node| node.broker_id);
+    cluster.brokers.small_sort_by_key(|node| node.broker_id);
     Ok(cluster)
 }
 
@@ -67,7 +68,7 @@ fn ask_all_brokers<R: AdminRequest + Clone>(script: &mut Script, request: &R) ->
 fn list_groups(script: &mut Script) -> Result<Vec<ListedGroup>, Stop> {
     let responses = ask_all_brokers(script, &ListGroupsRequest::default())?;
     let mut groups: Vec<ListedGroup> = responses.into_iter().flat_map(|(_, response)| response.groups).collect();
-    groups.sort_by(|one, other| one.group_id.cmp(&other.group_id));
+    groups.small_sort_by(|one, other| one.group_id.cmp(&other.group_id));
     Ok(groups)
 }
 
@@ -88,7 +89,7 @@ pub(crate) fn partitions_of(metadata: MetadataResponse) -> Partitions {
             .into_iter()
             .map(move |partition| (TopicPartition::new(name.as_str(), partition.partition_index), partition))
     });
-    partitions.collect()
+    partitions.collect_map()
 }
 
 /// The first offset at or after `timestamp`, with one request for each leader. Leaves out partitions without a leader.
@@ -116,7 +117,7 @@ pub(crate) fn list_offsets(
             .into_iter()
             .map(move |found| (TopicPartition::new(name.as_str(), found.partition_index), found.offset))
     });
-    Ok(offsets.collect())
+    Ok(offsets.collect_map())
 }
 
 fn unknown_topic(message: impl Into<String>) -> Failure {

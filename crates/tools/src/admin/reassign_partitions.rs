@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use shore_base::Collect;
 use shore_base::java::string_hash;
 use shore_client::calls::{self, ConfigResource};
 use shore_client::{Outcome, TopicPartition};
@@ -129,7 +130,7 @@ fn ongoing(script: &mut Script) -> Result<BTreeMap<TopicPartition, Ongoing>, Sto
             .into_iter()
             .map(move |ongoing| (TopicPartition::new(&*topic.name, ongoing.partition_index), ongoing))
     });
-    Ok(moves.collect())
+    Ok(moves.collect_map())
 }
 
 fn list(script: &mut Script) -> Result<(), Stop> {
@@ -158,7 +159,7 @@ fn current_assignment(script: &mut Script, topics: BTreeSet<String>) -> Result<A
     let found = partitions(script, Some(&topics))?;
     match topics.iter().find(|topic| !found.contains_key(&TopicPartition::new(*topic, 0))) {
         Some(topic) => Err(unknown_topic(format!("Topic {topic} not found.")).wrapped().into()),
-        None => Ok(found.into_iter().map(|(tp, partition)| (tp, partition.replica_nodes)).collect()),
+        None => Ok(found.into_iter().map(|(tp, partition)| (tp, partition.replica_nodes)).collect_map()),
     }
 }
 
@@ -166,7 +167,7 @@ fn generate(args: &Args, script: &mut Script) -> Result<(), Stop> {
     let file: TopicsFile = parse_json(&args.required_text_file("topics-to-move-json-file")?)?;
     args.required("broker-list")?;
     let wanted = args.numbers("broker-list")?;
-    let current = current_assignment(script, file.topics.into_iter().map(|entry| entry.topic).collect())?;
+    let current = current_assignment(script, file.topics.into_iter().map(|entry| entry.topic).collect_set())?;
     let mut racks: BTreeMap<String, Vec<i32>> = BTreeMap::new();
     for broker in brokers(script)?.into_iter().filter(|broker| wanted.contains(&broker.node_id)) {
         let rack = broker.rack.filter(|_| !args.has("disable-rack-aware")).unwrap_or_default();
@@ -188,7 +189,7 @@ fn generate(args: &Args, script: &mut Script) -> Result<(), Stop> {
     let place = |(index, (tp, replicas)): (usize, (&TopicPartition, &Vec<i32>))| {
         (tp.clone(), order.iter().cycle().skip(index % order.len()).take(replicas.len()).copied().collect())
     };
-    let proposed: Assignment = current.iter().enumerate().map(place).collect();
+    let proposed: Assignment = current.iter().enumerate().map(place).collect_map();
     let directories = log_directories(script)?;
     script.print(format!("Current partition replica assignment\n{}\n", to_json(&current, &directories)));
     script.print(format!("Proposed partition reassignment configuration\n{}", to_json(&proposed, &BTreeMap::new())));
@@ -248,7 +249,7 @@ fn execute(
     if let Some(id) = target.values().flatten().find(|id| !running.contains(id)) {
         return Err(Failure::command_failed(format!("Unknown broker id {id}")).into());
     }
-    let mut current = current_assignment(script, target.keys().map(|tp| tp.topic.clone()).collect())?;
+    let mut current = current_assignment(script, target.keys().map(|tp| tp.topic.clone()).collect_set())?;
     current.retain(|tp, _| target.contains_key(tp));
     if let Some(tp) = target.keys().find(|tp| !current.contains_key(tp)) {
         return Err(unknown_topic(format!("Unable to find partition: {tp}")).wrapped().into());
@@ -376,7 +377,7 @@ fn clear_throttles(args: &Args, script: &mut Script, target: &Assignment) -> Res
         return Ok(());
     }
     let ids: Vec<String> = brokers(script)?.iter().map(|broker| broker.node_id.to_string()).collect();
-    let mut topics = Vec::from_iter(target.keys().map(|tp| tp.topic.clone()).collect::<BTreeSet<_>>());
+    let mut topics = Vec::from_iter(target.keys().map(|tp| tp.topic.clone()).collect_set());
     sort_like_hash_map(&mut topics, |topic| string_hash(topic));
     let levels = [
         ("broker", ConfigResource::BROKER, ids, &BROKER_THROTTLES[..]),

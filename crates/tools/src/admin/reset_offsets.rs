@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use shore_base::Collect;
 use shore_base::java::string_hash;
 use shore_client::{TopicPartition, calls};
 use shore_wire::error::ErrorCode;
@@ -73,8 +74,8 @@ pub(super) fn plan(
     committed: &Committed,
 ) -> Result<BTreeMap<TopicPartition, i64>, Stop> {
     let chosen = match scenario {
-        "from-file" => existing(script, offsets_in_file(args, group)?.into_keys().collect())?,
-        _ if args.has("all-topics") => existing(script, committed.keys().cloned().collect())?,
+        "from-file" => existing(script, offsets_in_file(args, group)?.into_keys().collect_set())?,
+        _ if args.has("all-topics") => existing(script, committed.keys().cloned().collect_set())?,
         _ => {
             let (named, missing) = named_partitions(args, script)?;
             if !missing.is_empty() {
@@ -174,7 +175,7 @@ fn offsets_in_file(args: &Args, group: &str) -> Result<BTreeMap<TopicPartition, 
 fn named_partitions<'a>(args: &'a Args, script: &mut Script) -> Result<(BTreeSet<TopicPartition>, Vec<&'a str>), Stop> {
     let (partial, whole): (Vec<&str>, Vec<&str>) = args.values("topic").partition(|text| text.contains(':'));
     let names: Vec<String> = whole.iter().map(|name| (*name).to_owned()).collect();
-    let mut named: BTreeSet<TopicPartition> = partitions(script, Some(&names))?.into_keys().collect();
+    let mut named: BTreeSet<TopicPartition> = partitions(script, Some(&names))?.into_keys().collect_set();
     let missing = whole.into_iter().filter(|name| !named.iter().any(|tp| tp.topic == *name)).collect();
     for (topic, numbers) in partial.into_iter().filter_map(|text| text.split_once(':')) {
         for number in numbers.split(',') {
@@ -185,7 +186,7 @@ fn named_partitions<'a>(args: &'a Args, script: &mut Script) -> Result<(BTreeSet
 }
 
 fn existing(script: &mut Script, wanted: BTreeSet<TopicPartition>) -> Result<Partitions, Stop> {
-    let topics: BTreeSet<String> = wanted.iter().map(|tp| tp.topic.clone()).collect();
+    let topics: BTreeSet<String> = wanted.iter().map(|tp| tp.topic.clone()).collect_set();
     let mut found = partitions(script, Some(&Vec::from_iter(topics)))?;
     found.retain(|tp, _| wanted.contains(tp));
     match join(wanted.iter().filter(|tp| !found.contains_key(tp)), ",") {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use shore_base::{Collect, SmallSort};
 use shore_client::{Call, Route, TopicPartition, calls};
 use shore_wire::error::ErrorCode;
 use shore_wire::message;
@@ -179,8 +180,8 @@ fn member_table(group: &DescribedGroup, is_verbose: bool) -> String {
         let count: usize = topics.iter().map(|topic| topic.partitions.len()).sum();
         let texts = topics
             .iter()
-            .map(|topic| format!("{}:{}", topic.topic_name, join(BTreeSet::from_iter(&topic.partitions), ",")));
-        let assignment = join(BTreeSet::from_iter(texts), ";");
+            .map(|topic| format!("{}:{}", topic.topic_name, join(topic.partitions.iter().collect_set(), ",")));
+        let assignment = join(texts.collect_set(), ";");
         row![
             group.group_id,
             member.member_id,
@@ -192,7 +193,7 @@ fn member_table(group: &DescribedGroup, is_verbose: bool) -> String {
         ]
     };
     let mut rows: Vec<_> = group.members.iter().map(row).collect();
-    rows.sort();
+    rows.small_sort();
     let columns = [
         ("GROUP", 15),
         ("CONSUMER-ID", 15),
@@ -236,7 +237,7 @@ fn reset_offsets(args: &Args, script: &mut Script) -> Result<(), Stop> {
         return Err(Stop::Exit(1));
     }
     let known = if args.has("all-topics") { start_offsets(script, group)? } else { BTreeMap::new() };
-    let known = known.into_iter().map(|(tp, state)| (tp, (state.start_offset, state.leader_epoch))).collect();
+    let known = known.into_iter().map(|(tp, state)| (tp, (state.start_offset, state.leader_epoch))).collect_map();
     let offsets = plan(args, script, scenario, group, &known)?;
     let rows: Vec<_> = offsets.iter().map(|(tp, offset)| row![group, tp.topic, tp.partition, offset]).collect();
     if args.has("execute") {
@@ -261,7 +262,7 @@ fn delete_offsets(args: &Args, script: &mut Script) -> Result<(), Stop> {
         return Err(Stop::Usage("Option [delete-offsets] takes the following options: [group], [topic]".to_owned()));
     }
     let group = args.required("group")?;
-    let names: BTreeSet<&str> = args.values("topic").collect();
+    let names: BTreeSet<&str> = args.values("topic").collect_set();
     let topics = names.iter().map(|name| message!(DeleteShareGroupOffsetsRequestTopic { topic_name: (*name).into() }));
     let request = message!(DeleteShareGroupOffsetsRequest { group_id: group.into(), topics: topics.collect() });
     let reply = script.try_call(calls::to_coordinator(group, request))?;

@@ -1,7 +1,6 @@
 //! `kafka-streams-application-reset`
 
-use std::collections::BTreeSet;
-
+use shore_base::Collect;
 use shore_base::java::string_hash;
 use shore_client::calls;
 use shore_wire::message;
@@ -128,7 +127,7 @@ fn reset_inputs(args: &Args, script: &mut Script, id: &str, existing: &Partition
 }
 
 fn delete_internal_topics(args: &Args, script: &mut Script, id: &str, existing: &Partitions) -> Result<(), Stop> {
-    let mut inferred = Vec::from_iter(existing.keys().map(|tp| tp.topic.as_str()).collect::<BTreeSet<_>>());
+    let mut inferred = Vec::from_iter(existing.keys().map(|tp| tp.topic.as_str()).collect_set());
     sort_like_hash_map(&mut inferred, |topic| string_hash(topic));
     inferred.retain(|topic| {
         topic.starts_with(&format!("{id}-")) && INTERNAL_SUFFIXES.iter().any(|suffix| topic.ends_with(suffix))

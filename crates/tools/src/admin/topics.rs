@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use shore_base::java::{hash_map_bucket, string_hash};
+use shore_base::{Collect, SmallSort};
 use shore_client::calls::{self, ConfigResource, NewTopic};
 use shore_client::{Call, Route};
 use shore_wire::error::ErrorCode;
@@ -160,7 +161,7 @@ fn matching_topics(args: &Args, metadata: MetadataResponse) -> Result<Topics, St
             && id.is_none_or(|id| id == topic.topic_id)
             && !(topic.is_internal && args.has("exclude-internal"))
     };
-    Ok(topics.filter(is_chosen).collect())
+    Ok(topics.filter(is_chosen).collect_map())
 }
 
 /// Returns the matching topics and the running brokers. Fails if the command names a topic and no topic matches, unless
@@ -194,7 +195,7 @@ fn describe(args: &Args, script: &mut Script) -> Result<(), Stop> {
         sort_like_hash_map(&mut configs, |config| string_hash(&config.name));
         let partitions = partitions.remove(name).unwrap_or_default();
         let moves = moving.iter().filter(|topic| *topic.name == **name).flat_map(|topic| &topic.partitions);
-        let moves: BTreeMap<i32, _> = moves.map(|ongoing| (ongoing.partition_index, ongoing)).collect();
+        let moves: BTreeMap<i32, _> = moves.map(|ongoing| (ongoing.partition_index, ongoing)).collect_map();
         let replication = |partition: &Partition| {
             partition.replica_nodes.len().saturating_sub(
                 moves.get(&partition.partition_index).map_or(0, |ongoing| ongoing.adding_replicas.len()),
@@ -270,10 +271,10 @@ fn from_metadata(topics: &Topics) -> BTreeMap<String, Vec<Partition>> {
             })
         });
         let mut partitions: Vec<Partition> = partitions.collect();
-        partitions.sort_by_key(|partition| partition.partition_index);
+        partitions.small_sort_by_key(|partition| partition.partition_index);
         (name.clone(), partitions)
     };
-    topics.iter().map(convert).collect()
+    topics.iter().map(convert).collect_map()
 }
 
 fn partition_line(topic: &str, partition: &Partition, ongoing: Option<&OngoingPartitionReassignment>) -> String {

@@ -1,5 +1,6 @@
 //! `kafka-transactions`
 
+use shore_base::SmallSort;
 use shore_client::calls::{self, TIMEOUT_MS};
 use shore_client::{Call, Route, TopicPartition};
 use shore_wire::error::ErrorCode;
@@ -58,7 +59,7 @@ fn run(args: &Args, script: &mut Script) -> Result<(), Stop> {
                         .map(|state| row![state.transactional_id, broker, state.producer_id, state.transaction_state]),
                 );
             }
-            rows.sort();
+            rows.small_sort();
             script.write(&tab_table("TransactionalId Coordinator ProducerId TransactionState", &rows));
         }
         "describe" => describe(script, args.required("transactional-id")?)?,

@@ -1,8 +1,9 @@
 //! The admin calls of each operation.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use shore_app::HttpResponse;
+use shore_base::Collect;
 use shore_client::consumer::read_partition;
 use shore_client::{Isolation, TopicPartition, calls};
 use shore_wire::error::ErrorCode;
@@ -22,7 +23,7 @@ pub(super) fn run(operation: &Operation, script: &mut Script) -> Result<Option<H
             let topics =
                 script.try_call(calls::metadata(None))?.message.topics.into_iter().filter(|topic| !topic.is_internal);
             let counts = topics.map(|topic| (topic.name.unwrap_or_default().into_string(), topic.partitions.len()));
-            HttpResponse::json(&counts.collect::<BTreeMap<_, _>>())
+            HttpResponse::json(&counts.collect_map())
         }
         Operation::Offsets { timestamp, partitions } => {
             let call = |tp| calls::list_offsets(core::slice::from_ref(tp), *timestamp, Isolation::ReadUncommitted);
@@ -59,15 +60,15 @@ fn named_partitions(operation: &Operation) -> BTreeSet<TopicPartition> {
         Operation::Produce(records) => records
             .iter()
             .map(|record| TopicPartition::new(record.topic.clone().unwrap_or_default(), record.partition.unwrap_or(0)))
-            .collect(),
+            .collect_set(),
         Operation::Fetch { positions, .. } | Operation::Instance(_, InstanceCall::Commit(positions)) => {
-            positions.iter().map(Position::tp).collect()
+            positions.iter().map(Position::tp).collect_set()
         }
         Operation::Offsets { partitions, .. } | Operation::Committed { partitions, .. } => {
-            partitions.iter().cloned().collect()
+            partitions.iter().cloned().collect_set()
         }
         Operation::Instance(_, InstanceCall::Consume { topics, .. }) => {
-            topics.iter().map(|topic| TopicPartition::new(topic, 0)).collect()
+            topics.iter().map(|topic| TopicPartition::new(topic, 0)).collect_set()
         }
         Operation::Topics | Operation::Consumers | Operation::Instance(_, InstanceCall::Delete) => BTreeSet::new(),
     }
@@ -78,7 +79,7 @@ fn check_exist(script: &mut Script, named: &BTreeSet<TopicPartition>) -> Result<
     if named.is_empty() {
         return Ok(());
     }
-    let topics: BTreeSet<String> = named.iter().map(|tp| tp.topic.clone()).collect();
+    let topics: BTreeSet<String> = named.iter().map(|tp| tp.topic.clone()).collect_set();
     let existing = partitions(script, Some(&Vec::from_iter(topics)))?;
     let Some(missing) = named.iter().find(|tp| !existing.contains_key(tp)) else { return Ok(()) };
     let message = match existing.contains_key(&TopicPartition::new(&missing.topic, 0)) {

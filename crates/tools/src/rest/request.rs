@@ -4,7 +4,7 @@ use percent_encoding::percent_decode_str;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use shore_app::{HttpRequest, HttpResponse};
-use shore_base::Duration;
+use shore_base::{Duration, SmallSort};
 use shore_client::{OffsetReset, TopicPartition, calls};
 
 use super::MAX_BODY_BYTES;
@@ -195,7 +195,7 @@ fn consume(request: &HttpRequest, mut topics: Vec<String>, timeout: Duration) ->
     if topics.is_empty() {
         return Err(invalid(r#"The body needs a topic, as in {"topic": "orders"}."#));
     }
-    topics.sort();
+    topics.small_sort();
     let reset = match request.header("Kafka-Auto-Offset-Reset") {
         None | Some("latest") => OffsetReset::Latest,
         Some("earliest") => OffsetReset::Earliest,

@@ -1,6 +1,7 @@
 //! Tab completion of commands, options, topics, groups and paths.
 
 use serde::{Deserialize, Serialize};
+use shore_base::SmallSort;
 
 use super::commands::{COMMANDS, is_kcat};
 use super::files::View;
@@ -71,7 +72,7 @@ pub(super) fn complete(line: &str, names: &Names, files: &View) -> Completion {
     };
     let matching = all.into_iter().filter(|(candidate, _)| candidate.starts_with(word));
     let mut candidates: Vec<_> = matching.map(|(word, about)| Candidate { word, about: about.to_owned() }).collect();
-    candidates.sort_by(|one, other| one.word.cmp(&other.word));
+    candidates.small_sort_by(|one, other| one.word.cmp(&other.word));
     candidates.truncate(MAX_CANDIDATES);
     Completion { before: before.to_owned(), candidates }
 }

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use shore_app::LogDirectories;
 pub(super) use shore_app::external::HOME;
 use shore_app::external::SharedFiles;
+use shore_base::{Collect, SmallSort};
 
 use super::connect;
 use crate::TOOLS;
@@ -77,7 +78,7 @@ impl View<'_> {
             }
             paths = paths.iter().flat_map(|directory| self.expand(directory, &part)).collect();
         }
-        paths.sort();
+        paths.small_sort();
         Ok(if paths.is_empty() { vec![pattern.to_owned()] } else { paths })
     }
 
@@ -153,7 +154,7 @@ impl View<'_> {
         let names = all.filter_map(|path| {
             Some(path.strip_prefix(&prefix)?.split_inclusive('/').next().unwrap_or_default().to_owned())
         });
-        let mut names: BTreeSet<String> = names.collect();
+        let mut names: BTreeSet<String> = names.collect_set();
         let exists = !names.is_empty();
         names.remove("");
         exists.then_some(names)

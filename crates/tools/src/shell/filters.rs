@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use bytes::Bytes;
 use regex_lite::{Regex, RegexBuilder};
 use shore_app::external::External;
-use shore_base::{Duration, Instant};
+use shore_base::{Duration, Instant, SmallSort};
 
 use super::commands::Launch;
 use super::files::View;
@@ -189,7 +189,7 @@ impl Job for Filter {
             }
             Self::Collect { lines, sorts, .. } => {
                 if *sorts {
-                    lines.make_contiguous().sort();
+                    lines.make_contiguous().small_sort();
                 }
                 for line in lines.iter() {
                     print(line);

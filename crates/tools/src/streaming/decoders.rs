@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
+use shore_base::Collect;
 use shore_wire::codec::DecodeError;
 use shore_wire::records::group::{GroupMetadataValue, GroupRecord, MemberMetadata, OffsetCommitValue};
 use shore_wire::records::metadata::{
@@ -186,7 +187,7 @@ fn modern_record(kind: GroupKind, group: &str, record: &ModernRecord) -> (String
             assignmentTimestamp: it.assignment_timestamp => if it.assignment_timestamp != 0,
         },
         ModernRecord::Target(_, Some(it)) => {
-            object! { topicPartitions: assignment_json(&it.iter().map(|partition| (*partition, 0)).collect(), false) }
+            object! { topicPartitions: assignment_json(&it.iter().map(|partition| (*partition, 0)).collect_map(), false) }
         }
         ModernRecord::Current(_, Some(it)) => object! {
             memberEpoch: it.member_epoch,

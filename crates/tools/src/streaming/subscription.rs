@@ -1,7 +1,7 @@
 //! The part that the consuming tools share.
 
 use regex_lite::Regex;
-use shore_base::{Duration, Instant};
+use shore_base::{Duration, Instant, SmallSort};
 use shore_client::{AnyEvent, CallOptions, ConsumerConfig, ConsumerEvent, Records, TopicPartition, calls};
 use shore_wire::messages::MetadataResponse;
 
@@ -105,7 +105,7 @@ impl Subscription {
                     response.into_message::<MetadataResponse>().topics.into_iter().filter(|topic| !topic.is_internal);
                 let mut names: Vec<String> = topics.filter_map(|topic| Some(topic.name?.into_string())).collect();
                 names.retain(|name| search.pattern.is_match(name));
-                names.sort();
+                names.small_sort();
                 if names != search.found && !names.is_empty() && io.clients.get(self.consumer).is_some() {
                     let now = io.now;
                     io.clients.consumer(self.consumer).subscribe(now, &names);

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use bytes::Bytes;
-use shore_base::Instant;
+use shore_base::{Collect, Instant, SmallSort};
 use shore_ledger::Lag;
 use shore_sim::{Action, ClientAction, World};
 use shore_streams::instance::{Progress, Role, Status, TaskId};
@@ -101,7 +101,7 @@ impl Applications {
         let crash = Crash {
             application: instance.settings.application_id.clone(),
             at: world.now(),
-            active_tasks: active.map(|(id, _)| *id).collect(),
+            active_tasks: active.map(|(id, _)| *id).collect_set(),
         };
         self.crashed.insert(name.to_owned(), Rc::new(crash));
     }
@@ -116,7 +116,7 @@ impl Applications {
     fn remember(&mut self, world: &World) {
         let mut instances: Vec<_> = world.streams_instances().collect();
         // The last instance of an application defines its code, so idle instances come first.
-        instances.sort_by_key(|instance| instance.status() != Status::Excluded);
+        instances.small_sort_by_key(|instance| instance.status() != Status::Excluded);
         for instance in instances {
             let deployment = Deployment {
                 settings: instance.settings.clone(),
@@ -161,7 +161,7 @@ impl Applications {
         if instances.is_empty() {
             instances.push(down(&settings.name, "stopped".to_owned(), &BTreeSet::new()));
         }
-        instances.sort_by_key(|instance| instance.name.clone());
+        instances.small_sort_by_key(|instance| instance.name.clone());
         instances.dedup_by_key(|instance| instance.name.clone());
 
         let task = |id: &TaskId| {
@@ -202,7 +202,7 @@ impl<'a> LiveApplication<'a> {
     pub fn active_tasks(&self) -> Vec<&'a Task> {
         let all = self.current_instances().flat_map(|instance| &instance.tasks);
         let active = all.filter(|(_, assigned)| assigned.role != Role::Standby);
-        active.map(|(id, assigned)| (id, &assigned.task)).collect::<BTreeMap<_, _>>().into_values().collect()
+        active.map(|(id, assigned)| (id, &assigned.task)).collect_map().into_values().collect()
     }
 
     /// One node of each operator that has a figure of event time.
@@ -219,7 +219,7 @@ impl<'a> LiveApplication<'a> {
         for instance in &self.instances {
             lines.extend(instance.log.iter().map(|(at, line)| (at, &instance.settings.name, line)));
         }
-        lines.sort_by_key(|(at, ..)| **at);
+        lines.small_sort_by_key(|(at, ..)| **at);
         let newest = lines[lines.len().saturating_sub(MAX_LOG_LINES)..].iter();
         let needs_names = self.instances.len() > 1;
         newest

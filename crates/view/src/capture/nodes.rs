@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use shore_base::{Instant, NodeId, Uuid};
+use shore_base::{Instant, NodeId, SmallSort, Uuid};
 use shore_broker::group::GroupView;
 use shore_broker::txn::TransactionView;
 use shore_broker::view::{ControllerView, LogView, NodeView, PartitionView, TopicView};
@@ -151,7 +151,7 @@ impl Nodes {
         let registered = self.metadata().map_or(&[][..], |view| &view.brokers);
         let is_fenced = |id: NodeId| registered.iter().any(|broker| broker.id == id.0 && broker.is_fenced);
         let mut running: Vec<_> = self.by_id.values().filter(|entry| entry.is_running()).collect();
-        running.sort_by_key(|entry| is_fenced(entry.node.id));
+        running.small_sort_by_key(|entry| is_fenced(entry.node.id));
         let unfenced_down = self.by_id.values().filter(|entry| !entry.is_running() && !is_fenced(entry.node.id));
         let mut found = BTreeMap::new();
         for item in running.into_iter().chain(unfenced_down).flat_map(|entry| items(&entry.view)) {

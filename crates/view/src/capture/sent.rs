@@ -1,8 +1,8 @@
 //! Searches the ledger for the records that producers have sent.
 
-use std::collections::BTreeSet;
 use std::rc::Rc;
 
+use shore_base::Collect;
 use shore_ledger::{KeyHue, Ledger, Outcome, Preview, RecordEntry, RecordEvent, RecordId};
 
 use super::Nodes;
@@ -39,7 +39,7 @@ fn repeating_groups(entry: &RecordEntry) -> Vec<Rc<str>> {
         RecordEvent::Handled { group, is_repeated: true, .. } => Some(group.clone()),
         _ => None,
     });
-    groups.collect::<BTreeSet<_>>().into_iter().collect()
+    groups.collect_set().into_iter().collect()
 }
 
 pub(super) fn sent_record(id: RecordId, entry: &RecordEntry, ledger: &Ledger, nodes: &Nodes) -> SentRecord {

@@ -1,6 +1,6 @@
 //! The script in a link to a cluster. It starts another cluster with the same topics, clients and faults.
 
-use shore_base::{Duration, NodeId};
+use shore_base::{Collect, Duration, NodeId};
 use shore_sim::snapshot::{NodeSnapshot, NodeState};
 use shore_sim::{Action, AdminAction, DiskFault, LinkAction, LinkEnd, NodeAction, ScriptLine, World, format_script};
 
@@ -45,7 +45,7 @@ fn topic_actions(topic: &Topic) -> Vec<Action> {
         name: topic.name.to_string(),
         partitions: topic.partitions.len() as i32,
         replication: most_replicas.map_or(-1, |count| count as i16),
-        config: topic.configs.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect(),
+        config: topic.configs.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect_map(),
     };
     let smaller = topic.partitions.iter().filter(|partition| Some(partition.replicas.len()) < most_replicas);
     let reassignments = smaller.map(|partition| AdminAction::Reassign {

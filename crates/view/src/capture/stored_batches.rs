@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use bytes::Bytes;
-use shore_base::NodeId;
+use shore_base::{Collect, NodeId};
 use shore_broker::node_directory;
 use shore_log::storage::{FileName, ReadRange};
 use shore_sim::World;
@@ -65,7 +65,7 @@ impl StoredBatches {
             old.iter().copied().filter(|batch| batch.last_offset < first && batch.base_offset >= partition.log_start);
         let mut batches: Vec<Batch> = older.collect();
         batches.append(&mut partition.batches);
-        batch_state::resolve(&mut batches, &partition.open_transactions.iter().copied().collect());
+        batch_state::resolve(&mut batches, &partition.open_transactions.iter().copied().collect_map());
         batches.drain(..batches.len().saturating_sub(MAX_BATCHES));
         partition.batches = batches;
     }

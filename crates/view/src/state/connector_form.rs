@@ -1,6 +1,7 @@
 //! The form that creates or changes a connector.
 
 use shore_app::json::{Config, ConfigError, parse_json_config};
+use shore_base::Collect;
 
 /// The suggested name, the label and the config of each kind of connector. `TOPIC` and `TABLE` are placeholders.
 pub const TEMPLATES: [(&str, &str, &str); 6] = [
@@ -53,7 +54,7 @@ pub fn fill_template(pairs: &str, topic: &str, table: &str) -> Config {
     let pairs = pairs.split(' ').filter_map(|pair| pair.split_once('='));
     let qualified = if table.contains('.') { table } else { "public.TABLE" };
     let fill = |value: &str| value.replace("public.TABLE", qualified).replace("TABLE", table).replace("TOPIC", topic);
-    pairs.map(|(key, value)| (key.to_owned(), fill(value))).collect()
+    pairs.map(|(key, value)| (key.to_owned(), fill(value))).collect_map()
 }
 
 /// The text of the form.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
+use shore_base::SmallSort;
 use shore_lesson::{Control, Drawer, Figure, Header, Page, StepText, TaskText};
 use shore_sim::{Action, ClientSpec, ConsumerSpec};
 
@@ -142,8 +143,9 @@ impl App {
         let consumers = consumers.chain(of_incident.filter(|action| action.starts_with("add-consumer")));
         let mut consumers: Vec<Action> = consumers.filter_map(|action| action.parse().ok()).collect();
         // The learner most likely wants to replace a consumer that is gone.
-        consumers
-            .sort_by_key(|action| matches!(action, Action::Add(client) if self.screen.client(client.name()).is_some()));
+        consumers.small_sort_by_key(
+            |action| matches!(action, Action::Add(client) if self.screen.client(client.name()).is_some()),
+        );
         let consumers = consumers.into_iter().map(|action| self.with_learner_changes(&action).unwrap_or(action));
         tasks.flat_map(|task| &task.presets).filter_map(|action| action.parse().ok()).chain(consumers)
     }

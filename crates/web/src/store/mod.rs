@@ -11,7 +11,7 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 use js_sys::Promise;
-use shore_base::{NodeId, Random, Uuid};
+use shore_base::{Collect, NodeId, Random, Uuid};
 use shore_broker::node_directory;
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{FileEntry, FileName, ReadRange, StoreCall, StoreError, StoreOp, StoreReply, Token};
@@ -128,7 +128,7 @@ impl Store {
             let range = ReadRange { file: entry.file.clone(), position: 0, len: entry.len };
             Some((entry.file.as_str().to_owned(), memory.read(&range).ok()?.to_vec()))
         };
-        Some(memory.files().filter_map(read).collect())
+        Some(memory.files().filter_map(read).collect_map())
     }
 
     /// Reads a note: a key-value entry that the host stores next to the files. Only IndexedDB persists notes.

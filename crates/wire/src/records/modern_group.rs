@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::Uuid;
+use shore_base::{Collect, Uuid};
 
 use super::group::{TooLong, put_string};
 use super::{decode_value, encode_value, read_tag, write_tag};
@@ -424,7 +424,7 @@ pub fn by_topic<T>(items: impl IntoIterator<Item = (Uuid, T)>) -> Vec<(Uuid, Vec
 fn read_target(r: &mut Reader<'_>) -> Result<Partitions, DecodeError> {
     let partitions = read_partitions(r, 0)?;
     r.skip_tagged_fields()?;
-    Ok(partitions.into_keys().collect())
+    Ok(partitions.into_keys().collect_set())
 }
 
 fn write_target(partitions: &Partitions, w: &mut Writer) {
@@ -459,7 +459,7 @@ fn write_partitions<'a>(
 }
 
 fn read_names(r: &mut Reader<'_>) -> Result<BTreeSet<Arc<str>>, DecodeError> {
-    Ok(r.compact_array(Reader::compact_string)?.into_iter().map(Arc::from).collect())
+    Ok(r.compact_array(Reader::compact_string)?.into_iter().map(Arc::from).collect_set())
 }
 
 fn write_names(w: &mut Writer, names: &BTreeSet<Arc<str>>) {

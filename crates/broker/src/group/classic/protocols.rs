@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use shore_base::SmallSort;
 use shore_base::java::{hash_map_bucket, string_hash};
 
 use super::ClassicGroup;
@@ -34,7 +35,7 @@ impl ClassicGroup {
             }
         }
         let size = votes.len();
-        votes.sort_by_key(|(name, _)| hash_map_bucket(string_hash(name), size));
+        votes.small_sort_by_key(|(name, _)| hash_map_bucket(string_hash(name), size));
         // `max_by_key` would return the last protocol with the most votes, not the first.
         let max_votes = votes.iter().map(|(_, count)| *count).max()?;
         votes.iter().find(|(_, count)| *count == max_votes).map(|(name, _)| (*name).clone())

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::Duration;
+use shore_base::{Collect, Duration};
 use shore_wire::error::ErrorCode;
 
 use super::ClassicGroup;
@@ -128,7 +128,7 @@ impl ClassicGroup {
         let ids = self.member_ids();
         let timer = self.timer(GroupTimer::Sync);
         let pending_syncs = PendingSyncs {
-            pending: ids.iter().cloned().collect(),
+            pending: ids.iter().cloned().collect_set(),
             timer: Some(fx.timers.set(fx.now + self.rebalance_timeout(), timer)),
         };
         self.transition_to(fx, GroupState::CompletingRebalance(pending_syncs), || "all members joined".to_owned());

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use shore_base::Uuid;
+use shore_base::{Collect, SmallSort, Uuid};
 use shore_wire::records::modern_group::{Partitions, by_topic};
 
 #[derive(Clone, Debug, Default)]
@@ -36,7 +36,7 @@ pub fn assign(assignor: &str, members: &mut [Subscriber], partitions: &Partition
 fn assign_ranges(members: &mut [Subscriber], partitions: &Partitions) {
     // Static members keep their positions when they get new member ids.
     let mut members: Vec<_> = members.iter_mut().collect();
-    members.sort_by_key(|member| (member.instance.is_none(), member.instance.clone()));
+    members.small_sort_by_key(|member| (member.instance.is_none(), member.instance.clone()));
     for member in &mut members {
         member.partitions.clear();
     }
@@ -60,10 +60,10 @@ fn share_each_topic(members: &mut [Subscriber], partitions: &Partitions) {
         let of_topic = subscribers.iter_mut().map(|member| Subscriber {
             instance: None,
             topics: BTreeSet::from([topic]),
-            partitions: member.partitions.extract_if((topic, 0)..=(topic, i32::MAX), |_| true).collect(),
+            partitions: member.partitions.extract_if((topic, 0)..=(topic, i32::MAX), |_| true).collect_set(),
         });
         let mut of_topic: Vec<_> = of_topic.collect();
-        assign("simple", &mut of_topic, &numbers.into_iter().map(|number| (topic, number)).collect());
+        assign("simple", &mut of_topic, &numbers.into_iter().map(|number| (topic, number)).collect_set());
         for (member, assigned) in subscribers.into_iter().zip(of_topic) {
             member.partitions.extend(assigned.partitions);
         }
@@ -72,7 +72,7 @@ fn share_each_topic(members: &mut [Subscriber], partitions: &Partitions) {
 
 /// Gives each partition `holders` members, so that no single move can improve the balance.
 fn balance(members: &mut [Subscriber], partitions: &Partitions, holders: usize) {
-    let mut vacancies: BTreeMap<_, _> = partitions.iter().map(|partition| (*partition, holders)).collect();
+    let mut vacancies: BTreeMap<_, _> = partitions.iter().map(|partition| (*partition, holders)).collect_map();
     for member in members.iter_mut() {
         member.partitions.retain(|partition| match vacancies.get_mut(partition) {
             Some(count @ 1..) if member.topics.contains(&partition.0) => {
@@ -82,7 +82,7 @@ fn balance(members: &mut [Subscriber], partitions: &Partitions, holders: usize) 
             _ => false,
         });
     }
-    let by_load = members.iter().enumerate().map(|(index, member)| (member.partitions.len(), index)).collect();
+    let by_load = members.iter().enumerate().map(|(index, member)| (member.partitions.len(), index)).collect_set();
     let mut balancer = Balancer { members, by_load };
     for (partition, count) in vacancies {
         for _ in 0..count {

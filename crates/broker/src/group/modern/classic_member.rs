@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use shore_base::Collect;
 use shore_wire::error::ErrorCode;
 use shore_wire::message;
 use shore_wire::messages::{
@@ -179,9 +180,10 @@ impl ModernGroup {
 
     /// The classic members need a common assignor in case of a downgrade.
     fn supports_protocols_of(&self, request: &JoinGroupRequest) -> bool {
-        let mut common: BTreeSet<&str> = request.protocols.iter().map(|protocol| protocol.name.as_str()).collect();
+        let mut common: BTreeSet<&str> = request.protocols.iter().map(|protocol| protocol.name.as_str()).collect_set();
         for classic in self.members.values().filter_map(|member| member.subscription.classic.as_ref()) {
-            common = classic.protocols.iter().map(|(name, _)| &**name).filter(|name| common.contains(name)).collect();
+            common =
+                classic.protocols.iter().map(|(name, _)| &**name).filter(|name| common.contains(name)).collect_set();
         }
         request.protocol_type.as_str() == consumer_protocol::TYPE && !common.is_empty()
     }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use shore_base::Collect;
 use shore_wire::error::ErrorCode;
 use shore_wire::message;
 use shore_wire::messages::{
@@ -328,7 +329,7 @@ fn updated_subscription(
     request: &Request,
 ) -> Result<Subscription, ResponseError> {
     let update = |new: &Option<StrBytes>, old: &Option<Arc<str>>| new.as_ref().map(copy_string).or_else(|| old.clone());
-    let topics = request.subscribed_topic_names.as_ref().map(|names| names.iter().map(copy_string).collect());
+    let topics = request.subscribed_topic_names.as_ref().map(|names| names.iter().map(copy_string).collect_set());
     let timeout = Some(request.rebalance_timeout_ms).filter(|timeout| *timeout != -1);
     let regex = update(&request.subscribed_topic_regex, &old.regex);
     let subscription = Subscription {
@@ -359,7 +360,11 @@ fn is_full(kind: GroupKind, request: &Request) -> bool {
 
 fn owned_partitions(request: &Request) -> Option<Partitions> {
     let topics = request.topic_partitions.as_ref()?.iter();
-    Some(topics.flat_map(|topic| topic.partitions.iter().map(|number| (from_wire(topic.topic_id), *number))).collect())
+    Some(
+        topics
+            .flat_map(|topic| topic.partitions.iter().map(|number| (from_wire(topic.topic_id), *number)))
+            .collect_set(),
+    )
 }
 
 fn wire_assignment(assigned: &PartitionEpochs) -> consumer_group_heartbeat_response::Assignment {

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use shore_base::Collect;
 use shore_wire::error::ErrorCode;
 use shore_wire::records::modern_group::{ClassicMember, CurrentAssignment, GroupEpoch, GroupKind, Subscription};
 
@@ -147,7 +148,7 @@ fn upgrade_member(
     let current = CurrentAssignment {
         member_epoch: group.generation,
         previous_member_epoch: group.generation,
-        assigned: partitions.iter().map(|partition| (*partition, group.generation)).collect(),
+        assigned: partitions.iter().map(|partition| (*partition, group.generation)).collect_map(),
         ..CurrentAssignment::default()
     };
     Ok(ModernMember { subscription, target: Some(partitions), current })

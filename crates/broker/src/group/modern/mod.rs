@@ -27,7 +27,7 @@ pub mod timeouts;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use shore_base::Uuid;
+use shore_base::{Collect, Uuid};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::{OffsetCommitRequest, TxnOffsetCommitRequest};
 use shore_wire::records::modern_group::{
@@ -116,11 +116,11 @@ impl ModernGroup {
     }
 
     fn topic_ids_of(&self, member: &ModernMember, metadata: &dyn ClusterMetadata) -> BTreeSet<Uuid> {
-        self.topics_of(member).filter_map(|name| metadata.topic_id(name)).collect()
+        self.topics_of(member).filter_map(|name| metadata.topic_id(name)).collect_set()
     }
 
     fn subscribed_topics(&self) -> BTreeSet<&Arc<str>> {
-        self.members.values().flat_map(|member| self.topics_of(member)).collect()
+        self.members.values().flat_map(|member| self.topics_of(member)).collect_set()
     }
 
     pub fn is_subscribed_to(&self, topic: &str) -> bool {

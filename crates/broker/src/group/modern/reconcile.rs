@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use shore_base::Uuid;
+use shore_base::{Collect, Uuid};
 use shore_wire::records::modern_group::{CurrentAssignment, GroupKind, PartitionEpochs, Partitions};
 
 use super::{Draft, ModernGroup};
@@ -26,12 +26,12 @@ impl Draft {
         }
         // The target can be older than the subscription.
         let topics = self.topic_ids_of(member, metadata);
-        let target = member.target.iter().flatten().copied().filter(|(topic, _)| topics.contains(topic)).collect();
+        let target = member.target.iter().flatten().copied().filter(|(topic, _)| topics.contains(topic)).collect_set();
         let mut next = match self.kind {
             GroupKind::Consumer => self.next_assignment(id, &target, &topics, owned),
             GroupKind::Share => CurrentAssignment {
                 member_epoch: self.target_epoch.assignment_epoch,
-                assigned: target.into_iter().map(|partition| (partition, 0)).collect(),
+                assigned: target.into_iter().map(|partition| (partition, 0)).collect_map(),
                 ..member.current.clone()
             },
         };
@@ -58,14 +58,14 @@ impl ModernGroup {
             next.revoking.extend(next.assigned.extract_if(.., |(topic, _), _| !topics.contains(topic)));
             return next;
         }
-        next.revoking = next.assigned.extract_if(.., |partition, _| !target.contains(partition)).collect();
+        next.revoking = next.assigned.extract_if(.., |partition, _| !target.contains(partition)).collect_map();
         if may_own_any(&next.revoking) {
             next.state = CurrentAssignment::UNREVOKED;
             return next;
         }
         next.revoking.clear();
         next.member_epoch = self.target_epoch.assignment_epoch;
-        let missing: Partitions = target.iter().copied().filter(|it| !next.assigned.contains_key(it)).collect();
+        let missing: Partitions = target.iter().copied().filter(|it| !next.assigned.contains_key(it)).collect_set();
         let unreleased = self.owned_by_others(id, &missing);
         next.assigned.extend(missing.difference(&unreleased).map(|partition| (*partition, next.member_epoch)));
         next.state = if unreleased.is_empty() { CurrentAssignment::STABLE } else { CurrentAssignment::UNRELEASED };
@@ -77,6 +77,10 @@ impl ModernGroup {
             return Partitions::new();
         }
         let others = self.members.iter().filter(|(other, _)| ***other != *id);
-        others.flat_map(|(_, member)| member.current.owned()).copied().filter(|it| partitions.contains(it)).collect()
+        others
+            .flat_map(|(_, member)| member.current.owned())
+            .copied()
+            .filter(|it| partitions.contains(it))
+            .collect_set()
     }
 }

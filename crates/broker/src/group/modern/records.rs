@@ -1,8 +1,8 @@
 //! Turns a draft into records, and applies records to a group.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use shore_base::Collect;
 use shore_wire::records::group::GroupRecord;
 use shore_wire::records::modern_group::{GroupKind, ModernRecord, ShareTopics};
 
@@ -123,7 +123,7 @@ fn changes(old: Option<&ModernGroup>, new: &ModernGroup) -> Vec<ModernRecord> {
             assignments.push(ModernRecord::Current(id.clone(), Some(member.current.clone())));
         }
     }
-    for regex in old.regexes.keys().chain(new.regexes.keys()).collect::<BTreeSet<_>>() {
+    for regex in old.regexes.keys().chain(new.regexes.keys()).collect_set() {
         if old.regexes.get(regex) != new.regexes.get(regex) {
             records.push(ModernRecord::Regex(regex.clone(), new.regexes.get(regex).cloned()));
         }

@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use shore_base::Uuid;
+use shore_base::{Collect, Uuid};
 use shore_wire::error::ErrorCode;
 use shore_wire::records::modern_group::{GroupKind, Partitions, ShareTopics};
 use shore_wire::records::share::ShareState;
@@ -75,7 +75,7 @@ impl GroupCoordinator {
         metadata: &dyn ClusterMetadata,
     ) -> Result<BTreeSet<Uuid>, ResponseError> {
         check_request(group, metadata)?;
-        Ok(self.shard(group)?.state.idle_share_group(group)?.share_topics.names.keys().copied().collect())
+        Ok(self.shard(group)?.state.idle_share_group(group)?.share_topics.names.keys().copied().collect_set())
     }
 
     /// Deletes state of a group that has passed [`Groups::idle_share_group`].
@@ -103,7 +103,7 @@ impl GroupCoordinator {
         let draft = state.any_draft(group)?;
         let deletions = |topics: &BTreeSet<Uuid>| {
             let partitions = |&topic| (0..metadata.partition_count(topic)).map(move |number| (topic, number));
-            topics.iter().flat_map(partitions).map(|partition| (partition.into(), ShareState::default())).collect()
+            topics.iter().flat_map(partitions).map(|partition| (partition.into(), ShareState::default())).collect_map()
         };
         let (operation, partitions) = match &pending.change {
             StateChange::Initialize(offsets) => pending.initialization_step(offsets, draft.epoch.epoch),
@@ -172,7 +172,10 @@ impl PendingChange {
         group_epoch: i32,
     ) -> (Operation, BTreeMap<PartitionId, ShareState>) {
         let Some(existing) = &self.existing else {
-            return (Operation::Summarize, offsets.keys().map(|id| ((*id).into(), ShareState::default())).collect());
+            return (
+                Operation::Summarize,
+                offsets.keys().map(|id| ((*id).into(), ShareState::default())).collect_map(),
+            );
         };
         let states = offsets.iter().filter_map(|(&id, &start_offset)| {
             let old = existing.get(&id.into())?.as_ref().ok()?;
@@ -180,7 +183,7 @@ impl PendingChange {
             let may_overwrite = self.is_by_admin() || old.start_offset < 0;
             may_overwrite.then(|| (id.into(), ShareState { state_epoch, start_offset, ..ShareState::default() }))
         });
-        (Operation::Initialize, states.collect())
+        (Operation::Initialize, states.collect_map())
     }
 }
 
@@ -192,7 +195,7 @@ impl Shard {
         }
         let subscribed = draft.subscribed_partitions(metadata);
         let missing = subscribed.difference(&draft.share_topics.initialized);
-        let offsets: BTreeMap<_, _> = missing.map(|partition| (*partition, -1)).collect();
+        let offsets: BTreeMap<_, _> = missing.map(|partition| (*partition, -1)).collect_map();
         let change = (!offsets.is_empty()).then_some(StateChange::Initialize(offsets))?;
         draft.add_intent(&change, metadata);
         Some(change)

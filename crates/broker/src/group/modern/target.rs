@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use shore_base::WallTime;
+use shore_base::{Collect, WallTime};
 use shore_wire::records::modern_group::{GroupEpoch, GroupKind, Partitions, ResolvedRegex, Subscription, TargetEpoch};
 use twox_hash::XxHash3_64;
 
@@ -59,7 +59,8 @@ impl Draft {
         for regex in self.used_regexes() {
             // An expression that Apache Kafka has stored, and that we do not support, keeps its topics.
             let Ok(pattern) = Pattern::compile(&regex) else { continue };
-            let topics: BTreeSet<_> = metadata.topic_names().into_iter().filter(|name| pattern.matches(name)).collect();
+            let topics: BTreeSet<_> =
+                metadata.topic_names().into_iter().filter(|name| pattern.matches(name)).collect_set();
             let old = self.regexes.get(&regex);
             if old.is_none_or(|old| old.topics != topics) {
                 has_changed |= old.is_some() || !topics.is_empty();
@@ -114,7 +115,7 @@ impl ModernGroup {
 
     pub(super) fn subscribed_partitions(&self, metadata: &dyn ClusterMetadata) -> Partitions {
         let topics = self.subscribed_topics().into_iter().filter_map(|name| metadata.topic_id(name));
-        topics.flat_map(|topic| (0..metadata.partition_count(topic)).map(move |number| (topic, number))).collect()
+        topics.flat_map(|topic| (0..metadata.partition_count(topic)).map(move |number| (topic, number))).collect_set()
     }
 
     fn assignable_partitions(&self, metadata: &dyn ClusterMetadata) -> Partitions {
@@ -132,7 +133,7 @@ impl ModernGroup {
         }
         let has_unassigned = || {
             let targets = self.members.values().filter_map(|member| member.target.as_ref());
-            !self.assignable_partitions(metadata).is_subset(&targets.flatten().copied().collect())
+            !self.assignable_partitions(metadata).is_subset(&targets.flatten().copied().collect_set())
         };
         // Partitions lack a member after they were initialized, or if a classic group was upgraded during a rebalance.
         self.metadata_hash(metadata) != self.epoch.metadata_hash || (!self.needs_target() && has_unassigned())
@@ -146,7 +147,7 @@ impl ModernGroup {
     }
 
     fn used_regexes(&self) -> BTreeSet<Arc<str>> {
-        self.members.values().filter_map(|member| member.subscription.pattern()).cloned().collect()
+        self.members.values().filter_map(|member| member.subscription.pattern()).cloned().collect_set()
     }
 
     /// The same hash as Apache Kafka's, so that neither rebalances a group that the other has stored.

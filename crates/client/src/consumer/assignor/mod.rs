@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use core::fmt;
+use shore_base::{Collect, SmallSort};
 
 use crate::cluster::TopicPartition;
 
@@ -50,9 +51,9 @@ impl Assignor {
     /// Assigns partitions to members. `counts` has the number of partitions of each existing topic.
     pub fn assign(self, counts: &BTreeMap<String, i32>, members: &[Member]) -> BTreeMap<String, Vec<TopicPartition>> {
         let mut members: Vec<&Member> = members.iter().collect();
-        members.sort_by(|a, b| a.sort_key().cmp(&b.sort_key()));
+        members.small_sort_by(|a, b| a.sort_key().cmp(&b.sort_key()));
         let mut assignment: BTreeMap<String, Vec<TopicPartition>> =
-            members.iter().map(|member| (member.id.clone(), Vec::new())).collect();
+            members.iter().map(|member| (member.id.clone(), Vec::new())).collect_map();
         match self {
             Self::Range => range(counts, &members, &mut assignment),
             Self::RoundRobin => round_robin(counts, &members, &mut assignment),

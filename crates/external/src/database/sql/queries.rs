@@ -3,6 +3,8 @@
 use std::cmp::Ordering;
 use std::sync::Arc;
 
+use shore_base::SmallSort;
+
 use super::Outcome;
 use super::expression::{Expression, Scope};
 use super::tokens::Tokens;
@@ -123,7 +125,7 @@ impl Query<'_> {
                 let column = Expression::find_column(&tokens.name()?, &table)?;
                 Ok((column, tokens.accept_any(&["asc", "desc"]) == Some("desc")))
             })?;
-            rows.sort_by(|(_, left), (_, right)| compare_rows(left, right, &order));
+            rows.small_sort_by(|(_, left), (_, right)| compare_rows(left, right, &order));
         }
         if tokens.accept("limit") {
             rows.truncate(tokens.number()? as usize);

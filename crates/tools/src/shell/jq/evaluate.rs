@@ -3,6 +3,7 @@
 use std::cmp::Ordering;
 
 use shore_app::json::Value;
+use shore_base::SmallSort;
 
 use super::parse::{ENTRY, Filter, INDEX};
 
@@ -150,7 +151,7 @@ fn to_entries(object: &Value) -> Vec<Value> {
 }
 
 fn sorted(mut values: Vec<Value>) -> Value {
-    values.sort_by(compare);
+    values.small_sort_by(compare);
     Value::Array(values)
 }
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use regex_lite::Regex;
+use shore_base::Collect;
 use shore_client::{AnyEvent, ConsumerConfig, ConsumerEvent, OffsetReset, Records, TopicPartition, calls};
 use shore_wire::error::ErrorCode;
 
@@ -57,20 +58,20 @@ pub(super) fn plan_assignment(options: &Options, script: &mut Script) -> Result<
         Some(Start::Stored) if !options.properties.0.contains_key("group.id") => {
             return fail("-o stored needs a group; add -X group.id=GROUP");
         }
-        Some(Start::Offset(offset)) => chosen.keys().map(|tp| (tp.clone(), offset)).collect(),
+        Some(Start::Offset(offset)) => chosen.keys().map(|tp| (tp.clone(), offset)).collect_map(),
         Some(Start::BeforeEnd(count)) => {
             let ends = offsets_at(calls::LATEST)?.into_values();
             let firsts = offsets_at(calls::EARLIEST)?;
-            firsts.into_iter().zip(ends).map(|((tp, first), end)| (tp, first.max(end - count))).collect()
+            firsts.into_iter().zip(ends).map(|((tp, first), end)| (tp, first.max(end - count))).collect_map()
         }
         Some(Start::Millis(millis)) => {
             let ends = offsets_at(calls::LATEST)?.into_values();
             let found = offsets_at(millis)?.into_iter().zip(ends);
-            found.map(|((tp, offset), end)| (tp, if offset < 0 { end } else { offset })).collect()
+            found.map(|((tp, offset), end)| (tp, if offset < 0 { end } else { offset })).collect_map()
         }
         None | Some(Start::Beginning | Start::End | Start::Stored) => BTreeMap::new(),
     };
-    Ok(Plan::Assign(chosen.keys().map(|tp| (tp.clone(), starts.get(tp).copied())).collect()))
+    Ok(Plan::Assign(chosen.keys().map(|tp| (tp.clone(), starts.get(tp).copied())).collect_map()))
 }
 
 /// A word that begins with `^` is a regular expression.
@@ -82,7 +83,7 @@ pub(super) fn plan_subscription(options: &Options, script: &mut Script) -> Resul
     if matches!(options.start, Some(Start::BeforeEnd(_) | Start::Millis(_))) {
         return fail("With -G, -o takes beginning, end, stored or an offset");
     }
-    let existing: BTreeSet<String> = partitions(script, None)?.into_keys().map(|tp| tp.topic).collect();
+    let existing: BTreeSet<String> = partitions(script, None)?.into_keys().map(|tp| tp.topic).collect_set();
     let mut topics = Vec::new();
     for word in &options.operands {
         let pattern = word.starts_with('^').then(|| Regex::new(word)).transpose();
@@ -236,7 +237,7 @@ impl Job for KcatConsumer {
                         self.seek_to_start(io, tp);
                     }
                 }
-                self.assigned = partitions.into_iter().collect();
+                self.assigned = partitions.into_iter().collect_set();
                 self.ends.clear();
                 self.finished.clear();
             }

@@ -1,5 +1,6 @@
 //! `kcat -L` and `kcat -Q`
 
+use shore_base::SmallSort;
 use shore_client::{ClientConfig, Route, TopicPartition, calls};
 use shore_wire::messages::MetadataResponse;
 use shore_wire::messages::metadata_response::{
@@ -118,7 +119,7 @@ pub(super) fn query_offsets(options: &Options, script: &mut Script) -> Result<()
     let Some(mut queries) = options.given.values("-t").map(parse).collect::<Option<Vec<_>>>() else {
         return fail("-t: expected \"topic:partition:offset_or_timestamp\"");
     };
-    queries.sort();
+    queries.small_sort();
     let existing = partitions(script, None)?;
     let mut lines = Vec::new();
     for (tp, time) in queries {

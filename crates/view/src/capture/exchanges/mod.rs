@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
 use bytes::Bytes;
-use shore_base::{ConnId, Instant, NodeId, Uuid};
+use shore_base::{Collect, ConnId, Instant, NodeId, SmallSort, Uuid};
 use shore_ledger::Ledger;
 use shore_sim::{Event, EventKind, World};
 use shore_wire::api::ApiKey;
@@ -297,7 +297,7 @@ impl SentExchanges {
     pub fn take(&mut self, exchanges: &Exchanges, ledger: &Ledger, with_nodes: bool) -> Vec<Exchange> {
         let of_nodes = exchanges.of_nodes.recorded.iter().filter(|_| with_nodes);
         let mut all: Vec<&Recorded> = exchanges.of_clients.recorded.iter().chain(of_nodes).collect();
-        all.sort_by_key(|recorded| recorded.id);
+        all.small_sort_by_key(|recorded| recorded.id);
         let has_changed = |recorded: &&&Recorded| match self.open.get(&recorded.id) {
             Some(has_ended) => recorded.response.is_some() || *has_ended != recorded.no_response.is_some(),
             None => recorded.id > self.last_id,
@@ -305,7 +305,7 @@ impl SentExchanges {
         let updates =
             all.iter().filter(has_changed).filter_map(|recorded| exchanges.decode(recorded, ledger)).collect();
         let open = all.iter().filter(|recorded| recorded.response.is_none());
-        self.open = open.map(|recorded| (recorded.id, recorded.no_response.is_some())).collect();
+        self.open = open.map(|recorded| (recorded.id, recorded.no_response.is_some())).collect_map();
         self.last_id = exchanges.last_id;
         updates
     }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use bytes::Bytes;
+use shore_base::SmallSort;
 use shore_lesson::SequenceFilter;
 use shore_sim::World;
 use shore_wire::api::ApiKey;
@@ -56,7 +57,7 @@ impl Exchanges {
             arrows.push(request);
             arrows.extend(response);
         }
-        arrows.sort_by_key(|arrow| arrow.at_micros);
+        arrows.small_sort_by_key(|arrow| arrow.at_micros);
         Sequence { participants: participants.into_iter().map(|(_, name)| name).collect(), arrows }
     }
 
@@ -69,7 +70,7 @@ impl Exchanges {
         };
         let queues = [&self.of_clients, &self.of_nodes].into_iter();
         let mut all: Vec<&Recorded> = queues.flat_map(|queue| queue.archive.iter().chain(&queue.recorded)).collect();
-        all.sort_by_key(|recorded| recorded.id);
+        all.small_sort_by_key(|recorded| recorded.id);
 
         let mut senders = BTreeSet::new();
         let mut selected = Vec::new();

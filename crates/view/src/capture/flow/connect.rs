@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use shore_app::external::HOME;
 use shore_app::external::database::{ColumnDefault, Datum, Table};
+use shore_base::{Collect, SmallSort};
 use shore_connect::{ConnectorView, System, TaskFailure, TaskView, Worker};
 
 use super::Capture;
@@ -23,7 +24,7 @@ impl Capture<'_> {
         let tables =
             self.world.external().stores.database.tables().map(|table| System::Table(table.definition.name.clone()));
         let mut separate: BTreeSet<System> =
-            tables.chain(connectors.iter().flat_map(|it| it.systems.clone())).collect();
+            tables.chain(connectors.iter().flat_map(|it| it.systems.clone())).collect_set();
         for connector in connectors {
             let is_own =
                 |system: &&System| connectors.iter().filter(|other| other.systems.contains(system)).count() == 1;
@@ -92,9 +93,9 @@ impl Capture<'_> {
             System::Bucket(name) => {
                 let prefix = format!("{name}/");
                 let mut objects: Vec<_> = external.stores.objects.list(&prefix).collect();
-                objects.sort_by_key(|(_, object)| object.modified);
+                objects.small_sort_by_key(|(_, object)| object.modified);
                 let mut keys = last_items(objects.iter().map(|(path, _)| path[prefix.len()..].to_owned()));
-                keys.sort();
+                keys.small_sort();
                 (objects.len(), SystemContent::Bucket(keys))
             }
         };
@@ -124,7 +125,7 @@ fn describe_connector(connector: &ConnectorView) -> ConnectorNode {
         [(sum(connector, |task| task.buffered as u64), "buffered"), (sum(connector, |task| task.skipped), "skipped")];
     let [buffered, skipped] = counts
         .map(|(count, what)| if count > 0 { format!("{} {what}", text::format_number(count)) } else { String::new() });
-    let workers: BTreeSet<&str> = connector.tasks.iter().filter_map(|task| task.worker.as_deref()).collect();
+    let workers: BTreeSet<&str> = connector.tasks.iter().filter_map(|task| task.worker.as_deref()).collect_set();
     let (health, activity) = match state {
         "running" if connector.is_source && connector.systems.is_empty() => {
             (Health::Idle, "finds no table; check its config, or use Run SQL".to_owned())

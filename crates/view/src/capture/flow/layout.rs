@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use shore_base::SmallSort;
+
 use crate::message::{Edge, EdgeKind, FlowNode, Layers, NodeContent};
 
 #[derive(Default)]
@@ -73,7 +75,7 @@ impl Graph {
         let mut layers = Layers::new();
         for depth in 0..=last {
             let mut layer: Vec<usize> = (0..depths.len()).filter(|node| depths[*node] == depth).collect();
-            layer.sort_by_key(|node| {
+            layer.small_sort_by_key(|node| {
                 let sum: usize = parents[*node].iter().map(|parent| rows[*parent]).sum();
                 (100 * sum).checked_div(parents[*node].len()).unwrap_or(usize::MAX)
             });

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
+use shore_base::Collect;
 use shore_streams::Topology;
 use shore_streams::topology::{NodeId, OperatorId, TopicId, TopicKind};
 
@@ -89,7 +90,7 @@ impl Capture<'_> {
         let topology = application.topology();
         let nodes = topology.nodes.iter().filter(|node| node.operator == Some(operator));
         let mut stores = Vec::new();
-        for store in nodes.filter_map(|node| node.store).collect::<BTreeSet<_>>() {
+        for store in nodes.filter_map(|node| node.store).collect_set() {
             let rows = self.store_rows(application, store);
             let topic = topology.topics.iter().find(|topic| topic.kind == TopicKind::Changelog(store));
             let changelog = topic.map(|topic| FlowNode { id: topic_id(&topic.name), content: self.topic(&topic.name) });
@@ -112,7 +113,7 @@ fn links(topology: &Topology, keeps_repartitions: bool) -> BTreeSet<(Vertex, Ver
         let parents = node.parents.iter().copied().chain(node.joined_table());
         let incoming: Vec<_> =
             parents.flat_map(|parent| senders[parent].iter().map(move |from| (*from, parent))).collect();
-        let mut sent: BTreeSet<Vertex> = incoming.iter().map(|(from, _)| *from).collect();
+        let mut sent: BTreeSet<Vertex> = incoming.iter().map(|(from, _)| *from).collect_set();
         for topic in node.input_topics() {
             sent.extend(writers.get(topic).cloned().unwrap_or_else(|| [topic_vertex(topology, *topic)].into()));
         }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
+use shore_base::{Collect, SmallSort};
 use shore_streams::task::{Origin, Store, StoreKey};
 use shore_streams::topology::{StoreId, StoreSpec};
 use shore_streams::{Serde, Topology, Value};
@@ -38,7 +39,7 @@ impl Capture<'_> {
         let unassigned = owners.filter(|task| stores.iter().all(|(partition, _)| *partition != Some(task.partition)));
         partitions.extend(unassigned.map(|task| (format!("Partition {}: on no instance", task.partition), Vec::new())));
         if partitions.len() > MAX_PARTITIONS {
-            partitions.sort_by_key(|(_, rows)| !rows.iter().any(|row| row.is_traced));
+            partitions.small_sort_by_key(|(_, rows)| !rows.iter().any(|row| row.is_traced));
             partitions.truncate(MAX_PARTITIONS);
         }
         StoreRows {
@@ -83,7 +84,7 @@ impl Capture<'_> {
         let changelog = spec.changelog.map(|topic| &*topology.topics[topic].name);
         let entries = self.traced.iter().filter(|((topic, ..), _)| Some(*topic) == changelog);
         let keys = entries.filter_map(|(_, entry)| entry.details.as_ref()?.content.as_ref()?.0.as_ref());
-        keys.filter_map(|key| StoreKey::from_changelog(spec.kind, &key.bytes, None).ok()).collect()
+        keys.filter_map(|key| StoreKey::from_changelog(spec.kind, &key.bytes, None).ok()).collect_set()
     }
 }
 

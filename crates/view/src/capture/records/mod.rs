@@ -5,6 +5,7 @@ mod source;
 use std::collections::VecDeque;
 use std::rc::Rc;
 
+use shore_base::Collect;
 use shore_registry::schema::split_schema_id;
 use shore_sim::World;
 use shore_wire::batch::{self, ControlKind};
@@ -113,8 +114,8 @@ fn decode_page(mut page: RecordPage, nodes: &Nodes) -> RecordPage {
 
 fn read_page(query: &RecordQuery, mut sources: Vec<Source>) -> RecordPage {
     let mut page = RecordPage {
-        starts: sources.iter().map(|source| (source.partition, source.start)).collect(),
-        ends: sources.iter().map(|source| (source.partition, source.end)).collect(),
+        starts: sources.iter().map(|source| (source.partition, source.start)).collect_map(),
+        ends: sources.iter().map(|source| (source.partition, source.end)).collect_map(),
         ..RecordPage::default()
     };
     let mut error = None;
@@ -133,7 +134,7 @@ fn read_page(query: &RecordQuery, mut sources: Vec<Source>) -> RecordPage {
         }
     });
     let mut cursors: Vec<_> = cursors.collect();
-    let begin = cursors.iter().map(|cursor| (cursor.source.partition, cursor.position)).collect();
+    let begin = cursors.iter().map(|cursor| (cursor.source.partition, cursor.position)).collect_map();
     let mut budget = PAGE_BYTES + 2 * READ_BYTES as i64 * cursors.len() as i64;
     let is_newer = query.direction == Direction::Newer;
     let mut records = VecDeque::new();
@@ -175,7 +176,7 @@ fn read_page(query: &RecordQuery, mut sources: Vec<Source>) -> RecordPage {
             }
         }
     }
-    let reached = cursors.iter().map(|cursor| (cursor.source.partition, cursor.reached(query.direction))).collect();
+    let reached = cursors.iter().map(|cursor| (cursor.source.partition, cursor.reached(query.direction))).collect_map();
     if is_newer {
         page.from = begin;
         page.to = reached;

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use shore_base::NodeId;
+use shore_base::{Collect, NodeId};
 use shore_broker::node_directory;
 use shore_broker::view::{PartitionView, TopicView};
 use shore_log::memory::MemoryStore;
@@ -85,7 +85,7 @@ impl<'a> Source<'a> {
             disk: world.files_of(broker),
             start: log.start_offset(),
             end: watermark.clamp(log.start_offset(), log.end_offset()),
-            open_transactions: open_transactions.collect(),
+            open_transactions: open_transactions.collect_map(),
             log,
         })
     }

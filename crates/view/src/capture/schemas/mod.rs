@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::rc::Rc;
 
-use shore_base::Uuid;
+use shore_base::{Collect, Uuid};
 use shore_registry::schema::{Span, locate_json_fields, split_schema_id};
 use shore_registry::{Decoder, TOPIC};
 use shore_sim::World;
@@ -56,7 +56,8 @@ impl Schemas {
     pub fn card(&self, world: &World) -> Option<RegistryCard> {
         let registry = world.registry();
         let requests = registry.activity().requests;
-        let subjects: BTreeSet<_> = self.decoder.catalog().active_versions().map(|version| &version.subject).collect();
+        let subjects: BTreeSet<_> =
+            self.decoder.catalog().active_versions().map(|version| &version.subject).collect_set();
         (requests > 0 || !subjects.is_empty()).then(|| RegistryCard {
             is_running: registry.catalog().is_some(),
             error: registry.failure().map(Into::into),

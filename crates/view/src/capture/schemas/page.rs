@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
+use shore_base::Collect;
 use shore_registry::schema::split_schema_id;
 use shore_registry::{Decoder, Version};
 use shore_sim::World;
@@ -117,7 +118,7 @@ fn describe_change(old: &Version, new: &Version, decoder: &Decoder) -> String {
         return format!("changes to {}", new.schema_type.label());
     }
     let fields = |version: &Version| decoder.schema(version.id).map(|schema| schema.field_names()).unwrap_or_default();
-    let [old, new] = [old, new].map(fields).map(BTreeSet::from_iter);
+    let [old, new] = [old, new].map(fields).map(|fields| fields.into_iter().collect_set());
     if old == new {
         return "same field names".to_owned();
     }

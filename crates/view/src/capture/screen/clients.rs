@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use shore_base::Instant;
+use shore_base::{Collect, Instant, SmallSort};
 use shore_broker::group::{GroupView, MemberView, StateName};
 use shore_broker::txn::TransactionView;
 use shore_client::{GroupProtocol, TransactionState};
@@ -86,7 +86,7 @@ pub(super) fn transaction(view: &TransactionView) -> Transaction {
 /// included.
 pub(super) fn groups(snapshot: &Snapshot, nodes: &Nodes, ledger: &Ledger, errors: &Errors) -> Vec<Rc<Group>> {
     let mut groups: Vec<Group> = nodes.groups().into_iter().map(|view| group(view, snapshot)).collect();
-    let coordinated: BTreeSet<Rc<str>> = groups.iter().map(|group| group.id.clone()).collect();
+    let coordinated: BTreeSet<Rc<str>> = groups.iter().map(|group| group.id.clone()).collect_set();
     for actor in &snapshot.actors {
         let Some(id) = actor.state.membership().map(|member| member.group) else { continue };
         let index = groups.iter().position(|group| *group.id == *id).unwrap_or_else(|| {
@@ -122,13 +122,13 @@ pub(super) fn groups(snapshot: &Snapshot, nodes: &Nodes, ledger: &Ledger, errors
         }
         // The order must not change when a member gets its id.
         let sort_key = |member: &Rc<Member>| (member.client_id.clone(), member.actor.is_none(), member.name().clone());
-        group.members.sort_by_key(|member| sort_key(member));
+        group.members.small_sort_by_key(|member| sort_key(member));
     }
     // Each run of the console consumer leaves such a group behind.
     groups.retain(|group| {
         !(group.id.starts_with("console-consumer-") && group.members.is_empty() && group.committed.is_empty())
     });
-    groups.sort_by(|a, b| a.id.cmp(&b.id));
+    groups.small_sort_by(|a, b| a.id.cmp(&b.id));
     groups.into_iter().map(Rc::new).collect()
 }
 

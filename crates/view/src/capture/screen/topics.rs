@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use shore_base::{Duration, Instant};
+use shore_base::{Collect, Duration, Instant};
 use shore_broker::view::{LogView, PartitionView, TopicView};
 use shore_ledger::Ledger;
 
@@ -107,5 +107,5 @@ pub fn cleaning(log: &LogView) -> Option<Cleaning> {
 /// The first offset of each open transaction, by producer.
 fn open_transactions(log: &LogView) -> BTreeMap<i64, i64> {
     let open = log.producers.iter().filter_map(|producer| Some((producer.producer_id, producer.transaction_start?)));
-    open.collect()
+    open.collect_map()
 }

@@ -2,6 +2,8 @@
 
 use std::ops::RangeInclusive;
 
+use shore_base::SmallSort;
+
 use crate::message::{Screen, Topic};
 
 /// How much the stage shows of a topic. Later variants need more width.
@@ -89,7 +91,7 @@ pub struct Columns {
 pub fn lay_out(topics: &[Demand], width: f64, has_many_brokers: bool) -> Vec<Columns> {
     let mut plan = Plan::smallest(topics, width);
     let mut order: Vec<usize> = (0..topics.len()).collect();
-    order.sort_by_key(|&topic| (topics[topic].priority, topics[topic].partitions));
+    order.small_sort_by_key(|&topic| (topics[topic].priority, topics[topic].partitions));
     let tiers: Vec<&[usize]> = order.chunk_by(|&a, &b| topics[a].priority == topics[b].priority).collect();
     let mut limit = Detail::Full;
     let mut partitions = 0;
@@ -205,7 +207,7 @@ pub fn stack(topics: &[Demand], width: f64) -> Vec<Columns> {
     let mut remaining = MAX_STACKED;
     let mut stacked = vec![Columns { detail: Detail::Counts, count: 1, width }; topics.len()];
     let mut order: Vec<usize> = (0..topics.len()).collect();
-    order.sort_by_key(|&topic| topics[topic].priority);
+    order.small_sort_by_key(|&topic| topics[topic].priority);
     for topic in order {
         let Demand { partitions, priority, .. } = topics[topic];
         let limit = if priority == Priority::Selected { 4 * MAX_STACKED } else { remaining };

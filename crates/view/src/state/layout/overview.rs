@@ -1,5 +1,7 @@
 //! Lays out the log overview: a whole partition on one axis of offsets, with labels that do not collide.
 
+use shore_base::SmallSort;
+
 use crate::message::{Partition, RecordTape, Screen};
 use crate::state::summary::outcomes::Tone;
 use crate::text::{count, format_number};
@@ -71,7 +73,7 @@ impl Overview {
 
     /// Gives each label a free side, if it has one. Red labels are placed first, and then the others in their order.
     fn place_labels(&mut self, width: f64) {
-        self.labels.sort_by_key(|label| label.tone != Tone::Bad);
+        self.labels.small_sort_by_key(|label| label.tone != Tone::Bad);
         let mut taken: Vec<(bool, f64, f64)> = Vec::new();
         for index in 0..self.labels.len() {
             let label = &self.labels[index];

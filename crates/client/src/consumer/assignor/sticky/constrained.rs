@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use shore_base::Collect;
+
 use super::{Group, Plan};
 
 /// Assigns partitions if all members have the same subscription. Each member gets `min_share` partitions, and
@@ -35,7 +37,7 @@ impl<'a> Constrained<'a> {
 
     pub fn balance(mut self) -> Plan {
         self.keep_owned();
-        let kept: BTreeSet<usize> = self.shares.iter().flatten().copied().collect();
+        let kept: BTreeSet<usize> = self.shares.iter().flatten().copied().collect_set();
         let unassigned = (0..self.group.partitions.len()).filter(|partition| !kept.contains(partition));
         self.unfilled.sort();
         self.at_min_share.sort();
@@ -47,7 +49,7 @@ impl<'a> Constrained<'a> {
             old_owner.is_some_and(|old_owner| owner(partition) != Some(*old_owner))
                 || self.group.disputed.contains(partition)
         };
-        let moving = unassigned.iter().copied().filter(changes_owner).collect();
+        let moving = unassigned.iter().copied().filter(changes_owner).collect_set();
         Plan { shares: self.shares, moving }
     }
 

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use shore_base::Collect;
 use shore_base::java::{hash_map_bucket, string_hash};
 
 use super::Group;
@@ -39,7 +40,7 @@ impl<'a> General<'a> {
                 owner[*partition] = Some(member);
             }
         }
-        let by_size = shares.iter().enumerate().map(|(member, share)| (share.len(), member)).collect();
+        let by_size = shares.iter().enumerate().map(|(member, share)| (share.len(), member)).collect_set();
         let latest_generation = group.previous.iter().map(|(generation, _)| *generation).max().unwrap_or(-1);
         let mut previous_owner: BTreeMap<usize, usize> = BTreeMap::new();
         for member in group.in_hash_map_order() {
@@ -65,7 +66,8 @@ impl<'a> General<'a> {
         let mut all: Vec<usize> = (0..self.group.partitions.len()).collect();
         all.sort_by(|left, right| (subscribers(*left), left).cmp(&(subscribers(*right), right)));
         all.retain(|partition| subscribers(*partition) > 0);
-        let movable: BTreeSet<usize> = all.iter().copied().filter(|partition| subscribers(*partition) > 1).collect();
+        let movable: BTreeSet<usize> =
+            all.iter().copied().filter(|partition| subscribers(*partition) > 1).collect_set();
         let mut unassigned: Vec<usize> =
             all.iter().copied().filter(|partition| self.owner[*partition].is_none()).collect();
         for partition in &unassigned {
@@ -102,7 +104,7 @@ impl<'a> General<'a> {
 
     /// The number of partitions in all topics that a member subscribes to.
     fn max_share_size(&self, member: usize) -> usize {
-        let topics: BTreeSet<&String> = self.group.members[member].topics.iter().collect();
+        let topics: BTreeSet<&String> = self.group.members[member].topics.iter().collect_set();
         topics.iter().filter_map(|topic| self.group.counts.get(*topic)).map(|count| *count as usize).sum()
     }
 

@@ -12,6 +12,7 @@ mod general;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use shore_base::Collect;
 use shore_base::java::{hash_map_bucket, string_hash};
 
 use super::{Assignment, Member, assign_to};
@@ -49,7 +50,7 @@ pub fn assign(counts: &BTreeMap<String, i32>, members: &[&Member], assignment: &
         .iter()
         .filter(|(topic, count)| **count > 0 && members.iter().any(|member| member.subscribes_to(topic)))
         .map(|(topic, count)| (topic.clone(), *count))
-        .collect();
+        .collect_map();
     let group = Group::new(&used, members, cooperative);
     let Plan { shares, moving } = if group.has_equal_subscriptions() {
         Constrained::new(&group).balance()
@@ -58,7 +59,7 @@ pub fn assign(counts: &BTreeMap<String, i32>, members: &[&Member], assignment: &
         Plan { moving: group.moving(&shares), shares }
     };
     for (member, share) in group.members.iter().zip(shares) {
-        let share: BTreeSet<usize> = share.into_iter().collect();
+        let share: BTreeSet<usize> = share.into_iter().collect_set();
         for partition in share.into_iter().filter(|partition| !cooperative || !moving.contains(partition)) {
             assign_to(assignment, member, group.partitions[partition].clone());
         }
@@ -119,7 +120,7 @@ impl<'a> Group<'a> {
         let mut revoked: BTreeSet<usize> = BTreeSet::new();
         let mut added: BTreeSet<usize> = BTreeSet::new();
         for (member, share) in shares.iter().enumerate() {
-            let previous: BTreeSet<usize> = previous_of(member).collect();
+            let previous: BTreeSet<usize> = previous_of(member).collect_set();
             revoked.extend(previous.iter().copied().filter(|partition| !share.contains(partition)));
             added.extend(share.iter().copied().filter(|partition| !previous.contains(partition)));
         }
@@ -159,7 +160,7 @@ impl<'a> Group<'a> {
     }
 
     fn has_equal_subscriptions(&self) -> bool {
-        let topics = |member: &Member| member.topics.iter().cloned().collect::<BTreeSet<String>>();
+        let topics = |member: &Member| member.topics.iter().cloned().collect_set();
         let first = topics(self.members[0]);
         self.members.iter().all(|member| topics(member) == first)
     }
