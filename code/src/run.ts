@@ -48,11 +48,7 @@ export class Run {
 
   async #start(task: Task): Promise<void> {
     const runtimeFile = task.isTest ? 'test-runtime.js' : 'runtime.js';
-    const [runtime, wasm, frame] = await Promise.all([
-      loadFile(runtimeFile),
-      loadFile(CORE),
-      this.#openFrame(),
-    ]);
+    const [runtime, wasm, frame] = await Promise.all([loadFile(runtimeFile), loadFile(CORE), this.#openFrame()]);
     if (!runs.has(this)) return;
     const toPage = new MessageChannel();
     const ports = task.isTest ? [toPage.port2] : [toPage.port2, connectToCluster()];

@@ -23,7 +23,7 @@ test('the index searches titles, terms and configs', async ({ page }) => {
   await results.getByText('0 lessons').waitFor();
 });
 
-test('terms in a lesson and on the stage open the glossary', { tag: '@long' }, async ({ page }) => {
+test('terms in a lesson and on the stage open the glossary', async ({ page }) => {
   const loaded = [];
   page.on('request', (request) => request.url().endsWith('lessons.txt') && loaded.push(request.url()));
   await page.goto('#/');
@@ -66,10 +66,7 @@ test('a review explains each answer', async ({ page }) => {
   await page.getByRole('link', { name: /^Review.*done$/ }).waitFor();
 });
 
-test('embedded pages wait for a click, run side by side, and store nothing', { tag: '@long' }, async ({
-  page,
-  baseURL,
-}) => {
+test('embedded pages wait for a click, run side by side, and store nothing', async ({ page, baseURL }) => {
   await page.goto('#/learn/records-and-offsets');
   await page.getByRole('textbox', { name: 'Value' }).fill('tea');
   await page.keyboard.press('Enter');

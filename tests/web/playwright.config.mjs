@@ -15,7 +15,7 @@ export default defineConfig({
     { name: 'trunk', testMatch: TRUNK, default: false },
   ],
   outputDir: join(TARGET, 'web-tests'),
-  reporter: 'line',
+  reporter: 'list',
   fullyParallel: true,
   workers: 2,
   retries: 0,

@@ -82,7 +82,7 @@ pub const TESTS: &[Part] = &[
             page::build(Profile::Dev)?;
             // One test runs the package in a browser.
             build_dev_package()?;
-            playwright(Profile::Dev, "--project page --grep-invert @long")
+            playwright(Profile::Dev, "--project gate")
         },
     },
 ];
@@ -272,7 +272,7 @@ fn playwright(profile: Profile, options: &str) -> Outcome {
 fn release() -> Outcome {
     page::build_release(&[])?;
     package::build(Profile::Release)?;
-    playwright(Profile::Release, "--project page")?;
+    playwright(Profile::Release, "--project gate --project long")?;
     test_package()?;
     Run::line("node js/packaging/run.mjs --all").go()
 }
