@@ -125,7 +125,7 @@ fn read(file: &str) -> Outcome<String> {
 /// Copies the sources and plants the bugs. Files that stay the same are not written again, so the next build is faster.
 fn plant(bugs: &[Bug<'_>]) -> Outcome {
     let failed = |path: &Path, error: std::io::Error| format!("cannot copy {}: {error}", path.display());
-    let workspace = "bench/wasm crates fuzz src xtask Cargo.toml Cargo.lock rust-toolchain.toml";
+    let workspace = "bench/wasm crates fuzz src tests/codecs xtask Cargo.toml Cargo.lock rust-toolchain.toml";
     let files = Run::line(&format!("git ls-files --cached --others --exclude-standard {workspace}")).output()?;
     for name in workspace.split(' ') {
         let copy = root().join(COPY).join(name);

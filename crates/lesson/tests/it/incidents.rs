@@ -104,7 +104,7 @@ fn neither_the_past_nor_the_applications_can_be_changed() {
         ("add-processor group=billing from=orders to=copy", "use another group"),
     ] {
         let error = monitor.permit(&action.parse().unwrap()).unwrap_err();
-        assert!(error.contains(expected), "{error}");
+        assert!(error.to_string().contains(expected), "{error}");
     }
 }
 
