@@ -1,0 +1,39 @@
+// Prints the download sizes of a release build with gzip, which GitHub Pages serves, and fails if one exceeds its budget:
+//
+//   node check-size.mjs page|package
+//
+// The budgets guard against accidents. If a feature needs more room, raise them.
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { basename, join, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { gzipSync } from 'node:zlib';
+
+const MIB = 1024 * 1024;
+const root = fileURLToPath(new URL('..', import.meta.url));
+
+if (process.argv[2] === 'package') {
+  check("The package's wasm", 4.8 * MIB, [join(root, 'js/dist/kafka-shore.wasm')]);
+} else {
+  const files = filesBelow(join(root, 'dist'));
+  const isInCodeTab = (file) => file.includes(`${sep}code${sep}`, root.length);
+  check(
+    'A first visit',
+    6 * MIB,
+    files.filter((file) => !isInCodeTab(file)),
+  );
+  check('The Code tab', 0.65 * MIB, files.filter(isInCodeTab));
+}
+
+function check(what, budget, files) {
+  if (files.length === 0) throw new Error(`${what} has no files`);
+  const kib = (bytes) => `${(bytes / 1024).toFixed(0)} KiB`;
+  const sizes = files.map((file) => ({ name: basename(file), size: gzipSync(readFileSync(file)).length }));
+  const total = sizes.reduce((sum, { size }) => sum + size, 0);
+  const largest = sizes.filter(({ size }) => size > total / 50).map(({ name, size }) => `${name} ${kib(size)}`);
+  console.log(`${what}: ${kib(total)} with gzip, of at most ${kib(budget)} (${largest.join(', ')})`);
+  if (total > budget) process.exitCode = 1;
+}
+
+function filesBelow(path) {
+  return statSync(path).isDirectory() ? readdirSync(path).flatMap((name) => filesBelow(join(path, name))) : [path];
+}

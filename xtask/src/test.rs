@@ -37,10 +37,9 @@ pub const TESTS: &[Part] = &[
     },
     Part {
         name: "seeds",
-        about: "Simulated runs with faults: 100 with one broker, 20 with several, and a few with Streams, the registry and Connect",
+        about: "Simulated runs with faults: 20 of a cluster, and a few with Streams, the registry and Connect",
         needs: &[],
         run: || {
-            native::program("shore-check")?.args(["seeds", "100"]).go()?;
             native::program("shore-check")?.args(["clusters", "20"]).go()?;
             native::program("shore-check")?.args(["pipelines", "4"]).go()?;
             native::program("shore-check")?.args(["connect-runs", "2"]).go()?;
@@ -239,8 +238,8 @@ pub const LONG_RUN: &[Part] = &[
 ];
 
 fn unit() -> Outcome {
-    // The libraries have no doctests, and looking for them takes rustdoc a minute.
     Run::line("cargo build --locked --bins --examples --tests").go()?;
+    // The libraries have no doctests, and rustdoc is slow to find that out.
     Run::line("cargo test --locked --tests").go()?;
     docs::run(&["--check".to_owned()])
 }
@@ -311,6 +310,7 @@ fn many_seeds() -> Outcome {
     // Each commit gets new runs, and a failure can be repeated.
     let commit = Run::line("git rev-parse --short=10 HEAD").output()?;
     let first_seed = u64::from_str_radix(commit.trim(), 16).map_err(|error| format!("commit {commit}: {error}"))?;
+    Run::line("cargo test --locked --tests -- --ignored").go()?;
     native::simulator().args(["seeds", "2000"]).go()?;
     native::simulator().args(["clusters", "500"]).go()?;
     native::simulator().args(["clusters", "100", &first_seed.to_string()]).go()

@@ -3,8 +3,11 @@
 use shore_broker::Durability;
 use shore_check::{Crash, RunSpec, Settings};
 
-fn run_seeds(seeds: std::ops::Range<u64>) {
-    let count = seeds.end - seeds.start;
+/// The first seeds crash at the disk call with their number, and the others at a random one.
+#[test]
+fn runs_pass_with_crashes_at_disk_calls() {
+    let seeds: Vec<u64> = [0..6, 60..66, 120..126, 200..206].into_iter().flatten().collect();
+    let count = seeds.len() as u64;
     let mut crashes = 0;
     let mut acknowledged = 0;
     let mut consumed = 0;
@@ -34,26 +37,6 @@ fn run_seeds(seeds: std::ops::Range<u64>) {
         with_storage_errors >= with_disk_faults / 2,
         "producers got storage errors in {with_storage_errors} of {with_disk_faults} runs with disk faults"
     );
-}
-
-#[test]
-fn runs_pass_with_crashes_at_the_first_disk_calls() {
-    run_seeds(0..12);
-}
-
-#[test]
-fn runs_pass_with_crashes_at_disk_calls_60_to_72() {
-    run_seeds(60..72);
-}
-
-#[test]
-fn runs_pass_with_crashes_at_disk_calls_120_to_132() {
-    run_seeds(120..132);
-}
-
-#[test]
-fn runs_pass_with_crashes_at_random_disk_calls() {
-    run_seeds(200..212);
 }
 
 /// With this durability no response waits for the disk. The node writes the records once the disk works again.

@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 use std::rc::Rc;
 
 use shore_base::Duration;
-use shore_lesson::{Entry, Lesson, RENAMED_LESSONS, current_name};
+use shore_lesson::{Entry, Kind, Lesson, RENAMED_LESSONS, current_name};
 
 use crate::player::{course, solve, start};
 
@@ -66,7 +66,8 @@ fn the_readme_counts_the_lessons_and_challenges() {
     let readme = include_str!("../../../../README.md");
     let course = course();
     let lessons = format!(" {} interactive lessons", course.lessons().count());
-    let challenges = format!(" {} challenges", course.challenges().count());
+    let challenges =
+        format!(" {} challenges", course.challenges().filter(|entry| entry.kind == Kind::Challenge).count());
     for count in [lessons, challenges] {
         assert!(readme.contains(&count), "README.md must say{count}");
     }

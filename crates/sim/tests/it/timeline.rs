@@ -6,8 +6,6 @@ use shore_history::timeline::{Input, Timeline};
 use shore_sim::testing::cluster_config;
 use shore_sim::{Disk, DiskModel, World};
 
-const SEEDS: u64 = 200;
-
 /// The actions to apply at random times.
 const ACTIONS: [&str; 16] = [
     "kill-node node=1",
@@ -68,7 +66,17 @@ fn run_with_faults(timeline: &mut Timeline<()>, random: &mut Random) -> Vec<(Ins
 
 #[test]
 fn every_point_in_time_can_be_restored_and_replayed() {
-    for seed in 0..SEEDS {
+    restore_and_replay(0..30);
+}
+
+#[test]
+#[ignore = "the long run has it"]
+fn every_point_in_time_can_be_restored_and_replayed_in_many_runs() {
+    restore_and_replay(30..200);
+}
+
+fn restore_and_replay(seeds: std::ops::Range<u64>) {
+    for seed in seeds {
         let mut random = Random::stream(seed, "timeline");
         let mut timeline = cluster(seed, u64::MAX, || 0);
         let points = run_with_faults(&mut timeline, &mut random);
