@@ -1,4 +1,4 @@
-// Prints the download sizes of a release build with gzip, which GitHub Pages serves, and fails if one exceeds its budget:
+// Prints the download sizes of a release build, and fails if one exceeds its budget. GitHub Pages serves gzip.
 //
 //   node check-size.mjs page|package
 //

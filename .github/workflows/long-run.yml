@@ -11,7 +11,8 @@ permissions:
 jobs:
   part:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    # A part takes up to 45 minutes, after the builds that it needs.
+    timeout-minutes: 120
     strategy:
       fail-fast: false
       matrix:
@@ -51,3 +52,10 @@ jobs:
       - if: matrix.part == 'connect'
         run: pg_config --bindir >> "$GITHUB_PATH"
       - run: cargo xtask test --long --strict ${{ matrix.part }}
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs-${{ matrix.part }}
+          path: |
+            target/test-logs
+            target/web-tests

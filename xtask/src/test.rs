@@ -123,7 +123,7 @@ pub const CHECKS: &[Part] = &[
 pub const LONG_RUN: &[Part] = &[
     Part {
         name: "seeds",
-        about: "2,000 simulated runs with one broker, 500 with several, and 100 that depend on the commit",
+        about: "2,000 simulated runs with one broker, 500 with several, 100 that depend on the commit, and ignored tests",
         needs: &[],
         run: many_seeds,
     },

@@ -242,11 +242,10 @@ fn append(
         Err(error) => {
             let code = error.code;
             let message = &error.message;
-            let base_sequence = BatchView::parse(records).ok().map(|batch| batch.base_sequence());
             env.emit(|| Event::AppendRefused {
                 topic,
                 partition,
-                base_sequence,
+                base_sequence: BatchView::parse(records).ok().map(|batch| batch.base_sequence()),
                 error: code,
                 message: message.clone(),
             });
