@@ -240,7 +240,7 @@ pub const LONG_RUN: &[Part] = &[
 fn unit() -> Outcome {
     Run::line("cargo build --locked --bins --examples --tests").go()?;
     // The libraries have no doctests, and rustdoc is slow to find that out.
-    Run::line("cargo test --locked --tests").go()?;
+    Run::line("cargo test --locked --tests --no-fail-fast").go()?;
     docs::run(&["--check".to_owned()])
 }
 

@@ -132,7 +132,7 @@ export interface Actions {
   vanish(fields: { actor: string }): Promise<void>;
   /** Sends one record. Without a value it is a tombstone. `by` names a simulated producer. */
   send(fields: { topic: string; partition?: number; key?: string; value?: string; header?: Readonly<Record<string, string | number | boolean>>; by?: string }): Promise<void>;
-  /** Stops the clock. [`World::step`] still advances it to the next scheduled item. */
+  /** Stops the clock. A single step still advances it to the next scheduled item. */
   pause(): Promise<void>;
   /** Starts the clock again. */
   resume(): Promise<void>;

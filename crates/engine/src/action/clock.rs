@@ -9,7 +9,7 @@ use crate::world::Engine;
 actions! {
     /// Actions on the cluster's clock. Refused unless the host has called [`Engine::allow_speed_changes`].
     pub enum ClockAction {
-        /// Stops the clock. [`Engine::step`] still advances it to the next scheduled item.
+        /// Stops the clock. A single step still advances it to the next scheduled item.
         "pause" => Pause,
         /// Starts the clock again.
         "resume" => Resume,
