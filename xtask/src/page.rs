@@ -78,8 +78,8 @@ fn run_trunk_build(profile: Profile) -> Outcome {
 /// Compiles the wasm modules in parallel. Trunk would compile one after another.
 pub fn compile(profile: Profile) -> Outcome {
     let (name, usual_time) = match profile {
-        Profile::Dev => ("dev", "3 minutes"),
-        Profile::Release => ("wasm", "7 minutes"),
+        Profile::Dev => ("dev", "3 to 7 minutes"),
+        Profile::Release => ("wasm", "7 to 14 minutes"),
     };
     eprintln!("Compiling the page ({usual_time} the first time)");
     Run::line(&format!("cargo build --locked --target wasm32-unknown-unknown --profile {name} -p kafka-shore")).show()
