@@ -12,7 +12,7 @@ const MIB = 1024 * 1024;
 const root = fileURLToPath(new URL('..', import.meta.url));
 
 if (process.argv[2] === 'package') {
-  check("The package's wasm", 4.8 * MIB, [join(root, 'js/dist/kafka-shore.wasm')]);
+  check("The package's wasm", 4.35 * MIB, [join(root, 'js/dist/kafka-shore.wasm')]);
 } else {
   const files = filesBelow(join(root, 'dist'));
   const isInCodeTab = (file) => file.includes(`${sep}code${sep}`, root.length);
