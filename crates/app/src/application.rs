@@ -111,7 +111,7 @@ pub enum Output {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ProcessId(pub u32);
 
-/// What an application learns about another one that it has started.
+/// An event of a child process, which is reported to the application that started it.
 #[derive(Clone, Copy, Debug)]
 pub enum ProcessEvent<'a> {
     /// An [`Output::Log`], or a problem of a client.

@@ -1,4 +1,4 @@
-//! What the engine needs from the catalogue, which knows the applications and the actions.
+//! The interface between the engine and the catalogue of applications and actions.
 
 use std::any::Any;
 use std::fmt::Debug;

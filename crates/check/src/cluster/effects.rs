@@ -1,4 +1,4 @@
-//! What the scenario must know about each fault. The matches have no wildcards, so a new fault does not compile until it
+//! The effects of each fault on a random run. The matches have no wildcards, so a new fault does not compile until it
 //! is listed here.
 
 use core::time::Duration;

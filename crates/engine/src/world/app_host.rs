@@ -39,7 +39,7 @@ impl Engine {
         }
     }
 
-    /// What applications get to know about the cluster.
+    /// The view of the cluster that applications get.
     pub fn host(&self) -> impl Host {
         self.app_host()
     }

@@ -1,4 +1,4 @@
-//! What each action waits for, if a host tracks it.
+//! The completion condition of each action that a host tracks.
 
 use shore_client::TopicPartition;
 use shore_engine::action::{Condition, NodeAction, Ticket};

@@ -1,4 +1,4 @@
-//! What the engine asks about the applications, such as which one serves an HTTP request.
+//! Implements the engine's `Catalogue` trait: for example, it routes an HTTP request to its application.
 
 use std::sync::Arc;
 
