@@ -36,6 +36,7 @@ use shore_view::capture::{ScreenUpdates, ledger, queries};
 use shore_view::message::{BackgroundTasks, Branch, Command, ErrorText, FromWorker, History, Query, Storage};
 use shore_web::browser::{now_micros, reserve_memory};
 use shore_web::store::Store;
+use talc::wasm::{WasmDynamicTalc, new_wasm_dynamic_allocator};
 use wasm_bindgen_futures::spawn_local;
 
 use self::challenge::ChallengeRun;
@@ -47,7 +48,7 @@ use super::port;
 use super::start::{self, Opened, Started};
 
 #[global_allocator]
-static MEMORY: Cap<std::alloc::System> = Cap::new(std::alloc::System, usize::MAX);
+static MEMORY: Cap<WasmDynamicTalc> = Cap::new(new_wasm_dynamic_allocator(), usize::MAX);
 
 /// The memory budget of the history.
 const HISTORY_BYTES: u64 = 128 << 20;
