@@ -63,7 +63,10 @@ export function lowContrastText() {
     const ratio = (Math.max(background, foreground) + 0.05) / (Math.min(background, foreground) + 0.05);
     const size = Number.parseFloat(style.fontSize);
     const large = size >= 24 || (size >= 18.66 && Number(style.fontWeight) >= 700);
-    const violation = `${ratio.toFixed(2)}: ${element.tagName}.${element.getAttribute('class')} in ${element.parentElement.getAttribute('class')}, ${color} on ${colors.filter((color) => color !== 'rgba(0, 0, 0, 0)').at(-1)}`;
+    const name = `${element.tagName}.${element.getAttribute('class')}`;
+    const parentClass = element.parentElement.getAttribute('class');
+    const backgroundColor = colors.findLast((color) => color !== 'rgba(0, 0, 0, 0)');
+    const violation = `${ratio.toFixed(2)}: ${name} in ${parentClass}, ${color} on ${backgroundColor}`;
     if (ratio < (large ? 3 : 4.5) && !seen.has(violation)) {
       seen.add(violation);
       violations.push(violation);
