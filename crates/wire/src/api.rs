@@ -67,7 +67,7 @@ api_keys! {
     AddPartitionsToTxn = 24, flexible from 3;
     AddOffsetsToTxn = 25, flexible from 3;
     EndTxn = 26, flexible from 3;
-    WriteTxnMarkers = 27, flexible from 0;
+    WriteTxnMarkers = 27, flexible from 1;
     TxnOffsetCommit = 28, flexible from 3;
     DescribeAcls = 29, flexible from 2;
     CreateAcls = 30, flexible from 2;
