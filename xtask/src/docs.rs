@@ -8,11 +8,12 @@ use crate::runner::{Outcome, Run, root};
 
 struct Document {
     path: &'static str,
-    /// The program that prints the document, and its arguments.
+    /// The program that prints the document and its arguments, or a Node script.
     generator: &'static str,
 }
 
 const DOCUMENTS: &[Document] = &[
+    Document { path: "crates/wire/src/fields/schemas.txt", generator: "scripts/message-schemas.mjs" },
     Document { path: "docs/actions.md", generator: "examples/actions" },
     Document { path: "js/src/generated/actions.ts", generator: "examples/actions typescript" },
     Document { path: "docs/apis.md", generator: "examples/apis" },
@@ -29,8 +30,7 @@ pub fn run(arguments: &[String]) -> Outcome {
     };
     for Document { path, generator } in DOCUMENTS {
         let file = root().join(path);
-        let mut words = generator.split(' ');
-        let text = native::program(words.next().unwrap_or_default())?.args(words).output()?;
+        let text = generator_command(generator)?.output()?;
         if fs::read_to_string(&file).is_ok_and(|old| old == text) {
             continue;
         }
@@ -42,6 +42,14 @@ pub fn run(arguments: &[String]) -> Outcome {
     }
     check_fidelity_size()?;
     check_links()
+}
+
+fn generator_command(generator: &str) -> Outcome<Run> {
+    if generator.ends_with(".mjs") {
+        return native::script(generator);
+    }
+    let mut words = generator.split(' ');
+    Ok(native::program(words.next().unwrap_or_default())?.args(words))
 }
 
 /// Users should read all of this document, so it must stay short.

@@ -230,7 +230,7 @@ impl<'a> Reader<'a> {
         self.nullable_array_len()?.ok_or(DecodeError::Invalid { what: "array length", value: -1 })
     }
 
-    fn nullable_array_len(&mut self) -> Result<Option<usize>> {
+    pub(crate) fn nullable_array_len(&mut self) -> Result<Option<usize>> {
         let length = self.i32()?;
         self.checked_count(i64::from(length))
     }
@@ -239,7 +239,7 @@ impl<'a> Reader<'a> {
         self.compact_nullable_array_len()?.ok_or(DecodeError::Invalid { what: "array length", value: -1 })
     }
 
-    fn compact_nullable_array_len(&mut self) -> Result<Option<usize>> {
+    pub(crate) fn compact_nullable_array_len(&mut self) -> Result<Option<usize>> {
         let length = i64::from(self.unsigned_varint()?) - 1;
         self.checked_count(length)
     }

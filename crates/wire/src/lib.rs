@@ -10,6 +10,7 @@ pub mod codec;
 pub mod compress;
 pub mod error;
 pub mod fetch;
+pub mod fields;
 pub mod frame;
 pub mod message_set;
 pub mod messages;

@@ -13,8 +13,10 @@ use peak_alloc::PeakAlloc;
 use shore_base::Random;
 use shore_wire::api::{ApiKey, Versions};
 use shore_wire::batch::{BatchBuilder, BatchOptions, Header, batches};
+use shore_wire::codec::Reader;
 use shore_wire::compress::Codec;
-use shore_wire::frame::{decode_request, decode_request_head, decode_response};
+use shore_wire::fields::{Direction, read_fields};
+use shore_wire::frame::{decode_request, decode_request_head, decode_response, decode_response_head};
 use shore_wire::messages::{KafkaRequest, KafkaResponse};
 
 use apis::{Visitor, visit};
@@ -48,15 +50,23 @@ impl Visitor for DecodeDamagedFrames {
                 limit_memory(&recorded.location, bytes.len() * MEMORY_PER_BYTE, || {
                     if recorded.is_request {
                         if let Ok((head, body)) = decode_request_head(&bytes) {
+                            list_fields(api, Direction::Request, head.api_version, &body);
                             let _ = decode_request::<Q>(body, head.api_version);
                         }
                     } else {
                         let _ = decode_response::<S>(bytes.clone(), recorded.version);
+                        if let Ok((_, body)) = decode_response_head(api, recorded.version, &bytes) {
+                            list_fields(api, Direction::Response, recorded.version, &body);
+                        }
                     }
                 });
             }
         }
     }
+}
+
+fn list_fields(api: ApiKey, direction: Direction, version: i16, body: &[u8]) {
+    let _ = read_fields(api, direction, version, &mut Reader::new(body), usize::MAX);
 }
 
 fn decode_damaged_batches() {

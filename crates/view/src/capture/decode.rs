@@ -1,12 +1,14 @@
 //! Decodes requests, responses and batches for the page.
 
-use std::fmt::Debug;
 use std::rc::Rc;
 
 use bytes::Bytes;
+use shore_wire::api::ApiKey;
 use shore_wire::batch;
+use shore_wire::codec::Reader;
 use shore_wire::error::ErrorCode;
-use shore_wire::frame::{decode_request, decode_request_head, decode_response};
+use shore_wire::fields::{self as wire, Direction, Label, Value};
+use shore_wire::frame::{decode_request, decode_request_head, decode_response, decode_response_head};
 use shore_wire::messages::*;
 
 use super::fields;
@@ -18,78 +20,22 @@ use crate::text;
 const MAX_SHOWN_BYTES: usize = 2_048;
 /// The page shows this many records of a batch.
 const MAX_SHOWN_RECORDS: usize = 100;
+/// The page shows this many fields of a message.
+const MAX_LINES: usize = 400;
 const MAX_TEXT_BYTES: usize = 2_000;
 /// Batches that decompress to more bytes are not shown.
 const MAX_DECOMPRESSED_BYTES: usize = 16 * 1024 * 1024;
 
-/// The APIs whose messages the page splits into fields. Each one adds code to the worker.
-const SHOWN_APIS: &[ShownApi] = &[
-    ShownApi::of::<ProduceRequest>(),
-    ShownApi::of::<FetchRequest>(),
-    ShownApi::of::<ListOffsetsRequest>(),
-    ShownApi::of::<MetadataRequest>(),
-    ShownApi::of::<OffsetCommitRequest>(),
-    ShownApi::of::<OffsetFetchRequest>(),
-    ShownApi::of::<FindCoordinatorRequest>(),
-    ShownApi::of::<JoinGroupRequest>(),
-    ShownApi::of::<HeartbeatRequest>(),
-    ShownApi::of::<LeaveGroupRequest>(),
-    ShownApi::of::<SyncGroupRequest>(),
-    ShownApi::of::<DescribeGroupsRequest>(),
-    ShownApi::of::<ListGroupsRequest>(),
-    ShownApi::of::<ApiVersionsRequest>(),
-    ShownApi::of::<CreateTopicsRequest>(),
-    ShownApi::of::<DeleteTopicsRequest>(),
-    ShownApi::of::<DeleteRecordsRequest>(),
-    ShownApi::of::<InitProducerIdRequest>(),
-    ShownApi::of::<AddPartitionsToTxnRequest>(),
-    ShownApi::of::<AddOffsetsToTxnRequest>(),
-    ShownApi::of::<EndTxnRequest>(),
-    ShownApi::of::<TxnOffsetCommitRequest>(),
-    ShownApi::of::<DescribeConfigsRequest>(),
-    ShownApi::of::<CreatePartitionsRequest>(),
-    ShownApi::of::<DeleteGroupsRequest>(),
-    ShownApi::of::<ElectLeadersRequest>(),
-    ShownApi::of::<IncrementalAlterConfigsRequest>(),
-    ShownApi::of::<AlterPartitionReassignmentsRequest>(),
-    ShownApi::of::<OffsetDeleteRequest>(),
-    ShownApi::of::<DescribeClusterRequest>(),
-    ShownApi::of::<ConsumerGroupHeartbeatRequest>(),
-    ShownApi::of::<ConsumerGroupDescribeRequest>(),
-    ShownApi::of::<ShareGroupHeartbeatRequest>(),
-    ShownApi::of::<ShareGroupDescribeRequest>(),
-    ShownApi::of::<ShareFetchRequest>(),
-    ShownApi::of::<ShareAcknowledgeRequest>(),
-];
-
-struct ShownApi {
-    key: i16,
-    request_fields: fn(Bytes, i16) -> Option<Vec<Field>>,
-    response_fields: fn(Bytes, i16) -> Option<Vec<Field>>,
+/// Empty if the version is unknown or the body is malformed.
+fn body_fields(api_key: i16, direction: Direction, version: i16, body: &[u8]) -> Vec<wire::Field<'_>> {
+    let Some(api) = ApiKey::from_key(api_key) else { return Vec::new() };
+    wire::read_fields(api, direction, version, &mut Reader::new(body), MAX_LINES).unwrap_or_default()
 }
 
-impl ShownApi {
-    const fn of<M: RequestResponsePair<Response: Debug> + Debug>() -> Self {
-        Self {
-            key: M::API_KEY.value(),
-            request_fields: |body, version| Some(fields::message(&decode_request::<M>(body, version).ok()?)),
-            response_fields: |frame, version| {
-                let (_, response) = decode_response::<M::Response>(frame, version).ok()?;
-                Some(fields::message(&response))
-            },
-        }
-    }
-}
-
-/// Empty if the page does not show the API, or if the body is malformed.
-fn request_fields(api_key: i16, version: i16, body: Bytes) -> Vec<Field> {
-    let api = SHOWN_APIS.iter().find(|api| api.key == api_key);
-    api.and_then(|api| (api.request_fields)(body, version)).unwrap_or_default()
-}
-
-fn response_fields(api_key: i16, version: i16, frame: Bytes) -> Vec<Field> {
-    let api = SHOWN_APIS.iter().find(|api| api.key == api_key);
-    api.and_then(|api| (api.response_fields)(frame, version)).unwrap_or_default()
+/// Empty if the header is malformed.
+fn response_body(api_key: i16, version: i16, frame: &Bytes) -> Bytes {
+    let head = ApiKey::from_key(api_key).and_then(|api| decode_response_head(api, version, frame).ok());
+    head.map(|(_, body)| body).unwrap_or_default()
 }
 
 /// The records of one partition in a request or a response.
@@ -154,7 +100,9 @@ pub fn summarize_request(api_key: i16, version: i16, body: &Bytes) -> Summary {
                 summary.name = Some("same partitions as before".into());
             }
         }
-        _ => summary.name = first_name(&request_fields(api_key, version, body.clone())),
+        // The names in BeginQuorumEpoch, EndQuorumEpoch and the registrations of nodes are those of listeners.
+        53 | 54 | 62 | 70 => {}
+        _ => summary.name = first_name(&body_fields(api_key, Direction::Request, version, body)),
     }
     summary
 }
@@ -198,9 +146,12 @@ pub fn summarize_response(api_key: i16, version: i16, frame: &Bytes) -> Summary 
             summary.error = first_error(codes.into_iter());
         }
         _ => {
-            let lines = response_fields(api_key, version, frame.clone());
-            let codes = lines.iter().filter(|line| &*line.name == "ErrorCode");
-            summary.error = first_error(codes.filter_map(|line| line.value.parse().ok()));
+            let body = response_body(api_key, version, frame);
+            let fields = body_fields(api_key, Direction::Response, version, &body);
+            summary.error = first_error(fields.iter().filter_map(|field| match (field.label, field.value) {
+                (Label::Name("ErrorCode"), Value::Integer(code)) => Some(code as i16),
+                _ => None,
+            }));
         }
     }
     summary
@@ -245,19 +196,17 @@ fn first_error(codes: impl Iterator<Item = i16>) -> Option<Rc<str>> {
 }
 
 /// The first group, topic, key or transactional id in a request.
-fn first_name(lines: &[Field]) -> Option<Rc<str>> {
-    let find_value = |field_names: &[&str]| {
-        let line = lines
-            .iter()
-            .find(|line| field_names.contains(&&*line.name) && line.value.starts_with('"') && line.value.len() > 2)?;
-        Some(line.value.trim_matches('"').into())
+fn first_name(fields: &[wire::Field<'_>]) -> Option<Rc<str>> {
+    let has_name =
+        |field: &wire::Field<'_>, names: &[&'static str]| names.iter().any(|name| field.label == Label::Name(name));
+    let text_of = |field: &wire::Field<'_>| match field.value {
+        Value::String(name) if !name.is_empty() => Some(fields::shorten(name).into()),
+        _ => None,
     };
-    find_value(&["GroupId"]).or_else(|| find_value(&["Key", "Name", "ResourceName", "TransactionalId"])).or_else(|| {
-        let keys = lines.iter().position(|line| ["CoordinatorKeys", "Groups", "TopicNames"].contains(&&*line.name))?;
-        lines
-            .get(keys + 1)
-            .filter(|line| line.depth > lines[keys].depth)
-            .map(|line| line.value.trim_matches('"').into())
+    let find_text = |names: &[&'static str]| fields.iter().filter(|field| has_name(field, names)).find_map(text_of);
+    find_text(&["GroupId"]).or_else(|| find_text(&["Key", "Name", "ResourceName", "TransactionalId"])).or_else(|| {
+        let array = fields.iter().position(|field| has_name(field, &["CoordinatorKeys", "Groups", "TopicNames"]))?;
+        fields.get(array + 1).filter(|field| field.label == Label::Index(0)).and_then(text_of)
     })
 }
 
@@ -280,7 +229,9 @@ pub fn request_details(frame: &Bytes) -> FrameDetails {
         line("CorrelationId", head.correlation_id.to_string(), 4);
         let client_bytes = head.client_id.as_ref().map_or(0, |id| id.as_str().len() as u32);
         line("ClientId", client, 2 + client_bytes);
-        lines.extend(request_fields(head.api_key, head.api_version, body));
+        lines.extend(
+            body_fields(head.api_key, Direction::Request, head.api_version, &body).iter().map(fields::message_field),
+        );
     }
     frame_details(frame, lines)
 }
@@ -290,7 +241,8 @@ pub fn response_details(api_key: i16, version: i16, frame: &Bytes) -> FrameDetai
     if let Some(correlation) = shore_wire::frame::response_correlation_id(frame) {
         let value = correlation.to_string().into();
         lines.push(Field { name: "CorrelationId".into(), value, bytes: Some((0, 4)), ..Field::default() });
-        lines.extend(response_fields(api_key, version, frame.clone()));
+        let body = response_body(api_key, version, frame);
+        lines.extend(body_fields(api_key, Direction::Response, version, &body).iter().map(fields::message_field));
     }
     frame_details(frame, lines)
 }
@@ -381,7 +333,7 @@ mod tests {
         assert_eq!(line("ClientId").as_deref(), Some("shop"));
         assert_eq!(line("Acks").as_deref(), Some("-1"));
         assert_eq!(line("Name").as_deref(), Some("\"orders\""));
-        assert_eq!(line("UnknownTaggedFields"), None, "empty tagged fields are hidden");
+        assert_eq!(line("TopicId"), None, "version 9 has no topic ids");
     }
 
     #[test]
@@ -403,7 +355,6 @@ mod tests {
         assert!(response_details(12, 4, &frame).fields.iter().any(|line| &*line.name == "ErrorCode"));
     }
 
-    /// Fails if a new version of Rust or of the generated messages changes their `Debug` output.
     #[test]
     fn a_response_shows_each_kind_of_field() {
         let partition = message!(MetadataResponsePartition { leader_id: 1, isr_nodes: vec![1, 2] });
@@ -435,8 +386,6 @@ mod tests {
             "     [1]=2",
             "    OfflineReplicas=[]",
             "  TopicAuthorizedOperations=-2147483648",
-            "ClusterAuthorizedOperations=-2147483648",
-            "ErrorCode=0",
         ];
         assert_eq!(lines, expected);
     }

@@ -1,6 +1,7 @@
 //! Splits batches and messages into fields, for the panel.
 
-use std::fmt::Debug;
+use bytes::Bytes;
+use shore_wire::fields::{self as wire, Label, Value};
 
 use crate::message::Field;
 use crate::text;
@@ -93,232 +94,53 @@ fn attributes(value: i64) -> String {
     parts.join(", ")
 }
 
-/// Splits a message into fields. The entries of lists are numbered.
-///
-/// This parses the `Debug` text, because the generated messages have the names of their fields nowhere else: they have
-/// no schema, no visitor and no support for serde.
-pub fn message(message: &dyn Debug) -> Vec<Field> {
-    let text = format!("{message:?}");
-    let mut parser = Parser { rest: &text, lines: Vec::new() };
-    parser.parse_value(0, "");
-    parser.lines
-}
-
-/// Longer messages are cut off.
-const MAX_LINES: usize = 400;
 const MAX_VALUE_BYTES: usize = 160;
 
-struct Parser<'a> {
-    rest: &'a str,
-    lines: Vec<Field>,
+/// Formats a field of a request or a response.
+pub fn message_field(field: &wire::Field<'_>) -> Field {
+    let name = match field.label {
+        Label::Name(name) => name.into(),
+        Label::Index(index) => format!("[{index}]").into(),
+    };
+    let value = match field.value {
+        Value::Null => "null".into(),
+        Value::Bool(value) => value.to_string(),
+        Value::Integer(value) => value.to_string(),
+        Value::Float(value) => value.to_string(),
+        Value::Uuid(id) => id.to_string(),
+        Value::String(string) => byte_literal(string.as_bytes()).trim_start_matches('b').into(),
+        Value::Bytes(bytes) => byte_literal(bytes),
+        Value::Array(0) => "[]".into(),
+        Value::Array(1) => "1 entry".into(),
+        Value::Array(len) => format!("{len} entries"),
+        Value::Struct => String::new(),
+    };
+    Field { depth: field.depth, name, value: shorten(&value).into(), ..Field::default() }
 }
 
-impl<'a> Parser<'a> {
-    /// Reads a value. A scalar becomes one line, a struct or a list becomes a line for itself and lines for its
-    /// children.
-    fn parse_value(&mut self, depth: u8, name: &str) {
-        let wrapped = ["Some(", "StrBytes(b", "StrBytes("].iter().find_map(|token| self.rest.strip_prefix(token));
-        if let Some(inner) = wrapped {
-            self.rest = inner;
-            self.parse_value(depth, name);
-            self.consume(")");
-        } else if let Some(id) = self.parse_uuid() {
-            self.push_line(depth, name, &id);
-        } else if self.rest.starts_with('[') {
-            self.parse_list(depth, name);
-        } else if let Some(position) = self.struct_body_start() {
-            self.rest = &self.rest[position..];
-            self.parse_fields(depth, name);
-        } else {
-            let value = self.parse_scalar();
-            self.push_line(depth, name, value);
-        }
-    }
-
-    /// Reads a topic id or another UUID, and formats it as Kafka does.
-    fn parse_uuid(&mut self) -> Option<String> {
-        let (numbers, rest) = self.rest.strip_prefix("Uuid([")?.split_once("])")?;
-        let bytes: Result<Vec<u8>, _> = numbers.split(", ").map(str::parse).collect();
-        let id = shore_base::Uuid(bytes.ok()?.try_into().ok()?);
-        self.rest = rest;
-        Some(id.to_string())
-    }
-
-    /// The position of the first field, if a struct comes next.
-    fn struct_body_start(&self) -> Option<usize> {
-        let name = self.rest.find(|ch: char| !ch.is_alphanumeric() && ch != '_')?;
-        (name > 0 && self.rest[name..].starts_with(" { ")).then_some(name + 3)
-    }
-
-    fn parse_fields(&mut self, depth: u8, name: &str) {
-        let child_depth = if name.is_empty() {
-            depth
-        } else {
-            self.push_line(depth, name, "");
-            depth + 1
-        };
-        while let Some(colon) = self.rest.find(": ") {
-            let field = &self.rest[..colon];
-            self.rest = &self.rest[colon + 2..];
-            let lines = self.lines.len();
-            self.parse_value(child_depth, field.trim_start_matches("r#"));
-            // Hide this field, which is nearly always empty.
-            if field == "unknown_tagged_fields" {
-                self.lines.truncate(lines);
-            }
-            if !self.consume(", ") {
-                break;
-            }
-        }
-        self.consume(" }");
-    }
-
-    fn parse_list(&mut self, depth: u8, name: &str) {
-        self.rest = &self.rest[1..];
-        if self.consume("]") {
-            self.push_line(depth, name, "[]");
-            return;
-        }
-        let index = self.lines.len();
-        self.push_line(depth, name, "");
-        let mut entries = 0;
-        loop {
-            let label = format!("[{entries}]");
-            self.parse_value(depth + 1, &label);
-            entries += 1;
-            if !self.consume(", ") {
-                break;
-            }
-        }
-        self.consume("]");
-        if let Some(head) = self.lines.get_mut(index) {
-            head.value = format!("{entries} {}", if entries == 1 { "entry" } else { "entries" }).into();
-        }
-    }
-
-    /// Reads a scalar up to the comma or bracket after it. Quoted text and nested brackets may contain these too.
-    fn parse_scalar(&mut self) -> &'a str {
-        let mut quoted = false;
-        let mut escaped = false;
-        let mut depth = 0;
-        let end = self.rest.char_indices().find(|&(_, ch)| {
-            if quoted {
-                quoted = escaped || ch != '"';
-                escaped = !escaped && ch == '\\';
-                return false;
-            }
-            match ch {
-                '"' => quoted = true,
-                '(' | '{' | '[' => depth += 1,
-                ')' | '}' | ']' if depth > 0 => depth -= 1,
-                ',' | ')' | ']' | '}' => return depth == 0,
-                _ => {}
-            }
-            false
-        });
-        let end = end.map_or(self.rest.len(), |(position, _)| position);
-        // The last field of a struct is followed by " }". That space is not part of the value.
-        let value = self.rest[..end].trim_end();
-        self.rest = &self.rest[value.len()..];
-        value
-    }
-
-    fn push_line(&mut self, depth: u8, name: &str, value: &str) {
-        if self.lines.len() >= MAX_LINES {
-            return;
-        }
-        let value = if value == "None" { "null" } else { value };
-        self.lines.push(Field {
-            depth,
-            name: kafka_name(name).into(),
-            value: text::escape(value.as_bytes(), MAX_VALUE_BYTES).into(),
-            ..Field::default()
-        });
-    }
-
-    fn consume(&mut self, token: &str) -> bool {
-        match self.rest.strip_prefix(token) {
-            Some(rest) => {
-                self.rest = rest;
-                true
-            }
-            None => false,
-        }
-    }
+/// Cuts off a long value with an ellipsis.
+pub fn shorten(value: &str) -> String {
+    text::escape(value.as_bytes(), MAX_VALUE_BYTES)
 }
 
-/// The name in the protocol's spelling: `MaxWaitMs` for `max_wait_ms`.
-fn kafka_name(name: &str) -> String {
-    if name.starts_with('[') {
-        return name.into();
-    }
-    let words = name.split('_').map(|word| {
-        let mut chars = word.chars();
-        chars.next().map_or(String::new(), |first| first.to_uppercase().chain(chars).collect())
-    });
-    words.collect()
+/// Formats as many bytes as can be shown, like `b"key\x01"`.
+fn byte_literal(bytes: &[u8]) -> String {
+    format!("{:?}", Bytes::copy_from_slice(&bytes[..bytes.len().min(MAX_VALUE_BYTES)]))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn lines(debug: &str) -> Vec<(u8, String, String)> {
-        message(&format_args!("{debug}"))
-            .into_iter()
-            .map(|field| (field.depth, field.name.to_string(), field.value.to_string()))
-            .collect()
-    }
-
     #[test]
-    fn a_message_is_split_into_fields() {
-        #[derive(Debug)]
-        #[expect(dead_code, reason = "read through Debug")]
-        struct Topic {
-            name: &'static str,
-            partitions: Vec<i32>,
-        }
-        #[derive(Debug)]
-        #[expect(dead_code, reason = "read through Debug")]
-        struct Request {
-            max_wait_ms: i32,
-            rack_id: Option<&'static str>,
-            topics: Vec<Topic>,
-            forgotten: Vec<i32>,
-        }
-        let request = Request {
-            max_wait_ms: 500,
-            rack_id: Some("a, \"b\" }"),
-            topics: vec![Topic { name: "orders", partitions: vec![0, 2] }],
-            forgotten: vec![],
-        };
-        let expected = [
-            (0, "MaxWaitMs", "500"),
-            (0, "RackId", "\"a, \\\"b\\\" }\""),
-            (0, "Topics", "1 entry"),
-            (1, "[0]", ""),
-            (2, "Name", "\"orders\""),
-            (2, "Partitions", "2 entries"),
-            (3, "[0]", "0"),
-            (3, "[1]", "2"),
-            (0, "Forgotten", "[]"),
+    fn strings_and_bytes_are_quoted_and_shortened() {
+        let cases = [
+            (Value::String("b, \"c\""), r#""b, \"c\"""#.to_owned()),
+            (Value::Bytes(b"\0\x01a"), r#"b"\0\x01a""#.to_owned()),
+            (Value::Bytes(&[b'a'; 1_000]), format!("b\"{}…", "a".repeat(MAX_VALUE_BYTES - 2))),
         ];
-        let expected: Vec<_> =
-            expected.iter().map(|&(depth, name, value)| (depth, name.into(), value.into())).collect();
-        assert_eq!(lines(&format!("{request:?}")), expected);
-    }
-
-    #[test]
-    fn uuids_are_printed_like_in_kafka() {
-        let text = format!("A {{ topic_id: Uuid({:?}), name: StrBytes(b\"x\") }}", [0_u8; 16]);
-        let expected = [(0, "TopicId".into(), "AAAAAAAAAAAAAAAAAAAAAA".into()), (0, "Name".into(), "\"x\"".into())];
-        assert_eq!(lines(&text), expected);
-    }
-
-    #[test]
-    fn parsing_malformed_text_terminates() {
-        for debug in ["", "{", "[", "[[[", "Some(", "A { b: ", "A { b: \"", "]", "a, b"] {
-            lines(debug);
+        for (value, expected) in cases {
+            assert_eq!(*message_field(&wire::Field { depth: 0, label: Label::Index(0), value }).value, expected);
         }
     }
 

@@ -44,7 +44,7 @@ impl Visitor for RoundTrip {
 
 /// The version of a response is that of its request, with one exception: Kafka responds in version 0 to an ApiVersions
 /// request with an unsupported version.
-fn response_version(recorded: &RecordedFrame) -> i16 {
+pub fn response_version(recorded: &RecordedFrame) -> i16 {
     let unsupported = ErrorCode::UnsupportedVersion.code().to_be_bytes();
     let is_unsupported = recorded.api == ApiKey::ApiVersions && recorded.frame.get(4..6) == Some(&unsupported);
     if is_unsupported { 0 } else { recorded.version }

@@ -2,6 +2,7 @@
 
 mod apis;
 mod fetch;
+mod fields;
 mod golden;
 mod message_sets;
 mod recorded;
