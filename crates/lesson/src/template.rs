@@ -1,6 +1,6 @@
 //! Text with figures from the run: `lost {lost(orders)} records`.
 
-use crate::goal::{ClusterState, Query, SyntaxError, parse_query};
+use crate::goal::{ClusterState, FACTS, Query, SyntaxError, parse_query};
 use crate::syntax::{Directive, LessonError};
 
 #[derive(Clone, Debug, Default)]
@@ -11,14 +11,13 @@ pub(crate) struct Template {
 }
 
 impl Template {
-    /// Braces are ordinary text, unless they begin with a name and a parenthesis.
+    /// Braces are ordinary text, unless they begin a figure: see [`starts_with_figure`].
     pub fn parse(text: &str) -> Result<Self, SyntaxError> {
         let mut parts = Vec::new();
         let mut done = 0;
         for (open, _) in text.match_indices('{') {
             let rest = &text[open + 1..];
-            let after_name = rest.trim_start_matches(|ch: char| ch.is_ascii_lowercase() || ch == '_');
-            if open < done || after_name.len() == rest.len() || !after_name.starts_with('(') {
+            if open < done || !starts_with_figure(rest) {
                 continue;
             }
             let column = text[..=open].chars().count();
@@ -60,6 +59,14 @@ impl Template {
         }
         filled.trim().to_owned()
     }
+}
+
+/// A figure begins with a name and a parenthesis. Any lowercase word counts as a name, so that a misspelled fact is an
+/// error. A name with an underscore counts only if it is a fact, because lessons quote code such as `{my_func(x)}`.
+fn starts_with_figure(text: &str) -> bool {
+    let Some((name, _)) = text.split_once('(') else { return false };
+    let is_word = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_lowercase());
+    is_word || FACTS.iter().any(|fact| fact.name == name)
 }
 
 /// After the figure 1, these words lose their last letter. In front of them, 0 becomes "no".

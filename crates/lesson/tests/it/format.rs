@@ -54,6 +54,17 @@ fn each_page_has_the_figures_of_its_own_moment() {
 }
 
 #[test]
+fn a_name_with_an_underscore_begins_a_figure_only_if_it_is_a_fact() {
+    for (text, expected) in
+        [("{my_func(x)}", "{my_func(x)}"), ("{my_func(", "{my_func("), ("{bytes_per_record(orders)}", "0")]
+    {
+        let lesson = Rc::new(Lesson::parse(&LESSON.replace("{ json }", text)).expect("a valid lesson"));
+        let report = solve(start(&lesson, 1).expect("a valid start"), Duration::ZERO, drop).expect("a solution");
+        assert_eq!(&*report.pages[0].text, format!("The topic has no records, and `{expected}` is text."));
+    }
+}
+
+#[test]
 fn a_task_that_has_failed_stays_failed_until_the_clock_is_rewound() {
     let mut timeline = start(&Rc::new(Lesson::parse(LESSON).expect("a valid lesson")), 1).expect("a valid start");
     for value in ["coffee", "tea"] {
