@@ -100,7 +100,8 @@ impl BitFlips {
         }
         let mut damaged = bytes.to_vec();
         let field = FIELDS[random.below(FIELDS.len() as u64) as usize].clone();
-        // A wrong leader epoch is sure to be corrected only if both neighbours have the right epoch (docs/FIDELITY.md).
+        // A wrong leader epoch is sure to be corrected only if both neighbours have the right epoch: see
+        // `crates/log/src/recovery/epoch_check.rs`.
         let confirms_epoch = |other: &BatchView<'_>| {
             let is_neighbour = other.next_offset() == offset || other.base_offset() == next_offset;
             let has_same_epoch = other.bytes()[LEADER_EPOCH] == batch.intact[LEADER_EPOCH];
