@@ -238,7 +238,9 @@ function toOwnError(operation: string, error: { code?: number | null; message: s
   const message = `The broker cannot ${operation}: ${error.message}`;
   if (typeof error.code === 'number') return new BrokerError(error.code, message);
   if (error.name === 'KafkaJSNonRetriableError') return new InvalidOptionError(error.message);
-  if (error.name?.includes('Connection')) return new ClosedError('The broker closed the connection.');
+  if (error.name === 'KafkaJSConnectionError' || error.name === 'KafkaJSConnectionClosedError') {
+    return new ClosedError('The broker closed the connection.');
+  }
   return new BrokerError(ErrorCode.NETWORK_EXCEPTION, message);
 }
 

@@ -147,8 +147,8 @@ fn start_stored(Opened { mirror, layout, .. }: &Opened, is_full: bool) -> Result
     }
     world.restore_external(mirror.external());
     let (observer, errors) = restore::resume(&mut world, actions)?;
-    for reason in errors {
-        gloo::console::warn!(reason);
+    for error in errors {
+        gloo::console::warn!(error.to_string());
     }
     Ok(Started { world, watcher: PageWatcher::new(observer), setup: None })
 }

@@ -91,17 +91,17 @@ shore_base::message_error! {
 pub fn parse_json_config(text: &str) -> Result<Config, ConfigError> {
     let json = Value::parse(text.as_bytes()).map_err(|error| format!("This is not valid JSON: {error}."))?;
     let name = json.get("name").as_str().map(|name| ("name".to_owned(), name.to_owned()));
-    merge_json(Config::from_iter(name), json.get("config").non_null().unwrap_or(&json)).map_err(ConfigError)
+    merge_json(Config::from_iter(name), json.get("config").non_null().unwrap_or(&json))
 }
 
 /// Adds the entries of a JSON object to `config`. A null removes its config.
-pub fn merge_json(mut config: Config, json: &Value) -> Result<Config, String> {
-    let Value::Map(entries) = json else { return Err("The config must be a JSON object".to_owned()) };
+pub fn merge_json(mut config: Config, json: &Value) -> Result<Config, ConfigError> {
+    let Value::Map(entries) = json else { return Err("The config must be a JSON object".into()) };
     for (key, value) in entries {
         match value {
             Value::Null => config.remove(&**key),
             Value::Array(_) | Value::Map(_) => {
-                return Err(format!("The value of \"{key}\" must be a string. A config is a flat JSON object."));
+                return Err(format!("The value of \"{key}\" must be a string. A config is a flat JSON object.").into());
             }
             scalar => config.insert(key.to_string(), scalar.to_text()),
         };

@@ -37,8 +37,10 @@ pub enum Event {
         request: Option<(ConnId, i32)>,
     },
     /// A replica moves its log end back from `end` to `to`. `epochs` has each of its old leader epochs with its start
-    /// offset.
+    /// offset. `to` is `i64::MAX` if the replica instead starts again at the leader's log start offset.
     Truncated { topic: Arc<str>, partition: i32, to: i64, end: i64, epochs: Vec<(i32, i64)> },
+    /// This node truncated its metadata log, which had diverged from that of the quorum leader.
+    MetadataTruncated,
     /// The log rejected a batch of a Produce request. `base_sequence` is `None` if the batch has no valid header.
     AppendRefused { topic: Arc<str>, partition: i32, base_sequence: Option<i32>, error: ErrorCode, message: String },
     /// The high watermark advanced in a partition that this broker leads.

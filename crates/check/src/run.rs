@@ -251,7 +251,8 @@ impl<S: Scenario> Run<S> {
 /// Describes the events that help to understand a failure.
 fn log_line(event: &Event) -> Option<(NodeId, String)> {
     match &event.kind {
-        EventKind::NodeKilled { node, reason } => Some((*node, (*reason).to_owned())),
+        EventKind::NodeKilled { node, is_power_loss: true } => Some((*node, "without power".to_owned())),
+        EventKind::NodeKilled { node, is_power_loss: false } => Some((*node, "killed".to_owned())),
         EventKind::NodeReady { node } => Some((*node, "ready".to_owned())),
         EventKind::Log { node, line } => Some((*node, line.clone())),
         EventKind::Node { node, event: NodeEvent::AppendRefused { topic, partition, error, message, .. } } => {

@@ -8,7 +8,7 @@ use dyn_clone::DynClone;
 use shore_app::{ApplicationSpec, HttpRequest, HttpResponse};
 use shore_base::NodeId;
 
-use crate::action::NodeAction;
+use crate::action::{ActionError, NodeAction};
 use crate::actor::{ActorId, Process};
 use crate::world::Engine;
 
@@ -34,7 +34,7 @@ dyn_clone::clone_trait_object!(Catalogue);
 
 /// An action of the catalogue. The engine stores it, reports it and carries it out without knowing its type.
 pub trait AnyAction: Any + Debug + Send + Sync {
-    fn carry_out(&self, engine: &mut Engine) -> Result<(), String>;
+    fn carry_out(&self, engine: &mut Engine) -> Result<(), ActionError>;
 }
 
 impl dyn AnyAction {

@@ -50,7 +50,7 @@ pub enum EventKind {
     /// The node's config is invalid, or the node must not use its files.
     NodeBootFailed { node: NodeId, reason: String },
     /// The node was killed or lost its power.
-    NodeKilled { node: NodeId, reason: &'static str },
+    NodeKilled { node: NodeId, is_power_loss: bool },
     /// A node accepted a connection.
     Connected {
         conn: ConnId,

@@ -20,6 +20,11 @@ pub struct Layout {
     pub controllers: Vec<NodeId>,
 }
 
+shore_base::message_error! {
+    /// Names the controllers whose metadata logs are lost, if the others are not a majority.
+    pub struct MissingMetadata;
+}
+
 impl Layout {
     /// The layout of a new cluster.
     pub fn new(brokers: i32) -> Self {
@@ -27,7 +32,7 @@ impl Layout {
     }
 
     /// The layout of a cluster whose store has the files of the `stored` nodes.
-    pub fn restore(brokers: i32, stored: &[StoredNode]) -> Result<Self, String> {
+    pub fn restore(brokers: i32, stored: &[StoredNode]) -> Result<Self, MissingMetadata> {
         let ids: Vec<NodeId> = (1..=brokers).map(NodeId).collect();
         Ok(Self { brokers, controllers: choose_controllers(&ids, stored)? })
     }
@@ -106,7 +111,7 @@ pub fn first_metadata_range(node: NodeId) -> ReadRange {
 
 /// Chooses the controllers. In a new cluster, a single broker is its own controller, and several brokers get dedicated
 /// ones. An existing cluster keeps the voters that its nodes have stored, also those whose files are lost.
-pub fn choose_controllers(brokers: &[NodeId], stored: &[StoredNode]) -> Result<Vec<NodeId>, String> {
+pub fn choose_controllers(brokers: &[NodeId], stored: &[StoredNode]) -> Result<Vec<NodeId>, MissingMetadata> {
     let has_files = |id: &NodeId| stored.iter().any(|node| node.id == *id);
     let listed = stored_voters(stored);
     let voters = listed.clone().unwrap_or_else(|| match stored.first() {
@@ -130,7 +135,8 @@ pub fn choose_controllers(brokers: &[NodeId], stored: &[StoredNode]) -> Result<V
             "the cluster needs __cluster_metadata-0 with its quorum-state from a majority of its controllers, \
              but these are missing, damaged or empty: {}",
             missing.join(", ")
-        ));
+        )
+        .into());
     }
     Ok(voters)
 }
@@ -208,7 +214,7 @@ mod tests {
             };
             match (Layout::restore(3, &nodes.iter().map(stored).collect::<Vec<_>>()), expected) {
                 (Ok(layout), Ok(ids)) => assert!(layout.controllers.iter().map(|id| &id.0).eq(ids), "{nodes:?}"),
-                (Err(error), Err(part)) => assert!(error.contains(part), "{error}"),
+                (Err(error), Err(part)) => assert!(error.0.contains(part), "{error}"),
                 (found, _) => panic!("{nodes:?}: {found:?}"),
             }
         }

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use shore_base::{ConnId, Duration, Instant, Random, WallTime};
-use shore_broker::{Durability, Node, NodeConfig, Role};
+use shore_broker::{ConfigError, Durability, Node, NodeConfig, Role};
 use shore_log::memory::MemoryStore;
 use shore_log::storage::StoreCall;
 
+use crate::action::ActionError;
 use crate::disk::{Completion, Disk, DiskFault, ExternalDisk, ModelDisk, Submission};
 use crate::drift::NodeClock;
 use crate::links::LocalId;
@@ -115,7 +116,7 @@ impl NodeSlot {
 
     /// Starts the node. Each start has a seed of its own, so it generates new ids. Fails if the config
     /// is invalid.
-    pub fn start(&mut self, now: Instant, wall: WallTime, is_observed: bool) -> Result<(), String> {
+    pub fn start(&mut self, now: Instant, wall: WallTime, is_observed: bool) -> Result<(), ConfigError> {
         self.incarnation += 1;
         let mut config = self.config.clone();
         if let Some(address) = self.advertised.clone() {
@@ -150,13 +151,14 @@ impl NodeSlot {
         self.node()?.next_wake().map(|(at, reason)| (self.clock.to_world_time(at), reason))
     }
 
-    pub fn model_disk(&mut self) -> Result<&mut ModelDisk, String> {
+    pub fn model_disk(&mut self) -> Result<&mut ModelDisk, ActionError> {
         match &mut self.disk {
             NodeDisk::Model(disk) => Ok(disk),
             NodeDisk::External(_) => Err(format!(
                 "this action needs a simulated disk, as on the page, and node {} has none",
                 self.config.node_id
-            )),
+            )
+            .into()),
         }
     }
 

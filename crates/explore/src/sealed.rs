@@ -6,11 +6,11 @@
 use shore_base::Instant;
 use shore_ledger::WithLedger;
 
-use shore_history::recording::{Recording, RecordingError, Setup, StartError};
-use shore_history::timeline::{ActionError, Input, Timeline};
-use shore_sim::World;
+use shore_history::recording::{Recording, RecordingError, Setup};
+use shore_history::timeline::{Input, Timeline};
 use shore_sim::remote::{Arrival, ProgramId};
 use shore_sim::{Action, Ticket};
+use shore_sim::{ActionError, StartError, World};
 use shore_sim::{Event, EventKind};
 
 use crate::Incident;

@@ -8,13 +8,8 @@ use std::rc::Rc;
 
 use shore_base::{Duration, Instant, WallTime};
 use shore_broker::NodeConfig;
-use shore_sim::ActionId;
-
-use shore_sim::Disk;
-use shore_sim::Event;
-use shore_sim::World;
 use shore_sim::remote::{ProgramId, Reports};
-use shore_sim::{Action, Ticket};
+use shore_sim::{Action, ActionError, ActionId, Disk, Event, Ticket, World};
 
 /// Something that changes a world from outside.
 #[derive(Clone, Debug)]
@@ -124,11 +119,6 @@ pub struct BranchSummary {
     /// The parent branch and the time of the fork.
     pub forked_from: Option<(u32, Instant)>,
     pub end: Instant,
-}
-
-shore_base::message_error! {
-    /// Why a world has refused an input, or why an action has failed.
-    pub struct ActionError;
 }
 
 impl<W: Watcher> Timeline<W> {
@@ -263,7 +253,7 @@ impl<W: Watcher> Timeline<W> {
         let position = self.state.position();
         let result = self.state.apply(input.clone());
         self.branches[self.current].inputs.push((position, input));
-        result.map_err(ActionError)
+        result
     }
 
     /// Like [`Self::input`] with an action, for a host that waits for [`Self::take_action_result`].
@@ -276,7 +266,7 @@ impl<W: Watcher> Timeline<W> {
 
     /// See [`shore_sim::Engine::take_action_result`].
     pub fn take_action_result(&mut self, ticket: Ticket) -> Option<Result<(), ActionError>> {
-        Some(self.state.world.take_action_result(ticket)?.map_err(ActionError))
+        self.state.world.take_action_result(ticket)
     }
 
     /// Forks a new branch here, unless the world is at the live end. Returns whether it forked.
@@ -436,7 +426,7 @@ impl<W: Watcher> State<W> {
         Some(Position { steps: self.world.steps() + 1, at: due.max(self.world.now()) })
     }
 
-    fn apply(&mut self, input: Input) -> Result<Option<ActionId>, String> {
+    fn apply(&mut self, input: Input) -> Result<Option<ActionId>, ActionError> {
         self.inputs += 1;
         self.watcher.prepare(&self.world, &input);
         match input {

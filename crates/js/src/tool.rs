@@ -139,8 +139,14 @@ impl ToolProcess {
 
     fn convert(&mut self, output: ProcessOutput) -> Option<ToolOutput> {
         let (client, output) = match output {
-            ProcessOutput::Stdout(bytes) => return Some(ToolOutput::Stdout { bytes: ByteBuf::from(bytes) }),
-            ProcessOutput::Stderr(bytes) => return Some(ToolOutput::Stderr { bytes: ByteBuf::from(bytes) }),
+            ProcessOutput::Stdout(bytes) | ProcessOutput::Error { bytes, is_stderr: false } => {
+                return Some(ToolOutput::Stdout { bytes: ByteBuf::from(bytes) });
+            }
+            ProcessOutput::Stderr(bytes)
+            | ProcessOutput::Hint(bytes)
+            | ProcessOutput::Error { bytes, is_stderr: true } => {
+                return Some(ToolOutput::Stderr { bytes: ByteBuf::from(bytes) });
+            }
             ProcessOutput::Exit(status) => return Some(ToolOutput::Exit { status }),
             ProcessOutput::Client(ClientOutput::Network { client, output }) => (client, output),
             ProcessOutput::Client(ClientOutput::Opened { .. }) => return None,

@@ -4,9 +4,9 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 use shore_base::{Duration, Instant, WallTime};
-use shore_history::recording::{Setup, StartError};
+use shore_history::recording::Setup;
 use shore_history::timeline::Watcher;
-use shore_sim::{Action, Event, EventKind, World};
+use shore_sim::{Action, Event, EventKind, StartError, World};
 
 use crate::goal::{ClusterState, Goal, History, all_hold};
 use crate::lesson::{Failure, Lesson, Task, TaskText};

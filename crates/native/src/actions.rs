@@ -49,7 +49,7 @@ impl Actions {
     /// Prints the result of the running action if it is done.
     pub fn report(&mut self, world: &mut World) {
         if let Some(result) = self.running.and_then(|ticket| world.take_action_result(ticket)) {
-            self.finish(result);
+            self.finish(result.map_err(String::from));
         }
     }
 

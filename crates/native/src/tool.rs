@@ -81,8 +81,12 @@ impl Driver {
     fn handle_outputs(&mut self) -> Option<u8> {
         loop {
             match self.process.poll()? {
-                ProcessOutput::Stdout(bytes) => self.write_output(&bytes),
-                ProcessOutput::Stderr(bytes) => drop(io::stderr().write_all(&bytes)),
+                ProcessOutput::Stdout(bytes) | ProcessOutput::Error { bytes, is_stderr: false } => {
+                    self.write_output(&bytes)
+                }
+                ProcessOutput::Stderr(bytes)
+                | ProcessOutput::Hint(bytes)
+                | ProcessOutput::Error { bytes, is_stderr: true } => drop(io::stderr().write_all(&bytes)),
                 ProcessOutput::Client(ClientOutput::Network { client, output }) => {
                     self.handle_network_output(client, output)
                 }

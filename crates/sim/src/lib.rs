@@ -26,8 +26,8 @@ pub use shore_app::{ActionId, ActorEvent, Clock, Rate, SendFailure, Source, Tran
 pub use shore_client::{Acknowledgement, Acks, AnyClient, Assignor, GroupProtocol, Isolation, key_hash};
 pub use shore_engine::action::syntax::ParseActionError;
 pub use shore_engine::action::{
-    ClockAction, FaultAction, HttpEffect, HttpFilter, LinkAction, LinkEnd, NodeAction, RestartAction, Rule, RuleEffect,
-    Speed, Ticket, Times, divide_among_racks,
+    ActionError, ClockAction, FaultAction, HttpEffect, HttpFilter, LinkAction, LinkEnd, NodeAction, RestartAction,
+    Rule, RuleEffect, Speed, Ticket, Times, divide_among_racks,
 };
 pub use shore_engine::disk::{self, Disk, DiskFault, DiskModel};
 pub use shore_engine::event::{self, Event, EventId, EventKind};
@@ -37,4 +37,5 @@ pub use shore_engine::{
 };
 pub use shore_wire::compress::Codec;
 pub use snapshot::Snapshot;
+pub use start::StartError;
 pub use world::World;

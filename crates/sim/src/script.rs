@@ -83,7 +83,7 @@ fn parse_line(line: &str, previous_time: Duration) -> Result<ScriptLine, ParseAc
         Ok(at) => {
             return fail(start, format!("@{} is earlier than the line above (@{})", at.text(), previous_time.text()));
         }
-        Err(message) => return fail(start, message),
+        Err(error) => return fail(start, error.into()),
     };
     if action.trim().is_empty() {
         return fail(action, "an action must follow the time".into());

@@ -3,17 +3,32 @@
 use core::time::Duration;
 use shore_app::{ActionId, ActorEvent};
 
-use crate::{Event, EventKind, ScriptLine, World, WorldOutput};
+use crate::{ActionError, Event, EventKind, ScriptLine, World, WorldOutput};
 
 /// The virtual time between two checks of the world's state.
 const STEP: Duration = Duration::from_millis(10);
 /// The timeout for the nodes to get ready, and for each action. The start continues after a timeout.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
+shore_base::message_error! {
+    /// Why a node could not boot, or which action of the start script has failed.
+    pub struct StartError;
+}
+
+impl From<ActionError> for StartError {
+    fn from(error: ActionError) -> Self {
+        Self(error.0)
+    }
+}
+
 impl World {
     /// Advances until the nodes are ready, and then runs a script. Each action completes before the next one begins.
     /// `on_events` gets all events.
-    pub fn start(&mut self, script: &[ScriptLine], mut on_events: impl FnMut(&Self, &[Event])) -> Result<(), String> {
+    pub fn start(
+        &mut self,
+        script: &[ScriptLine],
+        mut on_events: impl FnMut(&Self, &[Event]),
+    ) -> Result<(), StartError> {
         let end = self.now() + TIMEOUT;
         while !self.is_ready() && self.now() < end {
             self.run_for(STEP, &mut on_events)?;
@@ -21,7 +36,7 @@ impl World {
         let start_time = self.now();
         for ScriptLine { at, action } in script {
             self.run_for((start_time + *at).since(self.now()), &mut on_events)?;
-            let fail = |reason: String| format!("{action}: {reason}");
+            let fail = |reason: ActionError| format!("{action}: {reason}");
             let Some(id) = self.act(action.clone()).map_err(fail)? else { continue };
             let end = self.now() + TIMEOUT;
             while self.now() < end && !self.is_paused() {
@@ -34,14 +49,18 @@ impl World {
         self.run_for(Duration::ZERO, &mut on_events).map(drop)
     }
 
-    fn run_for(&mut self, time: Duration, on_events: &mut impl FnMut(&Self, &[Event])) -> Result<Vec<Event>, String> {
+    fn run_for(
+        &mut self,
+        time: Duration,
+        on_events: &mut impl FnMut(&Self, &[Event]),
+    ) -> Result<Vec<Event>, StartError> {
         let end = self.now() + time;
         let mut all_events = Vec::new();
         loop {
             self.advance(end.min(self.now() + STEP));
             while let Some(output) = self.poll() {
                 if let WorldOutput::BootFailed { reason, .. } = output {
-                    return Err(reason);
+                    return Err(reason.into());
                 }
             }
             let events = self.events();
@@ -55,10 +74,10 @@ impl World {
 }
 
 /// The result of an action, if these events report it.
-fn outcome(events: &[Event], action: ActionId) -> Option<Result<String, String>> {
+fn outcome(events: &[Event], action: ActionId) -> Option<Result<String, ActionError>> {
     events.iter().find_map(|event| match &event.kind {
         EventKind::Actor { event: ActorEvent::Done { action: done, result }, .. } if *done == action => {
-            Some(result.clone())
+            Some(result.clone().map_err(ActionError))
         }
         _ => None,
     })

@@ -28,6 +28,8 @@ pub(crate) struct Failure {
     pub code: Option<ErrorCode>,
     /// Java's admin client wraps the errors of calls in an `ExecutionException`.
     pub is_wrapped: bool,
+    /// Whether the message itself begins with the label `Error`.
+    pub has_own_label: bool,
     /// Further lines after the exception.
     pub details: String,
     pub hint: Option<String>,
@@ -68,14 +70,20 @@ impl Stop {
             }
             Self::Failed(failure) => {
                 let is_success = matches!(tool.errors, ErrorStyle::Groups(_)) && !failure.class.is_empty();
-                let (stdout, stderr) = failure.format(tool.errors, words);
-                io.write(stdout);
+                let (stdout, mut stderr) = failure.format(tool.errors, words);
+                if !failure.is_labelled(tool.errors) {
+                    io.write(stdout);
+                } else if stdout.is_empty() {
+                    io.write_labelled_error(core::mem::take(&mut stderr), true);
+                } else {
+                    io.write_labelled_error(stdout, false);
+                }
                 (stderr, failure.hint, u8::from(!is_success))
             }
         };
         io.write_error(text);
         if let Some(hint) = hint {
-            io.print_error(&format!("Hint: {hint}"));
+            io.print_hint(&hint);
         }
         status
     }
@@ -132,6 +140,13 @@ impl Failure {
     /// Formats the exception as Java's `toString` does.
     pub fn exception(&self) -> String {
         if self.message.is_empty() { self.class.clone() } else { format!("{}: {}", self.class, self.message) }
+    }
+
+    /// Whether [`Self::format`] begins with the label `Error`.
+    fn is_labelled(&self, style: ErrorStyle) -> bool {
+        use ErrorStyle::{Configs, ErrorAndTrace, Groups, Prefix, Topics};
+        let adds_label = matches!(style, ErrorAndTrace | Prefix(_) | Topics | Configs | Groups(_));
+        self.has_own_label || (adds_label && !self.class.is_empty())
     }
 
     /// Returns the text for the standard output, and that for the standard error.

@@ -32,6 +32,13 @@ pub enum ProcessOutput {
     Client(ClientOutput),
     Stdout(Bytes),
     Stderr(Bytes),
+    /// Advice for the standard error, which Kafka's tool does not print.
+    Hint(Bytes),
+    /// A message with the label `Error`. Many tools print it on the standard output, and some then exit with 0.
+    Error {
+        bytes: Bytes,
+        is_stderr: bool,
+    },
     /// The last output.
     Exit(u8),
 }
@@ -100,6 +107,7 @@ const BROKEN_PIPE: u8 = 141;
 /// The host stops reading the standard input while this much of it is unprocessed, unless the job still waits for a
 /// delimiter.
 const MAX_STDIN_BYTES: usize = 4 << 20;
+pub(crate) const HINT_LABEL: &str = "Hint: ";
 const WARNING_INTERVAL: Duration = Duration::from_secs(5);
 
 impl Process {
@@ -302,8 +310,8 @@ impl Process {
             let brokers = &self.io.environment.client.bootstrap;
             if is_first && report.node.is_none_or(|node| node < 0) && !brokers.is_empty() {
                 let all = java::join(brokers.iter().map(|(host, port)| format!("{host}:{port}")), ",");
-                self.io.print_error(&format!(
-                    "Hint: No broker is running at {address}. Press Ctrl+C, and use --bootstrap-server {all}"
+                self.io.print_hint(&format!(
+                    "No broker is running at {address}. Press Ctrl+C, and use --bootstrap-server {all}"
                 ));
             }
         }
@@ -329,6 +337,15 @@ impl Io {
 
     pub fn print_error(&mut self, line: &str) {
         self.write_error(format!("{line}\n"));
+    }
+
+    pub fn print_hint(&mut self, hint: &str) {
+        self.outputs.push_back(ProcessOutput::Hint(format!("{HINT_LABEL}{hint}\n").into()));
+    }
+
+    /// Writes a [`ProcessOutput::Error`].
+    pub fn write_labelled_error(&mut self, text: String, is_stderr: bool) {
+        self.outputs.push_back(ProcessOutput::Error { bytes: text.into(), is_stderr });
     }
 
     /// Writes a line in the format of the Java tools' log.

@@ -276,8 +276,8 @@ fn resolve(address: &str, io: &mut Io) -> Result<(String, u16), Stop> {
     if is_known_port && ["", "localhost", "127.0.0.1", "0.0.0.0", "::1"].contains(&host) {
         return Ok((first_host, port));
     }
-    io.print_error(&format!(
-        "Hint: This page has no broker at {host}:{port}, so the tool connects to {first_host}:{first_port}."
+    io.print_hint(&format!(
+        "This page has no broker at {host}:{port}, so the tool connects to {first_host}:{first_port}."
     ));
     Ok((first_host, first_port))
 }
@@ -287,8 +287,8 @@ fn resolve_controller(address: &str, io: &mut Io) -> Result<(String, u16), Stop>
     let given = (host.to_owned(), port);
     let known = &io.environment.controllers;
     let Some(first) = known.first().filter(|_| !known.contains(&given)).cloned() else { return Ok(given) };
-    io.print_error(&format!(
-        "Hint: This page has no controller at {host}:{port}, so the tool connects to {}:{}.",
+    io.print_hint(&format!(
+        "This page has no controller at {host}:{port}, so the tool connects to {}:{}.",
         first.0, first.1
     ));
     Ok(first)

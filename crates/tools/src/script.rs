@@ -27,8 +27,18 @@ pub(crate) struct Script<'a> {
     new_calls: Vec<AnyCall>,
     /// The wall clock when the last used response arrived.
     pub wall_millis: i64,
-    /// The output, in pieces for the standard output (false) and the standard error (true).
-    output: Vec<(bool, String)>,
+    output: Vec<(Channel, String)>,
+}
+
+/// The kind of a piece of output.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Channel {
+    Stdout,
+    Stderr,
+    /// See [`crate::ProcessOutput::Error`].
+    Error {
+        is_stderr: bool,
+    },
 }
 
 /// The state of a script between its executions.
@@ -91,11 +101,21 @@ impl Script<'_> {
     }
 
     pub fn write(&mut self, text: &str) {
-        self.output.push((false, text.to_owned()));
+        self.output.push((Channel::Stdout, text.to_owned()));
     }
 
     pub fn print_error(&mut self, line: impl AsRef<str>) {
-        self.output.push((true, [line.as_ref(), "\n"].concat()));
+        self.output.push((Channel::Stderr, [line.as_ref(), "\n"].concat()));
+    }
+
+    /// Prints an empty line and an error on the standard output, as the tools for groups do before they continue.
+    pub fn print_group_error(&mut self, message: &str) {
+        self.output.push((Channel::Error { is_stderr: false }, format!("\nError: {message}\n")));
+    }
+
+    /// Prints a line that begins with the label `Error` on the standard error.
+    pub fn print_labelled_error(&mut self, line: &str) {
+        self.output.push((Channel::Error { is_stderr: true }, [line, "\n"].concat()));
     }
 }
 
@@ -129,7 +149,7 @@ impl Journal {
     pub fn execute<T>(
         &mut self,
         script: impl FnOnce(&mut Script) -> Result<T, Stop>,
-        mut write: impl FnMut(bool, String),
+        mut write: impl FnMut(Channel, String),
     ) -> Result<Result<T, Stop>, Vec<AnyCall>> {
         if !self.pending.is_empty() {
             return Err(Vec::new());
@@ -193,7 +213,11 @@ impl ScriptJob {
 
 impl Job for ScriptJob {
     fn run(&mut self, io: &mut Io) -> Option<u8> {
-        let write = |is_error, text: String| if is_error { io.write_error(text) } else { io.write(text) };
+        let write = |channel, text: String| match channel {
+            Channel::Stdout => io.write(text),
+            Channel::Stderr => io.write_error(text),
+            Channel::Error { is_stderr } => io.write_labelled_error(text, is_stderr),
+        };
         let result = match self.journal.execute(|script| (self.script)(&self.args, script), write) {
             Ok(result) => result,
             Err(calls) => match self.admin.map_or_else(|| self.open_admin(io), Ok) {

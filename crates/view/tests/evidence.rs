@@ -594,7 +594,7 @@ impl Cluster {
         let disk = |node| Disk::Files(DiskModel::default(), old.files_of(node).unwrap().clone());
         let mut world = boot_nodes(brokers, disk);
         let (observer, errors) = restore::resume(&mut world, restore::actions(old)).expect("the nodes start");
-        assert_eq!(errors, [""; 0]);
+        assert_eq!(errors, []);
         assert_eq!(restore::actions(&world), restore::actions(old));
         Self(Timeline::new(world, observer, u64::MAX, || 0))
     }

@@ -13,12 +13,11 @@ use std::rc::Rc;
 use shore_base::{Duration, Instant, NodeId, WallTime};
 use shore_broker::{CONTROLLERS, Durability, NodeConfig};
 use shore_explore::SealedCluster;
-use shore_history::recording::{Setup, StartError};
-use shore_history::timeline::ActionError;
+use shore_history::recording::Setup;
 use shore_log::storage::{StoreCall, StoreError, StoreReply};
-use shore_sim::layout::{Layout, StoredNode, base_config, first_metadata_range, quorum_state_file};
+use shore_sim::layout::{Layout, MissingMetadata, StoredNode, base_config, first_metadata_range, quorum_state_file};
 use shore_sim::pace::Pace;
-use shore_sim::{Action, Disk, Ticket, World, WorldOutput};
+use shore_sim::{Action, ActionError, Disk, StartError, Ticket, World, WorldOutput};
 
 use crate::browser::{entropy, now_micros, reserve_memory};
 use crate::store::Store;
@@ -46,7 +45,7 @@ pub enum LayoutError {
     #[error("the store has {stored} brokers, so at least as many must start, not {requested}")]
     TooFewBrokers { stored: i32, requested: i32 },
     #[error("{0}; restore them, or start with an empty store")]
-    MissingFiles(String),
+    MissingFiles(MissingMetadata),
 }
 
 shore_base::into_string!(LayoutError);
@@ -163,7 +162,7 @@ impl Host {
     pub fn act(&mut self, action: Action) -> Result<(), ActionError> {
         match &mut self.sealed {
             Some(sealed) => sealed.act(action),
-            None => self.world.act(action).map(drop).map_err(ActionError),
+            None => self.world.act(action).map(drop),
         }
     }
 
@@ -179,7 +178,7 @@ impl Host {
     pub fn take_action_result(&mut self, ticket: Ticket) -> Option<Result<(), ActionError>> {
         match &mut self.sealed {
             Some(sealed) => sealed.take_action_result(ticket),
-            None => Some(self.world.take_action_result(ticket)?.map_err(ActionError)),
+            None => self.world.take_action_result(ticket),
         }
     }
 

@@ -123,8 +123,7 @@ fn configs_key(id: &str) -> String {
 }
 
 fn printed_lines(application: &Application) -> String {
-    let is_failure = |line: &str| application.failure().is_some_and(|failure| line.ends_with(&*failure.text));
-    application.log.iter().filter(|line| !is_failure(line)).map(|line| format!("{line}\n")).collect()
+    application.log.iter().map(|line| format!("{line}\n")).collect()
 }
 
 fn advice(ui: &Ui, application: &Application, is_edited: bool) -> Html {

@@ -264,8 +264,12 @@ impl Node {
         };
         match recovery.step() {
             Ok(RecoveryStep::Done(metadata)) => {
+                let installs_snapshot = quorum.truncation() == Some(i64::MAX);
                 let line = quorum.finish_truncation(*metadata);
                 self.outputs.push_back(Output::Log(line));
+                if self.observed && !installs_snapshot {
+                    self.outputs.push_back(Output::Event(Event::MetadataTruncated));
+                }
             }
             Ok(RecoveryStep::Load(reads)) => {
                 let token = self.store.new_token();

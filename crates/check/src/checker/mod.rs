@@ -116,9 +116,9 @@ impl Checker {
             EventKind::Actor { actor, event } => self.observe_client(at, *actor, event),
             EventKind::Node { node, event: node_event } => self.observe_node(*node, at, event.cause, node_event),
             EventKind::NodeStarted { node } => self.node(*node).on_start(),
-            EventKind::NodeKilled { node, reason } => {
+            EventKind::NodeKilled { node, is_power_loss } => {
                 self.counts.crashes += 1;
-                self.counts.power_losses += u64::from(*reason == "without power");
+                self.counts.power_losses += u64::from(*is_power_loss);
                 self.wire.on_crash();
                 self.clear_node_state(*node);
             }
@@ -139,10 +139,6 @@ impl Checker {
                 self.counts.out_of_range = self.wire.out_of_range;
             }
             EventKind::StoreDone { node, error: Some(_), .. } => self.wire.broker(*node).on_store_failure(),
-            EventKind::Log { line, .. } if line.contains(": truncating ") => {
-                self.counts.truncations += 1;
-                self.has_reopened_log = true;
-            }
             EventKind::Dropped { .. } => self.counts.dropped_connections += 1,
             EventKind::Closed { conn, .. } => {
                 self.connections.remove(conn);
@@ -315,6 +311,12 @@ impl Checker {
                 if change.fenced == 1 || change.in_controlled_shutdown == 1 =>
             {
                 self.wire.on_broker_inactive(NodeId(change.broker_id));
+            }
+            // The replica starts again at the leader's log start offset.
+            NodeEvent::Truncated { to: i64::MAX, .. } => {}
+            NodeEvent::Truncated { .. } | NodeEvent::MetadataTruncated => {
+                self.counts.truncations += 1;
+                self.has_reopened_log = true;
             }
             NodeEvent::LogCleaned { .. } => self.counts.cleanings += 1,
             NodeEvent::Group(event) => {

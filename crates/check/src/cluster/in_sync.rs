@@ -109,9 +109,7 @@ impl InSyncChecker {
             {
                 Some(*node)
             }
-            EventKind::NodeKilled { node, reason: "without power" } if self.durability != Durability::Synced => {
-                Some(node)
-            }
+            EventKind::NodeKilled { node, is_power_loss: true } if self.durability != Durability::Synced => Some(node),
             _ => None,
         }
     }

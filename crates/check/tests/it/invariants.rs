@@ -460,7 +460,7 @@ fn invariant_49_only_a_crash_may_bring_deleted_records_back() {
         });
         fixture.send_response(2, &with(|response: &mut DeleteRecordsResponse| response.topics = vec![topic]));
         fixture.observe(match crashes {
-            true => EventKind::NodeKilled { node: NODE, reason: "killed" },
+            true => EventKind::NodeKilled { node: NODE, is_power_loss: false },
             false => EventKind::NodeStopped { node: NODE },
         });
         fixture.check_node(&leader(1, &[(1, 0)], (5, 1)));

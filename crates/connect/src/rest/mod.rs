@@ -253,7 +253,7 @@ fn match_path(pattern: &str, path: &str) -> Option<Vec<String>> {
 
 /// Applies a JSON object to a config. Null removes a key.
 fn merge_config(config: Config, json: &Value) -> Result<Config, HttpResponse> {
-    shore_app::json::merge_json(config, json).map_err(|message| error(400, message))
+    shore_app::json::merge_json(config, json).map_err(|reason| error(400, reason.0))
 }
 
 fn describe_worker(mut responses: Vec<Response>) -> HttpResponse {

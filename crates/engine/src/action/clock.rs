@@ -2,7 +2,8 @@
 
 use core::time::Duration;
 
-use super::values::Value;
+use super::ActionError;
+use super::values::{Value, ValueError};
 use crate::actions;
 use crate::world::Engine;
 
@@ -41,10 +42,10 @@ impl Speed {
 impl Value for Speed {
     const KIND: &'static str = "percent";
 
-    fn parse(text: &str) -> Result<Self, String> {
+    fn parse(text: &str) -> Result<Self, ValueError> {
         match text.strip_suffix('%').map(str::parse::<u32>) {
             Some(Ok(percent)) if (1..=Self::MAX_PERCENT).contains(&percent) => Ok(Self(percent)),
-            _ => Err(format!("\"{text}\" is not a speed from 1% to {}%, such as 250%", Self::MAX_PERCENT)),
+            _ => Err(format!("\"{text}\" is not a speed from 1% to {}%, such as 250%", Self::MAX_PERCENT).into()),
         }
     }
 
@@ -54,7 +55,7 @@ impl Value for Speed {
 }
 
 impl Engine {
-    pub fn act_on_clock(&mut self, action: ClockAction) -> Result<(), String> {
+    pub fn act_on_clock(&mut self, action: ClockAction) -> Result<(), ActionError> {
         let Some(speed) = &mut self.speed else {
             return Err(
                 "the speed of this cluster's clock is fixed, because its host does not support other speeds".into()

@@ -3,6 +3,7 @@
 use core::time::Duration;
 use shore_base::NodeId;
 
+use super::ActionError;
 use crate::actions;
 use crate::actor::{Actor, ActorId};
 use crate::links::{Endpoint, Route};
@@ -41,7 +42,7 @@ actions! {
 }
 
 impl Engine {
-    pub fn act_on_link(&mut self, action: LinkAction) -> Result<(), String> {
+    pub fn act_on_link(&mut self, action: LinkAction) -> Result<(), ActionError> {
         self.links.has_had_faults |=
             !matches!(action, LinkAction::SetLatency { latency: Duration::ZERO, jitter: Duration::ZERO, .. });
         match action {

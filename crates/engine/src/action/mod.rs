@@ -33,6 +33,11 @@ pub use rule::{FaultAction, HttpEffect, HttpFilter, Rule, RuleEffect, Times};
 pub(crate) use tracking::TrackedActions;
 pub use tracking::{Condition, Ticket};
 
+shore_base::message_error! {
+    /// Why a world has refused an action or another input, or why an action has failed.
+    pub struct ActionError;
+}
+
 impl Engine {
     /// Adds an action to the trace and to the events. It is the cause of everything that `perform` does.
     pub fn record_action<A, T>(&mut self, action: A, perform: fn(A, &mut Self) -> T) -> T
@@ -58,7 +63,7 @@ impl Engine {
 
     /// Carries out an action for which no caller waits.
     pub(crate) fn carry_out_or_report(&mut self, action: &dyn AnyAction) {
-        if let Err(reason) = action.carry_out(self) {
+        if let Err(ActionError(reason)) = action.carry_out(self) {
             self.recorder.add(self.now, || EventKind::ActionFailed { reason });
         }
     }

@@ -4,7 +4,7 @@ use core::time::Duration;
 use shore_base::NodeId;
 use shore_broker::Input;
 
-use super::Speed;
+use super::{ActionError, Speed};
 use crate::actions;
 use crate::disk::DiskFault;
 use crate::node::{Lifecycle, RACK_CONFIG};
@@ -60,13 +60,13 @@ impl Engine {
         actions
     }
 
-    pub fn act_on_node(&mut self, id: NodeId, action: NodeAction) -> Result<(), String> {
+    pub fn act_on_node(&mut self, id: NodeId, action: NodeAction) -> Result<(), ActionError> {
         let slot = self.nodes.get_mut(&id).ok_or_else(|| format!("there is no node {id}"))?;
         match action {
             NodeAction::Start if slot.is_down() => self.start_node(id),
-            NodeAction::Start => return Err(format!("node {id} is running already")),
+            NodeAction::Start => return Err(format!("node {id} is running already").into()),
             NodeAction::Kill | NodeAction::LosePower | NodeAction::Stop if slot.is_down() => {
-                return Err(format!("node {id} is down"));
+                return Err(format!("node {id} is down").into());
             }
             NodeAction::Kill => self.kill_node(id, false),
             NodeAction::LosePower => self.kill_node(id, true),
@@ -87,7 +87,7 @@ impl Engine {
                 }
             }
             NodeAction::SetRack { .. } | NodeAction::Advertise { .. } if !slot.is_broker() => {
-                return Err(format!("node {id} is not a broker"));
+                return Err(format!("node {id} is not a broker").into());
             }
             NodeAction::SetRack { rack } if rack == slot.rack() => {}
             NodeAction::SetRack { rack } => {

@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use shore_base::{Duration, Instant, NodeId};
 use shore_broker::view::NodeView;
 
-use super::NodeAction;
+use super::{ActionError, NodeAction};
 use crate::actions;
 use crate::node::Lifecycle;
 use crate::queue::WakeTarget;
@@ -44,14 +44,16 @@ impl Engine {
         self.rolling_restart.as_ref().map(|restart| restart.status.as_str())
     }
 
-    pub fn act_on_restarts(&mut self, action: RestartAction) -> Result<(), String> {
+    pub fn act_on_restarts(&mut self, action: RestartAction) -> Result<(), ActionError> {
         let brokers: Vec<i32> = self.nodes.iter().filter(|(_, slot)| slot.is_broker()).map(|(id, _)| id.0).collect();
         let remaining: VecDeque<(NodeId, NodeAction)> = match action {
             RestartAction::Cancel => {
                 return self.rolling_restart.take().map(drop).ok_or_else(|| "no rolling restart is in progress".into());
             }
             _ if let Some(status) = self.rolling_restart_status() => {
-                return Err(format!("a rolling restart is in progress ({status}); wait for its end, or cancel it"));
+                return Err(
+                    format!("a rolling restart is in progress ({status}); wait for its end, or cancel it").into()
+                );
             }
             RestartAction::All => brokers.into_iter().map(|id| (NodeId(id), NodeAction::Stop)).collect(),
             RestartAction::AssignRacks { racks } => {
@@ -130,12 +132,14 @@ impl RollingRestart {
 }
 
 /// Gives neighbouring brokers the same rack, and each rack about the same number of them.
-pub fn divide_among_racks(brokers: &[i32], names: &[String]) -> Result<Vec<(i32, Option<String>)>, String> {
+pub fn divide_among_racks(brokers: &[i32], names: &[String]) -> Result<Vec<(i32, Option<String>)>, ActionError> {
     if names.len() > brokers.len() {
-        return Err(format!("{} racks need at least as many brokers; add brokers, or use fewer racks", names.len()));
+        return Err(
+            format!("{} racks need at least as many brokers; add brokers, or use fewer racks", names.len()).into()
+        );
     }
     if let Some((_, name)) = names.iter().enumerate().find(|(index, name)| names[..*index].contains(name)) {
-        return Err(format!("the rack {name} is listed twice; give each rack its own name"));
+        return Err(format!("the rack {name} is listed twice; give each rack its own name").into());
     }
     let rack = |index: usize| names.get(index * names.len() / brokers.len()).cloned();
     Ok(brokers.iter().enumerate().map(|(index, broker)| (*broker, rack(index))).collect())
@@ -159,7 +163,7 @@ mod tests {
             let racks = divide_among_racks(&Vec::from_iter(1..=brokers), &names);
             let text =
                 racks.map(|racks| String::from_iter(racks.iter().map(|(_, rack)| rack.as_deref().unwrap_or("-"))));
-            assert_eq!(text.as_deref().map_err(String::as_str), expected);
+            assert_eq!(text.as_deref().map_err(|error| error.0.as_str()), expected);
         }
     }
 }

@@ -7,8 +7,9 @@ use shore_wire::api::ApiKey;
 use shore_wire::error::ErrorCode;
 use shore_wire::records::modern_group::GroupKind;
 
+use super::ActionError;
 use super::syntax::{Fields, Line, ParseActionError};
-use super::values::{Percent, Value};
+use super::values::{Percent, Value, ValueError};
 use super::verbs::Verbs;
 use crate::actions;
 use crate::world::Engine;
@@ -196,11 +197,11 @@ impl Verbs for Rule {
 impl Value for Times {
     const KIND: &'static str = "count";
 
-    fn parse(text: &str) -> Result<Self, String> {
+    fn parse(text: &str) -> Result<Self, ValueError> {
         match text.parse() {
             Ok(count @ 1..) => Ok(Self(Some(count))),
             _ if text == "forever" => Ok(Self(None)),
-            _ => Err(format!("\"{text}\" is neither a number of at least 1 nor \"forever\"")),
+            _ => Err(format!("\"{text}\" is neither a number of at least 1 nor \"forever\"").into()),
         }
     }
 
@@ -212,9 +213,9 @@ impl Value for Times {
 impl Value for ErrorCode {
     const KIND: &'static str = "error";
 
-    fn parse(text: &str) -> Result<Self, String> {
+    fn parse(text: &str) -> Result<Self, ValueError> {
         let found = Self::ALL.iter().find(|error| error.is_error() && error.name() == text).copied();
-        found.ok_or_else(|| format!("\"{text}\" is not an error such as NOT_LEADER_OR_FOLLOWER"))
+        found.ok_or_else(|| format!("\"{text}\" is not an error such as NOT_LEADER_OR_FOLLOWER").into())
     }
 
     fn text(&self) -> String {
@@ -223,7 +224,7 @@ impl Value for ErrorCode {
 }
 
 impl Engine {
-    pub fn act_on_faults(&mut self, action: FaultAction) -> Result<(), String> {
+    pub fn act_on_faults(&mut self, action: FaultAction) -> Result<(), ActionError> {
         match action {
             FaultAction::RemoveRule { name } => self.rules.remove(name.as_deref()),
             FaultAction::Rebalance { group } => {
@@ -231,7 +232,8 @@ impl Engine {
                 if self.running_nodes().flat_map(|node| node.groups()).any(is_shared) {
                     return Err(format!(
                         "{group} is a share group, which has no rebalances; crash or stop a member instead"
-                    ));
+                    )
+                    .into());
                 }
 
                 let has_members = |node: &NodeId| {
@@ -242,7 +244,7 @@ impl Engine {
                 for &node in &coordinators {
                     self.drive_node(node, shore_broker::Input::Rebalance { group: group.clone() });
                 }
-                if coordinators.is_empty() { Err(format!("the group {group} has no members")) } else { Ok(()) }
+                if coordinators.is_empty() { Err(format!("the group {group} has no members").into()) } else { Ok(()) }
             }
         }
     }

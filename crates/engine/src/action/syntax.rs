@@ -9,7 +9,8 @@ use std::collections::BTreeMap;
 use shore_base::Collect;
 use shore_wire::frame::MAX_STRING_BYTES;
 
-use super::values::Field;
+use super::ActionError;
+use super::values::{Field, ValueError};
 
 /// An error in the text of an action.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -116,7 +117,7 @@ impl<'a> Fields<'a> {
     pub fn take<T>(
         &mut self,
         field: FieldInfo,
-        parse: impl FnOnce(&str) -> Result<T, String>,
+        parse: impl FnOnce(&str) -> Result<T, ValueError>,
     ) -> Result<Option<T>, ParseActionError> {
         let name = field.name;
         self.accepted.push(field);
@@ -194,7 +195,7 @@ fn take_string(text: &str, is_delimiter: fn(char) -> bool) -> Result<(String, &s
 pub struct Line {
     text: String,
     /// The error for the first string that is too long.
-    length_error: Option<String>,
+    length_error: Option<ActionError>,
 }
 
 /// Far below the protocol's limit, because names become parts of other strings, such as member ids.
@@ -215,7 +216,7 @@ impl Line {
     }
 
     /// Fails if a string of the line is too long for a request.
-    pub fn check_lengths(self) -> Result<(), String> {
+    pub fn check_lengths(self) -> Result<(), ActionError> {
         self.length_error.map_or(Ok(()), Err)
     }
 
@@ -241,7 +242,7 @@ impl Line {
 
     fn limit_length(&mut self, what: &str, bytes: usize, limit: usize) {
         if bytes > limit && self.length_error.is_none() {
-            self.length_error = Some(format!("{what} has {bytes} bytes; shorten it to at most {limit}"));
+            self.length_error = Some(format!("{what} has {bytes} bytes; shorten it to at most {limit}").into());
         }
     }
 

@@ -9,6 +9,7 @@ use shore_app::{ActionId, ActorEvent};
 use shore_base::{Instant, NodeId};
 use shore_client::TopicPartition;
 
+use super::ActionError;
 use crate::actor::ActorId;
 use crate::node::Lifecycle;
 use crate::world::Engine;
@@ -30,7 +31,7 @@ pub(crate) struct TrackedActions {
 #[derive(Clone)]
 struct TrackedAction {
     conditions: Vec<Condition>,
-    error: Option<String>,
+    error: Option<ActionError>,
     deadline: Instant,
 }
 
@@ -51,7 +52,11 @@ pub enum Condition {
 impl Engine {
     /// Begins an action whose result [`Self::take_action_result`] returns. It is done when all conditions have held,
     /// from the last to the first.
-    pub fn track(&mut self, conditions: Vec<Condition>, begin: impl FnOnce(&mut Self) -> Result<(), String>) -> Ticket {
+    pub fn track(
+        &mut self,
+        conditions: Vec<Condition>,
+        begin: impl FnOnce(&mut Self) -> Result<(), ActionError>,
+    ) -> Ticket {
         self.tracked.last = self.tracked.last.wrapping_add(1);
         let ticket = Ticket(self.tracked.last);
         self.tracked.pending.insert(ticket, TrackedAction { conditions, error: None, deadline: self.now + TIMEOUT });
@@ -62,7 +67,7 @@ impl Engine {
     }
 
     /// The result of a tracked action, once it is done or has failed.
-    pub fn take_action_result(&mut self, ticket: Ticket) -> Option<Result<(), String>> {
+    pub fn take_action_result(&mut self, ticket: Ticket) -> Option<Result<(), ActionError>> {
         let mut tracked = self.tracked.pending.remove(&ticket)?;
         if let Some(error) = tracked.error {
             return Some(Err(error));
@@ -71,7 +76,7 @@ impl Engine {
             match self.missing_part(condition) {
                 None => tracked.conditions.pop(),
                 Some(missing) if self.now >= tracked.deadline => {
-                    return Some(Err(format!("{missing} after {} s; the action continues", TIMEOUT.as_secs())));
+                    return Some(Err(format!("{missing} after {} s; the action continues", TIMEOUT.as_secs()).into()));
                 }
                 Some(_) => {
                     self.tracked.pending.insert(ticket, tracked);
@@ -127,10 +132,10 @@ impl Engine {
             match event {
                 ActorEvent::Done { action, result } if tracked.is_waiting_for(&Condition::Reported(*action)) => {
                     tracked.conditions.pop();
-                    tracked.error = result.clone().err();
+                    tracked.error = result.clone().err().map(ActionError);
                 }
                 ActorEvent::CommitFailed { error } if tracked.is_waiting_for(&Condition::Committed(actor)) => {
-                    tracked.error = Some(error.clone());
+                    tracked.error = Some(error.clone().into());
                 }
                 _ => {}
             }
@@ -141,7 +146,7 @@ impl Engine {
     pub(crate) fn track_boot_failure(&mut self, node: NodeId, reason: &str) -> bool {
         let mut all = self.tracked.pending.values_mut();
         let tracked = all.find(|action| action.error.is_none() && action.is_waiting_for(&Condition::NodeReady(node)));
-        tracked.map(|tracked| tracked.error = Some(format!("node {node} cannot start: {reason}"))).is_some()
+        tracked.map(|tracked| tracked.error = Some(format!("node {node} cannot start: {reason}").into())).is_some()
     }
 }
 

@@ -12,12 +12,17 @@ use shore_wire::compress::Codec;
 use super::link::LinkEnd;
 use super::syntax::{FieldInfo, Fields, Line, ParseActionError};
 
+shore_base::message_error! {
+    /// Why a text is not a value of the expected type.
+    pub struct ValueError;
+}
+
 /// A value with a text form.
 pub trait Value: Sized {
     /// See [`FieldInfo::kind`].
     const KIND: &'static str = "text";
 
-    fn parse(text: &str) -> Result<Self, String>;
+    fn parse(text: &str) -> Result<Self, ValueError>;
     fn text(&self) -> String;
 }
 
@@ -55,7 +60,7 @@ impl<T: Value> Field for Option<T> {
 impl<T: Value> Field for Vec<T> {
     fn read(fields: &mut Fields, name: &'static str) -> Result<Option<Self>, ParseActionError> {
         let parse = |value: &str| match value {
-            "" => Err("an item between commas is empty".to_owned()),
+            "" => Err("an item between commas is empty".into()),
             value => T::parse(value),
         };
         fields.take(FieldInfo { is_list: true, ..FieldInfo::new(name, T::KIND) }, |text| {
@@ -84,7 +89,7 @@ impl Field for BTreeMap<String, String> {
 }
 
 impl Value for String {
-    fn parse(text: &str) -> Result<Self, String> {
+    fn parse(text: &str) -> Result<Self, ValueError> {
         Ok(text.to_owned())
     }
 
@@ -98,9 +103,9 @@ macro_rules! numbers {
         $(impl Value for $type {
             const KIND: &'static str = "number";
 
-            fn parse(text: &str) -> Result<Self, String> {
+            fn parse(text: &str) -> Result<Self, ValueError> {
                 text.parse().map_err(|_| {
-                    format!("\"{text}\" is not a whole number from {} to {}", Self::MIN, Self::MAX)
+                    format!("\"{text}\" is not a whole number from {} to {}", Self::MIN, Self::MAX).into()
                 })
             }
 
@@ -115,7 +120,7 @@ numbers!(i16, i32, i64, u16, u32, u64);
 impl Value for NodeId {
     const KIND: &'static str = "number";
 
-    fn parse(text: &str) -> Result<Self, String> {
+    fn parse(text: &str) -> Result<Self, ValueError> {
         Value::parse(text).map(Self)
     }
 
@@ -130,7 +135,7 @@ const CLIENT: &str = "client:";
 impl Value for LinkEnd {
     const KIND: &'static str = "node or client";
 
-    fn parse(text: &str) -> Result<Self, String> {
+    fn parse(text: &str) -> Result<Self, ValueError> {
         Ok(match (text.strip_prefix(CLIENT), text.parse()) {
             (Some(name), _) => Self::Client(name.to_owned()),
             (None, Ok(node)) => Self::Node(NodeId(node)),
@@ -153,7 +158,7 @@ const MAX_MICROS: u64 = 1_000_000_000_000_000_000;
 impl Value for Duration {
     const KIND: &'static str = "duration";
 
-    fn parse(text: &str) -> Result<Self, String> {
+    fn parse(text: &str) -> Result<Self, ValueError> {
         let digits = text.trim_end_matches(|ch: char| ch.is_ascii_alphabetic());
         let unit_micros = match &text[digits.len()..] {
             "s" => Some(1_000_000),
@@ -162,10 +167,9 @@ impl Value for Duration {
             _ => None,
         };
         let micros = digits.parse::<u64>().ok().zip(unit_micros).and_then(|(count, unit)| count.checked_mul(unit));
-        micros
-            .filter(|micros| *micros <= MAX_MICROS)
-            .map(Self::from_micros)
-            .ok_or_else(|| format!("\"{text}\" is not a duration: write a whole number and s, ms or us, as in 250ms"))
+        micros.filter(|micros| *micros <= MAX_MICROS).map(Self::from_micros).ok_or_else(|| {
+            format!("\"{text}\" is not a duration: write a whole number and s, ms or us, as in 250ms").into()
+        })
     }
 
     /// Uses the largest unit that loses no precision.
@@ -186,10 +190,10 @@ pub struct Percent(pub u32);
 impl Value for Percent {
     const KIND: &'static str = "percent";
 
-    fn parse(text: &str) -> Result<Self, String> {
+    fn parse(text: &str) -> Result<Self, ValueError> {
         match text.strip_suffix('%').map(str::parse) {
             Some(Ok(percent)) if percent <= 100 => Ok(Self(percent)),
-            _ => Err(format!("\"{text}\" is not a percentage such as 20%")),
+            _ => Err(format!("\"{text}\" is not a percentage such as 20%").into()),
         }
     }
 
@@ -203,9 +207,10 @@ impl Value for Percent {
 macro_rules! names {
     ($($type:ty: $all:expr, $name:expr;)*) => {
         $(impl $crate::action::values::Value for $type {
-            fn parse(text: &str) -> Result<Self, String> {
+            fn parse(text: &str) -> Result<Self, $crate::action::values::ValueError> {
                 let found = $all.into_iter().find(|value| value.text() == text);
-                found.ok_or_else(|| format!("\"{text}\" is not one of {}", $all.map(|value| value.text()).join(", ")))
+                let list_names = || $all.map(|value| value.text()).join(", ");
+                found.ok_or_else(|| format!("\"{text}\" is not one of {}", list_names()).into())
             }
 
             fn text(&self) -> String {
@@ -228,8 +233,8 @@ names! {
 impl Value for bool {
     const KIND: &'static str = "boolean";
 
-    fn parse(text: &str) -> Result<Self, String> {
-        text.parse().map_err(|_| format!("\"{text}\" is not one of true, false"))
+    fn parse(text: &str) -> Result<Self, ValueError> {
+        text.parse().map_err(|_| format!("\"{text}\" is not one of true, false").into())
     }
 
     fn text(&self) -> String {
@@ -240,9 +245,9 @@ impl Value for bool {
 impl Value for ApiKey {
     const KIND: &'static str = "api";
 
-    fn parse(text: &str) -> Result<Self, String> {
+    fn parse(text: &str) -> Result<Self, ValueError> {
         let found = Self::ALL.iter().find(|api| api.name() == text).copied();
-        found.ok_or_else(|| format!("\"{text}\" is not an API such as Fetch"))
+        found.ok_or_else(|| format!("\"{text}\" is not an API such as Fetch").into())
     }
 
     fn text(&self) -> String {
@@ -253,7 +258,7 @@ impl Value for ApiKey {
 impl Value for Rate {
     const KIND: &'static str = "number";
 
-    fn parse(text: &str) -> Result<Self, String> {
+    fn parse(text: &str) -> Result<Self, ValueError> {
         let (whole, decimals) = text.split_once('.').unwrap_or((text, ""));
         let thousandths = format!("{decimals:0<3}");
         let has_valid_decimals = thousandths.len() == 3 && thousandths.bytes().all(|byte| byte.is_ascii_digit());
@@ -264,7 +269,8 @@ impl Value for Rate {
             _ => Err(format!(
                 "\"{text}\" is not records per second: a number up to {} with at most three decimals",
                 Self::MAX_PER_SECOND
-            )),
+            )
+            .into()),
         }
     }
 

@@ -9,6 +9,7 @@ use shore_wire::api::ApiKey;
 use super::{
     Arrival, MAX_RECORDS, MAX_REPORTS, Partition, PartitionStatus, ProgramId, RecordNumber, Report, Status, Tick,
 };
+use crate::action::ActionError;
 use crate::actor::{ActorId, Body};
 use crate::event::EventKind;
 use crate::links::Endpoint;
@@ -50,7 +51,7 @@ impl Engine {
     }
 
     /// Replays the reports of a program's clients. After an error, the host must end the program.
-    pub fn apply_reports(&mut self, program: ProgramId, reports: &[(u32, Report)]) -> Result<(), String> {
+    pub fn apply_reports(&mut self, program: ProgramId, reports: &[(u32, Report)]) -> Result<(), ActionError> {
         if reports.len() > MAX_REPORTS || !reports.iter().all(|(_, report)| is_within_limits(report)) {
             return Err(MALFORMED.into());
         }

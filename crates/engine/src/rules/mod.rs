@@ -21,7 +21,7 @@ use shore_wire::frame::{
 
 use self::delays::HeldRequests;
 use self::errors::{Filter, Scope};
-use crate::action::{HttpEffect, Rule, RuleEffect};
+use crate::action::{ActionError, HttpEffect, Rule, RuleEffect};
 use crate::event::EventKind;
 use crate::links::{Client, Endpoint};
 use crate::node::NodeSlot;
@@ -86,9 +86,9 @@ impl Rules {
         Self { all: Vec::new(), added: 0, random: Random::stream(seed, "rules") }
     }
 
-    pub fn remove(&mut self, name: Option<&str>) -> Result<(), String> {
+    pub fn remove(&mut self, name: Option<&str>) -> Result<(), ActionError> {
         if let Some(name) = name.filter(|name| self.all.iter().all(|state| state.name != *name)) {
-            return Err(format!("there is no rule called {name}"));
+            return Err(format!("there is no rule called {name}").into());
         }
         let chosen = self.all.iter_mut().filter(|state| name.is_none_or(|name| state.name == name));
         for state in chosen {
@@ -104,18 +104,18 @@ impl Engine {
         &self.rules.all
     }
 
-    pub fn add_rule(&mut self, rule: Rule) -> Result<(), String> {
+    pub fn add_rule(&mut self, rule: Rule) -> Result<(), ActionError> {
         check(&rule)?;
         if let Some(filter) = &rule.http {
             self.check_http_filter(filter)?;
         }
         if let Some(node) = rule.node.filter(|node| !self.nodes.get(node).is_some_and(NodeSlot::is_broker)) {
-            return Err(format!("there is no broker {node}"));
+            return Err(format!("there is no broker {node}").into());
         }
         let Rules { all, added, .. } = &mut self.rules;
         let name = rule.name.clone().unwrap_or_else(|| format!("rule-{}", *added + 1));
         if all.iter().any(|state| state.is_active && state.name == name) {
-            return Err(format!("there is a rule called {name} already"));
+            return Err(format!("there is a rule called {name} already").into());
         }
         all.retain(|state| state.name != name);
         if all.len() >= MAX_RULES {

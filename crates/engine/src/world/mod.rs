@@ -21,7 +21,7 @@ use shore_log::memory::MemoryStore;
 use shore_log::storage::{StoreCall, StoreOp};
 use shore_wire::frame::Frame;
 
-use crate::action::{RollingRestart, Speed, TrackedActions};
+use crate::action::{ActionError, RollingRestart, Speed, TrackedActions};
 use crate::actor::{ActorId, Actors};
 use crate::catalogue::Catalogue;
 use crate::disk::Disk;
@@ -324,9 +324,9 @@ impl Engine {
     }
 
     /// Changes the files on a modelled disk, as another program would.
-    pub fn change_files(&mut self, node: NodeId, op: StoreOp) -> Result<(), String> {
+    pub fn change_files(&mut self, node: NodeId, op: StoreOp) -> Result<(), ActionError> {
         let slot = self.nodes.get_mut(&node).ok_or_else(|| format!("there is no node {node}"))?;
-        slot.model_disk()?.apply(op).map_err(|error| error.to_string())
+        slot.model_disk()?.apply(op).map_err(|error| ActionError(error.to_string()))
     }
 
     /// The size of all files on modelled disks.

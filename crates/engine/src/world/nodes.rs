@@ -23,7 +23,7 @@ impl Engine {
         self.recorder.add(self.now, || EventKind::NodeStarted { node });
         match started {
             Ok(()) => self.handle_node_outputs(node),
-            Err(reason) => self.fail_boot(node, reason),
+            Err(error) => self.fail_boot(node, error.into()),
         }
     }
 
@@ -82,7 +82,7 @@ impl Engine {
         let Some(slot) = self.nodes.get_mut(&node) else { return };
         slot.kill(&mut self.crashes, is_power_loss);
         let reason = if is_power_loss { "without power" } else { "killed" };
-        self.recorder.add(self.now, || EventKind::NodeKilled { node, reason });
+        self.recorder.add(self.now, || EventKind::NodeKilled { node, is_power_loss });
         self.disconnect_node(node, reason);
         self.continue_shut_down();
     }

@@ -3,13 +3,14 @@
 use shore_app::{ApplicationSpec, ProcessEvent};
 
 use super::Engine;
+use crate::action::ActionError;
 use crate::actor::{Actor, ActorId, Process};
 use crate::event::EventKind;
 
 impl Engine {
     pub(super) fn start_process(&mut self, process: Process, spec: ApplicationSpec) {
         let launch = self.catalogue.launch_action(spec, process);
-        if let Err(reason) = launch.carry_out(self) {
+        if let Err(ActionError(reason)) = launch.carry_out(self) {
             self.notify_parent(process, ProcessEvent::Failed(&reason));
         }
     }

@@ -13,7 +13,7 @@ use shore_ledger::WithLedger;
 
 pub use self::format::RecordingError;
 use crate::timeline::{Input, Position, Timeline, Watcher};
-use shore_sim::{Action, Disk, DiskModel, Event, ScriptLine, World};
+use shore_sim::{Action, Disk, DiskModel, Event, ScriptLine, StartError, World};
 
 /// Increases whenever the same inputs give a different run. A test with the hash of a fixed run enforces that.
 pub const VERSION: u32 = 7;
@@ -41,11 +41,6 @@ pub struct Setup {
     pub disk_capacity: Option<u64>,
     /// Runs when the nodes are ready.
     pub script: Vec<ScriptLine>,
-}
-
-shore_base::message_error! {
-    /// Why a node could not boot, or which action of the start script has failed.
-    pub struct StartError;
 }
 
 impl Setup {

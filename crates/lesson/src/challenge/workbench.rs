@@ -17,6 +17,7 @@ use shore_sim::{
     ProducerSpec, RestartAction, ScriptLine, World,
 };
 use shore_streams::topology::is_internal_topic;
+use shore_tools::shell::LineKind;
 use shore_wire::records::metadata::MetadataRecord;
 
 use super::change::{Change, Setting, Settings, changes_between, with_changes};
@@ -85,8 +86,9 @@ impl Challenge {
             let mut command_error = None;
             world.start(script, |world, events| {
                 on_events(world, events);
-                // As in Apache Kafka, the tools for groups exit with 0 after a failure. Only their output shows it.
-                let mut errors = world.shell().lines().filter(|line| line.text.starts_with("Error"));
+                // As in Apache Kafka, the tools for groups exit with 0 after a failure, so the status is no help.
+                let mut errors =
+                    world.shell().lines().filter(|line| line.kind == LineKind::Error && !line.text.is_empty());
                 command_error = command_error.take().or_else(|| errors.next().map(|line| line.text.to_string()));
             })?;
             command_error.map_or(Ok(()), Err)

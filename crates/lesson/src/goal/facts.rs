@@ -778,7 +778,7 @@ pub const FACTS: &[Fact] = &[
         doc: "`printed(Status)`: how many lines of output in the terminals contain this word",
         evaluate: |cluster, query| {
             let output =
-                cluster.world.shell().lines().filter(|line| matches!(line.kind, LineKind::Stdout | LineKind::Stderr));
+                cluster.world.shell().lines().filter(|line| !matches!(line.kind, LineKind::Command | LineKind::Input));
             Value::count(output.filter(|line| line.text.contains(&query.argument)).count())
         },
     },

@@ -5,10 +5,10 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 use shore_base::{Collect, Duration, Instant, Random};
-use shore_history::recording::{Recording, StartError};
+use shore_history::recording::Recording;
 use shore_history::timeline::Watcher;
 use shore_sim::{
-    Action, AdminAction, ClientAction, ClientSpec, ConsumerSpec, Event, EventKind, LinkAction, NodeAction,
+    Action, AdminAction, ClientAction, ClientSpec, ConsumerSpec, Event, EventKind, LinkAction, NodeAction, StartError,
     TerminalAction, World,
 };
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use shore_app::{Rate, Signal};
 use shore_client::{Acknowledgement, GroupProtocol, TopicPartition};
+use shore_engine::action::ActionError;
 use shore_engine::{Actor, ActorId, AnyAction, Engine, Process, actions};
 use shore_wire::api::ApiKey;
 
@@ -42,7 +43,7 @@ actions! {
 }
 
 impl ClientAction {
-    pub(super) fn perform(self, engine: &mut Engine, name: String) -> Result<(), String> {
+    pub(super) fn perform(self, engine: &mut Engine, name: String) -> Result<(), ActionError> {
         let Some(id) = engine.find_actor(&name) else {
             if name == shore_registry::NAME && self == Self::Vanish {
                 engine.with_app(REGISTRY, shore_registry::Registry::crash);
@@ -52,7 +53,7 @@ impl ClientAction {
         };
         if let Some(program) = engine.actor(id).and_then(Actor::program) {
             if self != Self::Vanish {
-                return Err(format!("{name} belongs to a program; change or stop it in the Code tab"));
+                return Err(format!("{name} belongs to a program; change or stop it in the Code tab").into());
             }
             engine.crash_program(program);
             return Ok(());
@@ -67,10 +68,10 @@ impl ClientAction {
             return Ok(());
         }
         let app = engine.actor(owner).and_then(Actor::application).expect("clients end with their application");
-        Err(format!("{name} belongs to {}", app.describe_client_owner()))
+        Err(format!("{name} belongs to {}", app.describe_client_owner()).into())
     }
 
-    fn act_on_app(self, engine: &mut Engine, name: String) -> Result<(), String> {
+    fn act_on_app(self, engine: &mut Engine, name: String) -> Result<(), ActionError> {
         let now = engine.now();
         match self {
             Self::LimitVersion { api, newest } => engine.limit_version(name, api, newest),
@@ -84,17 +85,17 @@ impl ClientAction {
             Self::Seek { .. } | Self::Commit
                 if with_consumer(engine, &name, |consumer| consumer.spec.protocol == GroupProtocol::Share)? =>
             {
-                return Err(format!("{name} is in a share group, whose members have no offsets of their own"));
+                return Err(format!("{name} is in a share group, whose members have no offsets of their own").into());
             }
             Self::Seek { topic, partition, offset } => {
                 let at = TopicPartition::new(topic, partition);
                 if !with_consumer(engine, &name, |consumer| consumer.consumer.seek(now, &at, offset))? {
-                    return Err(format!("{name} is not assigned {at}"));
+                    return Err(format!("{name} is not assigned {at}").into());
                 }
             }
             Self::Commit => with_consumer(engine, &name, |consumer| consumer.consumer.commit(now))?,
             Self::Stop if name == ADMIN => {
-                return Err(format!("{ADMIN} sends the requests of actions, so it cannot be stopped"));
+                return Err(format!("{ADMIN} sends the requests of actions, so it cannot be stopped").into());
             }
             Self::Stop => {
                 let id = find_actor(engine, &name)?;
@@ -117,17 +118,21 @@ pub(crate) struct Launch {
 }
 
 impl AnyAction for Launch {
-    fn carry_out(&self, engine: &mut Engine) -> Result<(), String> {
+    fn carry_out(&self, engine: &mut Engine) -> Result<(), ActionError> {
         add_client(engine, self.client.clone(), self.process)
     }
 }
 
-pub(super) fn add_client(engine: &mut Engine, mut client: ClientSpec, process: Option<Process>) -> Result<(), String> {
+pub(super) fn add_client(
+    engine: &mut Engine,
+    mut client: ClientSpec,
+    process: Option<Process>,
+) -> Result<(), ActionError> {
     name_client(engine, &mut client);
     check_spec(&client)?;
     let name = client.name().to_owned();
     if engine.find_actor(&name).is_some() {
-        return Err(format!("there is a client called {name} already"));
+        return Err(format!("there is a client called {name} already").into());
     }
     if let ClientSpec::Worker(settings) = &mut client {
         Applications::of(engine).share_worker_configs(settings);
@@ -147,12 +152,12 @@ pub(super) fn name_client(engine: &Engine, client: &mut ClientSpec) {
     }
 }
 
-pub(super) fn restart_client(engine: &mut Engine, client: ClientSpec) -> Result<(), String> {
+pub(super) fn restart_client(engine: &mut Engine, client: ClientSpec) -> Result<(), ActionError> {
     let name = client.name().to_owned();
     let id = find_actor(engine, &name)?;
     check_spec(&client)?;
     if !engine.replace_actor(id, Arc::new(Launch { client, process: None })) {
-        return Err(format!("{name} belongs to a program or a command; restart that instead"));
+        return Err(format!("{name} belongs to a program or a command; restart that instead").into());
     }
     Ok(())
 }

@@ -3,6 +3,7 @@
 use shore_app::ActionId;
 use shore_app::external::{HOME, SharedFiles};
 use shore_connect::{Config, Connector, ConnectorView, Settings, System, Worker, put_config_request, request};
+use shore_engine::action::ActionError;
 use shore_engine::{Engine, actions};
 
 use super::admin::send_http;
@@ -95,7 +96,7 @@ impl ConnectAction {
     }
 }
 
-fn ensure_worker(engine: &mut Engine) -> Result<(), String> {
+fn ensure_worker(engine: &mut Engine) -> Result<(), ActionError> {
     if workers(engine).any(|worker| !worker.is_stopping()) {
         return Ok(());
     }

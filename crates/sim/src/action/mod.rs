@@ -21,7 +21,7 @@ use shore_app::ActionId;
 use shore_base::{Instant, NodeId};
 use shore_engine::action::syntax::{Fields, Line, ParseActionError};
 use shore_engine::action::verbs::Verbs;
-use shore_engine::action::{ClockAction, FaultAction, LinkAction, NodeAction, RestartAction, Rule};
+use shore_engine::action::{ActionError, ClockAction, FaultAction, LinkAction, NodeAction, RestartAction, Rule};
 use shore_engine::{AnyAction, Engine};
 
 use crate::apps::ClientSpec;
@@ -189,7 +189,7 @@ impl Action {
 
 impl World {
     /// Carries out an action. Returns an id if the outcome is reported later, in [`crate::ActorEvent::Done`].
-    pub fn act(&mut self, action: Action) -> Result<Option<ActionId>, String> {
+    pub fn act(&mut self, action: Action) -> Result<Option<ActionId>, ActionError> {
         action.act(self)
     }
 
@@ -205,13 +205,13 @@ impl World {
 }
 
 impl AnyAction for Action {
-    fn carry_out(&self, engine: &mut Engine) -> Result<(), String> {
+    fn carry_out(&self, engine: &mut Engine) -> Result<(), ActionError> {
         self.clone().act(engine).map(drop)
     }
 }
 
 impl Action {
-    fn act(mut self, engine: &mut Engine) -> Result<Option<ActionId>, String> {
+    fn act(mut self, engine: &mut Engine) -> Result<Option<ActionId>, ActionError> {
         self.to_line().check_lengths()?;
         if let Self::Add(client) = &mut self {
             client::name_client(engine, client);
@@ -221,7 +221,7 @@ impl Action {
         engine.record_action(self, Self::perform)
     }
 
-    fn perform(self, engine: &mut Engine) -> Result<Option<ActionId>, String> {
+    fn perform(self, engine: &mut Engine) -> Result<Option<ActionId>, ActionError> {
         match self {
             Self::Admin(action) => return Ok(Some(action.perform(engine))),
             Self::Registry(action) => return action.perform(engine).map(Some),
@@ -235,7 +235,7 @@ impl Action {
             Self::Restart(client) => client::restart_client(engine, client)?,
             Self::Client(name, action) => action.perform(engine, name)?,
             Self::Clock(action) => engine.act_on_clock(action)?,
-            Self::Connect(action) => return action.perform(engine),
+            Self::Connect(action) => return action.perform(engine).map_err(ActionError),
             Self::Terminal(action) => action.perform(engine)?,
         }
         Ok(None)

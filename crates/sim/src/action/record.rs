@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use shore_app::ActionId;
 use shore_engine::Engine;
+use shore_engine::action::ActionError;
 use shore_engine::action::syntax::{Fields, Line, ParseActionError};
 use shore_engine::action::verbs::Verbs;
 
@@ -60,7 +61,7 @@ impl Verbs for RecordSpec {
 
 impl RecordSpec {
     /// The console producer is created on first use.
-    pub(super) fn send(self, engine: &mut Engine) -> Result<ActionId, String> {
+    pub(super) fn send(self, engine: &mut Engine) -> Result<ActionId, ActionError> {
         let id = engine.take_action_id();
         let name = self.by.clone().unwrap_or_else(|| CONSOLE.to_owned());
         if name == CONSOLE && engine.find_actor(CONSOLE).is_none() {

@@ -1,7 +1,8 @@
 //! Actions on the schema registry. The admin client sends them as HTTP requests.
 
 use shore_app::ActionId;
-use shore_engine::action::values::Value;
+use shore_engine::action::ActionError;
+use shore_engine::action::values::{Value, ValueError};
 use shore_engine::{Actor, ActorId, Engine, actions};
 use shore_registry::schema::Format;
 use shore_registry::{Registry, requests};
@@ -24,7 +25,7 @@ actions! {
 }
 
 impl RegistryAction {
-    pub(super) fn perform(self, engine: &mut Engine) -> Result<ActionId, String> {
+    pub(super) fn perform(self, engine: &mut Engine) -> Result<ActionId, ActionError> {
         let (subject, request, outcome) = match &self {
             Self::Register { subject, format, schema } => {
                 (subject, requests::register(subject, format.0, schema), "this schema".to_owned())
@@ -34,7 +35,7 @@ impl RegistryAction {
             }
         };
         if subject.is_empty() {
-            return Err("the subject is empty; use a name such as orders-value".to_owned());
+            return Err("the subject is empty; use a name such as orders-value".into());
         }
         Ok(send_http(engine, request, format!("{subject} has {outcome}")))
     }
@@ -57,9 +58,9 @@ impl World {
 pub struct FormatName(pub Format);
 
 impl Value for FormatName {
-    fn parse(text: &str) -> Result<Self, String> {
+    fn parse(text: &str) -> Result<Self, ValueError> {
         let format = Format::from_name(text).map(Self);
-        format.ok_or_else(|| format!("no format \"{text}\": it must be avro, protobuf or json"))
+        format.ok_or_else(|| format!("no format \"{text}\": it must be avro, protobuf or json").into())
     }
 
     fn text(&self) -> String {

@@ -156,7 +156,7 @@ fn an_error_names_the_problem() {
 }
 
 fn act(world: &mut World, line: &str) -> Result<Option<ActionId>, String> {
-    world.act(line.parse().expect(line))
+    world.act(line.parse().expect(line)).map_err(String::from)
 }
 
 #[test]
@@ -234,7 +234,7 @@ fn no_field_of_any_action_can_exceed_a_limit_of_the_protocol() {
             for value in extremes {
                 let Ok(action) = format!("{others} {prefix}{value}").parse() else { continue };
                 let mut world = prepared.clone();
-                let error = world.act(action).err().unwrap_or_default();
+                let error = world.act(action).err().map(String::from).unwrap_or_default();
                 if value == long && field != "line" {
                     assert!(error.starts_with(&format!("{field} has 40000 bytes")), "{example}: {field}");
                 } else if field.ends_with("-timeout") && example.starts_with("add-") {

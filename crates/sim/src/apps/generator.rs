@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use shore_base::Random;
-use shore_engine::action::values::Value;
+use shore_engine::action::values::{Value, ValueError};
 
 const GOODS: [&str; 8] = ["tea", "lamp", "chair", "kettle", "bicycle", "notebook", "umbrella", "clock"];
 const NAMES: [&str; 12] =
@@ -117,7 +117,7 @@ impl Generator {
 }
 
 impl Value for Generator {
-    fn parse(text: &str) -> Result<Self, String> {
+    fn parse(text: &str) -> Result<Self, ValueError> {
         match text {
             "orders" => Ok(Self::Orders),
             "goods" => Ok(Self::Goods),
@@ -129,7 +129,7 @@ impl Value for Generator {
                 Some(Ok(len)) if len <= MAX_NOISE => Ok(Self::Noise(len)),
                 _ => Err(format!(
                     "no record generator \"{text}\": it must be orders, goods, addresses, transfers, clicks, numbered or noise:BYTES (at most {MAX_NOISE})"
-                )),
+                ).into()),
             },
         }
     }

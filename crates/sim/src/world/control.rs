@@ -40,12 +40,18 @@ impl World {
         true
     }
 
-    /// The response for an action that is done.
+    /// The response for the first action that is done.
     fn take_control_response(&mut self) -> Option<WorldOutput> {
-        let (index, result) = (0..self.control_requests.len())
-            .find_map(|index| Some((index, self.engine.take_action_result(self.control_requests[index].1)?)))?;
-        let response = result.map_or_else(|error| HttpResponse::error(400, &error), |()| HttpResponse::success());
-        Some(WorldOutput::Http { number: self.control_requests.remove(index).0, response })
+        for (index, &(number, ticket)) in self.control_requests.iter().enumerate() {
+            let Some(result) = self.engine.take_action_result(ticket) else { continue };
+            self.control_requests.remove(index);
+            let response = match result {
+                Ok(()) => HttpResponse::success(),
+                Err(error) => HttpResponse::error(400, &error.0),
+            };
+            return Some(WorldOutput::Http { number, response });
+        }
+        None
     }
 }
 

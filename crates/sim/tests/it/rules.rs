@@ -6,7 +6,8 @@ use shore_sim::testing::node_config;
 use shore_sim::{ActorEvent, Disk, DiskModel, EventKind, World};
 
 fn act(world: &mut World, action: &str) -> Result<(), String> {
-    world.act(action.parse().map_err(|error| format!("{error}"))?).map(drop)
+    world.act(action.parse().map_err(|error| format!("{error}"))?)?;
+    Ok(())
 }
 
 fn run_for(world: &mut World, seconds: u64) {

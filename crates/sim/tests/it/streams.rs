@@ -54,7 +54,7 @@ fn an_application_continues_while_a_broker_stays_isolated() {
             let is_done = |instance: &Instance| instance.status() == Status::Running && instance.is_flushed();
             let processed: u64 = world.streams_instances().map(|instance| instance.counts.processed).sum();
             let mut logs = world.streams_instances().flat_map(|instance| &instance.log);
-            has_reached_deadline |= logs.any(|(_, line)| line.contains("max.block.ms"));
+            has_reached_deadline |= logs.any(|line| line.text.contains("max.block.ms"));
             // The producer of the input may have given up on some records.
             let mut healed = world.clone();
             healed.act(format!("reconnect of={broker}").parse().unwrap()).unwrap();

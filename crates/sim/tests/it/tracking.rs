@@ -31,6 +31,6 @@ fn an_action_that_cannot_finish_fails_and_says_what_is_missing() {
                 None => world.advance(world.now() + Duration::from_millis(10)),
             }
         };
-        assert_eq!(result, expected.map_err(str::to_owned), "{action}");
+        assert_eq!(result, expected.map_err(Into::into), "{action}");
     }
 }

@@ -46,6 +46,15 @@ const FIRST_PRODUCER: ClientId = ClientId(3);
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(30);
 const MAX_LOG_LINES: usize = 50;
 
+/// A line of [`Instance::log`].
+#[derive(Clone, Debug)]
+pub struct LogLine {
+    pub at: Instant,
+    pub text: Rc<str>,
+    /// Whether the line reports [`Instance::failure`].
+    pub is_failure: bool,
+}
+
 #[derive(Clone)]
 pub struct Instance {
     pub settings: Rc<Settings>,
@@ -56,7 +65,7 @@ pub struct Instance {
     /// Why the instance has shut down.
     pub failure: Option<Rc<Failure>>,
     /// The last lines that the code has printed, and the last warnings.
-    pub log: VecDeque<(Instant, Rc<str>)>,
+    pub log: VecDeque<LogLine>,
     pub counts: Counts,
     phase: Phase,
     /// The deadline of a clean shutdown.
@@ -297,7 +306,9 @@ impl Instance {
     /// Shuts down without a commit, so the next instance reads the same records again.
     fn fail(&mut self, failure: Failure) {
         if !matches!(self.phase, Phase::Closing) {
-            self.warn(format!("failed: {failure}"));
+            let problem = format!("failed: {failure}");
+            self.add_log_line(&problem, true);
+            self.emit(ActorEvent::Problem(problem));
             self.failure = Some(Rc::new(failure));
             self.close();
         }
@@ -322,10 +333,15 @@ impl Instance {
     }
 
     fn print(&mut self, line: &str) {
+        self.add_log_line(line, false);
+    }
+
+    fn add_log_line(&mut self, line: &str, is_failure: bool) {
         if self.log.len() == MAX_LOG_LINES {
             self.log.pop_front();
         }
-        self.log.push_back((self.now, line[..line.floor_char_boundary(4_000)].into()));
+        let text = line[..line.floor_char_boundary(4_000)].into();
+        self.log.push_back(LogLine { at: self.now, text, is_failure });
     }
 
     fn emit(&mut self, event: ActorEvent) {

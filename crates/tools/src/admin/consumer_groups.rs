@@ -158,7 +158,7 @@ pub(super) fn report_deletion(script: &mut Script, kind: &str, results: Vec<(Str
         script.print(format!("Deletion of requested {kind} groups ({deleted}) was successful."));
         return;
     }
-    script.print(format!("\nError: Deletion of some {kind} groups failed:"));
+    script.print_group_error(&format!("Deletion of some {kind} groups failed:"));
     for (group, failure) in failed {
         let exception = failure.unwrap_or_default().exception();
         script.print(format!("* Group '{group}' could not be deleted due to: {exception}"));

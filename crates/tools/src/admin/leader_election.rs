@@ -86,7 +86,9 @@ fn run(args: &Args, script: &mut Script) -> Result<(), Stop> {
     let mut failure = Failure::command_failed(format!("{} replica(s) could not be elected", results.len()));
     for (tp, outcome) in &results {
         let exception = Failure::from(*outcome).exception();
-        script.print_error(format!("Error completing leader election ({kind}) for partition: {tp}: {exception}"));
+        script.print_labelled_error(&format!(
+            "Error completing leader election ({kind}) for partition: {tp}: {exception}"
+        ));
         failure.details += &format!("\tSuppressed: {exception}\n");
     }
     if results.is_empty() { Ok(()) } else { Err(failure.into()) }

@@ -403,7 +403,7 @@ fn check_outcomes(outcomes: &[Outcome], heading: &str) -> Result<(), Failure> {
     });
     match errors.collect::<String>() {
         errors if errors.is_empty() => Ok(()),
-        errors => Err(Failure::terse(format!("{heading}{errors}"))),
+        errors => Err(Failure { has_own_label: true, ..Failure::terse(format!("{heading}{errors}")) }),
     }
 }
 

@@ -42,7 +42,9 @@ pub(super) fn reset_offsets(args: &Args, script: &mut Script) -> Result<(), Stop
         if !["Empty", DEAD].contains(&group.state.as_str()) {
             let id = &group.id;
             let state = &group.state;
-            script.print(format!("\nError: Assignments can only be reset if the group '{id}' is inactive, but the current state is {state}."));
+            script.print_group_error(&format!(
+                "Assignments can only be reset if the group '{id}' is inactive, but the current state is {state}."
+            ));
             continue;
         }
         let offsets = plan(args, script, scenario, &group.id, &committed)?;
@@ -200,11 +202,11 @@ pub(super) fn delete_offsets(args: &Args, script: &mut Script) -> Result<(), Sto
     args.values("topic").next().map_or_else(|| args.required("topic"), Ok)?;
     let (named, missing) = named_partitions(args, script)?;
     let reply = script.try_call(calls::delete_offsets(group, named.iter().cloned()))?;
-    script.print(match reply.errors().next() {
-        None => format!("Request succeeded for deleting offsets from group {group}."),
-        Some(error) if error.partition.is_none() => format!("\nError: {}", error.text()),
-        Some(_) => "\nError: Encountered some partition-level error, see the follow-up details.".to_owned(),
-    });
+    match reply.errors().next() {
+        None => script.print(format!("Request succeeded for deleting offsets from group {group}.")),
+        Some(error) if error.partition.is_none() => script.print_group_error(error.text()),
+        Some(_) => script.print_group_error("Encountered some partition-level error, see the follow-up details."),
+    }
     let status = |tp: &TopicPartition| {
         let error = reply
             .errors()

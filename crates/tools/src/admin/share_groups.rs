@@ -267,7 +267,7 @@ fn delete_offsets(args: &Args, script: &mut Script) -> Result<(), Stop> {
     let request = message!(DeleteShareGroupOffsetsRequest { group_id: group.into(), topics: topics.collect() });
     let reply = script.try_call(calls::to_coordinator(group, request))?;
     if let Some(error) = reply.errors().find(|error| error.name.is_empty()) {
-        script.print(format!("\nError: {}", error.text()));
+        script.print_group_error(error.text());
     }
     let status = |topic: &str| {
         let error = reply.errors().find(|error| error.name.is_empty() || error.name == topic);

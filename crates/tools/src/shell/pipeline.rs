@@ -9,7 +9,7 @@ use shore_base::Instant;
 
 use super::screen::{LineKind, Screen};
 use super::{Context, ProcessId, ShellOutput, files};
-use crate::process::{INTERRUPTED, Process, ProcessOutput};
+use crate::process::{HINT_LABEL, INTERRUPTED, Process, ProcessOutput};
 
 /// One command of a running pipeline.
 #[derive(Clone)]
@@ -54,7 +54,12 @@ impl Stage {
 
     pub fn handle_program_output(&mut self, line: Option<&str>, is_error: bool, status: Option<u8>) {
         if matches!(self.work, Work::Program | Work::Application) {
-            let stream = if is_error { ProcessOutput::Stderr } else { ProcessOutput::Stdout };
+            // Programs run outside the world, and their output arrives as plain text.
+            let stream = match line {
+                Some(line) if is_error && line.starts_with(HINT_LABEL) => ProcessOutput::Hint,
+                _ if is_error => ProcessOutput::Stderr,
+                _ => ProcessOutput::Stdout,
+            };
             self.outputs.extend(line.map(|line| stream(format!("{line}\n").into())));
             if let Some(status) = status {
                 self.finish(status);
@@ -104,9 +109,12 @@ pub(super) fn run(stages: &mut [Stage], screen: &mut Screen, context: &mut Conte
         let (earlier, rest) = stages.split_at_mut(index);
         let (stage, later) = rest.split_first_mut().expect("the stage exists");
         let next = later.first_mut().and_then(Stage::process_mut);
-        let (target, bytes): (_, Bytes) = match output {
-            ProcessOutput::Stdout(bytes) => (&stage.stdout, bytes),
-            ProcessOutput::Stderr(bytes) => (&stage.stderr, bytes),
+        let (target, own_kind, bytes): (_, _, Bytes) = match output {
+            ProcessOutput::Stdout(bytes) => (&stage.stdout, None, bytes),
+            ProcessOutput::Stderr(bytes) => (&stage.stderr, None, bytes),
+            ProcessOutput::Hint(bytes) => (&stage.stderr, Some(LineKind::Hint), bytes),
+            ProcessOutput::Error { bytes, is_stderr: false } => (&stage.stdout, Some(LineKind::Error), bytes),
+            ProcessOutput::Error { bytes, is_stderr: true } => (&stage.stderr, Some(LineKind::Error), bytes),
             ProcessOutput::Client(output) => {
                 context.outputs.push_back(ShellOutput::Client(stage.id, output));
                 continue;
@@ -126,7 +134,7 @@ pub(super) fn run(stages: &mut [Stage], screen: &mut Screen, context: &mut Conte
             }
         };
         match target {
-            Target::Screen(kind) => screen.write(*kind, &bytes),
+            Target::Screen(kind) => screen.write(own_kind.unwrap_or(*kind), &bytes),
             Target::NextStage => {
                 if let Some(next) = next {
                     next.write_input(now, &bytes);

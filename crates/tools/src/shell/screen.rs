@@ -36,6 +36,10 @@ pub enum LineKind {
     #[default]
     Stdout,
     Stderr,
+    /// See [`crate::ProcessOutput::Hint`].
+    Hint,
+    /// See [`crate::ProcessOutput::Error`].
+    Error,
 }
 
 #[derive(Clone, Default)]

@@ -279,8 +279,8 @@ impl ConsoleConsumer {
         let cluster = io.clients.consumer(self.subscription.consumer).cluster();
         let Some(count) = cluster.partition_count(topic) else { return };
         if !(0..count).contains(partition) {
-            io.print_error(&format!(
-                "Hint: The topic {topic} has no partition {partition}, so this consumer waits. The last one is {}.",
+            io.print_hint(&format!(
+                "The topic {topic} has no partition {partition}, so this consumer waits. The last one is {}.",
                 count - 1
             ));
         }

@@ -163,6 +163,7 @@ impl Applications {
         }
         instances.small_sort_by_key(|instance| instance.name.clone());
         instances.dedup_by_key(|instance| instance.name.clone());
+        let log = live.log(instances.iter().find_map(|instance| instance.failure.as_ref()));
 
         let task = |id: &TaskId| {
             let part = &topology.subtopologies[id.subtopology];
@@ -181,7 +182,7 @@ impl Applications {
             instances,
             tasks: tasks.iter().map(task).collect(),
             operators: (0..topology.operators.len()).map(|id| live.operator(id, world)).collect(),
-            log: live.log(),
+            log,
         }
     }
 }
@@ -214,12 +215,15 @@ impl<'a> LiveApplication<'a> {
         timed
     }
 
-    fn log(&self) -> Vec<Rc<str>> {
+    /// Leaves out the lines that repeat `shown_failure`, which the page shows beside the log.
+    fn log(&self, shown_failure: Option<&ErrorText>) -> Vec<Rc<str>> {
         let mut lines = Vec::new();
         for instance in &self.instances {
-            lines.extend(instance.log.iter().map(|(at, line)| (at, &instance.settings.name, line)));
+            let has_shown_failure = failure_of(instance).as_ref() == shown_failure;
+            let kept = instance.log.iter().filter(|line| !(line.is_failure && has_shown_failure));
+            lines.extend(kept.map(|line| (line.at, &instance.settings.name, &line.text)));
         }
-        lines.small_sort_by_key(|(at, ..)| **at);
+        lines.small_sort_by_key(|(at, ..)| *at);
         let newest = lines[lines.len().saturating_sub(MAX_LOG_LINES)..].iter();
         let needs_names = self.instances.len() > 1;
         newest
@@ -296,10 +300,14 @@ fn instance(instance: &Instance, tasks: &[TaskId]) -> StreamsInstance {
             _ => Health::Busy,
         },
         status: instance.status().to_string(),
-        failure: instance.failure.as_ref().map(|failure| ErrorText {
-            text: failure.to_string().into(),
-            line: failure.exception.position.map(|position| position.line),
-        }),
+        failure: failure_of(instance),
         duties: tasks.iter().map(duty).collect(),
     }
+}
+
+fn failure_of(instance: &Instance) -> Option<ErrorText> {
+    instance.failure.as_ref().map(|failure| ErrorText {
+        text: failure.to_string().into(),
+        line: failure.exception.position.map(|position| position.line),
+    })
 }

@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 
 use shore_base::{Duration, Instant, NodeId};
 use shore_broker::group::GroupView;
-use shore_history::recording::StartError;
 use shore_history::timeline::Watcher;
 use shore_sim::snapshot::NodeState;
-use shore_sim::{Action, Event, HOST_CLIENT_ID, LinkAction, LinkEnd, NodeAction, World, WorldOutput};
+use shore_sim::{
+    Action, ActionError, Event, HOST_CLIENT_ID, LinkAction, LinkEnd, NodeAction, StartError, World, WorldOutput,
+};
 use shore_wire::frame::encode_request;
 use shore_wire::message;
 use shore_wire::messages::leave_group_request::MemberIdentity;
@@ -38,11 +39,11 @@ pub fn actions(world: &World) -> Vec<Action> {
 
 /// Starts a world whose nodes have just booted on their old disks, and applies [`actions`]. Returns the observer of
 /// that world, and the errors of the actions. Fails if a node cannot start.
-pub fn resume(world: &mut World, actions: Vec<Action>) -> Result<(Observer, Vec<String>), StartError> {
+pub fn resume(world: &mut World, actions: Vec<Action>) -> Result<(Observer, Vec<ActionError>), StartError> {
     let cut_off = start_absent_brokers_last(world, &absent_brokers(world, &actions))?;
     world.start(&[], |_, _| {})?;
     remove_old_members(world);
-    if actions.iter().any(is_fault) {
+    if actions.iter().any(is_restored_fault) {
         wait_for_full_isrs(world, &cut_off);
     }
     let mut observer = Observer::for_existing_cluster(world);
@@ -82,7 +83,7 @@ fn absent_brokers(world: &World, actions: &[Action]) -> Vec<NodeId> {
 /// absent broker could become the leader with records that the cluster has already lost.
 ///
 /// Returns the absent brokers that were fenced. They start cut off from the other brokers, so they cannot replicate.
-fn start_absent_brokers_last(world: &mut World, absent: &[NodeId]) -> Result<Vec<NodeId>, String> {
+fn start_absent_brokers_last(world: &mut World, absent: &[NodeId]) -> Result<Vec<NodeId>, StartError> {
     if absent.is_empty() {
         return Ok(Vec::new());
     }
@@ -130,12 +131,12 @@ fn links_to_other_brokers(world: &World, of: &[NodeId]) -> Vec<(LinkEnd, LinkEnd
     links
 }
 
-fn run_until(world: &mut World, deadline: Instant, is_done: impl Fn(&World) -> bool) -> Result<(), String> {
+fn run_until(world: &mut World, deadline: Instant, is_done: impl Fn(&World) -> bool) -> Result<(), StartError> {
     while world.now() < deadline && !is_done(world) {
         world.advance(world.now() + ELECTION_STEP);
         while let Some(output) = world.poll() {
             if let WorldOutput::BootFailed { reason, .. } = output {
-                return Err(reason);
+                return Err(reason.into());
             }
         }
         world.events();
@@ -143,10 +144,32 @@ fn run_until(world: &mut World, deadline: Instant, is_done: impl Fn(&World) -> b
     Ok(())
 }
 
-fn is_fault(action: &Action) -> bool {
+/// Whether an action causes a fault that survives a reload. The matches list every action, so that a new one needs a
+/// decision. To restore its fault, add a field to `NodeSnapshot`, and read it in [`share::fault_actions`].
+fn is_restored_fault(action: &Action) -> bool {
     match action {
-        Action::Node(_, action) => !matches!(action, NodeAction::SetRack { .. } | NodeAction::Advertise { .. }),
-        _ => matches!(action, Action::Link(_)),
+        Action::Node(_, action) => match action {
+            NodeAction::Kill
+            | NodeAction::LosePower
+            | NodeAction::Stop
+            | NodeAction::ReplaceDisk
+            | NodeAction::SlowDisk { .. }
+            | NodeAction::FillDisk
+            | NodeAction::FailDisk
+            | NodeAction::LockDisk => true,
+            // A reload ends the first two faults. The other actions are repairs and configs.
+            NodeAction::CrashInCalls { .. }
+            | NodeAction::DriftClock { .. }
+            | NodeAction::Start
+            | NodeAction::HealDisk
+            | NodeAction::SetRack { .. }
+            | NodeAction::Advertise { .. } => false,
+        },
+        Action::Link(action) => match action {
+            LinkAction::Cut { .. } | LinkAction::Isolate { .. } | LinkAction::SetLatency { .. } => true,
+            LinkAction::DropConnections { .. } | LinkAction::Heal { .. } | LinkAction::Reconnect { .. } => false,
+        },
+        _ => false,
     }
 }
 

@@ -16,7 +16,7 @@ pub struct Application {
     pub instances: Vec<StreamsInstance>,
     pub tasks: Vec<StreamsTask>,
     pub operators: Vec<Operator>,
-    /// The last printed lines and warnings, oldest first.
+    /// The last printed lines and warnings, oldest first, without [`Self::failure`].
     pub log: Vec<Rc<str>>,
 }
 

@@ -156,8 +156,8 @@ fn Lines(props: &LinesProps) -> Html {
     let line = |(number, Line { kind, text }): (u64, &Line)| {
         let class = match kind {
             LineKind::Command => "entered",
-            LineKind::Stderr if text.starts_with("Hint: ") => "terminal-hint",
-            LineKind::Input | LineKind::Stdout | LineKind::Stderr => "",
+            LineKind::Hint => "terminal-hint",
+            LineKind::Input | LineKind::Stdout | LineKind::Stderr | LineKind::Error => "",
         };
         html! { <div key={number} {class}>{ &**text }</div> }
     };

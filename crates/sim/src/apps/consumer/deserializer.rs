@@ -16,7 +16,7 @@ pub(super) struct Deserializer {
 }
 
 impl Deserializer {
-    pub fn new(text: &str) -> Result<Self, String> {
+    pub(super) fn new(text: &str) -> Result<Self, String> {
         let reader =
             Schema::parse(Format::Avro, text, &[]).map_err(|reason| format!("the schema is invalid: {reason}"))?;
         let registry = RegistryClient::new(shore_registry::URL);
@@ -24,7 +24,7 @@ impl Deserializer {
     }
 
     /// Pending while the writer's schema is being fetched.
-    pub fn read(&mut self, value: &[u8]) -> Poll<Result<(), RegistryError>> {
+    pub(super) fn read(&mut self, value: &[u8]) -> Poll<Result<(), RegistryError>> {
         let (id, payload) =
             split_schema_id(value).ok_or_else(|| RegistryError::permanent("the value has no schema id".to_owned()))?;
         let writer = ready!(self.registry.fetch(id))?;

@@ -3,6 +3,7 @@
 use shore_app::{ActorEvent, Clock};
 use shore_base::{Duration, Instant};
 use shore_client::{Acknowledgement, ConsumedRecord, GroupProtocol, Records, TopicPartition};
+use shore_engine::action::ActionError;
 
 use super::ConsumerApp;
 use super::spec::OnError;
@@ -45,10 +46,10 @@ impl ConsumerApp {
     }
 
     /// Acknowledges the record that the application is working on, for the action `acknowledge`.
-    pub fn acknowledge(&mut self, now: Instant, acknowledgement: Acknowledgement) -> Result<(), String> {
+    pub fn acknowledge(&mut self, now: Instant, acknowledgement: Acknowledgement) -> Result<(), ActionError> {
         let name = &self.spec.name;
         if self.spec.protocol != GroupProtocol::Share {
-            return Err(format!("{name} is not in a share group, so it commits offsets instead"));
+            return Err(format!("{name} is not in a share group, so it commits offsets instead").into());
         }
         let job = self.jobs.pop_front().ok_or_else(|| format!("{name} has no record; wait until it gets one"))?;
         if acknowledgement == Acknowledgement::Renew {

@@ -5,7 +5,7 @@ use shore_base::{Duration, Instant};
 use shore_client::GroupProtocol::{self, Classic, Consumer, Share};
 use shore_client::{Assignor, ClientConfig, Isolation, OffsetReset};
 use shore_engine::action::syntax::{Fields, Line, ParseActionError};
-use shore_engine::action::values::Value;
+use shore_engine::action::values::{Value, ValueError};
 
 use super::ConsumerApp;
 use super::deserializer::Deserializer;
@@ -244,7 +244,7 @@ struct AutoCommit(Option<Duration>);
 impl Value for AutoCommit {
     const KIND: &'static str = "interval";
 
-    fn parse(text: &str) -> Result<Self, String> {
+    fn parse(text: &str) -> Result<Self, ValueError> {
         match text {
             "off" => Ok(Self(None)),
             _ => Duration::parse(text).map(Some).map(Self),

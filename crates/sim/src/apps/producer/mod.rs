@@ -12,6 +12,7 @@ use shore_app::{
 };
 use shore_base::{Duration, Instant, Random, earlier};
 use shore_client::{ClientConfig, Input, Producer, ProducerConfig, ProducerEvent, Record, SendError};
+use shore_engine::action::ActionError;
 
 use self::serializer::Serializer;
 use super::transactions::{Readiness, TransactionDriver};
@@ -227,7 +228,7 @@ impl ProducerApp {
     }
 
     /// Sends the record of an action.
-    pub fn send(&mut self, clock: Clock, record: RecordSpec, action: ActionId) -> Result<(), String> {
+    pub fn send(&mut self, clock: Clock, record: RecordSpec, action: ActionId) -> Result<(), ActionError> {
         let key = record.key.map(Bytes::from);
         let value = record.value.map(Bytes::from);
         let sent = Record {

@@ -29,13 +29,13 @@ enum Phase {
 
 impl Serializer {
     /// `None` for a producer of plain values.
-    pub fn of(spec: &ProducerSpec) -> Option<Self> {
+    pub(super) fn of(spec: &ProducerSpec) -> Option<Self> {
         let registry = RegistryClient::new(shore_registry::URL).with_format(spec.format?);
         Some(Self { registry, text: spec.schema_text()?, phase: Phase::Registering })
     }
 
     /// Continues the registration, and returns the result of each attempt once.
-    pub fn register(&mut self, now: Instant, topic: &str) -> Option<Result<(), String>> {
+    pub(super) fn register(&mut self, now: Instant, topic: &str) -> Option<Result<(), String>> {
         if self.retry_at().is_some_and(|at| at <= now) {
             self.phase = Phase::Registering;
         }
@@ -54,15 +54,15 @@ impl Serializer {
         Poll::Ready(Ok(()))
     }
 
-    pub fn is_ready(&self) -> bool {
+    pub(super) fn is_ready(&self) -> bool {
         matches!(self.phase, Phase::Ready(..))
     }
 
-    pub fn retry_at(&self) -> Option<Instant> {
+    pub(super) fn retry_at(&self) -> Option<Instant> {
         if let Phase::RetryAt(at) = self.phase { Some(at) } else { None }
     }
 
-    pub fn serialize(&self, object: &[u8]) -> Result<Bytes, String> {
+    pub(super) fn serialize(&self, object: &[u8]) -> Result<Bytes, String> {
         let Phase::Ready(id, schema) = &self.phase else { unreachable!("no record is due before the registration") };
         Ok(prepend_schema_id(*id, &schema.encode_fields(object)?).into())
     }

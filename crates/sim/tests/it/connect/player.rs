@@ -105,7 +105,7 @@ impl Player {
     }
 
     fn act(&mut self, action: &str) -> String {
-        self.world.act(action.parse().unwrap()).err().unwrap_or_default()
+        self.world.act(action.parse().unwrap()).err().map(String::from).unwrap_or_default()
     }
 
     fn wait(&mut self, seconds: u64) {

@@ -128,13 +128,14 @@ fn report(stop: Stop, io: &mut Io) -> u8 {
     match stop {
         Stop::Exit(status) => return status,
         Stop::Usage(message) | Stop::UnknownOption(message) => {
-            io.print_error(&format!("Error: {message}\n\nUsage: kcat <options> [file1 file2 .. | topic1 topic2 ..]]"));
-            io.print_error("Hint: kcat -h lists the options.");
+            io.write_labelled_error(format!("Error: {message}\n"), true);
+            io.print_error("\nUsage: kcat <options> [file1 file2 .. | topic1 topic2 ..]]");
+            io.print_hint("kcat -h lists the options.");
         }
         Stop::Failed(failure) => {
             io.print_error(&format!("% ERROR: {}", failure.message));
             if let Some(hint) = &failure.hint {
-                io.print_error(&format!("Hint: {hint}"));
+                io.print_hint(hint);
             }
         }
         Stop::Waiting => unreachable!("a script continues after its responses"),

@@ -78,6 +78,7 @@ pub fn describe(event: &Event, node: impl Fn() -> Subject) -> Option<EventEntry>
         | Event::StoppedLeading { .. }
         | Event::Appended { .. }
         | Event::Truncated { .. }
+        | Event::MetadataTruncated
         | Event::HighWatermarkMoved { .. }
         | Event::TopicCreated { .. }
         | Event::TopicDeleted { .. }
@@ -188,6 +189,7 @@ fn kind_of(event: &Event) -> EventType {
         Event::Transaction(_) => EventType::TransactionChanged,
         // Of the remaining events, the page lists only metadata records that change a config.
         Event::MetadataRecord { .. }
+        | Event::MetadataTruncated
         | Event::RequestReceived { .. }
         | Event::ResponseSent { .. }
         | Event::BecameLeader { .. }
