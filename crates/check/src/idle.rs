@@ -19,10 +19,6 @@ struct Member {
     partitions: Vec<PartitionSnapshot>,
 }
 
-pub(crate) fn all_nodes_are(world: &World, state: NodeState) -> bool {
-    world.snapshot().nodes.iter().all(|node| node.state == state)
-}
-
 /// `limits` has the number of records that each producer sends.
 pub(crate) fn is_idle(world: &World, node: &NodeView, limits: &BTreeMap<String, u64>) -> bool {
     let snapshot = world.snapshot();
@@ -90,7 +86,7 @@ pub(crate) fn user_topics(node: &NodeView) -> impl Iterator<Item = &TopicView> {
 }
 
 /// Describes all nodes, clients and open transactions, to show why a cluster is not idle.
-pub(crate) fn describe(world: &World, node: Option<&NodeView>) -> String {
+pub(crate) fn describe(world: &World, node: &NodeView) -> String {
     let snapshot = world.snapshot();
     let nodes = snapshot.nodes.iter().map(|node| format!("node {}: {:?}", node.id, node.state));
     let actors = snapshot.actors.iter().map(|actor| format!("{}: {:?}", actor.name, actor.state));
@@ -101,7 +97,7 @@ pub(crate) fn describe(world: &World, node: Option<&NodeView>) -> String {
         let start = log.last_stable_offset;
         Some(format!("{name}-{index} has an open transaction from offset {start}"))
     };
-    let topics = node.into_iter().flat_map(user_topics);
+    let topics = user_topics(node);
     let open = topics.flat_map(|topic| topic.partitions.iter().filter_map(move |partition| open(topic, partition)));
     nodes.chain(actors).chain(open).collect::<Vec<_>>().join("; ")
 }

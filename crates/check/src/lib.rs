@@ -1,14 +1,16 @@
 //! Simulated runs that find bugs in the broker and the clients. For development only.
 //!
-//! A scenario and a seed determine a run ([`RunSpec`]): its nodes, clients, topics and faults. After a while all faults
+//! A kind and a seed determine a run ([`RunSpec`]): its nodes, clients, topics and faults. After a while all faults
 //! are repaired. Then the cluster must become idle, and everything in its logs is read and compared with what the
-//! clients saw. There is one run loop (`run`), and two scenarios:
+//! clients saw. There is one run loop (`run`) and one scenario (`cluster`), which draws its faults as a swarm. Its runs
+//! are of these kinds:
 //!
-//! - In `single_node`, the node crashes at any disk call or loses its power, its disk is slow, full or failing, and
-//!   links and connections break while responses are in flight. Some clients speak old versions of the protocol.
-//! - `cluster` has several brokers, and draws its faults as a swarm. It also compares the nodes with each other all the
-//!   time. At the end, all replicas are in sync and equal. A *pipeline* run adds a Kafka Streams application.
-//!   A *registry run* adds clients of the schema registry, and a *connect run* adds workers of Kafka Connect.
+//! - A *single-node* run has many kinds of clients and topics (`cluster/workloads`), and some clients speak old
+//!   versions of the protocol. The node crashes at any disk call, even while it starts.
+//! - A *cluster* run has several brokers, and compares the nodes with each other all the time. At the end, all replicas
+//!   are in sync and equal.
+//! - A *pipeline* run adds a Kafka Streams application to a cluster run. A *registry run* adds clients of the schema
+//!   registry, and a *connect run* adds workers of Kafka Connect.
 //!
 //! `cargo xtask bugs` tests the invariants: it injects the bugs of `bugs.txt` one at a time, and expects each to be
 //! caught.
@@ -98,7 +100,6 @@ mod counts;
 mod idle;
 mod report;
 mod run;
-mod single_node;
 mod spec;
 mod supervisor;
 
@@ -106,5 +107,4 @@ pub use checker::{Checker, ReadRecords, Violation};
 pub use counts::Counts;
 pub use idle::GroupTopics;
 pub use report::RunReport;
-pub use single_node::{Crash, Settings};
 pub use spec::RunSpec;

@@ -118,7 +118,7 @@ fn run_seeds(scenario: fn(u64) -> RunSpec, seeds: Range<u64>) -> bool {
     failed == 0
 }
 
-/// Prints the first failure. Alternates between the scenarios, because many bugs show in only one of them.
+/// Prints the first failure. Alternates between the kinds of runs, because many bugs show in only one of them.
 fn hunt(scenarios: &[fn(u64) -> RunSpec], count: u64) {
     const BATCH_SIZE: u64 = 10;
     for from in (0..count).step_by(BATCH_SIZE as usize) {

@@ -52,7 +52,7 @@ impl fmt::Display for RunReport {
         let Self { spec, virtual_time, event_count, disk_calls, counts, .. } = self;
         let mut violations = self.violations.iter().take(MAX_PRINTED_VIOLATIONS);
         match violations.next() {
-            Some(first) => write!(f, "{spec} failed {first}; replay it with: {}", spec.replay_command())?,
+            Some(first) => write!(f, "{spec} failed {first}; replay it with: cargo xtask sim {spec}")?,
             None => write!(f, "{spec} passed")?,
         }
         for violation in violations {

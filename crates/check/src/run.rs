@@ -1,78 +1,33 @@
 //! The run loop. It advances a world, shows all events and the state of the nodes to the [`Checker`], and stops at the
-//! first violation. A [`Scenario`] decides what happens in the world.
+//! first violation. The scenario in `cluster` decides what happens in the world.
 
 use std::any::Any;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use core::time::Duration;
-use shore_app::HttpResponse;
 use shore_base::{Instant, NodeId, Random};
 use shore_broker::NodeView;
 use shore_broker::event::Event as NodeEvent;
-use shore_sim::{Action, ClientSpec, Event, EventKind, NodeAction, World, WorldOutput};
+use shore_sim::{Action, ClientSpec, Event, EventKind, World, WorldOutput};
 
 use crate::auditor::Auditor;
-use crate::checker::{BrokenInvariant, Checker, Violation};
+use crate::checker::{Checker, Violation};
+use crate::cluster::{Cluster, FaultStep};
 use crate::counts::Counts;
 use crate::idle::{self, GroupTopics};
 use crate::report::RunReport;
 use crate::spec::RunSpec;
 use crate::supervisor::Supervisor;
 
-/// One kind of run: its nodes and clients, its faults, and the invariants that it adds to those of the [`Checker`].
-pub(crate) trait Scenario: Sized {
-    /// Begins or ends a fault.
-    type Fault: Clone + fmt::Display;
-
-    /// How often the state of the nodes is checked. A check costs as much as a few hundred events.
-    const CHECK_INTERVAL: Duration;
-    /// Whether each run computes the hash of its trace, which takes time.
-    const HASHES_TRACE: bool;
-
-    /// Draws the faults from the seed, each with its time.
-    fn plan_faults(&self) -> Vec<(Instant, Self::Fault)>;
-
-    /// Whether any run would fail without this part of the plan, so that shrinking must keep it.
-    fn is_required(_fault: &Self::Fault) -> bool {
-        false
-    }
-
-    /// Starts the nodes and clients, injects these faults, repairs them, and audits the logs.
-    fn play(run: &mut Run<Self>, faults: &[(Instant, Self::Fault)]) -> Outcome;
-
-    /// Called for each event, after the checker has seen it.
-    fn on_event(run: &mut Run<Self>, event: &Event) -> Outcome;
-
-    /// Called for each response to an HTTP request of the scenario.
-    fn on_http_response(&mut self, _number: u32, _response: &HttpResponse) {}
-
-    /// The views of the running nodes.
-    fn node_views(&self, world: &World) -> Vec<NodeView>;
-
-    /// Checks the scenario's own invariants about the state of the nodes.
-    fn check_views(&mut self, _world: &World, _views: &[NodeView]) -> Vec<BrokenInvariant> {
-        Vec::new()
-    }
-
-    /// Whether records were lost in a way that Apache Kafka's design allows.
-    fn has_allowed_loss(&self) -> bool {
-        false
-    }
-}
-
 /// An error ends the run.
-pub(crate) type Outcome<T = ()> = Result<T, Vec<Violation>>;
+pub(crate) type Outcome = Result<(), Vec<Violation>>;
 
-pub(crate) const BECOMES_IDLE: &str = "55: the cluster becomes idle after all faults are repaired";
-
-pub(crate) struct Run<S> {
-    pub scenario: S,
+pub(crate) struct Run {
+    pub scenario: Cluster,
     pub world: World,
     pub checker: Checker,
     pub supervisor: Supervisor,
-    pub check_interval: Duration,
     pub next_check: Instant,
     spec: RunSpec,
     uncommitted_auditor: Auditor,
@@ -84,12 +39,12 @@ pub(crate) struct Run<S> {
     events: Vec<Event>,
 }
 
-impl<S: Scenario> Run<S> {
-    pub fn new(spec: RunSpec, scenario: S) -> Self {
+impl Run {
+    pub fn new(spec: RunSpec, scenario: Cluster) -> Self {
         let mut world = World::new(spec.seed);
         if spec.keeps_trace {
             world.keep_trace_lines();
-        } else if S::HASHES_TRACE {
+        } else if spec.has_trace_hash() {
             world.start_trace();
         }
         world.subscribe();
@@ -98,7 +53,6 @@ impl<S: Scenario> Run<S> {
             world,
             checker: Checker::default(),
             supervisor: Supervisor::new(Random::stream(spec.seed, "supervisor")),
-            check_interval: S::CHECK_INTERVAL,
             next_check: Instant::ZERO,
             spec,
             uncommitted_auditor: Auditor::read_uncommitted(),
@@ -111,16 +65,15 @@ impl<S: Scenario> Run<S> {
     }
 
     /// Plays the scenario with these faults, until its end or the first violation.
-    pub fn execute(mut self, faults: &[(Instant, S::Fault)]) -> RunReport {
+    pub fn execute(mut self, faults: &[(Instant, FaultStep)]) -> RunReport {
         // A panic is a violation like any other, so that its faults can be shrunk.
-        let outcome = catch_unwind(AssertUnwindSafe(|| S::play(&mut self, faults)))
+        let outcome = catch_unwind(AssertUnwindSafe(|| self.play(faults)))
             .unwrap_or_else(|panic| self.fail("nothing panics", panic_message(&*panic)));
-        let has_trace = S::HASHES_TRACE || self.spec.keeps_trace;
         let disk_calls = self.world.files().map(|(node, _)| self.world.disk_calls(node)).sum();
         RunReport {
             spec: self.spec,
             violations: outcome.err().unwrap_or_default(),
-            trace_hash: has_trace.then(|| self.world.trace_hash()),
+            trace_hash: self.spec.has_trace_hash().then(|| self.world.trace_hash()),
             virtual_time: self.world.now(),
             event_count: self.event_count,
             disk_calls,
@@ -133,32 +86,24 @@ impl<S: Scenario> Run<S> {
         }
     }
 
-    /// Runs until nothing more is due by `end`, or until the condition is true. The condition is tested with each check
-    /// of the nodes. Returns whether it was true.
-    pub fn run_until(&mut self, end: Instant, condition: impl Fn(&Self, &[NodeView]) -> bool) -> Outcome<bool> {
+    /// Runs the world until `end`, and checks the nodes periodically.
+    pub fn advance_to(&mut self, end: Instant) -> Outcome {
         while self.world.next_due().is_some_and(|(at, _)| at <= end) {
             self.world.step();
             self.observe_events()?;
             if self.next_check <= self.world.now() {
-                self.next_check = self.world.now() + self.check_interval;
-                let views = self.check_nodes()?;
-                if condition(self, &views) {
-                    return Ok(true);
-                }
+                self.next_check = self.world.now() + self.scenario.check_interval(self.world.now());
+                self.check_nodes()?;
             }
         }
-        Ok(false)
+        self.world.advance(end);
+        Ok(())
     }
 
     /// Takes an action that the world must accept.
     pub fn act(&mut self, action: Action) -> Outcome {
         self.world.act(action.clone()).unwrap_or_else(|error| panic!("{action}: {error}"));
         self.observe_events()
-    }
-
-    /// Postpones a planned crash until after the run.
-    pub fn cancel_crash(&mut self, node: NodeId) -> Outcome {
-        self.act(Action::Node(node, NodeAction::CrashInCalls { calls: u64::MAX / 2, power: false }))
     }
 
     pub fn observe_events(&mut self) -> Outcome {
@@ -194,19 +139,19 @@ impl<S: Scenario> Run<S> {
             }
             _ => {}
         }
-        S::on_event(self, event)
+        self.on_event(event);
+        Ok(())
     }
 
-    /// Checks the state of the running nodes, and returns their views.
-    pub fn check_nodes(&mut self) -> Outcome<Vec<NodeView>> {
+    /// Checks the state of the running nodes.
+    fn check_nodes(&mut self) -> Outcome {
         let views = self.scenario.node_views(&self.world);
         for view in &views {
             self.checker.check_node(self.world.now(), self.world.wall(), view);
         }
         let broken = self.scenario.check_views(&self.world, &views);
         self.checker.report(self.world.now(), broken);
-        self.stop_at_violation()?;
-        Ok(views)
+        self.stop_at_violation()
     }
 
     /// Whether all clients have finished their work. `view` has the log of each partition's leader.

@@ -104,10 +104,14 @@ impl Supervisor {
         self.schedule(world, Duration::from_millis(1_000), Action::add(spec));
     }
 
-    /// Adds a member to a group, which starts a rebalance.
+    /// Adds a member to a group, which starts a rebalance. Does so only once for each group.
     pub fn add_member(&mut self, world: &mut World, group: &str) {
+        let name = format!("{group}-newcomer");
+        if self.consumers.contains_key(&name) {
+            return;
+        }
         let Some(spec) = self.consumers.values().find(|spec| spec.group == group).cloned() else { return };
-        let spec = ConsumerSpec { name: format!("{group}-newcomer"), instance_id: None, ..spec };
+        let spec = ConsumerSpec { name, instance_id: None, ..spec };
         self.schedule(world, Duration::ZERO, Action::add(spec));
     }
 

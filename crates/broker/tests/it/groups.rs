@@ -142,10 +142,15 @@ fn members_and_committed_offsets_survive_a_kill() {
     assert_eq!(server.call(3, &heartbeat).error_code, 0);
     assert_eq!(commit(&mut server, &joined.member_id, 1, 42), 0);
     assert_eq!(committed(&mut server), (0, 42));
+    let mut before = server.node.view().groups;
     let mut server = server.crash();
     assert_eq!(committed(&mut server), (0, 42));
     assert_eq!(server.call(3, &heartbeat).error_code, 0);
-    assert_eq!(server.node.view().groups[0].members.len(), 1);
+    let after = server.node.view().groups;
+    assert_eq!(after[0].members.len(), 1);
+    // The log has the time of an earlier change of state.
+    before[0].since = after[0].since;
+    assert_eq!(after, before, "the view is the same after a restart");
 }
 
 #[test]

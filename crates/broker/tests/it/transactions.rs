@@ -782,6 +782,28 @@ fn a_transaction_survives_a_clean_restart() {
     assert_eq!(values(&server.call(12, &request)).len(), 3, "two records and a marker");
 }
 
+#[test]
+fn the_coordinator_has_the_same_view_after_a_kill() {
+    let mut server = server();
+    init(&mut server, "idle").expect("a producer");
+    let mut producer = init(&mut server, "x").expect("a producer");
+    for commit in [true, false] {
+        assert_eq!(produce(&mut server, 0, producer, 0, &["a"]).1, 0);
+        server = assert_same_view_after_kill(server);
+        producer = end(&mut server, producer, commit).expect("the transaction ends");
+        server.advance(Duration::from_secs(1));
+        server = assert_same_view_after_kill(server);
+    }
+}
+
+fn assert_same_view_after_kill(server: Server) -> Server {
+    let before = server.node.view().transactions;
+    assert_eq!(before.len(), 2);
+    let server = server.crash();
+    assert_eq!(server.node.view().transactions, before);
+    server
+}
+
 /// Writes another epoch for `x` into the coordinator's log and restarts the server.
 fn forge_epoch(mut server: Server, producer: Producer) -> Server {
     let value = TransactionValue {

@@ -1,5 +1,5 @@
-//! The scenario with several brokers: 25 seconds of producers, transactions and groups (`setup`) under a swarm of
-//! faults (`swarm`).
+//! The scenario of all runs: 25 seconds of producers, transactions and groups under a swarm of faults (`swarm`).
+//! `setup` has the clients of a cluster with several brokers, and `workloads` those of a single node.
 //!
 //! Then all faults are repaired, and the cluster must become idle, with all replicas in sync. `agreement`, `in_sync`
 //! and `bit_flips` have the invariants that compare the nodes with each other.
@@ -17,10 +17,11 @@ mod requests;
 mod setup;
 mod streams;
 mod swarm;
+mod workloads;
 
 use core::time::Duration;
 use shore_app::HttpResponse;
-use shore_base::{Instant, NodeId, Uuid};
+use shore_base::{Instant, NodeId, Random, Uuid};
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::view::{LogView, NodeView, PartitionView, TopicView};
 use shore_ledger::WithLedger;
@@ -30,26 +31,36 @@ use shore_sim::{Action, Disk, DiskModel, Event, EventKind, FaultAction, LinkActi
 use crate::auditor::Auditor;
 use crate::checker::BrokenInvariant;
 use crate::idle;
-use crate::run::{BECOMES_IDLE, Outcome, Run, Scenario};
+use crate::run::{Outcome, Run};
 use agreement::AgreementChecker;
 use bit_flips::BitFlips;
 use coordinators::CoordinatorChecker;
 use in_sync::InSyncChecker;
 use registry::{Registrations, RegistryRequest};
-use setup::{PARTITIONS, Setup};
-use swarm::{FaultStep, TIME_WITH_FAULTS};
+use setup::{OFFSETS_CHECK_INTERVAL, PARTITIONS, SHORT_OFFSETS_RETENTION, SINGLE_NODE, Setup, one_of};
+use swarm::TIME_WITH_FAULTS;
+
+pub(crate) use swarm::FaultStep;
 
 /// A partition, by the id of its topic.
 type Partition = (Uuid, i32);
+
+const BECOMES_IDLE: &str = "55: the cluster becomes idle after all faults are repaired";
 
 /// The clients start at this time, and the faults are planned from here.
 const START: Duration = Duration::from_secs(3);
 /// Clients notice some changes only when their metadata expires (`metadata.max.age.ms`, 300 s).
 const MAX_RECOVERY_TIME: Duration = Duration::from_secs(400);
+/// The workloads of a single node may need a rebalance of a stuck group after that.
+const MAX_SINGLE_NODE_RECOVERY_TIME: Duration = Duration::from_secs(600);
+/// For each seed N below this limit, a single node first crashes at store call N + 1.
+const SEEDS_WITH_FIXED_CRASH: u64 = 150;
 
 pub(crate) struct Cluster {
     seed: u64,
     setup: Setup,
+    /// Decides when a single node crashes first, and how it restarts.
+    restarts: Random,
     agreement: AgreementChecker,
     in_sync: InSyncChecker,
     coordinators: CoordinatorChecker,
@@ -63,11 +74,19 @@ pub(crate) struct Cluster {
 
 impl Cluster {
     pub fn new(seed: u64) -> Self {
-        let setup = Setup::of_seed(seed);
+        Self::with_setup(seed, Setup::of_seed(seed))
+    }
+
+    pub fn with_one_node(seed: u64) -> Self {
+        Self::with_setup(seed, Setup::with_one_node(seed))
+    }
+
+    fn with_setup(seed: u64, setup: Setup) -> Self {
         let in_sync = InSyncChecker::new(setup.durability, setup.controllers[0]);
         Self {
             seed,
             setup,
+            restarts: Random::stream(seed, "restarts"),
             agreement: AgreementChecker::default(),
             coordinators: CoordinatorChecker::default(),
             in_sync,
@@ -101,15 +120,9 @@ impl Cluster {
         let running = nodes.iter().filter_map(|&node| world.node(node));
         running.map(|node| self.bit_flips.hide_flipped_headers(node.view())).collect()
     }
-}
 
-impl Scenario for Cluster {
-    type Fault = FaultStep;
-
-    const CHECK_INTERVAL: Duration = Duration::from_millis(500);
-    const HASHES_TRACE: bool = false;
-
-    fn plan_faults(&self) -> Vec<(Instant, FaultStep)> {
+    /// Draws the faults from the seed, in the order of their times.
+    pub fn plan_faults(&self) -> Vec<(Instant, FaultStep)> {
         let mut plan = swarm::plan(self.seed, &self.setup);
         if self.streams_auditor.is_some() {
             plan.extend(streams::plan_faults(self.seed));
@@ -126,56 +139,31 @@ impl Scenario for Cluster {
         plan.into_iter().map(|(delay, step)| (Instant::ZERO + START + delay, step)).collect()
     }
 
-    fn play(run: &mut Run<Self>, faults: &[(Instant, FaultStep)]) -> Outcome {
-        run.start()?;
-        for (at, step) in faults {
-            run.advance_to(*at)?;
-            run.log(step);
-            run.take_step(step)?;
+    /// The time between two checks of the nodes. A check costs as much as a few hundred events.
+    pub fn check_interval(&self, now: Instant) -> Duration {
+        if !self.setup.is_single_node() {
+            return Duration::from_millis(500);
         }
-        run.advance_to(Instant::ZERO + START + TIME_WITH_FAULTS)?;
-        run.repair(faults)?;
-        run.wait_until(|_, views| find_unequal_replicas(views))?;
-        run.check_registry()?;
-        run.check_connect()?;
-        run.wait_for_clients(|run, view| run.is_idle(view) && streams::is_done(&run.world))?;
-        if run.scenario.setup.has_modern_groups {
-            run.wait_for_clients(|run, view| modern_groups::is_share_group_done(&run.world, view))?;
-        }
-        run.audit()?;
-        run.check_streams()?;
-        run.check_ledger()
+        let has_faults = now < Instant::ZERO + START + TIME_WITH_FAULTS;
+        Duration::from_millis(if has_faults { 250 } else { 1_000 })
     }
 
-    fn on_event(run: &mut Run<Self>, event: &Event) -> Outcome {
-        run.check_event(event);
-        if let Some(auditor) = &mut run.scenario.streams_auditor {
-            auditor.observe(event);
-        }
-        match &event.kind {
-            // A broker has no events for the topics that it learns of while it starts.
-            EventKind::NodeReady { .. } => run.next_check = event.at,
-            EventKind::Node { node, event: NodeEvent::MetadataRecord { record } } => {
-                if let Some(change) = run.scenario.in_sync.describe(record) {
-                    run.log(format_args!("node {node}: {change}"));
-                }
-            }
-            _ => {}
-        }
-        Ok(())
-    }
-
-    fn on_http_response(&mut self, number: u32, response: &HttpResponse) {
+    pub fn on_http_response(&mut self, number: u32, response: &HttpResponse) {
         if let Some(registrations) = &mut self.registrations {
             registrations.observe(number, response);
         }
     }
 
-    fn node_views(&self, world: &World) -> Vec<NodeView> {
+    /// The views of the running nodes.
+    pub fn node_views(&self, world: &World) -> Vec<NodeView> {
         self.views_of(world, &self.setup.nodes())
     }
 
-    fn check_views(&mut self, world: &World, views: &[NodeView]) -> Vec<BrokenInvariant> {
+    /// Compares the nodes with each other.
+    pub fn check_views(&mut self, world: &World, views: &[NodeView]) -> Vec<BrokenInvariant> {
+        if self.setup.is_single_node() {
+            return Vec::new();
+        }
         let mut broken = self.agreement.check(views);
         broken.extend(self.in_sync.check_all(world));
         broken.extend(self.in_sync.check_starts(world));
@@ -183,20 +171,83 @@ impl Scenario for Cluster {
         broken
     }
 
-    fn has_allowed_loss(&self) -> bool {
+    /// Whether records were lost in a way that Apache Kafka's design allows.
+    pub fn has_allowed_loss(&self) -> bool {
         self.in_sync.has_allowed_loss || self.bit_flips.has_allowed_loss
     }
 }
 
-impl Run<Cluster> {
+impl Run {
+    /// Starts the nodes and clients, injects these faults, repairs them, and audits the logs.
+    pub fn play(&mut self, faults: &[(Instant, FaultStep)]) -> Outcome {
+        self.start()?;
+        for (at, step) in faults {
+            self.advance_to(*at)?;
+            self.log(step);
+            self.take_step(step)?;
+        }
+        self.advance_to(Instant::ZERO + START + TIME_WITH_FAULTS)?;
+        self.repair(faults)?;
+        self.wait_until(|_, views| find_unequal_replicas(views))?;
+        self.check_registry()?;
+        self.check_connect()?;
+        self.wait_for_clients(|run, view| run.is_idle(view) && streams::is_done(&run.world))?;
+        if self.scenario.setup.has_modern_groups {
+            self.wait_for_clients(|run, view| modern_groups::is_share_group_done(&run.world, view))?;
+        }
+        if self.scenario.setup.is_single_node() {
+            return self.audit_single_node();
+        }
+        let topics: Vec<String> = self.scenario.setup.topics().into_iter().map(str::to_owned).collect();
+        self.audit(&topics)?;
+        self.check_streams()?;
+        self.check_ledger()
+    }
+
+    /// Called for each event, after the checker has seen it.
+    pub fn on_event(&mut self, event: &Event) {
+        if !self.scenario.setup.is_single_node() {
+            self.check_event(event);
+        }
+        if let Some(auditor) = &mut self.scenario.streams_auditor {
+            auditor.observe(event);
+        }
+        match &event.kind {
+            // A broker has no events for the topics that it learns of while it starts.
+            EventKind::NodeReady { .. } => self.next_check = event.at,
+            // The plan cannot know when a crash at a store call happens, and no client works until the node is back.
+            EventKind::NodeKilled { node, .. } if self.scenario.setup.is_single_node() => {
+                let downtime = Duration::from_millis(1 + self.scenario.restarts.below(3_000));
+                self.world.act_at(event.at + downtime, Action::Node(*node, NodeAction::Start));
+            }
+            EventKind::Node { node, event: NodeEvent::MetadataRecord { record } } => {
+                if let Some(change) = self.scenario.in_sync.describe(record) {
+                    self.log(format_args!("node {node}: {change}"));
+                }
+            }
+            _ => {}
+        }
+    }
+
     fn start(&mut self) -> Outcome {
         self.log(self.scenario.setup.to_string());
         if self.scenario.setup.memory_ceiling_bytes.is_some() {
             self.checker.allow_memory_ceiling();
         }
-        self.world.keep_ledger();
+        if self.scenario.setup.has_short_offsets_retention {
+            self.checker.set_offsets_retention(SHORT_OFFSETS_RETENTION, OFFSETS_CHECK_INTERVAL);
+        }
+        if !self.scenario.setup.is_single_node() {
+            self.world.keep_ledger();
+        }
         for config in self.scenario.setup.node_configs() {
             self.world.boot(config, Disk::Model(DiskModel::default()));
+        }
+        if self.scenario.setup.is_single_node() && self.scenario.setup.is_crash_safe() {
+            self.plan_first_crash()?;
+        }
+        for (delay, action) in &self.scenario.setup.workloads {
+            self.world.act_at(Instant::ZERO + START + *delay, action.clone());
         }
         self.advance_to(Instant::ZERO + START - Duration::from_millis(500))?;
         for topic in self.scenario.setup.topics() {
@@ -224,6 +275,14 @@ impl Run<Cluster> {
             self.act(client)?;
         }
         Ok(())
+    }
+
+    /// The swarm begins too late for the store calls that format the disk and create the first topics.
+    fn plan_first_crash(&mut self) -> Outcome {
+        let Cluster { seed, setup, restarts, .. } = &mut self.scenario;
+        let calls = 1 + if *seed < SEEDS_WITH_FIXED_CRASH { *seed } else { restarts.below(400) };
+        let power = setup.is_synced();
+        self.act(Action::Node(SINGLE_NODE, NodeAction::CrashInCalls { calls, power }))
     }
 
     fn take_step(&mut self, step: &FaultStep) -> Outcome {
@@ -292,15 +351,33 @@ impl Run<Cluster> {
         Ok(())
     }
 
-    /// Reads all records and checks them.
-    fn audit(&mut self) -> Outcome {
+    /// Lets offsets expire before the audit. In most runs the auditors read what the node recovers from its files.
+    fn audit_single_node(&mut self) -> Outcome {
+        if self.scenario.setup.has_short_offsets_retention {
+            self.advance_to(self.world.now() + SHORT_OFFSETS_RETENTION + 3 * OFFSETS_CHECK_INTERVAL)?;
+        }
+        let Cluster { setup, restarts, .. } = &mut self.scenario;
+        let shutdown = match setup.is_crash_safe() {
+            true => one_of(restarts, &[Some(NodeAction::Stop), Some(setup.crash_action()), None]),
+            false => Some(NodeAction::Stop),
+        };
+        if let Some(shutdown) = shutdown {
+            self.act(Action::Node(SINGLE_NODE, shutdown))?;
+            self.wait_until(|_, _| None)?;
+        }
+        let views = self.scenario.node_views(&self.world);
+        let topics: Vec<String> = idle::user_topics(&views[0]).map(|topic| topic.name.to_string()).collect();
+        self.audit(&topics)
+    }
+
+    /// Reads all records of these topics and checks them.
+    fn audit(&mut self, topics: &[String]) -> Outcome {
         let mut groups = idle::subscriptions(&self.world);
         groups.retain(|(group, _)| group != streams::APPLICATION);
         if let Some(auditor) = &self.scenario.streams_auditor {
             self.act(auditor.start(&[streams::OUTPUT.to_owned()]))?;
         }
-        let topics: Vec<String> = self.scenario.setup.topics().into_iter().map(str::to_owned).collect();
-        self.start_auditors(&topics)?;
+        self.start_auditors(topics)?;
         self.wait_for_clients(|run, view| idle::has_no_lag(&run.world, view))?;
         self.check_audited_records(&groups)
     }
@@ -379,17 +456,24 @@ impl Run<Cluster> {
         self.wait_until(|run, views| {
             let view = view_of_leaders(views);
             let is_done = run.scenario.has_allowed_loss() || is_done(run, &view);
-            (!is_done).then(|| idle::describe(&run.world, Some(&view)))
+            (!is_done).then(|| idle::describe(&run.world, &view))
         })
     }
 
     /// Runs until all nodes are ready and `find_obstacle` finds nothing in the views of the brokers.
     fn wait_until(&mut self, find_obstacle: impl Fn(&Self, &[NodeView]) -> Option<String>) -> Outcome {
-        let end = self.world.now() + MAX_RECOVERY_TIME;
+        let is_single_node = self.scenario.setup.is_single_node();
+        let end = self.world.now() + if is_single_node { MAX_SINGLE_NODE_RECOVERY_TIME } else { MAX_RECOVERY_TIME };
         loop {
             for node in self.scenario.setup.nodes() {
                 if self.world.node(node).is_none() {
                     self.act(Action::Node(node, NodeAction::Start))?;
+                }
+            }
+            // Only the workloads of a single node have static members in classic groups, which can get stuck.
+            if is_single_node {
+                for group in self.checker.stuck_groups() {
+                    self.supervisor.add_member(&mut self.world, &group);
                 }
             }
             self.advance_to(self.world.now() + Duration::from_secs(1))?;
@@ -406,12 +490,6 @@ impl Run<Cluster> {
                 Some(_) => {}
             }
         }
-    }
-
-    fn advance_to(&mut self, end: Instant) -> Outcome {
-        self.run_until(end, |_, _| false)?;
-        self.world.advance(end);
-        Ok(())
     }
 }
 

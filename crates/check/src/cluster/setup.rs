@@ -1,13 +1,14 @@
-//! The nodes, configs and clients of a cluster run. The seed chooses them.
+//! The nodes, configs and clients of a run. The seed chooses them.
 
 use core::time::Duration;
 use shore_base::{NodeId, Random};
 use shore_broker::{CONTROLLERS, Durability, NodeConfig};
 use shore_client::Isolation;
-use shore_sim::testing::cluster_config;
-use shore_sim::{Action, ConsumerSpec, Generator, ProcessorSpec, ProducerSpec, Rate, TransactionSpec};
+use shore_sim::testing::{cluster_config, node_config};
+use shore_sim::{Action, ConsumerSpec, Generator, NodeAction, ProcessorSpec, ProducerSpec, Rate, TransactionSpec};
 
 use super::modern_groups;
+use super::workloads::{self, Script};
 
 /// The topic that producers write, and the one to which the processor copies it.
 pub(super) const SOURCE: &str = "source";
@@ -19,7 +20,12 @@ pub(super) const CHANGING: &str = "changing";
 /// The number of partitions of each topic, internal ones included.
 pub(super) const PARTITIONS: i32 = 3;
 /// The clients that run from the start.
-pub(super) const CLIENTS: [&str; 6] = ["north", "south", "bank", "copier", "one", "two"];
+const CLIENTS: [&str; 6] = ["north", "south", "bank", "copier", "one", "two"];
+pub(super) const SINGLE_NODE: NodeId = NodeId(1);
+/// The value of `offsets.retention.minutes` with which offsets expire during a run.
+pub(super) const SHORT_OFFSETS_RETENTION: Duration = Duration::from_secs(60);
+/// The value of `offsets.retention.check.interval.ms` on a single node.
+pub(super) const OFFSETS_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 pub(super) struct Setup {
     seed: u64,
@@ -30,6 +36,11 @@ pub(super) struct Setup {
     pub session_timeout: Duration,
     pub has_changing_topic: bool,
     pub has_modern_groups: bool,
+    pub has_short_offsets_retention: bool,
+    /// A single node has these in place of [`Self::clients`] and [`Self::topics`].
+    pub workloads: Script,
+    /// The clients whose links have faults.
+    pub client_names: Vec<String>,
     /// The limit applies to each broker separately.
     pub memory_ceiling_bytes: Option<u64>,
     /// The cache size of each broker. With a small cache, fetches and coordinators load their records from the disk.
@@ -86,6 +97,9 @@ impl Setup {
             seed,
             has_changing_topic,
             has_modern_groups,
+            has_short_offsets_retention: false,
+            workloads: Script::new(),
+            client_names: CLIENTS.map(str::to_owned).to_vec(),
             brokers: (1..=brokers).map(NodeId).collect(),
             controllers: controllers.to_vec(),
             durability: one_of(random, &[Durability::Written, Durability::Synced]),
@@ -96,13 +110,78 @@ impl Setup {
         }
     }
 
+    pub fn with_one_node(seed: u64) -> Self {
+        let random = &mut Random::stream(seed, "single node setup");
+        let choices: [(&str, &[&str]); 8] = [
+            // Short intervals, so that the node's periodic work happens during the run.
+            ("log.retention.check.interval.ms", &["1000"]),
+            ("log.cleaner.backoff.ms", &["700"]),
+            ("offsets.retention.check.interval.ms", &["5000"]),
+            ("offsets.topic.num.partitions", &["1", "3", "5"]),
+            ("transaction.state.log.num.partitions", &["1", "3"]),
+            ("group.initial.rebalance.delay.ms", &["0", "100", "1000"]),
+            // A small limit splits a log across many Fetch responses.
+            ("fetch.max.bytes", &["1024", "57671680"]),
+            ("auto.create.topics.enable", &["true", "false"]),
+        ];
+        let mut configs: Vec<_> = choices.iter().map(|(name, values)| (*name, one_of(random, values))).collect();
+        let has_short_offsets_retention = random.percent(20);
+        if has_short_offsets_retention {
+            configs.push(("offsets.retention.minutes", "1"));
+        }
+        // The last digit of the seed decides, so that tests can select a durability.
+        let durability = match seed % 10 {
+            8 => Durability::Memory,
+            0 | 2 | 4 | 6 => Durability::Written,
+            _ => Durability::Synced,
+        };
+        let (workloads, client_names) = workloads::plan(seed);
+        Self {
+            seed,
+            has_changing_topic: false,
+            has_modern_groups: false,
+            has_short_offsets_retention,
+            workloads,
+            client_names,
+            brokers: vec![SINGLE_NODE],
+            controllers: vec![SINGLE_NODE],
+            durability,
+            session_timeout: Duration::from_secs(9),
+            memory_ceiling_bytes: None,
+            cache_bytes: None,
+            configs,
+        }
+    }
+
+    pub fn is_single_node(&self) -> bool {
+        self.brokers.len() == 1
+    }
+
+    /// Whether the records survive a power loss, so that crashes should cut the power.
+    pub fn is_synced(&self) -> bool {
+        self.durability == Durability::Synced
+    }
+
+    /// Whether acknowledged records survive a crash of the node.
+    pub fn is_crash_safe(&self) -> bool {
+        self.durability != Durability::Memory
+    }
+
+    /// The hardest crash that loses no stored record.
+    pub fn crash_action(&self) -> NodeAction {
+        if self.is_synced() { NodeAction::LosePower } else { NodeAction::Kill }
+    }
+
     pub fn nodes(&self) -> Vec<NodeId> {
         let dedicated = self.controllers.iter().filter(|node| !self.brokers.contains(node));
         self.brokers.iter().chain(dedicated).copied().collect()
     }
 
     pub fn node_configs(&self) -> Vec<NodeConfig> {
-        let mut nodes = cluster_config(self.seed, self.durability, self.brokers.len() as i32, &self.controllers);
+        let mut nodes = match self.is_single_node() {
+            true => vec![node_config(self.seed, self.durability)],
+            false => cluster_config(self.seed, self.durability, self.brokers.len() as i32, &self.controllers),
+        };
         for node in &mut nodes {
             let configs = &mut node.static_configs;
             configs.extend(self.configs.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())));
@@ -114,6 +193,9 @@ impl Setup {
     }
 
     pub fn topics(&self) -> Vec<&'static str> {
+        if self.is_single_node() {
+            return Vec::new();
+        }
         let has_ballast = self.memory_ceiling_bytes.is_some() || self.cache_bytes.is_some();
         let optional = [has_ballast.then_some(BALLAST), self.has_changing_topic.then_some(CHANGING)];
         [SOURCE, COPY].into_iter().chain(optional.into_iter().flatten()).collect()
@@ -121,6 +203,9 @@ impl Setup {
 
     /// The actions that add the clients. The producers run for about as long as the faults.
     pub fn clients(&self) -> Vec<Action> {
+        if self.is_single_node() {
+            return Vec::new();
+        }
         let [north, south, bank, copier, one, two] = CLIENTS;
         let producer = |name: &str, per_second: u64| ProducerSpec {
             rate: Rate::per_second(per_second),

@@ -1,4 +1,4 @@
-//! The kinds of faults in a cluster run. [`draw_faults`] decides which of them a seed has.
+//! The kinds of faults in a run. [`draw_faults`] decides which of them a seed has.
 //!
 //! Independent faults rarely meet, so about half of them begin during an earlier one, often on the same node.
 
@@ -7,13 +7,12 @@ use std::ops::Range;
 
 use core::time::Duration;
 use shore_base::{NodeId, Random};
-use shore_broker::Durability;
 use shore_explore::search::draw_faults;
 use shore_sim::{Action, AdminAction, LinkAction, LinkEnd, NodeAction, Speed};
 
 use super::registry::RegistryRequest;
 use super::requests::Request;
-use super::setup::{CHANGING, CLIENTS, COPY, PARTITIONS, SOURCE, Setup, one_of, shuffle};
+use super::setup::{CHANGING, COPY, PARTITIONS, SINGLE_NODE, SOURCE, Setup, one_of, shuffle};
 
 /// All faults begin within this time.
 pub(super) const TIME_WITH_FAULTS: Duration = Duration::from_secs(25);
@@ -54,6 +53,22 @@ const KINDS: [Kind; 29] = [
     ("overlapping flipped bits", 10, 1, |swarm| swarm.flip_overlapping_bits()),
 ];
 
+/// A single node has fewer kinds, and so has each of them more often. It has these only if it survives crashes.
+const SINGLE_NODE_CRASHES: [Kind; 3] = [
+    ("crashes at any store call", 60, 2, |swarm| swarm.crash_at_any_call()),
+    ("crashes with a slow disk", 60, 3, |swarm| swarm.crash_with_slow_disk()),
+    ("crashes", 20, 2, |swarm| swarm.crash()),
+];
+
+/// The other kinds of a single node.
+const SINGLE_NODE_KINDS: [Kind; 5] = [
+    ("failing disks", 40, 2, |swarm| swarm.fail_disk()),
+    ("slow disks", 40, 2, |swarm| swarm.slow_disk()),
+    ("links to clients", 50, 2, |swarm| swarm.cut_client_link()),
+    ("slow clients", 40, 1, |swarm| swarm.slow_client_links()),
+    ("dropped connections", 75, 24, |swarm| swarm.drop_connections()),
+];
+
 #[derive(Clone, Debug)]
 #[expect(clippy::large_enum_variant, reason = "most values are actions")]
 pub(crate) enum FaultStep {
@@ -85,7 +100,7 @@ pub(super) type Plan = Vec<(Duration, FaultStep)>;
 
 pub(super) fn plan(seed: u64, setup: &Setup) -> Plan {
     let mut swarm = Swarm { setup, random: Random::stream(seed, "swarm"), plan: Vec::new(), faults: Vec::new() };
-    for (name, percent, max_faults, plan_fault) in KINDS {
+    for (name, percent, max_faults, plan_fault) in kinds_of(setup) {
         let count;
         (count, swarm.random) = draw_faults(seed, name, percent, max_faults);
         for _ in 0..count {
@@ -95,6 +110,14 @@ pub(super) fn plan(seed: u64, setup: &Setup) -> Plan {
     swarm.plan.retain(|(at, _)| *at < TIME_WITH_FAULTS);
     swarm.plan.sort_by_key(|(at, _)| *at);
     swarm.plan
+}
+
+fn kinds_of(setup: &Setup) -> Vec<Kind> {
+    if !setup.is_single_node() {
+        return KINDS.to_vec();
+    }
+    let crashes = SINGLE_NODE_CRASHES.into_iter().filter(|_| setup.is_crash_safe());
+    crashes.chain(SINGLE_NODE_KINDS).collect()
 }
 
 struct Swarm<'a> {
@@ -130,13 +153,32 @@ impl Swarm<'_> {
     /// A crash that loses no stored record. Half of them happen during a store call.
     fn crash(&mut self) {
         let (node, time) = self.fault(&self.setup.nodes());
-        let power = self.setup.durability == Durability::Synced;
+        let power = self.setup.is_synced();
         let crash = match self.random.percent(50) {
             true => NodeAction::CrashInCalls { calls: 1 + self.random.below(5), power },
-            false if power => NodeAction::LosePower,
-            false => NodeAction::Kill,
+            false => self.setup.crash_action(),
         };
         self.act_on_node(node, time, crash, NodeAction::Start);
+    }
+
+    /// The scenario starts a single node again, so the crash may come late.
+    fn crash_at_any_call(&mut self) {
+        let (_, at) = self.aim(&[SINGLE_NODE]);
+        let max_calls = self.pick(&[20, 200]);
+        let crash = NodeAction::CrashInCalls { calls: 1 + self.random.below(max_calls), power: self.setup.is_synced() };
+        self.faults.push((SINGLE_NODE, at..at + Duration::from_secs(2)));
+        self.act(at, Action::Node(SINGLE_NODE, crash));
+    }
+
+    /// A slow disk makes the node put records, compacted segments and checkpoints into the same write, and lets the
+    /// responses reach the clients before the next write ends. The crash comes while the producers still run.
+    fn crash_with_slow_disk(&mut self) {
+        let start = self.millis(1_000..9_000);
+        let end = start + self.millis(500..2_000);
+        let latency = self.millis(30..200);
+        self.faults.push((SINGLE_NODE, start..end));
+        self.act_on_node(SINGLE_NODE, start..end, NodeAction::SlowDisk { latency }, NodeAction::HealDisk);
+        self.act(end, Action::Node(SINGLE_NODE, self.setup.crash_action()));
     }
 
     fn stop(&mut self) {
@@ -210,15 +252,15 @@ impl Swarm<'_> {
 
     fn cut_client_link(&mut self) {
         let (node, time) = self.fault(&self.setup.brokers);
-        let client = LinkEnd::Client(self.pick(&CLIENTS).to_owned());
+        let client = LinkEnd::Client(self.pick(&self.setup.client_names));
         self.cut_link((client, LinkEnd::Node(node)), false, time);
     }
 
     /// Most connections break while a response is in flight.
     fn drop_connections(&mut self) {
         let (node, at) = self.aim(&self.setup.nodes());
-        let from = match self.random.percent(50) {
-            true => LinkEnd::Client(self.pick(&CLIENTS).to_owned()),
+        let from = match self.setup.is_single_node() || self.random.percent(50) {
+            true => LinkEnd::Client(self.pick(&self.setup.client_names)),
             false => LinkEnd::Node(self.pick(&self.setup.nodes())),
         };
         let to = Some(LinkEnd::Node(node));
@@ -231,6 +273,18 @@ impl Swarm<'_> {
         let slow = self.millis(5..400);
         for (at, latency) in [(time.start, slow), (time.end, Duration::from_millis(1))] {
             let of = Some(LinkEnd::Node(node));
+            self.act(at, Action::Link(LinkAction::SetLatency { of, latency, jitter: latency }));
+        }
+    }
+
+    /// The repair leaves the latency of clients unchanged, so this fault must end within [`TIME_WITH_FAULTS`].
+    fn slow_client_links(&mut self) {
+        let client = LinkEnd::Client(self.pick(&self.setup.client_names));
+        let start = self.millis(1_000..12_000);
+        let end = start + self.millis(500..7_000);
+        let slow = self.millis(50..1_500);
+        for (at, latency) in [(start, slow), (end, Duration::from_millis(1))] {
+            let of = Some(client.clone());
             self.act(at, Action::Link(LinkAction::SetLatency { of, latency, jitter: latency }));
         }
     }
@@ -513,7 +567,7 @@ mod tests {
 
     use super::*;
 
-    /// The actions that no cluster run has, and why.
+    /// The actions that no run with several brokers has, and why.
     const EXCEPTIONS: &[(&[&str], &str)] = &[
         (&["pause", "resume", "set-speed"], "only a host reads the state of the clock"),
         (

@@ -1131,3 +1131,27 @@ fn invariant_45_fenced_producers_end_no_transaction() {
         assert_eq!(fixture.broken_invariants(), expected, "epoch {epoch}, {}", error.name());
     }
 }
+
+#[test]
+fn a_fenced_abort_may_pass_for_a_retry_if_the_successor_uses_an_old_version() {
+    let mut fixture = Fixture::default();
+    fixture.send_request(5, &InitProducerIdRequest::default());
+    fixture.send_response(
+        5,
+        &with(|response: &mut InitProducerIdResponse| {
+            response.producer_id = 7;
+            response.producer_epoch = 4;
+        }),
+    );
+    for (version, epoch) in [(4, 4), (5, 3)] {
+        fixture.send_request(
+            version,
+            &with(|request: &mut EndTxnRequest| {
+                request.producer_id = 7;
+                request.producer_epoch = epoch;
+            }),
+        );
+        fixture.send_response(version, &EndTxnResponse::default());
+    }
+    assert_eq!(fixture.broken_invariants(), [""; 0]);
+}

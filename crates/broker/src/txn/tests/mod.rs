@@ -3,7 +3,7 @@
 //! `init i1 x` sends InitProducerId for the transactional id `x` as request `i1`. Lines that begin with `=` are the
 //! expected output. Requests and responses are encoded in the newest version of their API, or in the version given with
 //! `v=`. `marked` reports the results of all markers; `marked t:0=NOT_ENOUGH_REPLICAS` reports an error for partition 0
-//! of topic `t`.
+//! of topic `t`. `marked again` reports results once more for the markers of the previous `marked`.
 
 mod formatting;
 
@@ -99,6 +99,8 @@ struct Harness {
     writes: Vec<(WriteId, Records)>,
     hold: bool,
     markers: Vec<Markers>,
+    /// The markers of the last `marked`.
+    reported_markers: Vec<Markers>,
 }
 
 const WALL: WallTime = WallTime::from_millis(1_000_000);
@@ -128,6 +130,7 @@ impl crate::transcript::Harness for Harness {
             writes: Vec::new(),
             hold: false,
             markers: Vec::new(),
+            reported_markers: Vec::new(),
         };
         harness.load();
         harness
@@ -286,20 +289,24 @@ impl Harness {
     }
 
     fn report_marker_results(&mut self, line: &Line<'_>) {
-        let errors: BTreeMap<&str, ErrorCode> = line.words[1..]
+        let is_duplicate = line.words.get(1) == Some(&"again");
+        if !is_duplicate {
+            self.reported_markers = std::mem::take(&mut self.markers);
+        }
+        let errors: BTreeMap<&str, ErrorCode> = line.words[1 + usize::from(is_duplicate)..]
             .iter()
             .map(|word| word.split_once('=').unwrap_or_else(|| panic!("{word} is not PARTITION=ERROR")))
             .map(|(partition, error)| (partition, error_named(error)))
             .collect();
         let now = self.now;
         let wall = self.wall();
-        for markers in std::mem::take(&mut self.markers) {
+        for markers in &self.reported_markers {
             let result = |(topic, index): &(Arc<str>, i32)| {
                 let error = errors.get(&*format!("{topic}:{index}")).copied().unwrap_or(ErrorCode::None);
                 (topic.clone(), *index, error)
             };
             let results: Vec<_> = markers.partitions.iter().map(result).collect();
-            self.transactions.set_time(now, wall).handle_marker_results(&markers, results);
+            self.transactions.set_time(now, wall).handle_marker_results(markers, results);
         }
     }
 

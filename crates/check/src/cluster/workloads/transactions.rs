@@ -8,7 +8,7 @@ use shore_sim::{
 };
 
 use super::Plan;
-use crate::single_node::NODE;
+use crate::cluster::setup::SINGLE_NODE;
 use crate::supervisor::TransactionalClient;
 
 const SOURCE: &str = "source";
@@ -80,8 +80,9 @@ fn plan_client_faults(plan: &mut Plan<'_>, client: &TransactionalClient) {
         2 => {
             let from = plan.millis(3_000..12_000);
             let until = from + plan.millis(100..8_100);
-            plan.at(from, Action::Link(LinkAction::Cut { from: end.clone(), to: LinkEnd::Node(NODE), oneway: false }));
-            plan.at(until, Action::Link(LinkAction::Heal { from: end.clone(), to: LinkEnd::Node(NODE) }));
+            let to = LinkEnd::Node(SINGLE_NODE);
+            plan.at(from, Action::Link(LinkAction::Cut { from: end.clone(), to: to.clone(), oneway: false }));
+            plan.at(until, Action::Link(LinkAction::Heal { from: end.clone(), to }));
         }
         // The new client fences the first one, which still runs.
         3 => plan.within(6_000..15_000, client.clone().with_suffix("successor").start()),
@@ -91,7 +92,7 @@ fn plan_client_faults(plan: &mut Plan<'_>, client: &TransactionalClient) {
         // The connection breaks while a response is in flight, so the client does not know whether its request
         // succeeded.
         let responses = 1 + plan.below(30);
-        let drop = LinkAction::DropConnections { from: end.clone(), to: Some(LinkEnd::Node(NODE)), responses };
+        let drop = LinkAction::DropConnections { from: end.clone(), to: Some(LinkEnd::Node(SINGLE_NODE)), responses };
         plan.within(1_000..18_000, Action::Link(drop));
     }
 }

@@ -7,7 +7,7 @@ use shore_wire::messages::API_DESCRIPTORS;
 use super::Plan;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ClientKind {
+pub(super) enum ClientKind {
     Producer,
     Consumer,
     StaticMember,
@@ -101,7 +101,7 @@ fn first_version_for_transactions_v2(api: ApiKey) -> Option<i16> {
 }
 
 /// Limits the versions that a quarter of the clients speak.
-pub(crate) fn limit_versions(plan: &mut Plan<'_>, client: &str, kind: ClientKind) {
+pub(super) fn limit_versions(plan: &mut Plan<'_>, client: &str, kind: ClientKind) {
     if !plan.percent(25) {
         return;
     }
