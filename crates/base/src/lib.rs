@@ -13,7 +13,7 @@ mod time;
 
 pub use id::{ConnId, NodeId, Uuid};
 pub use random::Random;
-pub use small_code::{Collect, SmallSort};
+pub use small_code::{Collect, MapValues, SmallMap, SmallSort};
 pub use time::{Instant, WallTime, earlier};
 
 pub use core::time::Duration;

@@ -1,10 +1,39 @@
-//! Replacements for methods of the standard library that compile to much code.
+//! Replacements for parts of the standard library that compile to much code.
 //!
 //! The standard library compiles a sort of about 5 kB for each comparison function, and another one for each `collect`
 //! into a `BTreeMap` or a `BTreeSet`. These sorts were 8 % of the page's download.
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
+
+/// A map in a sorted vector. It iterates in the same order as a `BTreeMap`, which compiles to about 17 kB more in a
+/// development build for each pair of types.
+///
+/// Inserting and removing take linear time. Use it for nodes, applications, configs and rare requests, and a `BTreeMap`
+/// for whatever grows with partitions, group members or records.
+pub type SmallMap<K, V> = litemap::LiteMap<K, V>;
+
+/// The methods of `BTreeMap` that a [`SmallMap`] lacks.
+pub trait MapValues<V> {
+    fn values_mut<'a>(&'a mut self) -> impl Iterator<Item = &'a mut V>
+    where
+        V: 'a;
+
+    fn into_values(self) -> impl Iterator<Item = V>;
+}
+
+impl<K, V> MapValues<V> for SmallMap<K, V> {
+    fn values_mut<'a>(&'a mut self) -> impl Iterator<Item = &'a mut V>
+    where
+        V: 'a,
+    {
+        self.iter_mut().map(|(_, value)| value)
+    }
+
+    fn into_values(self) -> impl Iterator<Item = V> {
+        self.into_iter().map(|(_, value)| value)
+    }
+}
 
 /// Like `collect`, but inserts the items one by one instead of sorting them first.
 pub trait Collect: Iterator + Sized {
@@ -15,6 +44,17 @@ pub trait Collect: Iterator + Sized {
     {
         let mut map = BTreeMap::new();
         map.extend(self);
+        map
+    }
+
+    fn collect_small_map<K: Ord, V>(self) -> SmallMap<K, V>
+    where
+        Self: Iterator<Item = (K, V)>,
+    {
+        let mut map = SmallMap::new();
+        for (key, value) in self {
+            map.insert(key, value);
+        }
         map
     }
 
@@ -97,7 +137,9 @@ mod tests {
             let mut expected = pairs.clone();
             expected.sort_by_key(|(key, _)| *key);
             assert_eq!(ours, expected);
-            assert_eq!(pairs.iter().copied().collect_map(), BTreeMap::from_iter(pairs));
+            let expected = BTreeMap::from_iter(pairs.clone());
+            assert_eq!(pairs.iter().copied().collect_map(), expected);
+            assert!(pairs.into_iter().collect_small_map().into_iter().eq(expected));
         }
     }
 }

@@ -8,10 +8,10 @@
 //! Apache Kafka's brokers. Any other request is lost if the connection breaks while the request is in flight, or if the
 //! connection cannot be opened.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use bytes::{Bytes, BytesMut};
-use shore_base::{ConnId, Duration, Instant};
+use shore_base::{ConnId, Duration, Instant, SmallMap};
 use shore_wire::frame;
 use shore_wire::messages::KafkaRequest;
 
@@ -117,9 +117,9 @@ type Key = (Destination, Lane);
 
 #[derive(Clone, Debug)]
 pub(crate) struct Channels<T> {
-    channels: BTreeMap<Key, Channel<T>>,
+    channels: SmallMap<Key, Channel<T>>,
     /// The channel of each connection.
-    owners: BTreeMap<ConnId, Key>,
+    owners: SmallMap<ConnId, Key>,
     next_conn: u64,
     next_correlation_id: i32,
     outputs: VecDeque<ChannelOutput>,
@@ -170,8 +170,8 @@ const MAX_BACKOFF: Duration = Duration::from_secs(1);
 impl<T> Default for Channels<T> {
     fn default() -> Self {
         Self {
-            channels: BTreeMap::new(),
-            owners: BTreeMap::new(),
+            channels: SmallMap::new(),
+            owners: SmallMap::new(),
             next_conn: 0,
             next_correlation_id: 0,
             outputs: VecDeque::new(),

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use shore_base::{Collect, SmallSort, Uuid};
+use shore_base::{Collect, SmallMap, SmallSort, Uuid};
 use shore_wire::batch::{ControlKind, Record};
 use shore_wire::records::metadata::{
     ClientQuotaRecord, ConfigRecord, EndPoint, MetadataRecord, PartitionChangeRecord, PartitionRecord,
@@ -21,16 +21,16 @@ use crate::features::{KRAFT_VERSION, METADATA_VERSION};
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MetadataImage {
     pub features: BTreeMap<String, i16>,
-    pub brokers: BTreeMap<i32, BrokerRegistration>,
+    pub brokers: SmallMap<i32, BrokerRegistration>,
     /// Only Apache Kafka's controllers register. Snapshots keep their registrations.
-    controllers: BTreeMap<i32, RegisterControllerRecord>,
+    controllers: SmallMap<i32, RegisterControllerRecord>,
     pub topics: BTreeMap<Uuid, Topic>,
     /// Invariant: holds exactly the names and ids of `topics`.
     names: BTreeMap<Arc<str>, Uuid>,
     /// By resource type and resource name.
     configs: BTreeMap<(i8, String), ConfigMap>,
     /// By entity and name of the quota, such as `producer_byte_rate`.
-    pub quotas: BTreeMap<(QuotaEntity, String), f64>,
+    pub quotas: SmallMap<(QuotaEntity, String), f64>,
     pub next_producer_id: i64,
     /// The value of the last control record that lists the voters.
     voters: Option<Vec<u8>>,

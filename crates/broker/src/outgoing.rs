@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use shore_base::SmallMap;
 use shore_wire::frame;
 use shore_wire::messages::KafkaResponse;
 
@@ -74,13 +75,13 @@ pub(crate) struct RequestTag {
 /// the next request.
 #[derive(Clone, Debug)]
 pub(crate) struct Batcher<T> {
-    waiting: BTreeMap<i32, Vec<T>>,
-    in_flight: BTreeMap<i32, Vec<T>>,
+    waiting: SmallMap<i32, Vec<T>>,
+    in_flight: SmallMap<i32, Vec<T>>,
 }
 
 impl<T> Default for Batcher<T> {
     fn default() -> Self {
-        Self { waiting: BTreeMap::new(), in_flight: BTreeMap::new() }
+        Self { waiting: SmallMap::new(), in_flight: SmallMap::new() }
     }
 }
 

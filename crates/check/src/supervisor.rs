@@ -1,19 +1,18 @@
 //! Restarts clients as their operators would: transactional clients that stopped or failed, and fenced static members.
 
 use core::time::Duration;
-use shore_base::{Instant, Random};
+use shore_base::{Instant, Random, SmallMap};
 use shore_sim::{Action, ActorEvent, ActorId, Event, EventKind, TransactionStep, World};
 use shore_sim::{ClientAction, ClientSpec, ConsumerSpec, ProcessorSpec, ProducerSpec};
 use shore_wire::error::ErrorCode;
-use std::collections::BTreeMap;
 
 use crate::checker::modern_groups::is_modern;
 
 pub(crate) struct Supervisor {
     /// All consumers so far, by name.
-    consumers: BTreeMap<String, ConsumerSpec>,
+    consumers: SmallMap<String, ConsumerSpec>,
     /// The client that uses each transactional id, by client name. Fenced clients are left out.
-    transactional: BTreeMap<String, TransactionalClient>,
+    transactional: SmallMap<String, TransactionalClient>,
     /// How many transactional clients were replaced.
     replacements: u64,
     random: Random,
@@ -29,8 +28,8 @@ pub(crate) enum TransactionalClient {
 
 impl Supervisor {
     pub fn new(random: Random) -> Self {
-        let consumers = BTreeMap::new();
-        let transactional = BTreeMap::new();
+        let consumers = SmallMap::new();
+        let transactional = SmallMap::new();
         Self { consumers, transactional, replacements: 0, random, busy_until: Instant::ZERO }
     }
 

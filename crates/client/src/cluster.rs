@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use shore_base::Collect;
+use shore_base::{Collect, SmallMap};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::metadata_response::{MetadataResponseBroker, MetadataResponseTopic};
 use shore_wire::messages::{DescribeClusterResponse, MetadataResponse, Uuid};
@@ -40,7 +40,7 @@ pub struct Cluster {
     /// The id of the node that the metadata names as the controller.
     pub controller: i32,
     /// The host and port of each broker by id, or of each controller if the client connects to controllers.
-    pub brokers: BTreeMap<i32, (String, u16)>,
+    pub brokers: SmallMap<i32, (String, u16)>,
     /// Why the controllers are unknown, such as an address that belongs to a broker.
     pub(crate) controllers_error: Option<ClientError>,
     /// By name.
@@ -102,7 +102,7 @@ impl Cluster {
         self.cluster_id = response.cluster_id.map(|id| id.into_string());
         self.controller = response.controller_id;
         let broker = |broker: MetadataResponseBroker| (broker.node_id, (broker.host.into_string(), broker.port as u16));
-        self.brokers = response.brokers.into_iter().map(broker).collect_map();
+        self.brokers = response.brokers.into_iter().map(broker).collect_small_map();
         let mut is_complete = true;
         for topic in response.topics {
             if let Some(name) = topic.name.clone() {
@@ -117,7 +117,8 @@ impl Cluster {
         self.controllers_error = (response.error_code != 0).then(|| ClientError::from_code(response.error_code));
         self.controller = response.controller_id;
         let nodes = response.brokers.into_iter();
-        self.brokers = nodes.map(|node| (node.broker_id, (node.host.into_string(), node.port as u16))).collect_map();
+        self.brokers =
+            nodes.map(|node| (node.broker_id, (node.host.into_string(), node.port as u16))).collect_small_map();
         self.brokers.contains_key(&self.controller)
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use shore_app::{ActorState, Application, ClientId, LocalFiles, ProcessId};
-use shore_base::ConnId;
+use shore_base::{ConnId, SmallMap};
 
 use crate::catalogue::AnyAction;
 use crate::client_card::ClientCard;
@@ -46,7 +46,7 @@ pub(crate) struct RunningApp {
     pub app: Box<dyn Application>,
     pub files: LocalFiles,
     /// The clients that are actors of their own.
-    pub client_actors: BTreeMap<ClientId, ActorId>,
+    pub client_actors: SmallMap<ClientId, ActorId>,
     pub is_stopping: bool,
     pub successor: Option<Arc<dyn AnyAction>>,
     pub process: Option<Process>,
@@ -65,11 +65,11 @@ pub(crate) struct Actors {
     by_id: BTreeMap<ActorId, Actor>,
     last_id: u32,
     /// The local files of applications that have ended, by name.
-    pub orphaned_files: BTreeMap<String, LocalFiles>,
+    pub orphaned_files: SmallMap<String, LocalFiles>,
     /// The first program client with each client id. Later ones share its links, so that a link fault affects them all.
-    pub link_owners: BTreeMap<String, ActorId>,
+    pub link_owners: SmallMap<String, ActorId>,
     /// The connections of direct clients, each with its client and that client's id for it.
-    pub direct_conns: BTreeMap<ConnId, (ActorId, ConnId)>,
+    pub direct_conns: SmallMap<ConnId, (ActorId, ConnId)>,
 }
 
 impl Actors {
@@ -204,7 +204,7 @@ impl Body {
         Self::App(Box::new(RunningApp {
             app,
             files,
-            client_actors: BTreeMap::new(),
+            client_actors: SmallMap::new(),
             is_stopping: false,
             successor: None,
             process,

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use core::time::Duration;
 use shore_app::ClientId;
-use shore_base::{ConnId, Instant, NodeId, Random};
+use shore_base::{ConnId, Instant, NodeId, Random, SmallMap};
 use shore_broker::Role;
 
 use crate::actor::ActorId;
@@ -91,13 +91,13 @@ pub(crate) struct Links {
     /// The default latency and jitter.
     default: (Duration, Duration),
     /// The latency and jitter of the links that override the default.
-    latencies: BTreeMap<Route, (Duration, Duration)>,
+    latencies: SmallMap<Route, (Duration, Duration)>,
     cuts: BTreeSet<Route>,
     /// Messages sent over a cut link, in order. They are delivered when the link is healed.
-    held: BTreeMap<Route, Vec<HeldMessage>>,
+    held: SmallMap<Route, Vec<HeldMessage>>,
     /// The number of responses until a connection breaks: 1 is the next response. By client and node, or `None` for the
     /// responses of all nodes.
-    responses_left: BTreeMap<(Endpoint, Option<Endpoint>), u64>,
+    responses_left: SmallMap<(Endpoint, Option<Endpoint>), u64>,
     /// The size of the requests from outside that have not reached their node yet. Has no entries of 0.
     bytes_in_transit: BTreeMap<ConnId, usize>,
     /// Whether there has ever been a link fault or a rule. Until then, messages of outside clients skip the queue,
@@ -112,10 +112,10 @@ impl Links {
             conns: BTreeMap::new(),
             next_conn: 1,
             default: (Duration::from_millis(1), Duration::ZERO),
-            latencies: BTreeMap::new(),
+            latencies: SmallMap::new(),
             cuts: BTreeSet::new(),
-            held: BTreeMap::new(),
-            responses_left: BTreeMap::new(),
+            held: SmallMap::new(),
+            responses_left: SmallMap::new(),
             bytes_in_transit: BTreeMap::new(),
             has_had_faults: false,
             random: Random::stream(seed, "links"),

@@ -1,13 +1,13 @@
 //! A cluster and its connections to external clients.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::rc::Rc;
 
 use bytes::Bytes;
 use js_sys::Uint8Array;
 use shore_app::{HttpRequest, HttpResponse};
-use shore_base::{ConnId, Duration, NodeId, Random, WallTime};
+use shore_base::{ConnId, Duration, NodeId, Random, SmallMap, WallTime};
 use shore_broker::Role;
 use shore_history::recording::Setup;
 use shore_sim::{Action, LinkAction, ParseActionError, Ticket, World, WorldOutput};
@@ -76,9 +76,9 @@ pub struct State {
     inputs: Vec<Input>,
     outputs: VecDeque<Output>,
     /// Keyed by the connection id that JavaScript has assigned.
-    connections: BTreeMap<u32, Connection>,
+    connections: SmallMap<u32, Connection>,
     /// Maps the world's connection ids to those of JavaScript.
-    connection_ids: BTreeMap<ConnId, u32>,
+    connection_ids: SmallMap<ConnId, u32>,
 }
 
 enum Input {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::rc::Rc;
 
-use shore_base::{Duration, Instant, SmallSort};
+use shore_base::{Duration, Instant, MapValues, SmallSort};
 use shore_client::GroupProtocol;
 use shore_sim::{ActorId, ClientSpec, Engine};
 

@@ -30,7 +30,7 @@ mod shares;
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
-use shore_base::{ConnId, Duration, Instant, NodeId, Uuid};
+use shore_base::{ConnId, Duration, Instant, NodeId, SmallMap, Uuid};
 use shore_broker::event::Event as NodeEvent;
 use shore_sim::ActorEvent;
 
@@ -61,13 +61,13 @@ pub struct Ledger {
     deleted_topics: VecDeque<Uuid>,
     keys: Rc<Keys>,
     groups: BTreeMap<Rc<str>, GroupLedger>,
-    clients: BTreeMap<ActorId, Client>,
+    clients: SmallMap<ActorId, Client>,
     /// The connections on which producers have sent records.
     connections: BTreeMap<ConnId, Connection>,
     /// The newest losses, oldest first.
     losses: VecDeque<Loss>,
     /// When each node last went down.
-    last_down_at: BTreeMap<NodeId, Instant>,
+    last_down_at: SmallMap<NodeId, Instant>,
     /// The batches that each client or group has finished within the [`RATE_WINDOW`].
     recent: BTreeMap<RateOwner, VecDeque<RecentBatches>>,
     metrics: Metrics,

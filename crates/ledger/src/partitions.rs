@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::ops::{ControlFlow, Range};
 use std::rc::Rc;
 
-use shore_base::{Duration, Instant, NodeId, Uuid};
+use shore_base::{Duration, Instant, NodeId, SmallMap, Uuid};
 use shore_broker::is_internal_topic;
 use shore_log::Log;
 use shore_wire::batch::{BatchView, ControlKind};
@@ -25,7 +25,7 @@ pub struct PartitionLedger {
     leader: NodeId,
     leader_epoch: i32,
     /// The newest epoch that each broker has led. A deposed leader still appends in its epoch.
-    led_epochs: BTreeMap<NodeId, i32>,
+    led_epochs: SmallMap<NodeId, i32>,
     /// Where the log of the leader ended when it became the leader.
     epoch_start: i64,
     /// The leader's log start offset.
@@ -532,7 +532,7 @@ impl PartitionLedger {
             topic_id,
             leader,
             leader_epoch: -1,
-            led_epochs: BTreeMap::new(),
+            led_epochs: SmallMap::new(),
             epoch_start: 0,
             start_offset: 0,
             deleted_to: 0,

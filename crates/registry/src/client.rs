@@ -1,6 +1,5 @@
 //! A client of the registry's REST API, for serializers within an application.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 use std::task::{Poll, ready};
@@ -8,6 +7,7 @@ use std::task::{Poll, ready};
 use serde::Deserialize;
 use serde_json::Value;
 use shore_app::{HttpRequest, HttpResponse};
+use shore_base::SmallMap;
 use shore_schema::{Format, Import, Schema};
 
 use crate::catalog::MAX_IMPORTS;
@@ -23,8 +23,8 @@ use crate::requests::{build, escape, schema_body};
 pub struct RegistryClient {
     address: String,
     format: Format,
-    schemas: BTreeMap<i32, Arc<Schema>>,
-    responses: BTreeMap<Call, Result<Arc<Body>, RegistryError>>,
+    schemas: SmallMap<i32, Arc<Schema>>,
+    responses: SmallMap<Call, Result<Arc<Body>, RegistryError>>,
     pending: Option<Call>,
     is_sent: bool,
 }
@@ -67,8 +67,8 @@ impl RegistryClient {
         Self {
             address,
             format: Format::Avro,
-            schemas: BTreeMap::new(),
-            responses: BTreeMap::new(),
+            schemas: SmallMap::new(),
+            responses: SmallMap::new(),
             pending: None,
             is_sent: false,
         }

@@ -3,9 +3,10 @@
 #![expect(clippy::disallowed_types, reason = "the cells are caches, and no world contains them")]
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
+use shore_base::SmallMap;
 use shore_schema::{Data, DataError, InvalidSchema, Schema, split_schema_id};
 
 use crate::Catalog;
@@ -14,7 +15,7 @@ use crate::Catalog;
 #[derive(Clone, Default)]
 pub struct Decoder {
     catalog: Catalog,
-    parsed: RefCell<BTreeMap<i32, Result<Rc<Schema>, DecodeError>>>,
+    parsed: RefCell<SmallMap<i32, Result<Rc<Schema>, DecodeError>>>,
     /// With these schemas, a few bytes have decoded to a huge value, such as an array of nulls.
     expanding_ids: RefCell<BTreeSet<i32>>,
 }

@@ -5,9 +5,7 @@
 //! arrived. Its earlier calls then return their recorded responses, and its earlier output is not repeated. A script
 //! must therefore depend only on its arguments and on its [`Script`].
 
-use std::collections::BTreeMap;
-
-use shore_base::Instant;
+use shore_base::{Instant, SmallMap};
 use shore_client::{
     Admin, AdminEvent, AdminRequest, AnyCall, AnyEvent, Call, CallId, CallOptions, ClientError, Outcome, Response,
 };
@@ -48,7 +46,7 @@ pub(crate) struct Journal {
     started_millis: i64,
     recorded: Vec<Recorded>,
     /// The index in `recorded` for each call that has no response yet.
-    pending: BTreeMap<CallId, usize>,
+    pending: SmallMap<CallId, usize>,
     written_pieces: usize,
 }
 
@@ -135,7 +133,7 @@ impl<M> Reply<M> {
 
 impl Journal {
     pub fn new(wall_millis: i64, options: CallOptions) -> Self {
-        Self { options, started_millis: wall_millis, recorded: Vec::new(), pending: BTreeMap::new(), written_pieces: 0 }
+        Self { options, started_millis: wall_millis, recorded: Vec::new(), pending: SmallMap::new(), written_pieces: 0 }
     }
 
     /// Records a response if it belongs to this script.

@@ -1,8 +1,7 @@
 //! Forwards clients' requests to the controller, and relays its responses.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
+use shore_base::SmallMap;
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 use shore_wire::frame::{self, Frame};
@@ -20,7 +19,7 @@ const ENVELOPE_VERSION: i16 = 0;
 /// The requests to which the controller will respond.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Forwarder {
-    parked: BTreeMap<RequestId, Forwarded>,
+    parked: SmallMap<RequestId, Forwarded>,
 }
 
 #[derive(Clone, Debug)]

@@ -6,10 +6,10 @@
 //!
 //! Version 0 returns the start offsets of segments before a timestamp, newest first, up to a given number.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use shore_base::{Collect, Uuid, WallTime};
+use shore_base::{Collect, SmallMap, Uuid, WallTime};
 use shore_log::storage::ReadRange;
 use shore_log::{Log, Lookup, SegmentInfo, TimestampOffset};
 use shore_wire::codec::{DecodeError, Reader, Writer};
@@ -44,7 +44,7 @@ const MAX_V0_RESPONSE_BYTES: usize = 16 << 20;
 /// The ListOffsets requests that wait for a load.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct OffsetLookups {
-    parked: BTreeMap<RequestId, ParkedListOffsets>,
+    parked: SmallMap<RequestId, ParkedListOffsets>,
 }
 
 #[derive(Clone, Debug)]

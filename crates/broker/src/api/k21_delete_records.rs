@@ -3,10 +3,8 @@
 //! The response waits until all live replicas have advanced their log start offset, which followers do with their next
 //! fetches. The next round of retention deletes the segments before that offset.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
-use shore_base::{Duration, Instant};
+use shore_base::{Duration, Instant, SmallMap};
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::delete_records_response::{DeleteRecordsPartitionResult, DeleteRecordsTopicResult};
@@ -22,7 +20,7 @@ use crate::topic_name;
 /// The DeleteRecords requests that wait for followers.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Deletions {
-    parked: BTreeMap<RequestId, ParkedDeletion>,
+    parked: SmallMap<RequestId, ParkedDeletion>,
 }
 
 #[derive(Clone, Debug)]

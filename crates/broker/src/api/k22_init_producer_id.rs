@@ -3,9 +3,8 @@
 //!
 //! In v3 a producer can send its own id and epoch, and gets the next epoch. v4 adds PRODUCER_FENCED.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
+use shore_base::SmallMap;
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 use shore_wire::frame::Frame;
@@ -20,7 +19,7 @@ use crate::txn::Transactions;
 /// The InitProducerId requests that wait until the controller has allocated producer ids.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ProducerIdRequests {
-    parked: BTreeMap<RequestId, ParkedProducerId>,
+    parked: SmallMap<RequestId, ParkedProducerId>,
 }
 
 #[derive(Clone, Debug)]

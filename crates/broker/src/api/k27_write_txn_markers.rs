@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use shore_base::SmallMap;
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 use shore_wire::frame::Frame;
@@ -26,7 +27,7 @@ use crate::request::{RequestContext, RequestId, Served};
 /// The WriteTxnMarkers requests that wait until their markers are durable.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MarkerWrites {
-    parked: BTreeMap<RequestId, ParkedMarkers>,
+    parked: SmallMap<RequestId, ParkedMarkers>,
 }
 
 #[derive(Clone, Debug)]

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use shore_base::Duration;
+use shore_base::{Duration, SmallMap};
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 use shore_wire::frame::Frame;
@@ -78,7 +78,7 @@ fn parse(env: &Env, ctx: &RequestContext, request: &ShareFetchRequest, limit: i3
 }
 
 fn encode_response(env: &Env, request: &ShareRequest, results: ShareResults) -> Frame {
-    let mut endpoints = BTreeMap::new();
+    let mut endpoints = SmallMap::new();
     let partitions = results.into_iter().map(|(id, result)| {
         let error = result.fetch_error.unwrap_or(ErrorCode::None.into());
         let acknowledgement_error = result.acknowledgement_error.unwrap_or(ErrorCode::None.into());

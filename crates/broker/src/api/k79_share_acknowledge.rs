@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use shore_base::SmallMap;
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 use shore_wire::frame::Frame;
@@ -49,7 +50,7 @@ fn parse(env: &Env, ctx: &RequestContext, request: &ShareAcknowledgeRequest) -> 
 }
 
 fn encode_response(env: &Env, request: &ShareRequest, results: ShareResults) -> Frame {
-    let mut endpoints = BTreeMap::new();
+    let mut endpoints = SmallMap::new();
     let partitions = results.into_iter().map(|(id, result)| {
         let error = result.acknowledgement_error.unwrap_or(ErrorCode::None.into());
         let (leader_id, leader_epoch) = current_leader(env, id, &error, &mut endpoints);

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use shore_base::{Collect, Uuid};
+use shore_base::{Collect, SmallMap, Uuid};
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 use shore_wire::message;
@@ -39,7 +39,7 @@ const LATEST_TIMESTAMP: i64 = -1;
 
 /// The requests that wait for other nodes.
 #[derive(Clone, Default)]
-pub(crate) struct ShareDescriptions(BTreeMap<RequestId, Description>);
+pub(crate) struct ShareDescriptions(SmallMap<RequestId, Description>);
 
 #[derive(Clone)]
 struct Description {
@@ -157,7 +157,7 @@ impl ShareDescriptions {
 
 impl Description {
     fn ask_leaders(&mut self, env: &mut Env) {
-        let mut by_leader: BTreeMap<i32, Partitions> = BTreeMap::new();
+        let mut by_leader: SmallMap<i32, Partitions> = SmallMap::new();
         for id in self.groups.iter().flat_map(|(_, states)| states.keys()) {
             if let Some(record) = env.metadata.partition(id.topic, id.partition).filter(|record| record.leader >= 0) {
                 by_leader.entry(record.leader).or_default().insert((id.topic, id.partition));

@@ -1,8 +1,8 @@
 //! Request parsing and response fields for both ShareFetch and ShareAcknowledge.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use shore_base::SmallMap;
 use shore_wire::error::ErrorCode;
 use shore_wire::frame;
 use shore_wire::records::modern_group::GroupKind;
@@ -64,7 +64,7 @@ pub(super) fn current_leader(
     env: &Env,
     id: PartitionId,
     error: &ResponseError,
-    endpoints: &mut BTreeMap<i32, shore_wire::fetch::NodeEndpoint>,
+    endpoints: &mut SmallMap<i32, shore_wire::fetch::NodeEndpoint>,
 ) -> (i32, i32) {
     let record =
         env.metadata.partition(id.topic, id.partition).filter(|_| error.code == ErrorCode::NotLeaderOrFollower);

@@ -5,11 +5,11 @@
 //! clients back off and retry. Here the request waits until the topics exist, then runs again from the start.
 //! A request does not wait for a topic that was just deleted: its client probably checks that the topic is gone.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::{Collect, Duration, Instant};
+use shore_base::{Collect, Duration, Instant, SmallMap};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use shore_wire::messages::{CreateTopicsRequest, CreateTopicsResponse};
@@ -31,7 +31,7 @@ const RECENT_DELETION: Duration = Duration::from_secs(5);
 /// Creates topics, and holds the requests that wait for them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TopicCreator {
-    parked: BTreeMap<RequestId, AwaitedTopics>,
+    parked: SmallMap<RequestId, AwaitedTopics>,
     /// Topics that the broker is creating for clients, until the metadata log has them.
     creating: BTreeSet<String>,
     recent_deletions: RecentDeletions,

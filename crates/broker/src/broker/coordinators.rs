@@ -1,8 +1,6 @@
 //! The list of coordinators. The rest of the broker treats them alike.
 
-use std::collections::BTreeMap;
-
-use shore_base::Random;
+use shore_base::{Random, SmallMap};
 
 use crate::coordinator::{AnyCoordinator, Coordinator, Runtime};
 use crate::coordinator_topic::CoordinatorTopic;
@@ -27,7 +25,7 @@ impl Coordinators {
             transactions: Coordinator::new(Runtime::new(TxnConfig::new(settings), txn::Shared::default())),
             share: Coordinator::new(Runtime::new(
                 StateConfig::new(settings, env.node.memory_ceiling_bytes),
-                BTreeMap::new(),
+                SmallMap::new(),
             )),
         }
     }

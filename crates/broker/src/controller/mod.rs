@@ -23,11 +23,11 @@ mod quotas;
 mod reassignments;
 mod update_features;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::{Collect, Duration, Instant, Random, WallTime};
+use shore_base::{Collect, Duration, Instant, Random, SmallMap, WallTime};
 use shore_wire::api::ApiKey;
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
@@ -75,7 +75,7 @@ pub(crate) struct Controller {
     /// Batches that the quorum has not appended yet.
     proposals: VecDeque<Bytes>,
     topic_ids: Random,
-    sessions: BTreeMap<i32, Session>,
+    sessions: SmallMap<i32, Session>,
     /// The time of the last periodic leader election.
     last_periodic_election: Instant,
     waiting: VecDeque<Waiting>,
@@ -116,13 +116,13 @@ impl Controller {
             active_from: 0,
             queued_requests: Vec::new(),
             proposals: VecDeque::new(),
-            sessions: BTreeMap::new(),
+            sessions: SmallMap::new(),
             last_periodic_election: quorum.now,
             waiting: VecDeque::new(),
             outputs: VecDeque::new(),
         };
         let live = controller.image.live_brokers();
-        controller.sessions = live.map(|(id, _)| (id, Session::new(quorum.now))).collect_map();
+        controller.sessions = live.map(|(id, _)| (id, Session::new(quorum.now))).collect_small_map();
         controller.bootstrap();
         controller
     }

@@ -1,9 +1,8 @@
 //! Placement: which brokers hold the replicas of a partition.
 
-use shore_base::{Random, SmallSort, Uuid};
+use shore_base::{MapValues, Random, SmallMap, SmallSort, Uuid};
 use shore_wire::error::ErrorCode;
 use shore_wire::records::metadata::{MetadataRecord, PartitionRecord};
-use std::collections::BTreeMap;
 
 use super::partition_change::NO_LEADER;
 use super::{ApiError, Controller, MAX_RECORDS_PER_BATCH, too_many_records};
@@ -55,7 +54,7 @@ impl Ring {
 
 impl Placer {
     fn new(image: &MetadataImage, mut random: Random) -> Self {
-        let mut racks: BTreeMap<Option<&str>, Rack> = BTreeMap::new();
+        let mut racks: SmallMap<Option<&str>, Rack> = SmallMap::new();
         for (&id, broker) in &image.brokers {
             let rack = racks.entry(broker.rack.as_deref()).or_default();
             let ring = if broker.fenced { &mut rack.fenced } else { &mut rack.live };

@@ -144,7 +144,7 @@ impl<M: StateMachine> AnyCoordinator for Coordinator<M> {
             }
             CoordinatorNotice::TopicDeleted { ref name, .. } if **name == *M::TOPIC.name => {
                 self.paused_loads.clear();
-                while let Some((&partition, _)) = self.runtime.shards.first_key_value() {
+                while let Some((&partition, _)) = self.runtime.shards.first() {
                     self.run(env, replicas, |runtime, _| runtime.unload(partition));
                 }
             }

@@ -1,9 +1,8 @@
 //! The shards of a coordinator, and their lifecycle.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use shore_base::{Instant, WallTime};
+use shore_base::{Instant, SmallMap, WallTime};
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 
@@ -19,14 +18,14 @@ use crate::replica::WriteId;
 pub struct Runtime<M: StateMachine> {
     pub fx: Effects<M>,
     /// By partition. Clones of the runtime share a shard until one of them changes it.
-    pub shards: BTreeMap<i32, Arc<Shard<M>>>,
+    pub shards: SmallMap<i32, Arc<Shard<M>>>,
     /// The number of partitions of the topic, as of the last load.
     partition_count: i32,
 }
 
 impl<M: StateMachine> Runtime<M> {
     pub fn new(config: M::Config, shared: M::Shared) -> Self {
-        Self { fx: Effects::new(config, shared), shards: BTreeMap::new(), partition_count: 1 }
+        Self { fx: Effects::new(config, shared), shards: SmallMap::new(), partition_count: 1 }
     }
 
     pub const fn set_time(&mut self, now: Instant, wall: WallTime) -> &mut Self {

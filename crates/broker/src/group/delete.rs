@@ -1,7 +1,8 @@
 //! DeleteGroups and OffsetDelete.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use shore_base::SmallMap;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::delete_groups_response::DeletableGroupResult;
 use shore_wire::messages::offset_delete_request::OffsetDeleteRequestTopic;
@@ -33,8 +34,8 @@ impl GroupCoordinator {
     ) {
         let mut seen = BTreeSet::new();
         let mut results: Vec<DeletableGroupResult> = Vec::new();
-        let mut shards: BTreeMap<i32, Vec<usize>> = BTreeMap::new();
-        let mut tombstones: BTreeMap<i32, Vec<GroupRecord>> = BTreeMap::new();
+        let mut shards: SmallMap<i32, Vec<usize>> = SmallMap::new();
+        let mut tombstones: SmallMap<i32, Vec<GroupRecord>> = SmallMap::new();
         let mut share_groups = Vec::new();
         for id in request.groups_names.iter().filter(|id| seen.insert(id.as_str())) {
             let deleted = self.shard(id).and_then(|shard| {

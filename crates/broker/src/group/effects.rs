@@ -1,9 +1,8 @@
 //! What all shards of the group coordinator share.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use shore_base::{Random, Uuid};
+use shore_base::{Random, SmallMap, Uuid};
 use shore_wire::error::ErrorCode;
 use shore_wire::frame::MAX_STRING_BYTES;
 use shore_wire::messages::{JoinGroupResponse, SyncGroupResponse};
@@ -25,7 +24,7 @@ pub type Effects = coordinator::Effects<Groups>;
 #[derive(Clone, Debug)]
 pub struct Shared {
     /// Responses that wait for writes of several shards.
-    pub gathered: BTreeMap<RequestId, GatheredResponse>,
+    pub gathered: SmallMap<RequestId, GatheredResponse>,
     /// The checks of the offset retention begin when the first partition is loaded.
     pub is_retention_scheduled: bool,
     /// The number of the last state change of a share group.
@@ -36,7 +35,7 @@ pub struct Shared {
 impl Shared {
     /// `random` generates the ids of new members.
     pub fn new(random: Random) -> Self {
-        Self { gathered: BTreeMap::new(), is_retention_scheduled: false, last_ticket: 0, random }
+        Self { gathered: SmallMap::new(), is_retention_scheduled: false, last_ticket: 0, random }
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use shore_base::{Collect, Duration, Uuid, WallTime};
+use shore_base::{Collect, Duration, MapValues, Uuid, WallTime};
 use shore_wire::records::group::GroupRecord;
 use shore_wire::records::modern_group::ModernRecord;
 

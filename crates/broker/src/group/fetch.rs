@@ -1,8 +1,6 @@
 //! OffsetFetch.
 
-use std::collections::BTreeMap;
-
-use shore_base::Uuid;
+use shore_base::{SmallMap, Uuid};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
 use shore_wire::messages::offset_fetch_response::{
@@ -33,7 +31,7 @@ impl GroupCoordinator {
     pub fn fetch_offsets(&mut self, caller: &Caller<'_>, request: &OffsetFetchRequest, topics: &dyn ClusterMetadata) {
         let stable = request.require_stable;
         let mut groups = Vec::with_capacity(request.groups.len());
-        let mut shards: BTreeMap<i32, Vec<usize>> = BTreeMap::new();
+        let mut shards: SmallMap<i32, Vec<usize>> = SmallMap::new();
         for (index, group) in request.groups.iter().enumerate() {
             groups.push(match self.shard(&group.group_id) {
                 Ok(shard) => {

@@ -1,8 +1,8 @@
 //! Responses that cover several groups. They wait for the writes in flight of all partitions that hold these groups.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use shore_base::SmallMap;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::delete_groups_response::DeletableGroupResult;
 use shore_wire::messages::offset_fetch_response::OffsetFetchResponseGroup;
@@ -40,7 +40,7 @@ impl GroupCoordinator {
         &mut self,
         caller: &Caller<'_>,
         results: GroupResults,
-        shards: BTreeMap<i32, Vec<usize>>,
+        shards: SmallMap<i32, Vec<usize>>,
         other_parts: usize,
     ) {
         let waiting = Waiting::of(caller);

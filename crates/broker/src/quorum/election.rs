@@ -134,7 +134,8 @@ impl Quorum {
             State::Prospective(_) | State::Candidate(_) | State::Leader(_) | State::Resigned { .. }
         );
         let now = RequestState::Waiting { until: self.now };
-        self.voter_requests = self.other_voters().filter(|_| sends_requests).map(|voter| (voter, now)).collect_map();
+        self.voter_requests =
+            self.other_voters().filter(|_| sends_requests).map(|voter| (voter, now)).collect_small_map();
         if was_leader && !self.is_leader() {
             self.refuse_parked_fetches();
         }

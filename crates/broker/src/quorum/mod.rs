@@ -19,11 +19,11 @@ mod recovery;
 mod snapshot_file;
 mod snapshots;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::{Duration, Instant, Random, Uuid, WallTime};
+use shore_base::{Duration, Instant, Random, SmallMap, Uuid, WallTime};
 use shore_log::{Log, LogConfig, Origin, Read};
 use shore_wire::api::ApiKey;
 use shore_wire::batch::{BatchBuilder, BatchOptions, ControlKind};
@@ -87,7 +87,7 @@ pub(crate) struct Quorum {
     state: State,
     epoch_limit: EpochLimit,
     /// The voters that have not yet responded to the current state's Vote, BeginQuorumEpoch or EndQuorumEpoch request.
-    voter_requests: BTreeMap<i32, RequestState>,
+    voter_requests: SmallMap<i32, RequestState>,
     next_request: u32,
     fetcher: Fetcher,
     /// While the log has to be reopened: the offset at which it diverges from the leader's, or `i64::MAX` if a fetched
@@ -95,7 +95,7 @@ pub(crate) struct Quorum {
     truncation: Option<i64>,
     fetches: Vec<ParkedFetch>,
     /// The other nodes that have fetched the log from this leader.
-    replicas: BTreeMap<i32, Replica>,
+    replicas: SmallMap<i32, Replica>,
     random: Random,
     outputs: VecDeque<QuorumOutput>,
 }
@@ -160,12 +160,12 @@ impl Quorum {
             stored_election: None,
             state,
             epoch_limit: EpochLimit::default(),
-            voter_requests: BTreeMap::new(),
+            voter_requests: SmallMap::new(),
             next_request: 0,
             fetcher: Fetcher::new(now),
             truncation: None,
             fetches: Vec::new(),
-            replicas: BTreeMap::new(),
+            replicas: SmallMap::new(),
             outputs: VecDeque::new(),
         };
         quorum.configure_log();

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use shore_base::{Collect, Duration, Instant};
+use shore_base::{Collect, Duration, Instant, SmallMap};
 use shore_wire::records::metadata::PartitionRecord;
 
 use crate::image::{BrokerRegistration, MetadataImage};
@@ -24,7 +24,7 @@ pub(crate) struct Leadership {
     /// Whether the controller has refused `pending`, because this broker does not know the newest metadata yet.
     awaits_metadata: bool,
     /// All replicas but the leader.
-    followers: BTreeMap<i32, Follower>,
+    followers: SmallMap<i32, Follower>,
     /// The offsets of damaged or missing batches that no follower has either, each with the offset at which the kept
     /// files of a follower continue, or `i64::MAX`.
     lost_batches: BTreeMap<i64, i64>,
@@ -116,7 +116,7 @@ impl Leadership {
             let new = || Follower { broker_epoch: -1, end_offset: -1, log_start: -1, ..Follower::default() };
             (id, self.followers.get(&id).cloned().unwrap_or_else(new))
         };
-        self.followers = followers.map(follower).collect_map();
+        self.followers = followers.map(follower).collect_small_map();
     }
 
     /// The controller has confirmed these in-sync replicas.

@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use shore_base::{Duration, Instant, Random, Uuid};
+use shore_base::{Duration, Instant, Random, SmallMap, Uuid};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::FetchRequest;
 use std::collections::{BTreeMap, BTreeSet};
@@ -132,7 +132,7 @@ pub(crate) struct FetchSessions {
     /// `max.incremental.fetch.session.cache.slots`.
     slots: usize,
     random: Random,
-    sessions: BTreeMap<i32, Session>,
+    sessions: SmallMap<i32, Session>,
     /// The sessions of followers.
     of_followers: BTreeSet<i32>,
 }
@@ -167,7 +167,7 @@ struct Cached {
 
 impl FetchSessions {
     pub fn new(slots: usize, random: Random) -> Self {
-        Self { slots, random, sessions: BTreeMap::new(), of_followers: BTreeSet::new() }
+        Self { slots, random, sessions: SmallMap::new(), of_followers: BTreeSet::new() }
     }
 
     #[cfg(test)]

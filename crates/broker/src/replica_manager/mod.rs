@@ -38,7 +38,7 @@ mod strays;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shore_base::Random;
+use shore_base::{Random, SmallMap};
 use shore_log::Recovery;
 use shore_log::storage::ReadRange;
 
@@ -80,7 +80,7 @@ pub(crate) struct ReplicaManager {
     /// Partitions whose logs will be truncated, once the store has listed their files.
     reopening: BTreeMap<PartitionId, Reopening>,
     /// The replica fetchers, by leader id.
-    fetchers: BTreeMap<i32, Fetcher>,
+    fetchers: SmallMap<i32, Fetcher>,
     salvages: BTreeMap<PartitionId, Salvage>,
     parked_fetches: BTreeMap<RequestId, Box<ParkedFetch>>,
     /// The parked fetches of followers. There are few, and each waits for stored records of many partitions.
@@ -112,7 +112,7 @@ impl ReplicaManager {
             opening: BTreeMap::new(),
             is_recovering: false,
             reopening: BTreeMap::new(),
-            fetchers: BTreeMap::new(),
+            fetchers: SmallMap::new(),
             salvages: BTreeMap::new(),
             parked_fetches: BTreeMap::new(),
             follower_fetches: BTreeSet::new(),

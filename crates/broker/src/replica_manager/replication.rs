@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shore_base::{Collect, Duration, Instant};
+use shore_base::{Collect, Duration, Instant, MapValues};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::fetch_request::{FetchTopic, ForgottenTopic, ReplicaState};
 use shore_wire::messages::fetch_response::{EpochEndOffset, PartitionData};

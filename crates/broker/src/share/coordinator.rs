@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::{Duration, Uuid};
+use shore_base::{Duration, SmallMap, Uuid};
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 use shore_wire::frame::{EncodeError, Frame};
@@ -323,7 +323,7 @@ impl StateMachine for ShareStates {
     const BASE_SEQUENCE: i32 = 0;
 
     type Config = StateConfig;
-    type Shared = BTreeMap<RequestId, PendingResponse>;
+    type Shared = SmallMap<RequestId, PendingResponse>;
     type Record = ShareRecord;
     type FollowUp = FollowUp;
     /// The partition to prune.

@@ -1,9 +1,8 @@
 //! What all shards of the transaction coordinator share.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use shore_base::{Duration, Instant};
+use shore_base::{Duration, Instant, SmallMap};
 
 use super::add::GatheredAdd;
 use super::output::Markers;
@@ -21,7 +20,7 @@ pub type Effects = coordinator::Effects<Transactions>;
 #[derive(Clone, Debug, Default)]
 pub struct Shared {
     /// AddPartitionsToTxn responses that wait for the result of some transactions.
-    pub gathered: BTreeMap<RequestId, GatheredAdd>,
+    pub gathered: SmallMap<RequestId, GatheredAdd>,
     pub producer_ids: ProducerIds,
     /// Transaction markers, by the leader of their partitions.
     pub markers: Batcher<Markers>,

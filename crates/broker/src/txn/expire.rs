@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use shore_base::MapValues;
+
 use super::effects::Effects;
 use super::end::EndCause;
 use super::event::TxnEvent;

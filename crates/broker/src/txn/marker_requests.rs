@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use shore_base::Collect;
+use shore_base::{Collect, SmallMap};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use shore_wire::messages::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
@@ -41,7 +41,7 @@ impl TxnCoordinator {
     /// Sends markers to the leaders of their partitions. Deleted partitions need no markers. Markers for partitions
     /// without a leader are sent again later.
     pub(super) fn send_markers(&mut self, env: &mut Env, markers: Markers) {
-        let mut by_leader: BTreeMap<i32, Markers> = BTreeMap::new();
+        let mut by_leader: SmallMap<i32, Markers> = SmallMap::new();
         let mut immediate_results = Vec::new();
         for (topic, partition) in &markers.partitions {
             let record = env.metadata.topic_id(topic).and_then(|id| env.metadata.partition(id, *partition));

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use core::time::Duration;
-use shore_base::{Instant, WallTime};
+use shore_base::{Instant, SmallMap, WallTime};
 use shore_broker::NodeView;
 use shore_broker::group::{GroupEvent, GroupView, MemberView, RemovalReason, StateName};
 use shore_client::TopicPartition;
@@ -20,22 +20,22 @@ type Member = (String, String);
 #[derive(Default)]
 pub(crate) struct GroupChecker {
     retention: OffsetsRetention,
-    members: BTreeMap<Member, Session>,
+    members: SmallMap<Member, Session>,
     /// Members that asked to leave. The member id is empty if the request named only an instance id.
     leaving: BTreeSet<Member>,
     /// When each group entered its current state.
-    state_since: BTreeMap<String, Instant>,
+    state_since: SmallMap<String, Instant>,
     /// The largest known number of partitions, by group and topic, and then by generation.
-    partition_counts: BTreeMap<(String, String), BTreeMap<i32, i32>>,
+    partition_counts: SmallMap<(String, String), BTreeMap<i32, i32>>,
     offsets: BTreeMap<OffsetKey, Offset>,
     /// Cooperative groups with an incomplete assignment: the generation, and since when.
-    incomplete: BTreeMap<String, (i32, Instant)>,
+    incomplete: SmallMap<String, (i32, Instant)>,
     /// Groups in which a new client replaced a static member during the current generation.
     replaced: BTreeSet<String>,
     /// The subset of `replaced` whose assignment stays incomplete.
     stuck: BTreeSet<String>,
     /// The owned partitions that each member reported when it joined the group's newest generation.
-    claims: BTreeMap<String, (i32, BTreeMap<String, Claim>)>,
+    claims: SmallMap<String, (i32, BTreeMap<String, Claim>)>,
 }
 
 /// The partitions that a cooperative member owns, and the generation in which it got them.

@@ -9,11 +9,11 @@ mod transaction_logs;
 mod transactions;
 mod wire;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt;
 
 use core::time::Duration;
-use shore_base::{ConnId, Instant, NodeId, Uuid, WallTime};
+use shore_base::{ConnId, Instant, NodeId, SmallMap, Uuid, WallTime};
 use shore_broker::NodeView;
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::group::{GroupEvent, StateName};
@@ -50,10 +50,10 @@ pub struct Checker {
     violations: Vec<Violation>,
     wire: WireChecker,
     /// The node of each client connection. Requests between nodes are not checked.
-    connections: BTreeMap<ConnId, NodeId>,
-    nodes: BTreeMap<NodeId, NodeChecker>,
+    connections: SmallMap<ConnId, NodeId>,
+    nodes: SmallMap<NodeId, NodeChecker>,
     /// The clocks that have drifted.
-    clocks: BTreeMap<NodeId, NodeClock>,
+    clocks: SmallMap<NodeId, NodeClock>,
     /// Whether any node has opened a log again, after a restart or to truncate it.
     has_reopened_log: bool,
     has_memory_ceiling: bool,

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shore_base::{Instant, NodeId};
+use shore_base::{Instant, NodeId, SmallMap};
 use shore_broker::group::GroupView;
 use shore_broker::share::{Change, RecordState, ShareEvent};
 use shore_sim::{ActorEvent, ActorId};
@@ -27,7 +27,7 @@ pub(crate) fn is_modern(group_or_client: &str) -> bool {
 #[derive(Default)]
 pub(crate) struct ModernGroupChecker {
     /// The members, each with whether it is in the share group.
-    members: BTreeMap<ActorId, bool>,
+    members: SmallMap<ActorId, bool>,
     records: BTreeMap<(i32, i64), Record>,
 }
 
@@ -37,7 +37,7 @@ struct Record {
     is_accepted: bool,
     has_reached_limit: bool,
     /// The leaders that have a lock on the record, with their epochs and the ends of the locks.
-    locks: BTreeMap<NodeId, (i32, Instant)>,
+    locks: SmallMap<NodeId, (i32, Instant)>,
     /// The highest leader epoch with a delivery.
     delivered_in: Option<i32>,
     /// The leader epoch in which a final state was stored.

@@ -1,6 +1,6 @@
 //! Invariants about a node's own state, from its events and its view: log offsets, leader epochs and registrations.
 
-use shore_base::NodeId;
+use shore_base::{NodeId, SmallMap};
 use shore_broker::NodeView;
 use shore_broker::view::{LogView, PartitionView};
 use std::collections::BTreeMap;
@@ -14,7 +14,7 @@ pub(crate) struct NodeChecker {
     /// How often a node was started.
     starts: u64,
     /// The last registration of each broker: the value of `starts` and the broker epoch.
-    registrations: BTreeMap<NodeId, (u64, i64)>,
+    registrations: SmallMap<NodeId, (u64, i64)>,
 }
 
 impl NodeChecker {

@@ -1,6 +1,7 @@
 //! Invariants about records, from what producers and consumers observe.
 
 use bytes::Bytes;
+use shore_base::SmallMap;
 use shore_client::ClientError;
 use shore_client::{Isolation, OffsetReset};
 use shore_sim::SendFailure;
@@ -19,7 +20,7 @@ pub type ReadRecords = BTreeMap<(String, i32), BTreeMap<i64, Bytes>>;
 
 #[derive(Default)]
 pub(crate) struct RecordChecker {
-    names: BTreeMap<ActorId, String>,
+    names: SmallMap<ActorId, String>,
     /// The group of each consumer and processor, by client name.
     groups: BTreeMap<String, String>,
     /// Groups that read committed records only.
@@ -42,7 +43,7 @@ pub(crate) struct RecordChecker {
     lost_sequences: BTreeSet<TopicAndPartition>,
     /// Partitions that rejected the first batch of a producer, because they had later ones already.
     overtaken_first_batches: BTreeSet<TopicAndPartition>,
-    members: BTreeMap<ActorId, Member>,
+    members: SmallMap<ActorId, Member>,
     /// The owner of each partition, by group and generation.
     owners: BTreeMap<(String, i32), BTreeMap<TopicAndPartition, ActorId>>,
     /// The offsets that each group consumed.

@@ -1,6 +1,6 @@
 //! The topics of a run, and which changes to them allow records to disappear or move.
 
-use shore_base::Uuid;
+use shore_base::{SmallMap, Uuid};
 use shore_sim::{Action, AdminAction};
 use std::collections::BTreeMap;
 
@@ -14,10 +14,10 @@ pub(crate) type OffsetKey = (String, String, i32);
 #[derive(Default)]
 pub(crate) struct Topics {
     /// The ids of all existing topics.
-    ids: BTreeMap<String, Uuid>,
+    ids: SmallMap<String, Uuid>,
     /// The names of all topics, deleted ones included.
-    names: BTreeMap<Uuid, String>,
-    changes: BTreeMap<String, Changes>,
+    names: SmallMap<Uuid, String>,
+    changes: SmallMap<String, Changes>,
 }
 
 /// The changes so far to all topics that have had a given name.

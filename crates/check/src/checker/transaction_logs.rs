@@ -1,7 +1,7 @@
 //! Invariants about transactions, from the events of coordinators and the batches in the logs: allowed state changes,
 //! fenced producers, and the aborted transactions that fetch responses list.
 
-use shore_base::Uuid;
+use shore_base::{SmallMap, Uuid};
 use shore_broker::txn::{TransactionState, TxnEvent};
 use shore_wire::batch::{BatchView, ControlKind};
 use shore_wire::messages::fetch_response::PartitionData;
@@ -61,7 +61,7 @@ struct AbortedTransaction {
 #[derive(Default)]
 pub(crate) struct TransactionStates {
     /// The last known state of each transactional id.
-    states: BTreeMap<String, TransactionState>,
+    states: SmallMap<String, TransactionState>,
 }
 
 impl TransactionStates {

@@ -1,6 +1,7 @@
 //! Invariants about transactions, from what producers did and consumers read.
 
 use bytes::Bytes;
+use shore_base::SmallMap;
 use shore_client::Isolation;
 use shore_sim::{Action, ActorEvent, ActorId, ClientSpec, Event, EventKind, TransactionStep};
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,12 +20,12 @@ const ORDER: &str = "28: processors keep the order of each key";
 pub(crate) struct TransactionChecker {
     transactions: Vec<Transaction>,
     /// The current or latest transaction of each client, as an index into `transactions`.
-    current: BTreeMap<ActorId, usize>,
+    current: SmallMap<ActorId, usize>,
     /// The names of consumers and processors that read committed records only.
     committed_only: BTreeSet<String>,
     /// The topics that processors read and write.
     processed: BTreeSet<(String, String)>,
-    names: BTreeMap<ActorId, String>,
+    names: SmallMap<ActorId, String>,
     /// The transactions that contain a record, by topic and value.
     transactions_of: BTreeMap<(String, Bytes), Vec<usize>>,
     keys: BTreeMap<Bytes, Bytes>,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use shore_base::NodeId;
+use shore_base::{NodeId, SmallMap};
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::view::{BrokerView, LogView, NodeView, PartitionView, StoreView};
 use shore_log::BatchHeader;
@@ -17,11 +17,11 @@ pub(super) struct AgreementChecker {
     /// The leader of each leader epoch.
     leaders: BTreeMap<(Partition, i32), i32>,
     /// The controller of each epoch.
-    controllers: BTreeMap<i32, NodeId>,
+    controllers: SmallMap<i32, NodeId>,
     /// The newest epoch that each node has known.
-    epochs: BTreeMap<NodeId, i32>,
+    epochs: SmallMap<NodeId, i32>,
     /// Like `epochs`, but updated only when the node has stored all its changes. A restart may lose a later epoch.
-    stored_epochs: BTreeMap<NodeId, i32>,
+    stored_epochs: SmallMap<NodeId, i32>,
     /// The batches below the high watermark of any replica, by base offset.
     committed: BTreeMap<Partition, BTreeMap<i64, BatchHeader>>,
 }

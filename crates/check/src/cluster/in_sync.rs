@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use shore_base::{NodeId, Uuid};
+use shore_base::{NodeId, SmallMap, Uuid};
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::{Durability, node_directory};
 use shore_log::Log;
@@ -27,7 +27,7 @@ pub(super) struct InSyncChecker {
     durability: Durability,
     /// The newest epoch of the quorum that has had a controller, and that controller.
     controller: (i32, NodeId),
-    topics: BTreeMap<Arc<str>, Uuid>,
+    topics: SmallMap<Arc<str>, Uuid>,
     partitions: BTreeMap<Partition, State>,
     /// Brokers that have lost files, and are not ready again. The controller may not know of the loss yet.
     unreported_losses: BTreeSet<NodeId>,
@@ -79,7 +79,7 @@ impl InSyncChecker {
         Self {
             durability,
             controller: (0, first_voter),
-            topics: BTreeMap::new(),
+            topics: SmallMap::new(),
             partitions: BTreeMap::new(),
             unreported_losses: BTreeSet::new(),
             has_allowed_loss: false,

@@ -6,12 +6,12 @@
 pub mod calls;
 mod requests;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use core::time::Duration;
-use shore_base::Instant;
+use shore_base::{Instant, MapValues, SmallMap};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::{FindCoordinatorRequest, KafkaMessage, StrBytes};
 
@@ -28,7 +28,7 @@ use crate::network::{Network, NetworkEvent, Reports, Target};
 #[derive(Clone)]
 pub struct Admin {
     network: Network<Purpose>,
-    calls: BTreeMap<CallId, PendingCall>,
+    calls: SmallMap<CallId, PendingCall>,
     events: VecDeque<AdminEvent>,
     next_call: u64,
     now: Instant,
@@ -139,7 +139,7 @@ impl Admin {
     pub fn new(config: ClientConfig) -> Self {
         Self {
             network: Network::new(config, "admin network"),
-            calls: BTreeMap::new(),
+            calls: SmallMap::new(),
             events: VecDeque::new(),
             next_call: 0,
             now: Instant::ZERO,

@@ -1,9 +1,8 @@
 //! The configs of a consumer.
 
-use std::collections::BTreeMap;
-
 use core::fmt;
 use core::time::Duration;
+use shore_base::SmallMap;
 
 use super::Assignor;
 use crate::config::ClientConfig;
@@ -24,7 +23,7 @@ pub struct ConsumerConfig {
     pub has_record_limit: bool,
     pub auto_offset_reset: OffsetReset,
     /// Per-topic overrides of `auto_offset_reset`.
-    pub topic_offset_resets: BTreeMap<String, OffsetReset>,
+    pub topic_offset_resets: SmallMap<String, OffsetReset>,
     pub isolation: Isolation,
     /// `enable.auto.commit` and `auto.commit.interval.ms`.
     pub auto_commit: Option<Duration>,
@@ -67,7 +66,7 @@ impl Default for ConsumerConfig {
             remote_assignor: None,
             has_record_limit: false,
             auto_offset_reset: OffsetReset::Latest,
-            topic_offset_resets: BTreeMap::new(),
+            topic_offset_resets: SmallMap::new(),
             isolation: Isolation::ReadUncommitted,
             auto_commit: Some(Duration::from_secs(5)),
             session_timeout: Duration::from_secs(45),

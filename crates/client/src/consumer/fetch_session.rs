@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use shore_base::Instant;
+use shore_base::{Instant, MapValues, SmallMap};
 use shore_wire::messages::fetch_request::ForgottenTopic;
 use shore_wire::messages::{StrBytes, Uuid};
 
@@ -11,7 +11,7 @@ use crate::cluster::{Cluster, TopicPartition};
 /// The fetch sessions, by broker.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Sessions {
-    pub by_node: BTreeMap<i32, Session>,
+    pub by_node: SmallMap<i32, Session>,
 }
 
 /// The session with one broker.

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
-use shore_base::{Collect, Instant, Uuid};
+use shore_base::{Collect, Instant, MapValues, SmallMap, Uuid};
 use shore_wire::error::ErrorCode;
 use shore_wire::message;
 use shore_wire::messages::share_fetch_response::PartitionData;
@@ -48,7 +48,7 @@ impl Acknowledgement {
 #[derive(Clone, Default)]
 pub(super) struct Share {
     /// By broker.
-    sessions: BTreeMap<i32, Session>,
+    sessions: SmallMap<i32, Session>,
     /// Acquired records that the owner has not polled yet, with their broker.
     pub buffered: VecDeque<(i32, Records)>,
 }
@@ -89,8 +89,8 @@ impl Consumer {
     }
 
     pub(super) fn pump_share(&mut self) {
-        let mut wanted: BTreeMap<i32, Partitions> =
-            self.share.sessions.keys().map(|node| (*node, Partitions::new())).collect_map();
+        let mut wanted: SmallMap<i32, Partitions> =
+            self.share.sessions.keys().map(|node| (*node, Partitions::new())).collect_small_map();
         for (id, tp) in self.modern.owned.iter().filter(|_| self.in_poll && self.share.buffered.is_empty()) {
             if self.partitions.get(tp).is_none_or(|state| state.paused) {
                 continue;

@@ -4,11 +4,11 @@ mod metadata;
 mod reports;
 mod versions;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
 use bytes::Bytes;
 use core::time::Duration;
-use shore_base::{ConnId, Instant, Random, earlier};
+use shore_base::{ConnId, Instant, Random, SmallMap, earlier};
 use shore_wire::frame::{
     Frame, MAX_STRING_BYTES, decode_request, decode_request_head, decode_response, encode_request,
     response_correlation_id,
@@ -51,8 +51,8 @@ pub(crate) enum NetworkEvent<T> {
 pub(crate) struct Network<T> {
     pub config: ClientConfig,
     pub cluster: Cluster,
-    conns: BTreeMap<ConnId, Connection<T>>,
-    targets: BTreeMap<Target, TargetState>,
+    conns: SmallMap<ConnId, Connection<T>>,
+    targets: SmallMap<Target, TargetState>,
     /// The brokers whose addresses the client has needed since the last metadata response, but did not know.
     unknown_brokers: BTreeSet<i32>,
     next_conn: u64,
@@ -98,7 +98,7 @@ struct Connection<T> {
 enum ConnState {
     Dialling { until: Instant },
     Negotiating,
-    Ready { versions: BTreeMap<i16, (i16, i16)> },
+    Ready { versions: SmallMap<i16, (i16, i16)> },
 }
 
 #[derive(Clone)]
@@ -121,8 +121,8 @@ impl<T> Network<T> {
         Self {
             config,
             cluster: Cluster::default(),
-            conns: BTreeMap::new(),
-            targets: BTreeMap::new(),
+            conns: SmallMap::new(),
+            targets: SmallMap::new(),
             unknown_brokers: BTreeSet::new(),
             next_conn: 1,
             next_correlation: 0,

@@ -1,8 +1,6 @@
 //! Reports about requests and connections, for owners that measure them.
 
-use std::collections::BTreeMap;
-
-use shore_base::Instant;
+use shore_base::{Instant, SmallMap};
 use shore_wire::api::ApiKey;
 
 use super::{Network, Target};
@@ -14,7 +12,7 @@ pub struct Reports {
     pub level: ReportLevel,
     collected: Vec<NetworkReport>,
     /// The last reported size of each queue.
-    queue_sizes: BTreeMap<Target, u32>,
+    queue_sizes: SmallMap<Target, u32>,
 }
 
 /// Which reports a client collects.

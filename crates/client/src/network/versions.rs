@@ -93,7 +93,7 @@ impl<T> Network<T> {
         }
         let allowed =
             |api: &ApiVersion| (api.api_key, (api.min_version, api.max_version.min(self.newest_allowed(api.api_key))));
-        let versions = response.api_keys.iter().map(allowed).collect_map();
+        let versions = response.api_keys.iter().map(allowed).collect_small_map();
         if let Some(connection) = self.conns.get_mut(&conn) {
             connection.state = ConnState::Ready { versions };
         }

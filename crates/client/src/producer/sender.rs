@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use shore_base::Instant;
+use shore_base::{Instant, SmallMap};
 use shore_wire::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use shore_wire::messages::{KafkaMessage, ProduceRequest, StrBytes, Uuid};
 
@@ -41,7 +41,7 @@ impl Producer {
     }
 
     fn report_queue_sizes(&mut self) {
-        let mut sizes: BTreeMap<i32, u32> = BTreeMap::new();
+        let mut sizes: SmallMap<i32, u32> = SmallMap::new();
         for (topic, topic_queue) in &self.topics {
             for (partition, queue) in (0..).zip(&topic_queue.partitions) {
                 let Some(leader) = self.network.cluster.leader(topic, partition) else { continue };

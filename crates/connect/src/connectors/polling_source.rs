@@ -1,13 +1,13 @@
 //! Polls tables for new and changed rows, like Confluent's JDBC source. It sees no deletions, and only the last of
 //! several updates between two polls.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use regex_lite::Regex;
 use shore_app::external::External;
 use shore_app::external::database::{Column, ColumnDefault, Datum, Definition, Row, Table, Type};
-use shore_base::{Duration, SmallSort};
+use shore_base::{Duration, SmallMap, SmallSort};
 
 use super::columns::to_data;
 use super::{MAX_BATCH, Source, SourceContext, SourceRecord, System, check_offset_field};
@@ -30,7 +30,7 @@ struct PollingSource {
     has_plain_numbers: bool,
     poll_interval: Duration,
     /// The position of the last selected row of each table.
-    positions: BTreeMap<String, Position>,
+    positions: SmallMap<String, Position>,
     selected: VecDeque<(Arc<Definition>, Row, Position)>,
 }
 
@@ -53,7 +53,7 @@ pub(super) fn read(config: &mut Reader) -> Box<dyn Source> {
         rejects_nullable: config.flag("validate.non.null", true),
         has_plain_numbers: config.choice("numeric.mapping", &["none", "best_fit"]) == "best_fit",
         poll_interval: config.interval("poll.interval.ms", 5_000),
-        positions: BTreeMap::new(),
+        positions: SmallMap::new(),
         selected: VecDeque::new(),
     })
 }

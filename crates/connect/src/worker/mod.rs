@@ -20,7 +20,7 @@ use shore_app::{
     ActorEvent, ActorState, Application, ClientId, ClientOutput, Clients, Clock, Context, HttpRequest, HttpResponse,
     Output, RequestId,
 };
-use shore_base::{Duration, Instant, SmallSort, WallTime, calendar};
+use shore_base::{Duration, Instant, SmallMap, SmallSort, WallTime, calendar};
 use shore_client::{
     AdminEvent, AnyClient, AnyEvent, CallId, CallOptions, ClientConfig, Input, ProducerConfig, ProducerEvent, calls,
 };
@@ -64,7 +64,7 @@ pub struct Worker {
     life: Life,
     shutdown_deadline: Option<Instant>,
     /// The last status that this worker has written for each of its jobs.
-    reported: BTreeMap<Job, Value>,
+    reported: SmallMap<Job, Value>,
     /// Covers the writes of `reconcile`.
     last_write: SyncTicket,
     last_http_request: u32,
@@ -128,7 +128,7 @@ impl Worker {
             group,
             life: Life::New,
             shutdown_deadline: None,
-            reported: BTreeMap::new(),
+            reported: SmallMap::new(),
             last_write: SyncTicket::default(),
             last_http_request: 0,
             cluster_topics: Vec::new(),

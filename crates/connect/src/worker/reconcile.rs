@@ -1,10 +1,9 @@
 //! Compares what is with what should be: the running tasks, their statuses, and the task configs. Nothing here depends
 //! on having seen a change, so a worker can take over at any time.
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use shore_base::Collect;
+use shore_base::{Collect, SmallMap};
 
 use super::group::Phase;
 use super::state::{Job, Target, Topic};
@@ -47,7 +46,7 @@ impl Worker {
             }
             _ => None,
         };
-        let wanted: BTreeMap<TaskId, Rc<Connector>> = jobs.iter().filter_map(runnable).collect_map();
+        let wanted: SmallMap<TaskId, Rc<Connector>> = jobs.iter().filter_map(runnable).collect_small_map();
         for (id, task) in &mut self.tasks {
             let is_outdated = wanted.get(id).is_none_or(|connector| !Rc::ptr_eq(connector, &task.connector));
             let is_restarted =
@@ -73,8 +72,8 @@ impl Worker {
     /// `is_current` tells whether the state has all earlier writes of this worker. Returns whether it has written.
     fn report_statuses(&mut self, jobs: &[Job], is_current: bool) -> bool {
         let state = &self.storage.state;
-        let statuses: BTreeMap<Job, Value> =
-            jobs.iter().filter_map(|job| Some((job.clone(), self.status_of(job)?))).collect_map();
+        let statuses: SmallMap<Job, Value> =
+            jobs.iter().filter_map(|job| Some((job.clone(), self.status_of(job)?))).collect_small_map();
         let mut writes = Vec::new();
         for job in state.jobs() {
             let stored = state.status(&job);

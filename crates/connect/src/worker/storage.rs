@@ -1,9 +1,8 @@
 //! Where a worker keeps its [`State`]. A standalone worker has it in memory, and copies the offsets to a file.
 
-use std::collections::BTreeMap;
-
 use shore_app::external::{HOME, SharedFiles};
 use shore_app::{Clients, Clock};
+use shore_base::SmallMap;
 
 use super::state::{State, Target, Topic};
 use super::topics::Topics;
@@ -19,7 +18,7 @@ pub(crate) struct Storage {
     pub has_changed: bool,
     pub backend: Backend,
     /// When the status of each active topic was written, by its key.
-    tracked_topics: BTreeMap<String, SyncTicket>,
+    tracked_topics: SmallMap<String, SyncTicket>,
 }
 
 #[derive(Clone)]
@@ -34,7 +33,7 @@ pub(crate) struct SyncTicket(pub u64);
 
 impl Storage {
     pub fn new(backend: Backend) -> Self {
-        Self { state: State::default(), has_changed: true, backend, tracked_topics: BTreeMap::new() }
+        Self { state: State::default(), has_changed: true, backend, tracked_topics: SmallMap::new() }
     }
 
     /// A null value is a tombstone.

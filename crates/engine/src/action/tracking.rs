@@ -2,11 +2,9 @@
 //!
 //! Most actions end later than the call that begins them: a node takes time to stop, and a partition to move.
 
-use std::collections::BTreeMap;
-
 use core::time::Duration;
 use shore_app::{ActionId, ActorEvent};
-use shore_base::{Instant, NodeId};
+use shore_base::{Instant, MapValues, NodeId, SmallMap};
 use shore_client::TopicPartition;
 
 use super::ActionError;
@@ -23,7 +21,7 @@ pub struct Ticket(pub u32);
 
 #[derive(Clone, Default)]
 pub(crate) struct TrackedActions {
-    pending: BTreeMap<Ticket, TrackedAction>,
+    pending: SmallMap<Ticket, TrackedAction>,
     last: u32,
     last_action_id: u64,
 }

@@ -1,9 +1,9 @@
 //! The program's side: a world without nodes, whose clients reach their cluster through reports.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use shore_app::{ActorEvent, ClientId, HttpRequest, HttpResponse};
-use shore_base::{ConnId, Instant, WallTime};
+use shore_base::{ConnId, Instant, SmallMap, WallTime};
 use shore_client::{AnyClient, ConsumerEvent, Input, Output, ProducerEvent, SendId, SendProgress, TopicPartition};
 
 use super::{
@@ -18,7 +18,7 @@ pub(crate) struct Uplink {
     pub brokers: Vec<(String, u16)>,
     reports: Reports,
     /// The last reported status of each open client.
-    reported: BTreeMap<ActorId, Status>,
+    reported: SmallMap<ActorId, Status>,
     /// The clients whose status may differ from the reported one.
     changed: BTreeSet<ActorId>,
     /// The open connections. The cluster learns of a close one tick later, so arrivals for closed ones are filtered

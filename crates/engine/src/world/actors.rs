@@ -5,6 +5,7 @@ use std::sync::Arc;
 use shore_app::{
     ActorEvent, Application, ClientId, ClientOutput, Clock, LocalFiles, Output, ProcessEvent, ProcessId, Signal,
 };
+use shore_base::MapValues;
 use shore_client::{AnyClient, ClientConfig, Input};
 
 use super::{Engine, Sender, WorldOutput};

@@ -1,10 +1,8 @@
 //! What a world gives to its applications.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
 use shore_app::{Application, Clock, Context, Environment, Host, LogDirectories};
-use shore_base::{NodeId, Random};
+use shore_base::{NodeId, Random, SmallMap};
 use shore_broker::node_directory;
 use shore_client::ClientConfig;
 use shore_log::storage::ReadRange;
@@ -16,7 +14,7 @@ use crate::node::NodeSlot;
 use crate::remote::Uplink;
 
 /// The newest API versions that clients may use, by the clients' names.
-pub(crate) type VersionLimits = BTreeMap<String, Vec<(ApiKey, i16)>>;
+pub(crate) type VersionLimits = SmallMap<String, Vec<(ApiKey, i16)>>;
 
 impl Engine {
     /// Calls the application of an actor, if it has one. [`Engine::drive_actor`] carries out the outputs.
@@ -69,7 +67,7 @@ pub(crate) struct AppHost<'a> {
     clock: Clock,
     seed: u64,
     tracks_records: bool,
-    nodes: &'a BTreeMap<NodeId, NodeSlot>,
+    nodes: &'a SmallMap<NodeId, NodeSlot>,
     version_limits: &'a VersionLimits,
     uplink: Option<&'a Uplink>,
 }

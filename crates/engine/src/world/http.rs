@@ -1,9 +1,8 @@
 //! Carries HTTP requests to the applications that have an endpoint, and their responses back. Each request has its
 //! own connection, over the link between its sender and the service.
 
-use std::collections::BTreeMap;
-
 use shore_app::{HttpRequest, HttpResponse, RequestId};
+use shore_base::SmallMap;
 
 use super::{Engine, WorldOutput};
 use crate::action::HttpEffect;
@@ -18,7 +17,7 @@ const MAX_EXCHANGES: usize = 2_000;
 
 #[derive(Clone, Default)]
 pub(super) struct Http {
-    exchanges: BTreeMap<RequestId, Exchange>,
+    exchanges: SmallMap<RequestId, Exchange>,
     last_id: u64,
 }
 

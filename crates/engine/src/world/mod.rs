@@ -10,12 +10,12 @@ mod nodes;
 mod processes;
 mod programs;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use bytes::Bytes;
 use shore_app::HttpResponse;
 use shore_app::external::External;
-use shore_base::{ConnId, Instant, NodeId, Random, WallTime};
+use shore_base::{ConnId, Instant, MapValues, NodeId, Random, SmallMap, WallTime};
 use shore_broker::{Input, Node, NodeConfig};
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{StoreCall, StoreOp};
@@ -55,13 +55,13 @@ pub struct Engine {
     is_shutting_down: bool,
     /// `None` if actions cannot change the speed.
     pub(crate) speed: Option<Speed>,
-    pub(crate) nodes: BTreeMap<NodeId, NodeSlot>,
+    pub(crate) nodes: SmallMap<NodeId, NodeSlot>,
     pub(crate) links: Links,
     /// Set if this world has only clients, whose cluster runs in another world.
     pub(crate) uplink: Option<Uplink>,
     /// Outbound connections to remote nodes, each with its local node and that node's id for it. `None` if the host has
     /// no network.
-    peers: Option<BTreeMap<ConnId, (NodeId, ConnId)>>,
+    peers: Option<SmallMap<ConnId, (NodeId, ConnId)>>,
     pub(crate) actors: Actors,
     pub(crate) external: External,
     pub(crate) catalogue: Box<dyn Catalogue>,
@@ -127,7 +127,7 @@ impl Engine {
             is_paused: false,
             is_shutting_down: false,
             speed: None,
-            nodes: BTreeMap::new(),
+            nodes: SmallMap::new(),
             links: Links::new(seed),
             uplink: None,
             peers: None,
@@ -135,7 +135,7 @@ impl Engine {
             external: External::default(),
             catalogue: Box::new(catalogue),
             http: Http::default(),
-            version_limits: BTreeMap::new(),
+            version_limits: SmallMap::new(),
             tracked: TrackedActions::default(),
             rules: Rules::new(seed),
             rolling_restart: None,

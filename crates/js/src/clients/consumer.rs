@@ -80,7 +80,7 @@ impl Cluster {
                     .topics
                     .into_iter()
                     .map(|(topic, is_earliest)| (topic, reset(is_earliest)))
-                    .collect_map(),
+                    .collect_small_map(),
                 isolation: if options.read_uncommitted { Isolation::ReadUncommitted } else { Isolation::ReadCommitted },
                 // The JavaScript side commits offsets and assigns partitions.
                 auto_commit: None,

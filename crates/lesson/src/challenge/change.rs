@@ -1,9 +1,9 @@
 //! A set-up as a list of settings, and the changes between two set-ups.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-use shore_base::Collect;
+use shore_base::{Collect, SmallMap};
 use shore_sim::Action;
 
 /// A setting whose value differs from the start state.
@@ -62,7 +62,7 @@ pub enum Setting {
     },
 }
 
-pub(super) type Settings = BTreeMap<Setting, String>;
+pub(super) type Settings = SmallMap<Setting, String>;
 
 /// A line of a change on the page: "acks from 1 to **all**".
 #[derive(Debug, PartialEq, Eq)]
@@ -101,7 +101,7 @@ pub(super) fn with_changes(start: &Settings, changes: &[Change]) -> Settings {
         Setting::TopicConfig { topic, .. } => partition_count(&settings, topic) > 0,
         _ => true,
     };
-    settings.clone().into_iter().filter(|(setting, _)| exists(setting)).collect_map()
+    settings.clone().into_iter().filter(|(setting, _)| exists(setting)).collect_small_map()
 }
 
 /// 0 without the topic.

@@ -358,7 +358,7 @@ fn connectors(world: &World) -> Settings {
     let setting = |ConnectorView { name, config, .. }| {
         (Setting::Connector { name: name.clone() }, Action::Connect(ConnectAction::Put { name, config }).to_string())
     };
-    world.connectors().into_iter().map(setting).collect_map()
+    world.connectors().into_iter().map(setting).collect_small_map()
 }
 
 fn running_clients(world: &World) -> impl Iterator<Item = (Setting, String)> {

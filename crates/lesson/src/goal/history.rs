@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use bytes::Bytes;
-use shore_base::{ConnId, Duration};
+use shore_base::{ConnId, Duration, SmallMap};
 use shore_sim::{Action, ActorEvent, ActorId, ClientAction, Event, EventKind, StreamsSpec, TerminalAction};
 use shore_wire::api::ApiKey;
 use shore_wire::frame::{decode_request_head, decode_response, response_correlation_id};
@@ -12,27 +12,27 @@ use shore_wire::messages::ProduceResponse;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct History {
-    names: BTreeMap<ActorId, String>,
+    names: SmallMap<ActorId, String>,
     /// The group of each consumer and processor, by client name.
     groups: BTreeMap<String, String>,
     /// The number of actions, by verb.
-    pub actions: BTreeMap<String, u64>,
+    pub actions: SmallMap<String, u64>,
     /// The clients that have crashed, oldest first.
     pub crashed: Vec<String>,
     /// The number of starts, by node id.
-    pub starts: BTreeMap<i32, u64>,
+    pub starts: SmallMap<i32, u64>,
     /// The versions of Produce requests without a response.
-    pending_produces: BTreeMap<(ConnId, i32), i16>,
+    pending_produces: SmallMap<(ConnId, i32), i16>,
     /// How often Produce responses had each error code.
-    pub produce_errors: BTreeMap<i16, u64>,
+    pub produce_errors: SmallMap<i16, u64>,
     /// Partitions that were revoked since a member last joined or left, by group.
-    pub revoked_partitions: BTreeMap<String, u64>,
+    pub revoked_partitions: SmallMap<String, u64>,
     /// All revocations of partitions, by group.
-    pub revocations: BTreeMap<String, u64>,
+    pub revocations: SmallMap<String, u64>,
     /// The number of problems that each client has reported.
-    pub errors: BTreeMap<String, u64>,
+    pub errors: SmallMap<String, u64>,
     /// Whether each test of the Code tab has passed when it last ran.
-    pub test_results: BTreeMap<String, bool>,
+    pub test_results: SmallMap<String, bool>,
     /// How long the last finished task has taken.
     pub waited: Duration,
     /// The application of a challenge's reference solution.

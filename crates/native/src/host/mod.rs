@@ -1,7 +1,7 @@
 //! Runs nodes and their sockets on one thread. Each iteration of the event loop reads requests, runs the nodes,
 //! executes their store calls, and sends responses.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use mio::net::TcpListener;
 use mio::{Events, Interest, Poll, Token, Waker};
-use shore_base::{ConnId, NodeId};
+use shore_base::{ConnId, NodeId, SmallMap};
 use shore_broker::Role;
 use shore_client::calls::{self, NewTopic};
 use shore_client::{AnyClient, CallOptions, ClientError, Response};
@@ -113,7 +113,7 @@ pub struct Host<'a> {
     /// Connections to close, and the reasons for the log. An empty reason is not logged.
     to_close: Vec<(ConnId, String)>,
     /// The addresses of the connections that this iteration has closed, by reason.
-    closed: BTreeMap<String, Vec<SocketAddr>>,
+    closed: SmallMap<String, Vec<SocketAddr>>,
     /// The memory that the requests of all connections use.
     request_bytes: BufferedBytes,
     resume_accepting_at: Option<Instant>,
@@ -153,7 +153,7 @@ impl<'a> Host<'a> {
             to_receive: Vec::new(),
             to_send: Vec::new(),
             to_close: Vec::new(),
-            closed: BTreeMap::new(),
+            closed: SmallMap::new(),
             request_bytes: BufferedBytes::default(),
             resume_accepting_at: None,
             next_timeout_check: now,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use shore_app::{ActionId, HttpRequest};
-use shore_base::{Collect, NodeId};
+use shore_base::{Collect, NodeId, SmallMap};
 use shore_broker::NodeView;
 use shore_client::calls::{self, ConfigResource, NewTopic};
 use shore_client::{AnyCall, TopicPartition};
@@ -182,6 +182,6 @@ pub(super) fn spread_partitions(engine: &Engine) -> Placement {
 
 fn alter_configs(kind: i8, name: String, config: BTreeMap<String, String>, reset: Vec<String>) -> AnyCall {
     let set = config.into_iter().map(|(name, value)| (name, Some(value)));
-    let changes: BTreeMap<_, _> = reset.into_iter().map(|name| (name, None)).chain(set).collect_map();
+    let changes: SmallMap<_, _> = reset.into_iter().map(|name| (name, None)).chain(set).collect_small_map();
     calls::alter_configs(&ConfigResource::new(kind, name), changes).into()
 }

@@ -1,9 +1,9 @@
 //! The cluster's admin client.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use shore_app::{ActionId, ActorEvent, ActorState, Application, ClientId, HttpRequest, HttpResponse, Output};
-use shore_base::Instant;
+use shore_base::{Instant, SmallMap};
 use shore_client::{Admin, AdminEvent, AnyCall, CallId, CallOptions, ClientConfig, ClientError, Input, Response};
 use shore_registry::requests;
 use shore_wire::api::ApiKey;
@@ -13,9 +13,9 @@ use shore_wire::error::ErrorCode;
 pub(crate) struct AdminApp {
     pub admin: Admin,
     /// The action that started each pending call, and its success message.
-    pending_actions: BTreeMap<CallId, (ActionId, String)>,
+    pending_actions: SmallMap<CallId, (ActionId, String)>,
     /// The same for HTTP requests, by their numbers.
-    pending_requests: BTreeMap<u32, (ActionId, String)>,
+    pending_requests: SmallMap<u32, (ActionId, String)>,
     outputs: VecDeque<Output>,
 }
 
@@ -23,8 +23,8 @@ impl AdminApp {
     pub fn new(client: ClientConfig) -> Self {
         Self {
             admin: Admin::new(client),
-            pending_actions: BTreeMap::new(),
-            pending_requests: BTreeMap::new(),
+            pending_actions: SmallMap::new(),
+            pending_requests: SmallMap::new(),
             outputs: VecDeque::new(),
         }
     }

@@ -1,8 +1,8 @@
 //! Collects nodes, stores and topics, and divides them into sub-topologies.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use shore_base::{Collect, SmallSort};
+use shore_base::{Collect, SmallMap, SmallSort};
 use shore_java::{Call, Exception, Position, Result, Value};
 
 use super::options::Options;
@@ -28,11 +28,11 @@ pub(super) struct Builder<'a> {
     /// The source nodes of `builder.stream`.
     pub stream_sources: Vec<NodeId>,
     /// The stores that tables get once another operator needs them.
-    pub latent_stores: BTreeMap<NodeId, (String, Options)>,
+    pub latent_stores: SmallMap<NodeId, (String, Options)>,
     /// The names and streams that each `split` returns, in turn.
-    pub branches: BTreeMap<NodeId, Vec<Value>>,
+    pub branches: SmallMap<NodeId, Vec<Value>>,
     /// The source node of a repartition topic that several operators share, by its parent and its name.
-    pub shared_repartitions: BTreeMap<(NodeId, String), NodeId>,
+    pub shared_repartitions: SmallMap<(NodeId, String), NodeId>,
 }
 
 impl<'a> Builder<'a> {
@@ -45,9 +45,9 @@ impl<'a> Builder<'a> {
             position: Position { line: 1, column: 1 },
             order: Vec::new(),
             stream_sources: Vec::new(),
-            latent_stores: BTreeMap::new(),
-            branches: BTreeMap::new(),
-            shared_repartitions: BTreeMap::new(),
+            latent_stores: SmallMap::new(),
+            branches: SmallMap::new(),
+            shared_repartitions: SmallMap::new(),
         }
     }
 

@@ -142,7 +142,7 @@ impl Instance {
                 .queues
                 .iter()
                 .map(|queue| (queue.topic, self.topic_partition((queue.topic, id.partition))));
-            assigned.inputs = inputs.filter(|(_, tp)| partitions.contains(tp)).collect_map();
+            assigned.inputs = inputs.filter(|(_, tp)| partitions.contains(tp)).collect_small_map();
             if assigned.role == Role::Standby {
                 assigned.task.nodes.clear();
             }

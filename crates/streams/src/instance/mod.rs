@@ -25,7 +25,7 @@ use serde::{Deserialize, Serialize};
 use shore_app::{
     ActorEvent, ActorState, Application, ClientId, Context, LocalFiles, Output, Source, assigned_partitions,
 };
-use shore_base::{Collect, Duration, Instant};
+use shore_base::{Collect, Duration, Instant, SmallMap};
 use shore_client::{Admin, ClientConfig, Consumer, ConsumerConfig, Input, OffsetReset, Producer, TopicPartition};
 
 use self::commit::{Commits, new_producer};
@@ -128,7 +128,7 @@ pub struct AssignedTask {
     pub role: Role,
     pub was_standby: bool,
     /// The input partitions. A topic can have fewer partitions than the others.
-    inputs: BTreeMap<TopicId, TopicPartition>,
+    inputs: SmallMap<TopicId, TopicPartition>,
     /// The end of the wait for an empty input.
     idle_until: Option<Instant>,
 }
@@ -196,7 +196,9 @@ impl Instance {
         let external = topology.topics.iter().filter(|topic| topic.kind == crate::topology::TopicKind::External);
         let member = ConsumerConfig {
             group_id: Some(config.application_id.clone()),
-            topic_offset_resets: external.map(|topic| (topic.name.to_string(), config.offset_reset)).collect_map(),
+            topic_offset_resets: external
+                .map(|topic| (topic.name.to_string(), config.offset_reset))
+                .collect_small_map(),
             session_timeout: config.session_timeout,
             heartbeat_interval: config.heartbeat_interval,
             assignors: Vec::new(),

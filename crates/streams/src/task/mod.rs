@@ -12,10 +12,9 @@ mod suppression;
 mod tables;
 mod trace;
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use shore_base::Collect;
+use shore_base::{Collect, SmallMap};
 use shore_client::ConsumedRecord;
 use shore_java::{Machine, Value};
 
@@ -38,10 +37,10 @@ pub struct Task {
     pub(crate) inputs: Inputs,
     pub stores: Stores,
     /// The nodes that have received a record.
-    pub nodes: BTreeMap<NodeId, Rc<NodeState>>,
+    pub nodes: SmallMap<NodeId, Rc<NodeState>>,
 }
 
-pub type Stores = BTreeMap<StoreId, Store>;
+pub type Stores = SmallMap<StoreId, Store>;
 
 /// The state that all tasks of an instance read.
 #[derive(Clone, Copy)]
@@ -101,8 +100,9 @@ struct Record {
 
 impl Task {
     pub(crate) fn new(topology: &Topology, subtopology: &Subtopology, partition: i32) -> Self {
-        let stores = subtopology.stores.iter().map(|id| (*id, Store::new(topology.stores[*id].kind))).collect_map();
-        Self { partition, inputs: Inputs::new(&subtopology.inputs, partition), stores, nodes: BTreeMap::new() }
+        let stores =
+            subtopology.stores.iter().map(|id| (*id, Store::new(topology.stores[*id].kind))).collect_small_map();
+        Self { partition, inputs: Inputs::new(&subtopology.inputs, partition), stores, nodes: SmallMap::new() }
     }
 
     /// Processes the queued record with the lowest timestamp, and returns it. After a failure, the stores can have a
@@ -131,5 +131,5 @@ impl Task {
 }
 
 pub(crate) fn global_stores(topology: &Topology) -> Stores {
-    topology.global_stores().map(|id| (id, Store::new(topology.stores[id].kind))).collect_map()
+    topology.global_stores().map(|id| (id, Store::new(topology.stores[id].kind))).collect_small_map()
 }

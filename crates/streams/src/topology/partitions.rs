@@ -1,8 +1,8 @@
 //! Derives the partition counts of the internal topics from those of the inputs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use shore_base::Collect;
+use shore_base::{Collect, SmallMap};
 
 use super::{Subtopology, TopicId, TopicKind, Topology};
 
@@ -34,7 +34,8 @@ impl Topology {
 
     fn copartition(&self, group: &BTreeSet<TopicId>, counts: &mut [i32]) -> Result<(), String> {
         let fixed = group.iter().filter(|topic| !self.is_flexible(**topic));
-        let fixed: BTreeMap<&str, i32> = fixed.map(|topic| (&*self.topics[*topic].name, counts[*topic])).collect_map();
+        let fixed: SmallMap<&str, i32> =
+            fixed.map(|topic| (&*self.topics[*topic].name, counts[*topic])).collect_small_map();
         let largest = group.iter().map(|topic| counts[*topic]).max().unwrap_or(1);
         let wanted = fixed.values().next().copied().unwrap_or(largest);
         if fixed.values().any(|count| *count != wanted) {

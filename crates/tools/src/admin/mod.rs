@@ -24,7 +24,7 @@ pub mod transactions;
 use std::collections::BTreeMap;
 
 use serde::de::DeserializeOwned;
-use shore_base::{Collect, SmallSort};
+use shore_base::{Collect, SmallMap, SmallSort};
 use shore_client::{AdminRequest, Call, Isolation, Route, TopicPartition, calls};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::list_groups_response::ListedGroup;
@@ -99,7 +99,7 @@ pub(crate) fn list_offsets(
     partitions: &Partitions,
     timestamp: i64,
 ) -> Result<BTreeMap<TopicPartition, i64>, Stop> {
-    let mut by_leader: BTreeMap<i32, Vec<TopicPartition>> = BTreeMap::new();
+    let mut by_leader: SmallMap<i32, Vec<TopicPartition>> = SmallMap::new();
     for (tp, partition) in partitions.iter().filter(|(_, partition)| partition.leader_id >= 0) {
         by_leader.entry(partition.leader_id).or_default().push(tp.clone());
     }

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use shore_base::Collect;
 use shore_base::java::string_hash;
+use shore_base::{Collect, SmallMap};
 use shore_client::calls::{self, ConfigResource};
 use shore_client::{Outcome, TopicPartition};
 use shore_wire::error::ErrorCode;
@@ -168,7 +168,7 @@ fn generate(args: &Args, script: &mut Script) -> Result<(), Stop> {
     args.required("broker-list")?;
     let wanted = args.numbers("broker-list")?;
     let current = current_assignment(script, file.topics.into_iter().map(|entry| entry.topic).collect_set())?;
-    let mut racks: BTreeMap<String, Vec<i32>> = BTreeMap::new();
+    let mut racks: SmallMap<String, Vec<i32>> = SmallMap::new();
     for broker in brokers(script)?.into_iter().filter(|broker| wanted.contains(&broker.node_id)) {
         let rack = broker.rack.filter(|_| !args.has("disable-rack-aware")).unwrap_or_default();
         racks.entry(rack.into_string()).or_default().push(broker.node_id);

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use serde_json::json;
 use shore_app::{ClientId, HttpResponse, RequestId};
-use shore_base::{Duration, Instant};
+use shore_base::{Duration, Instant, MapValues, SmallMap};
 use shore_client::{AnyClient, Commit, Consumer, ConsumerConfig, ConsumerEvent, TopicPartition, calls};
 use shore_wire::messages::Uuid;
 
@@ -14,14 +14,14 @@ use super::{Context, TIMEOUT};
 use crate::failure::Failure;
 
 #[derive(Clone, Default)]
-pub(super) struct Instances(BTreeMap<InstanceName, Instance>);
+pub(super) struct Instances(SmallMap<InstanceName, Instance>);
 
 #[derive(Clone)]
 struct Instance {
     consumer: ClientId,
     topics: Vec<String>,
     /// The ids of the topics that the positions and `consumed` belong to.
-    topic_ids: BTreeMap<String, Uuid>,
+    topic_ids: SmallMap<String, Uuid>,
     auto_commit: Option<Duration>,
     next_auto_commit: Option<Instant>,
     /// The offsets after the records that requests have returned, until the coordinator has confirmed their commit.
@@ -64,7 +64,7 @@ impl Instances {
             let instance = Instance {
                 consumer: context.clients.open_consumer(config),
                 topics: Vec::new(),
-                topic_ids: BTreeMap::new(),
+                topic_ids: SmallMap::new(),
                 auto_commit,
                 next_auto_commit: None,
                 consumed: BTreeMap::new(),

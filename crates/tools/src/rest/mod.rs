@@ -24,7 +24,7 @@ use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
 use serde::Serialize;
 use shore_app::{Application, ClientId, Clients, Environment, Output, RequestId, Signal};
-use shore_base::{Duration, Instant};
+use shore_base::{Duration, Instant, MapValues, SmallMap};
 use shore_client::{
     AnyClient, AnyEvent, CallOptions, ClientConfig, Input, ProducerConfig, ProducerEvent, Record, SendId,
 };
@@ -39,11 +39,11 @@ use crate::script::Journal;
 pub struct RestProxy {
     context: Context,
     /// The requests whose admin calls are under way.
-    queries: BTreeMap<RequestId, (Operation, Journal)>,
+    queries: SmallMap<RequestId, (Operation, Journal)>,
     /// The fetches that have found no records, and when they are retried.
     sleeping: BTreeMap<RequestId, (Operation, Instant)>,
     /// The results of each pending produce request. A record has no offset until it is acknowledged.
-    produced: BTreeMap<RequestId, Vec<Produced>>,
+    produced: SmallMap<RequestId, Vec<Produced>>,
     /// Maps each unacknowledged record to its request, and to its index in that request.
     sent: BTreeMap<SendId, (RequestId, usize)>,
     admin: Option<ClientId>,
@@ -94,9 +94,9 @@ impl RestProxy {
             Context { now: environment.now, environment, clients: Clients::default(), responses: VecDeque::new() };
         Self {
             context,
-            queries: BTreeMap::new(),
+            queries: SmallMap::new(),
             sleeping: BTreeMap::new(),
-            produced: BTreeMap::new(),
+            produced: SmallMap::new(),
             sent: BTreeMap::new(),
             admin: None,
             producer: None,

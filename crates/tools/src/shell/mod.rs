@@ -34,7 +34,7 @@ use shore_app::external::{External, HOME, SharedFiles};
 use shore_app::{
     Application, ClientId, ClientOutput, Environment, HttpResponse, LogDirectories, Output, ProcessEvent, Signal,
 };
-use shore_base::Instant;
+use shore_base::{Instant, SmallMap};
 use shore_client::{AnyClient, Input};
 
 use self::pipeline::Stage;
@@ -53,7 +53,7 @@ pub struct Shell {
 
     last_process: u32,
     /// The clients of all processes, each with its process and its id within that process.
-    clients: BTreeMap<ClientId, (ProcessId, ClientId)>,
+    clients: SmallMap<ClientId, (ProcessId, ClientId)>,
     last_client: u32,
     outputs: VecDeque<ShellOutput>,
 }

@@ -1,10 +1,10 @@
 //! Groups the instances of Kafka Streams by application, and remembers those that have ended.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use bytes::Bytes;
-use shore_base::{Collect, Instant, SmallSort};
+use shore_base::{Collect, Instant, SmallMap, SmallSort};
 use shore_ledger::Lag;
 use shore_sim::{Action, ClientAction, World};
 use shore_streams::instance::{Progress, Role, Status, TaskId};
@@ -25,8 +25,8 @@ const MAX_PREVIEW_ROWS: usize = 3;
 /// What the world no longer knows: crashed instances, and the code of stopped applications.
 #[derive(Clone, Default)]
 pub struct Applications {
-    last_seen: BTreeMap<String, Rc<Deployment>>,
-    crashed: BTreeMap<String, Rc<Crash>>,
+    last_seen: SmallMap<String, Rc<Deployment>>,
+    crashed: SmallMap<String, Rc<Crash>>,
 }
 
 pub(super) struct Deployment {

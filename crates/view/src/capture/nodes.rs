@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use shore_base::{Instant, NodeId, SmallSort, Uuid};
+use shore_base::{Instant, NodeId, SmallMap, SmallSort, Uuid};
 use shore_broker::group::GroupView;
 use shore_broker::txn::TransactionView;
 use shore_broker::view::{ControllerView, LogView, NodeView, PartitionView, TopicView};
@@ -16,7 +16,7 @@ use super::schemas::Schemas;
 /// Clones are cheap.
 #[derive(Clone, Debug, Default)]
 pub struct Nodes {
-    by_id: BTreeMap<NodeId, Rc<NodeEntry>>,
+    by_id: SmallMap<NodeId, Rc<NodeEntry>>,
     /// The schemas in the logs of these nodes.
     pub(super) schemas: Schemas,
 }

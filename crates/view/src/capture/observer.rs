@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use shore_base::{Instant, NodeId};
+use shore_base::{Instant, NodeId, SmallMap};
 use shore_broker::event::Event as NodeEvent;
 use shore_history::timeline::{Input, Watcher};
 use shore_ledger::{Ledger, WithLedger};
@@ -33,7 +33,7 @@ pub struct Observer {
     /// The record count that the event of each loss shows, by loss id.
     losses: BTreeMap<u64, u64>,
     repeats: Repeats,
-    down_since: BTreeMap<NodeId, Instant>,
+    down_since: SmallMap<NodeId, Instant>,
     rebalances: Rebalances,
     errors: Errors,
     /// Each client's last error, and how often it has occurred in a row.

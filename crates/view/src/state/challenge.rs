@@ -1,9 +1,9 @@
 //! The learner's changes in a challenge, and the results of the last test.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use shore_base::SmallMap;
 use shore_lesson::challenge::{ChallengeText, Change, CrashedClient, ProgramLine, RUNS, RunReport};
 
 use crate::message::{ChallengeUpdate, Solution, TestUpdate};
@@ -43,7 +43,7 @@ pub struct TestState {
     /// The program that is tested.
     pub source: Option<Rc<str>>,
     /// The finished runs, by number.
-    pub runs: BTreeMap<u32, Rc<RunReport>>,
+    pub runs: SmallMap<u32, Rc<RunReport>>,
     /// Why the test could not continue.
     pub error: Option<Rc<str>>,
     is_stopped: bool,

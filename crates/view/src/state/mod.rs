@@ -22,6 +22,7 @@ mod terminals;
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
+use shore_base::SmallMap;
 use shore_lesson::{LessonText, SequenceFilter};
 
 pub use self::challenge::{ChallengeMsg, ChallengeState, TestState};
@@ -97,7 +98,7 @@ pub struct App {
     /// The learner has switched from the figure of this page to the brokers.
     pub hides_figure: bool,
     /// The last data of the figures.
-    pub sequences: BTreeMap<SequenceFilter, Rc<Sequence>>,
+    pub sequences: SmallMap<SequenceFilter, Rc<Sequence>>,
     pub segments: Rc<SegmentFiles>,
     pub samples: Rc<Samples>,
     pub schemas: Option<Rc<SchemaPage>>,

@@ -3,16 +3,16 @@
 //! Their text belongs to the world. Terminals with odd numbers are in the left pane, so a shared or rewound run needs
 //! no further state to be shown side by side.
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use shore_base::SmallMap;
 use shore_tools::shell::{Completion, MAX_TERMINALS, TerminalView};
 
 /// The state of the Terminal tab that does not rewind with the clock. A terminal is identified by its number.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Terminals {
     /// The input line of each terminal that the page has opened. The world opens a terminal with its first command.
-    drafts: BTreeMap<u32, Rc<str>>,
+    drafts: SmallMap<u32, Rc<str>>,
     /// The terminals in the order of their last use, newest last.
     used: Vec<u32>,
     /// The open completion menu.

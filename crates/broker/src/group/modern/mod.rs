@@ -27,7 +27,7 @@ pub mod timeouts;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use shore_base::{Collect, Uuid};
+use shore_base::{Collect, SmallMap, Uuid};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::{OffsetCommitRequest, TxnOffsetCommitRequest};
 use shore_wire::records::modern_group::{
@@ -54,7 +54,7 @@ pub struct ModernGroup {
     pub epoch: GroupEpoch,
     pub target_epoch: TargetEpoch,
     pub members: BTreeMap<Arc<str>, Arc<ModernMember>>,
-    pub regexes: BTreeMap<Arc<str>, ResolvedRegex>,
+    pub regexes: SmallMap<Arc<str>, ResolvedRegex>,
     pub share_topics: Arc<ShareTopics>,
     /// The metadata version with which the group is up to date. It is not stored, and each record clears it.
     checked_metadata: Option<i64>,
@@ -80,7 +80,7 @@ impl ModernGroup {
             epoch: GroupEpoch { epoch: 1, metadata_hash: 0 },
             target_epoch: TargetEpoch { assignment_epoch: 1, assignment_timestamp: 0 },
             members: BTreeMap::new(),
-            regexes: BTreeMap::new(),
+            regexes: SmallMap::new(),
             share_topics: Arc::default(),
             checked_metadata: None,
         }

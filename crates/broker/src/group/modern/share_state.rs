@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use shore_base::{Collect, Uuid};
+use shore_base::{Collect, MapValues, Uuid};
 use shore_wire::error::ErrorCode;
 use shore_wire::records::modern_group::{GroupKind, Partitions, ShareTopics};
 use shore_wire::records::share::ShareState;

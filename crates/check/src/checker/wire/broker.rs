@@ -1,7 +1,7 @@
 //! The tracked state of one broker. Brokers learn of changes at different times, so a response is compared with
 //! the state of the broker that sent it.
 
-use shore_base::Uuid;
+use shore_base::{SmallMap, Uuid};
 use shore_wire::messages::{JoinGroupResponse, MetadataResponse};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,9 +24,9 @@ pub(crate) struct BrokerState {
     pub log_starts: BTreeMap<TopicAndPartition, i64>,
     pub log_ends: BTreeMap<TopicAndPartition, i64>,
     /// The generation in the latest JoinGroup response of each group.
-    pub joined_generations: BTreeMap<String, i32>,
+    pub joined_generations: SmallMap<String, i32>,
     /// The generation that each group's coordinator started last. Its members may all leave before they get a response.
-    started_generations: BTreeMap<String, i32>,
+    started_generations: SmallMap<String, i32>,
     pub groups: GroupChecker,
     pub transactions: TransactionStates,
 }

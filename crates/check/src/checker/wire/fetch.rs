@@ -1,7 +1,7 @@
 //! Fetched records: they never change (invariant 8), a client with a stale leader epoch gets no records (invariant 18),
 //! and no fetched batch ends before the log start offset (invariant 49).
 
-use shore_base::{NodeId, Uuid};
+use shore_base::{NodeId, SmallMap, Uuid};
 use shore_wire::batch::{BatchView, batches};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::fetch_response::PartitionData;
@@ -17,7 +17,7 @@ const LOG_START: &str = "49: no fetch returns records from before the log's star
 /// The checker's state when the request arrived. Topics whose id has changed since then are not checked.
 #[derive(Default)]
 pub(super) struct FetchRequestState {
-    topic_ids: BTreeMap<String, Option<Uuid>>,
+    topic_ids: SmallMap<String, Option<Uuid>>,
     /// Log starts other than 0.
     log_starts: BTreeMap<(Uuid, i32), i64>,
     /// Requested offsets that are below the log's start.

@@ -8,7 +8,7 @@ mod produce;
 
 use bytes::Bytes;
 use core::time::Duration;
-use shore_base::{ConnId, Instant, NodeId, Uuid, WallTime};
+use shore_base::{ConnId, Instant, NodeId, SmallMap, Uuid, WallTime};
 use shore_broker::NodeView;
 use shore_broker::view::TopicView;
 use shore_client::Assignor;
@@ -36,7 +36,7 @@ use produce::ProducedBatches;
 
 #[derive(Default)]
 pub(crate) struct WireChecker {
-    brokers: BTreeMap<NodeId, BrokerState>,
+    brokers: SmallMap<NodeId, BrokerState>,
     /// What the group checker of each broker starts with.
     pub offsets_retention: OffsetsRetention,
     /// Requests without a response so far, by connection and correlation id.

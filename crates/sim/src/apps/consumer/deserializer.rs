@@ -1,9 +1,9 @@
 //! Decides whether an application with an Avro reader schema can read a value.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::task::{Poll, ready};
 
+use shore_base::SmallMap;
 use shore_registry::schema::{Format, Schema, split_schema_id};
 use shore_registry::{RegistryClient, RegistryError};
 
@@ -12,7 +12,7 @@ pub(super) struct Deserializer {
     pub registry: RegistryClient,
     reader: Arc<Schema>,
     /// Whether the reader can read the schema with each id.
-    verdicts: BTreeMap<i32, Result<(), String>>,
+    verdicts: SmallMap<i32, Result<(), String>>,
 }
 
 impl Deserializer {
@@ -20,7 +20,7 @@ impl Deserializer {
         let reader =
             Schema::parse(Format::Avro, text, &[]).map_err(|reason| format!("the schema is invalid: {reason}"))?;
         let registry = RegistryClient::new(shore_registry::URL);
-        Ok(Self { registry, reader: Arc::new(reader), verdicts: BTreeMap::new() })
+        Ok(Self { registry, reader: Arc::new(reader), verdicts: SmallMap::new() })
     }
 
     /// Pending while the writer's schema is being fetched.

@@ -3,14 +3,14 @@
 mod serializer;
 mod spec;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use bytes::Bytes;
 use shore_app::{
     ActionId, ActorEvent, ActorState, Application, ClientId, Clock, Context, HttpResponse, LocalFiles, Output, Rate,
     producer_event,
 };
-use shore_base::{Duration, Instant, Random, earlier};
+use shore_base::{Duration, Instant, Random, SmallMap, earlier};
 use shore_client::{ClientConfig, Input, Producer, ProducerConfig, ProducerEvent, Record, SendError};
 use shore_engine::action::ActionError;
 
@@ -45,7 +45,7 @@ pub(crate) struct ProducerApp {
     /// The producer will end its transaction and then close.
     stopping: bool,
     /// The `send` actions that wait for a result, by record number.
-    pending_actions: BTreeMap<u64, ActionId>,
+    pending_actions: SmallMap<u64, ActionId>,
     events: VecDeque<ActorEvent>,
 }
 
@@ -82,7 +82,7 @@ impl ProducerApp {
             failed: 0,
             transactions: transactions.map(|spec| TransactionDriver::new(spec, seed)),
             stopping: false,
-            pending_actions: BTreeMap::new(),
+            pending_actions: SmallMap::new(),
             events: VecDeque::new(),
         };
         app.schedule_next_record(now);

@@ -1,9 +1,8 @@
 //! Turns the records that groups have handled twice into events, one for each burst.
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use shore_base::{Duration, Instant};
+use shore_base::{Duration, Instant, SmallMap};
 use shore_sim::World;
 
 use super::EventLog;
@@ -16,7 +15,7 @@ const BURST_GAP: Duration = Duration::from_secs(5);
 #[derive(Clone, Default)]
 pub struct Repeats {
     /// The last burst of each group.
-    bursts: BTreeMap<Rc<str>, Burst>,
+    bursts: SmallMap<Rc<str>, Burst>,
     last_id: u64,
 }
 

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
 use bytes::Bytes;
-use shore_base::{Collect, ConnId, Instant, NodeId, SmallSort, Uuid};
+use shore_base::{Collect, ConnId, Instant, NodeId, SmallMap, SmallSort, Uuid};
 use shore_ledger::Ledger;
 use shore_sim::{Event, EventKind, World};
 use shore_wire::api::ApiKey;
@@ -29,7 +29,7 @@ const METADATA_TOPIC_ID: [u8; 16] = 1_u128.to_be_bytes();
 pub struct Exchanges {
     connections: BTreeMap<ConnId, Connection>,
     /// The number of requests that each broker has received from clients.
-    requests: BTreeMap<NodeId, u64>,
+    requests: SmallMap<NodeId, u64>,
     of_clients: Queue,
     /// A separate queue, because the many requests between nodes would evict those of clients.
     of_nodes: Queue,

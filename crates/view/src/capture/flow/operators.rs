@@ -1,9 +1,9 @@
 //! The inside of an application: operators, and if it is open, their stores and internal topics.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use shore_base::Collect;
+use shore_base::{Collect, SmallMap};
 use shore_streams::Topology;
 use shore_streams::topology::{NodeId, OperatorId, TopicId, TopicKind};
 
@@ -108,7 +108,7 @@ fn links(topology: &Topology, keeps_repartitions: bool) -> BTreeSet<(Vertex, Ver
     let mut links = BTreeSet::new();
     // The vertices whose records each node sends, and those that write to each omitted topic.
     let mut senders: Vec<BTreeSet<Vertex>> = Vec::new();
-    let mut writers: BTreeMap<TopicId, BTreeSet<Vertex>> = BTreeMap::new();
+    let mut writers: SmallMap<TopicId, BTreeSet<Vertex>> = SmallMap::new();
     for node in &topology.nodes {
         let parents = node.parents.iter().copied().chain(node.joined_table());
         let incoming: Vec<_> =

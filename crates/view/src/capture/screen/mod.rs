@@ -4,10 +4,9 @@ mod clients;
 mod divergence;
 pub mod topics;
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use shore_base::Duration;
+use shore_base::{Duration, SmallMap};
 use shore_ledger::Ledger;
 use shore_sim::snapshot::{self, NodeSnapshot, Snapshot};
 use shore_sim::{DiskFault, Speed};
@@ -16,7 +15,7 @@ use super::Nodes;
 use crate::message::{Clock, DiskState, Faults, MachineMetrics, Node, NodeState, Screen};
 
 /// The last error of each client, until its next success.
-pub type Errors = BTreeMap<String, Rc<str>>;
+pub type Errors = SmallMap<String, Rc<str>>;
 
 /// Builds the screen. The observer then adds request counts, rebalances and node downtimes, and
 /// [`ScreenUpdates`](super::ScreenUpdates) adds what only the host knows.
