@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 import { buildCodeTab } from '../code/build.mjs';
+import { shrinkWasm } from './shrink-wasm.mjs';
 
 // On Windows, Trunk passes a verbatim path, whose prefix many tools do not understand.
 const staging = process.env.TRUNK_STAGING_DIR.replace(/^\\\\\?\\(?=[A-Z]:)/i, '');
@@ -12,10 +13,8 @@ const assets = join(staging, 'assets');
 const index = join(staging, 'index.html');
 
 if (process.env.TRUNK_PROFILE === 'release') {
-  for (const name of readdirSync(assets).filter((name) => name.endsWith('.wasm'))) {
-    const path = join(assets, name);
-    writeFileSync(path, removeCustomSections(readFileSync(path)));
-  }
+  const modules = readdirSync(assets).filter((name) => name.endsWith('.wasm'));
+  for (const name of modules) shrinkWasm(join(assets, name));
 }
 await buildCodeTab(assets);
 writeFileSync(join(assets, 'lessons.txt'), bundleLessons(fileURLToPath(new URL('../lessons', import.meta.url))));
@@ -24,30 +23,6 @@ const html = extractReloadScript(removeBuildInstructions(readFileSync(index, 'ut
 const folder = `assets-${hashFolder(assets, createHash('sha256')).digest('hex').slice(0, 16)}`;
 renameSync(assets, join(staging, folder));
 writeFileSync(index, html.replaceAll('"./assets/', `"./${folder}/`));
-
-/** Custom sections hold the names of the functions, an eighth of the download. Trunk has no option to remove them. */
-function removeCustomSections(wasm) {
-  const headerLength = 8;
-  const customSectionId = 0;
-  const kept = [wasm.subarray(0, headerLength)];
-  for (let start = headerLength; start < wasm.length; ) {
-    // A section has an id of one byte, its length, and its contents.
-    const length = readVarint(wasm, start + 1);
-    const end = length.end + length.value;
-    if (wasm[start] !== customSectionId) kept.push(wasm.subarray(start, end));
-    start = end;
-  }
-  return Buffer.concat(kept);
-}
-
-function readVarint(bytes, start) {
-  let value = 0;
-  for (let index = 0; ; index += 1) {
-    const byte = bytes[start + index];
-    value += (byte & 0x7f) * 128 ** index;
-    if (byte < 0x80) return { value, end: start + index + 1 };
-  }
-}
 
 /** Joins all lessons into one download. src/ui/learn/course.rs splits it again. */
 function bundleLessons(folder) {

@@ -12,6 +12,8 @@ import { fileURLToPath } from 'node:url';
 
 import { build as bundle } from 'esbuild';
 
+import { shrinkWasm } from '../../scripts/shrink-wasm.mjs';
+
 const js = fileURLToPath(new URL('..', import.meta.url));
 const root = join(js, '..');
 const dist = join(js, 'dist');
@@ -28,6 +30,7 @@ async function build({ isDev }) {
   mkdirSync(dist, { recursive: true });
   buildCore(isDev);
   cpSync(join(glue, 'kafka_shore_bg.wasm'), core);
+  if (!isDev) shrinkWasm(core);
   await buildHost();
   buildTypes();
   cpSync(join(root, 'LICENSE'), join(js, 'LICENSE'));
@@ -42,7 +45,9 @@ function buildCore(isDev) {
   run('cargo', ['build', '--locked', ...selection], root);
   const built = join(target, 'wasm32-unknown-unknown', folder, `${binary}.wasm`);
   // Bundlers would try to resolve the default module path.
-  const options = ['--target=web', '--remove-name-section', '--omit-default-module-path'];
+  const options = ['--target=web', '--omit-default-module-path'];
+  // A release needs the names of its functions until it is shrunk.
+  if (isDev) options.push('--remove-name-section');
   run('wasm-bindgen', [...options, `--out-dir=${glue}`, '--out-name=kafka_shore', built], root);
 }
 

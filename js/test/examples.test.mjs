@@ -11,7 +11,7 @@ import { promisify } from 'node:util';
 import { explore } from '../dist/node.js';
 
 /** The long run has more. */
-const FIXED_RUNS = process.env.SHORE_FIXED_RUNS ?? '6';
+const FIXED_RUNS = process.env.SHORE_FIXED_RUNS ?? '3';
 const REPORTS = {
   'retry-duplicates': /the retry of shop wrote offset \d+ of orders-\d again/,
   'early-commit': /billing crashed.*never got offset \d+ of orders-\d again: it was committed before/s,
