@@ -152,8 +152,15 @@ test('without a service no crash leaves a lock held, and the result says what wa
 });
 
 test('the report names the error of a handler that always throws', async () => {
-  const stuck = (shore) => send(1).then(() => consume(shore, () => Promise.reject(new Error('no such customer'))));
-  const { message } = await explore({ brokers: 1, timeout: 10_000 }, stuck).catch((error) => error);
+  const stuck = async (shore) => {
+    await send(1);
+    await consume(shore, async () => {
+      // Fewer attempts until the timeout make the test faster.
+      await shore.sleep(2_000);
+      throw new Error('no such customer');
+    });
+  };
+  const { message } = await explore({ brokers: 1, timeout: 60_000 }, stuck).catch((error) => error);
   assert.match(message, /The handler of the group 'billing' last threw: no such customer/);
   assert.doesNotMatch(message, /not deterministic/);
 });

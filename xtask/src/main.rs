@@ -16,6 +16,7 @@ mod runner;
 mod setup;
 mod style;
 mod test;
+mod test_build;
 
 use std::process::ExitCode;
 
@@ -120,6 +121,9 @@ const COMMANDS: &[Command] = &[
 ];
 
 fn main() -> ExitCode {
+    if test_build::is_called_as_rustc() {
+        return test_build::run_rustc();
+    }
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let (name, rest) = arguments.split_first().map_or(("help", &[][..]), |(name, rest)| (name.as_str(), rest));
     let name = if matches!(name, "-h" | "--help") { "help" } else { name };

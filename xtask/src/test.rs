@@ -8,10 +8,11 @@
 //! a test that depends on real time.
 
 use std::sync::OnceLock;
+use std::thread;
 
 use crate::parts::{self, Part};
 use crate::runner::{Outcome, Profile, Run};
-use crate::{bugs, docs, fuzz, layers, lint, native, package, page, setup};
+use crate::{bugs, docs, fuzz, layers, lint, native, package, page, setup, test_build};
 
 /// `cargo xtask test [--long] [--strict] [PART]...`
 pub fn run(arguments: &[String]) -> Outcome {
@@ -56,13 +57,7 @@ pub const TESTS: &[Part] = &[
         name: "clients",
         about: "kafkajs, confluent-kafka, kafka-node, the group tests of kafka-python and our tools, against `shore serve`",
         needs: &[setup::node, setup::python],
-        run: || {
-            native::script("tests/clients/run.mjs kafkajs confluent-kafka confluent-kafka-faults kafka-node-program")?
-                .go()?;
-            // These sessions need no Java.
-            let sessions = "cluster console features groups offsets streams three-brokers three-controllers three-reassign topics tutorials";
-            suite(&format!("kafka-python:group shore-tools:{}", sessions.replace(' ', " shore-tools:")))
-        },
+        run: clients,
     },
     Part {
         name: "npm",
@@ -238,10 +233,25 @@ pub const LONG_RUN: &[Part] = &[
 ];
 
 fn unit() -> Outcome {
-    Run::line("cargo build --locked --bins --examples --tests").go()?;
+    test_build::build()?;
     // The libraries have no doctests, and rustdoc is slow to find that out.
     Run::line("cargo test --locked --tests --no-fail-fast").go()?;
     docs::run(&["--check".to_owned()])
+}
+
+/// These tests mostly wait for downloads and timers, so two groups of them run at once.
+fn clients() -> Outcome {
+    // These sessions need no Java.
+    let sessions = "cluster console features groups offsets streams three-brokers three-controllers three-reassign topics tutorials";
+    let selection = format!("shore-tools:{}", sessions.replace(' ', " shore-tools:"));
+    let programs =
+        native::script("tests/clients/run.mjs kafkajs confluent-kafka confluent-kafka-faults kafka-node-program")?;
+    thread::scope(|scope| {
+        let tools = scope.spawn(|| suite(&selection));
+        programs.go()?;
+        suite("kafka-python:group")?;
+        tools.join().expect("the thread does not panic")
+    })
 }
 
 /// Runs test suites of other projects, and compares the results with those recorded for Apache Kafka.

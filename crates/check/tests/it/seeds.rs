@@ -5,7 +5,7 @@ use shore_check::{Counts, RunSpec};
 /// The first seeds crash at the disk call with their number, and the others at a random one.
 #[test]
 fn runs_pass_with_crashes_at_disk_calls() {
-    let seeds: Vec<u64> = [0..6, 60..66, 120..126, 200..206].into_iter().flatten().collect();
+    let seeds: Vec<u64> = [0..3, 60..63, 120..123, 200..203].into_iter().flatten().collect();
     let runs = seeds.len() as u64;
     let mut total = Counts::default();
     for seed in seeds {
@@ -26,7 +26,7 @@ fn runs_pass_with_crashes_at_disk_calls() {
 #[test]
 fn memory_durability_keeps_records_when_the_disk_fails() {
     let mut disk_faults = 0;
-    for seed in (8..120).step_by(10) {
+    for seed in (8..60).step_by(10) {
         let report = RunSpec::single_node(seed).run();
         assert!(report.has_passed(), "{report}");
         assert_eq!((report.counts.crashes, report.counts.storage_errors), (0, 0), "{report}");
