@@ -10,7 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// development build for each pair of types.
 ///
 /// Inserting and removing take linear time. Use it for nodes, applications, configs and rare requests, and a `BTreeMap`
-/// for whatever grows with partitions, group members or records.
+/// for whatever grows with partitions, group members, records or the entries of a request.
+///
+/// `collect` and `extend` compile a sort, so use [`Collect::collect_small_map`] or a loop.
 pub type SmallMap<K, V> = litemap::LiteMap<K, V>;
 
 /// The methods of `BTreeMap` that a [`SmallMap`] lacks.

@@ -30,7 +30,7 @@ pub(crate) struct MetadataImage {
     /// By resource type and resource name.
     configs: BTreeMap<(i8, String), ConfigMap>,
     /// By entity and name of the quota, such as `producer_byte_rate`.
-    pub quotas: SmallMap<(QuotaEntity, String), f64>,
+    pub quotas: BTreeMap<(QuotaEntity, String), f64>,
     pub next_producer_id: i64,
     /// The value of the last control record that lists the voters.
     voters: Option<Vec<u8>>,

@@ -4,8 +4,9 @@
 //! v2 adds leader epochs, v3 the member, v4 TRANSACTION_ABORTABLE. From v5 on, the request also adds the group's
 //! partition to the transaction.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
-use shore_base::SmallMap;
 use shore_log::VerificationGuard;
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
@@ -24,7 +25,7 @@ use crate::topic_name::OFFSETS_TOPIC;
 /// The TxnOffsetCommit requests that wait for the transaction coordinator.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct UnverifiedCommits {
-    parked: SmallMap<RequestId, UnverifiedCommit>,
+    parked: BTreeMap<RequestId, UnverifiedCommit>,
 }
 
 #[derive(Clone, Debug)]

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use shore_base::{Duration, Instant, SmallMap};
+use shore_base::{Duration, Instant};
 use shore_log::VerificationGuard;
 use shore_wire::batch::BatchView;
 use shore_wire::error::ErrorCode;
@@ -25,7 +25,7 @@ pub(super) type Verified = BTreeMap<PartitionId, Result<Option<VerificationGuard
 /// The Produce requests that wait for the transaction coordinator.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct UnverifiedProduces {
-    parked: SmallMap<RequestId, UnverifiedProduce>,
+    parked: BTreeMap<RequestId, UnverifiedProduce>,
 }
 
 /// A Produce request that waits for the verification of its partitions.

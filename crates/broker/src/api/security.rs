@@ -1,8 +1,9 @@
 //! Responses of a broker without security: SASL (keys 17 and 36), ACLs (29 to 31), delegation tokens (38 to 41), SCRAM
 //! credentials (50).
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
-use shore_base::SmallMap;
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::create_acls_response::AclCreationResult;
@@ -141,7 +142,7 @@ pub(crate) fn describe_tokens(ctx: RequestContext, body: Bytes) -> Handled {
 
 pub(crate) fn describe_scram_credentials(ctx: RequestContext, body: Bytes) -> Handled {
     respond_with(&ctx, body, |_, request: DescribeUserScramCredentialsRequest| {
-        let mut requested: SmallMap<String, usize> = SmallMap::new();
+        let mut requested: BTreeMap<String, usize> = BTreeMap::new();
         for user in request.users.unwrap_or_default() {
             *requested.entry(user.name.to_string()).or_default() += 1;
         }

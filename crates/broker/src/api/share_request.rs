@@ -69,7 +69,9 @@ pub(super) fn current_leader(
     let record =
         env.metadata.partition(id.topic, id.partition).filter(|_| error.code == ErrorCode::NotLeaderOrFollower);
     let Some(record) = record else { return (0, 0) };
-    endpoints.extend(node_endpoint(env, record.leader).map(|endpoint| (record.leader, endpoint)));
+    if let Some(endpoint) = node_endpoint(env, record.leader) {
+        endpoints.insert(record.leader, endpoint);
+    }
     (record.leader, record.leader_epoch)
 }
 

@@ -1,8 +1,8 @@
 //! Config changes, as AlterConfigs and IncrementalAlterConfigs request them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use shore_base::{Collect, SmallMap};
+use shore_base::Collect;
 use shore_wire::messages::{alter_configs_request, incremental_alter_configs_request};
 
 use super::{ConfigMap, Kind, broker_config, topic_config};
@@ -146,7 +146,7 @@ fn alter_list(current: &str, operation: Operation, operand: &str) -> String {
         let mut known: BTreeSet<&str> = items.iter().copied().collect_set();
         items.extend(operand.split(',').filter(|item| known.insert(item)));
     } else {
-        let mut removals: SmallMap<&str, usize> = SmallMap::new();
+        let mut removals: BTreeMap<&str, usize> = BTreeMap::new();
         for item in operand.split(',') {
             *removals.entry(item).or_default() += 1;
         }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shore_base::{Collect, MapValues, SmallMap};
+use shore_base::Collect;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::alter_client_quotas_request::EntryData as RequestedEntry;
 use shore_wire::messages::alter_client_quotas_response::{EntityData, EntryData};
@@ -17,7 +17,7 @@ use crate::reply::ReplyTo;
 impl Controller {
     pub(super) fn alter_client_quotas(&mut self, to: ReplyTo, request: AlterClientQuotasRequest) {
         let mut records = Vec::new();
-        let mut results: SmallMap<QuotaEntity, Result<(), ApiError>> = SmallMap::new();
+        let mut results: BTreeMap<QuotaEntity, Result<(), ApiError>> = BTreeMap::new();
         for requested in &request.entries {
             let entity = entity(requested);
             let mut keys = BTreeSet::new();
@@ -140,7 +140,7 @@ fn check_quota(specs: QuotaSpecs, key: &str, value: f64) -> Result<(), String> {
     Ok(())
 }
 
-fn response(results: &SmallMap<QuotaEntity, Result<(), ApiError>>) -> AlterClientQuotasResponse {
+fn response(results: &BTreeMap<QuotaEntity, Result<(), ApiError>>) -> AlterClientQuotasResponse {
     response_of(results.iter().map(|(entity, result)| (entity, result.clone())))
 }
 

@@ -1,6 +1,7 @@
 //! UpdateFeatures: changes the levels of features. One invalid update fails the whole request.
 
-use shore_base::SmallMap;
+use std::collections::BTreeMap;
+
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::update_features_response::UpdatableFeatureResult;
 use shore_wire::messages::{UpdateFeaturesRequest, UpdateFeaturesResponse};
@@ -22,7 +23,7 @@ const ELR_METADATA_VERSION: i16 = 23;
 
 impl Controller {
     pub(super) fn update_features(&mut self, to: ReplyTo, request: UpdateFeaturesRequest) {
-        let mut updates: SmallMap<&str, (i16, i8)> = SmallMap::new();
+        let mut updates: BTreeMap<&str, (i16, i8)> = BTreeMap::new();
         for update in &request.feature_updates {
             updates.insert(update.feature.as_str(), (update.max_version_level, update.upgrade_type));
         }
@@ -71,7 +72,7 @@ impl Controller {
         name: &str,
         level: i16,
         upgrade_type: i8,
-        updates: &SmallMap<&str, (i16, i8)>,
+        updates: &BTreeMap<&str, (i16, i8)>,
     ) -> Result<Option<MetadataRecord>, String> {
         let reject = |message: &str| Err(format!("Invalid update version {level} for feature {name}. {message}"));
         let current = self.image.feature(name);

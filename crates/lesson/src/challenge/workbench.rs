@@ -231,9 +231,10 @@ impl Workbench {
 
     fn settings(&self, world: &World) -> Settings {
         let mut settings = Settings::clone(&self.topics);
-        settings.extend(self.observed.clone());
-        settings.extend(Settings::clone(&self.connectors));
-        settings.extend(running_clients(world));
+        let recorded = self.observed.clone().into_iter().chain(Settings::clone(&self.connectors));
+        for (setting, value) in recorded.chain(running_clients(world)) {
+            settings.insert(setting, value);
+        }
         settings
     }
 

@@ -22,7 +22,7 @@ pub(crate) struct History {
     /// The number of starts, by node id.
     pub starts: SmallMap<i32, u64>,
     /// The versions of Produce requests without a response.
-    pending_produces: SmallMap<(ConnId, i32), i16>,
+    pending_produces: BTreeMap<(ConnId, i32), i16>,
     /// How often Produce responses had each error code.
     pub produce_errors: SmallMap<i16, u64>,
     /// Partitions that were revoked since a member last joined or left, by group.

@@ -21,7 +21,7 @@ pub mod sync;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use shore_base::{SmallMap, WallTime};
+use shore_base::WallTime;
 use shore_wire::error::ErrorCode;
 
 use crate::group::effects::Effects;
@@ -58,7 +58,7 @@ pub struct ClassicGroup {
     /// Invariant: the number of members with a waiting JoinGroup request.
     pub awaiting_join: usize,
     /// Invariant: how many members support each protocol.
-    pub supported: SmallMap<Arc<str>, usize>,
+    pub supported: BTreeMap<Arc<str>, usize>,
     /// Topics that the members of this generation subscribe to. `None` if the group does not use the consumer protocol,
     /// or if a subscription is malformed.
     pub subscribed: Option<BTreeSet<Arc<str>>>,
@@ -80,7 +80,7 @@ impl ClassicGroup {
             static_members: BTreeMap::new(),
             pending_joins: BTreeMap::new(),
             awaiting_join: 0,
-            supported: SmallMap::new(),
+            supported: BTreeMap::new(),
             subscribed: None,
         }
     }
@@ -249,7 +249,7 @@ impl ClassicGroup {
         let statics: BTreeMap<_, _> =
             self.members.values().filter_map(|member| Some((member.instance.clone()?, member.id.clone()))).collect();
         assert_eq!(self.static_members, statics, "static members are indexed by instance id");
-        let mut supported = SmallMap::new();
+        let mut supported = BTreeMap::new();
         for protocol in self.members.values().flat_map(|member| &member.protocols) {
             *supported.entry(protocol.name.clone()).or_insert(0) += 1;
         }
