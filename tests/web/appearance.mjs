@@ -45,13 +45,9 @@ export function lowContrastText() {
     const element = textNodes.currentNode.parentElement;
     const style = getComputedStyle(element);
     const isSvg = element instanceof SVGElement;
-    if (
-      !textNodes.currentNode.textContent.trim() ||
-      element.closest('.sr-only, :disabled, script, noscript, option') ||
-      !element.checkVisibility()
-    ) {
-      continue;
-    }
+    const isBlank = !textNodes.currentNode.textContent.trim();
+    const isExempt = element.closest('.sr-only, :disabled, script, noscript, option') !== null;
+    if (isBlank || isExempt || !element.checkVisibility()) continue;
     if (element.getAnimations().length > 0) continue;
     const colors = [];
     let box = isSvg ? element.parentElement : element;

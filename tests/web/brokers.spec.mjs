@@ -34,7 +34,7 @@ test('the cluster survives the loss of any broker', { tag: '@long' }, async ({ p
   await waitUntilCaughtUp(page);
   await setSpeed(page, 5);
   for (const id of [1, 2, 3]) {
-    // The leader is silent only for a moment, so look at it while the clock stands still.
+    // The leader is silent only for a moment, so check it while the cluster is paused.
     await pause(page);
     const leads = await broker(page, id).getByRole('toolbar').count();
     await kill(page, id);

@@ -8,7 +8,7 @@ use crate::runner::{Outcome, Run, root};
 
 struct Document {
     path: &'static str,
-    /// The program that prints the document and its arguments, or a Node script.
+    /// What prints the document: a native program with its arguments, or a Node script.
     generator: &'static str,
 }
 

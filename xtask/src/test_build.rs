@@ -1,4 +1,4 @@
-//! Builds the native test programs without optimization, which takes a third of the time.
+//! Builds the native test programs without optimization, so that they compile in a third of the time.
 //!
 //! The tests spend their time in the libraries, and these stay optimized. Cargo has no setting for this, because a
 //! profile applies to all targets of a package. So Cargo calls this program in place of `rustc`.

@@ -4,7 +4,7 @@
 
 use shore_js as _;
 
-/// It is faster than the default allocator.
+/// talc is faster than the default allocator.
 #[cfg(target_arch = "wasm32")]
 #[global_allocator]
 static ALLOCATOR: talc::wasm::WasmDynamicTalc = talc::wasm::new_wasm_dynamic_allocator();

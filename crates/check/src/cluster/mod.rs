@@ -51,7 +51,7 @@ const BECOMES_IDLE: &str = "55: the cluster becomes idle after all faults are re
 const START: Duration = Duration::from_secs(3);
 /// Clients notice some changes only when their metadata expires (`metadata.max.age.ms`, 300 s).
 const MAX_RECOVERY_TIME: Duration = Duration::from_secs(400);
-/// The workloads of a single node may need a rebalance of a stuck group after that.
+/// Longer, because a stuck group of a single node's workloads may need a rebalance after the metadata has expired.
 const MAX_SINGLE_NODE_RECOVERY_TIME: Duration = Duration::from_secs(600);
 /// For each seed N below this limit, a single node first crashes at store call N + 1.
 const SEEDS_WITH_FIXED_CRASH: u64 = 150;

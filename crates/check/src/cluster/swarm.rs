@@ -53,7 +53,7 @@ const KINDS: [Kind; 29] = [
     ("overlapping flipped bits", 10, 1, |swarm| swarm.flip_overlapping_bits()),
 ];
 
-/// A single node has fewer kinds, and so has each of them more often. It has these only if it survives crashes.
+/// A single node has fewer kinds of faults, so each is more frequent. It crashes only if its records survive a crash.
 const SINGLE_NODE_CRASHES: [Kind; 3] = [
     ("crashes at any store call", 60, 2, |swarm| swarm.crash_at_any_call()),
     ("crashes with a slow disk", 60, 3, |swarm| swarm.crash_with_slow_disk()),

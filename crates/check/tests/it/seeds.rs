@@ -21,8 +21,8 @@ fn runs_pass_with_crashes_at_disk_calls() {
     assert!(total.storage_errors > 0 && total.old_versions > 0, "{total}");
 }
 
-/// Seeds that end with 8 have this durability, with which no response waits for the disk. The node writes the records
-/// once the disk works again.
+/// Seeds that end with 8 have `Durability::Memory`, so no response waits for the disk. The node writes the records once
+/// the disk works again.
 #[test]
 fn memory_durability_keeps_records_when_the_disk_fails() {
     let mut disk_faults = 0;

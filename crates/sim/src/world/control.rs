@@ -40,7 +40,7 @@ impl World {
         true
     }
 
-    /// The response for the first action that is done.
+    /// Removes the first request whose action is done, and returns its response.
     fn take_control_response(&mut self) -> Option<WorldOutput> {
         for (index, &(number, ticket)) in self.control_requests.iter().enumerate() {
             let Some(result) = self.engine.take_action_result(ticket) else { continue };

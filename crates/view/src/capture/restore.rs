@@ -144,8 +144,8 @@ fn run_until(world: &mut World, deadline: Instant, is_done: impl Fn(&World) -> b
     Ok(())
 }
 
-/// Whether an action causes a fault that survives a reload. The matches list every action, so that a new one needs a
-/// decision. To restore its fault, add a field to `NodeSnapshot`, and read it in [`share::fault_actions`].
+/// Whether an action causes a fault that survives a reload. The matches list every node and link action, so that a new
+/// one needs a decision. To restore its fault, add a field to `NodeSnapshot`, and read it in [`share::fault_actions`].
 fn is_restored_fault(action: &Action) -> bool {
     match action {
         Action::Node(_, action) => match action {

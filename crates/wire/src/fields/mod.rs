@@ -66,7 +66,7 @@ pub fn read_fields<'a>(
     Ok(decoder.fields)
 }
 
-/// The depth of its recursion depends only on the schema.
+/// The recursion depth depends only on the schema, so no message can overflow the stack.
 struct Decoder<'a> {
     is_flexible: bool,
     max_fields: usize,
