@@ -11,6 +11,11 @@ pub mod node;
 mod page;
 pub mod wire;
 
+/// The allocator of the page and the npm package.
+#[cfg(target_arch = "wasm32")]
+#[global_allocator]
+static ALLOCATOR: talc::wasm::WasmDynamicTalc = talc::wasm::new_wasm_dynamic_allocator();
+
 /// The result of a case in one round.
 pub struct Measured {
     pub name: String,
