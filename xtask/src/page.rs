@@ -77,12 +77,18 @@ fn run_trunk_build(profile: Profile) -> Outcome {
 
 /// Compiles the wasm modules in parallel. Trunk would compile one after another.
 pub fn compile(profile: Profile) -> Outcome {
-    let (name, usual_time) = match profile {
-        Profile::Dev => ("dev", "3 to 7 minutes"),
-        Profile::Release => ("wasm", "7 to 14 minutes"),
-    };
-    eprintln!("Compiling the page ({usual_time} the first time)");
-    Run::line(&format!("cargo build --locked --target wasm32-unknown-unknown --profile {name} -p kafka-shore")).show()
+    const BUILD: &str = "cargo build --locked --target wasm32-unknown-unknown -p kafka-shore";
+    if profile == Profile::Dev {
+        eprintln!("Compiling the page (3 to 7 minutes the first time)");
+        return Run::line(BUILD).show();
+    }
+    eprintln!("Compiling the page (8 to 16 minutes the first time)");
+    // The profiles are those of index.html.
+    thread::scope(|scope| {
+        let ui = scope.spawn(|| Run::line(&format!("{BUILD} --bin app --profile wasm-ui")).show());
+        Run::line(&format!("{BUILD} --bin page-core --profile wasm")).show()?;
+        ui.join().expect("the thread does not panic")
+    })
 }
 
 /// Installs wasm-bindgen if Trunk failed to download it. Only Trunk knows whether it can download wasm-bindgen or
