@@ -12,16 +12,16 @@ const MIB = 1024 * 1024;
 const root = fileURLToPath(new URL('..', import.meta.url));
 
 if (process.argv[2] === 'package') {
-  check("The package's wasm", 4.35 * MIB, [join(root, 'js/dist/kafka-shore.wasm')]);
+  check("The package's wasm", 3.75 * MIB, [join(root, 'js/dist/kafka-shore.wasm')]);
 } else {
   const files = filesBelow(join(root, 'dist'));
   const isInCodeTab = (file) => file.includes(`${sep}code${sep}`, root.length);
   check(
     'A first visit',
-    6 * MIB,
+    5.5 * MIB,
     files.filter((file) => !isInCodeTab(file)),
   );
-  check('The Code tab', 0.65 * MIB, files.filter(isInCodeTab));
+  check('The Code tab', 0.63 * MIB, files.filter(isInCodeTab));
 }
 
 function check(what, budget, files) {

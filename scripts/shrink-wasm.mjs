@@ -1,5 +1,6 @@
 // Makes the wasm of a release smaller. The builds of the page and of the npm package both use it.
 import { execFileSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -13,7 +14,22 @@ const binaryen = fileURLToPath(new URL('../xtask/binaryen', import.meta.url));
  */
 export function shrinkWasm(path) {
   installPackages(binaryen);
+  numberCopies(path);
   const wasmOpt = join(binaryen, 'node_modules/binaryen/bin/wasm-opt');
   const passes = ['--reorder-functions-by-name', '--strip-debug', '--strip-producers'];
   execFileSync(process.execPath, [wasmOpt, path, ...passes, '--output', path], { stdio: 'inherit' });
+}
+
+/**
+ * The names of the copies differ only in a hash, which would shuffle them. wasm-bindgen has ordered all functions by size,
+ * so a counter in place of the hash keeps similar copies together.
+ */
+function numberCopies(path) {
+  const wasm = readFileSync(path, 'latin1');
+  const nameSection = wasm.lastIndexOf('\x04name');
+  if (nameSection < 0) throw new Error(`${path} has no function names; remove \`strip\` from its Cargo profile`);
+  let count = 0;
+  const nextSuffix = () => `::h${String(count++).padStart(16, '0')}`;
+  const names = wasm.slice(nameSection).replace(/::h[0-9a-f]{16}/g, nextSuffix);
+  writeFileSync(path, wasm.slice(0, nameSection) + names, 'latin1');
 }
