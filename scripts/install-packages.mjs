@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 export function installPackages(folder) {
   const modified = (file) => statSync(join(folder, file), { throwIfNoEntry: false })?.mtimeMs ?? 0;
   if (modified('node_modules/.package-lock.json') >= modified('package-lock.json')) return;
-  console.error(`Installing the npm packages of ${basename(folder)} (10 seconds, once)`);
+  console.error(`Installing the npm packages in ${basename(folder)}/ (10 seconds, once)`);
   // On Windows, npm is a batch file and needs a shell.
   execSync('npm ci --no-audit --no-fund --loglevel error', { cwd: folder, stdio: ['ignore', 'ignore', 'inherit'] });
 }

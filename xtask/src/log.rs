@@ -92,5 +92,8 @@ impl Progress {
 }
 
 fn shorten(line: &str, max_chars: usize) -> String {
-    line.chars().take(max_chars).collect()
+    if line.chars().count() <= max_chars {
+        return line.to_owned();
+    }
+    line.chars().take(max_chars - 1).chain(['…']).collect()
 }

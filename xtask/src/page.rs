@@ -79,7 +79,7 @@ fn run_trunk_build(profile: Profile) -> Outcome {
 pub fn compile(profile: Profile) -> Outcome {
     const BUILD: &str = "cargo build --locked --target wasm32-unknown-unknown -p kafka-shore";
     if profile == Profile::Dev {
-        eprintln!("Compiling the page (3 to 7 minutes the first time)");
+        eprintln!("Compiling the page (4 to 9 minutes, unless it is compiled already)");
         return Run::line(BUILD).show();
     }
     eprintln!("Compiling the page (8 to 16 minutes the first time)");

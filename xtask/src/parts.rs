@@ -34,6 +34,7 @@ pub fn run(parts: &'static [Part], arguments: &[String]) -> Outcome {
     let failed = reports.iter().filter(|report| report.verdict.is_failure(is_strict));
     let failed: Vec<&str> = failed.map(|report| report.name).collect();
     if failed.is_empty() {
+        println!("No part has failed. Their output is in {}.", log::FOLDER);
         return Ok(());
     }
     Err(format!("these parts did not pass: {}; their whole output is in {}", failed.join(", "), log::FOLDER))

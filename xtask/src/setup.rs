@@ -103,7 +103,7 @@ pub fn wasm_bindgen() -> Outcome {
         return Ok(());
     }
     let install = Run::line("cargo install --force --locked --path").args([SMALL_WASM_BINDGEN, "--root", TOOLS]);
-    install.args(["--target-dir", "target/tools/build"]).step("Compiling wasm-bindgen (30 seconds, once)")
+    install.args(["--target-dir", "target/tools/build"]).step("Compiling wasm-bindgen (about a minute, once)")
 }
 
 pub fn wasm_bindgen_test_runner() -> Outcome {

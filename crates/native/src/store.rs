@@ -59,7 +59,7 @@ impl Store {
         }
     }
 
-    /// Drops the queued calls of nodes that have crashed, and waits for those that the threads are executing.
+    /// Drops all queued calls, waits for the running ones, and discards their replies. All nodes must have crashed.
     pub fn abandon_calls(&mut self) {
         let Self::Files(threads) = self else { return };
         for thread in threads.values_mut() {
@@ -102,7 +102,9 @@ impl FileThread {
     /// Starts the next batch if the thread is idle. Returns the replies of a finished batch.
     fn flush(&mut self) -> Vec<StoreReply> {
         let replies = if self.is_busy { self.replies.try_recv().unwrap_or_default() } else { Vec::new() };
-        self.is_busy &= replies.is_empty();
+        if !replies.is_empty() {
+            self.is_busy = false;
+        }
         if !self.is_busy && !self.queued.is_empty() {
             self.is_busy = true;
             self.calls.send(std::mem::take(&mut self.queued)).expect("the thread runs as long as the host");
@@ -155,7 +157,7 @@ pub mod tests {
         Healthy,
         Full,
         ReadOnly,
-        /// The next write panics, like a bug.
+        /// The next write panics, to simulate a bug.
         Panicking,
     }
 

@@ -15,7 +15,7 @@ pub struct ActivityChartProps {
     pub history: Rc<History>,
     /// The duration that the whole bar covers.
     pub duration_micros: u64,
-    /// The point in time that is shown. `None` at the live end.
+    /// The point in time that is shown. `None` while the page shows the live cluster.
     pub shown_micros: Option<u64>,
 }
 
@@ -60,7 +60,7 @@ fn mark_button(ui: &Ui, mark: &EventMark, left_percent: f64, label_side: &str, s
     };
     let class = format!("event kind-{} {label_side} {order}", mark.kind);
     let title = format!("{} at {}", mark.text, text::clock_in_seconds(at_micros));
-    // A press on the bar below would start a drag.
+    // Stops the event, so that the time bar does not start a drag.
     let onpointerdown = Callback::from(|event: PointerEvent| event.stop_propagation());
     let onclick = ui.on_command(Command::GoTo { micros: at_micros });
     html! {

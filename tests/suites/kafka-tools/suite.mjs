@@ -92,7 +92,9 @@ export function verdict(test, { code, signal, out, broker }, { ourTools } = {}) 
 
 function countEqualLines(compared) {
   const lines = compared.flatMap(({ expected, output }) => expected.map((line) => output.includes(line)));
-  return `${lines.filter(Boolean).length} of ${lines.length} lines of ${compared.length} commands are equal`;
+  const equal = `${lines.filter(Boolean).length} of ${lines.length} lines of ${compared.length} commands are equal`;
+  const explained = compared.filter(({ why }) => why).length;
+  return explained === 0 ? equal : `${equal} (commands with an explained difference: ${explained})`;
 }
 
 /** Formats the lines that the other side lacks, or all lines if only the order differs. */

@@ -20,7 +20,7 @@ impl Controller {
         let mut response = CreatePartitionsResponse::default();
         let mut failed = CreatePartitionsResponse::default();
         if request.timeout_ms <= 0 {
-            // The request timed out before the controller could handle it.
+            // A timeout of 0 or less has already expired.
             let timed_out = Err((ErrorCode::RequestTimedOut, String::new()));
             response.results = request.topics.iter().map(|topic| result(&topic.name, &timed_out)).collect();
             return self.respond(to, &response);
@@ -73,7 +73,7 @@ impl Controller {
                 );
                 return Err((ErrorCode::InvalidReplicaAssignment, message));
             }
-            // `place` also rejects too many partitions, but with a different error.
+            // Check this before `place`, which would return a different error.
             _ if added > room => return Err(too_many_partitions()),
             None => self.place(added, factor)?,
             Some(assignments) => {

@@ -77,10 +77,10 @@ pub enum ProducerEvent {
     Progress(SendProgress),
 }
 
-/// A step of some records before their result.
+/// The progress of records that have not been delivered or failed yet.
 #[derive(Clone, Debug, PartialEq)]
 pub enum SendProgress {
-    /// The application has sent records. `contents` has their keys and values, or is empty if these are unknown.
+    /// The application has called `send`. `contents` has their keys and values, or is empty if these are unknown.
     Queued { topic: String, records: Vec<SendId>, contents: Vec<(Option<Bytes>, Option<Bytes>)> },
     /// The request with this correlation id contains a batch of these records.
     Transmitted { partition: TopicPartition, records: Vec<SendId>, correlation_id: i32, acks: Acks },
@@ -360,7 +360,7 @@ impl Producer {
         &self.network.cluster
     }
 
-    /// Lets the owner turn on reports about requests and connections, and take them.
+    /// The reports about requests and connections, which the owner can enable and drain.
     pub fn reports(&mut self) -> &mut Reports {
         &mut self.network.reports
     }

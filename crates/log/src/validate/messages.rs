@@ -1,4 +1,4 @@
-//! Converts message sets of old clients to record batches, as Apache Kafka 3.9 did.
+//! Converts message sets of old clients to record batches, as Apache Kafka 3.9 did. Kafka 4 no longer accepts them.
 
 use bytes::Bytes;
 use shore_base::WallTime;
@@ -13,7 +13,7 @@ use crate::append::AppendError;
 use crate::config::LogConfig;
 
 /// Checks a message set and converts all of its messages to one batch, with new offsets. The batch keeps the codec of
-/// the messages unless the topic has its own.
+/// the messages unless the topic's `compression.type` sets another.
 pub(super) fn convert(
     config: &LogConfig,
     records: &[u8],

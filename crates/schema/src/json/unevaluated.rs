@@ -1,4 +1,4 @@
-//! `unevaluatedProperties` and `unevaluatedItems` apply only to the members that no subschema has evaluated.
+//! `unevaluatedProperties` and `unevaluatedItems` apply only to properties and items that no subschema has evaluated.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ const ITEM_KEYWORDS: [&str; 4] = ["items", "prefixItems", "contains", "unevaluat
 /// A schema, and the subschemas that apply to the same value, such as those of `allOf`.
 pub(super) struct Scope<'a> {
     pub node: Node<'a>,
-    /// Direct and indirect ones. Empty unless the schema has an `unevaluated` keyword.
+    /// Collected recursively. Empty unless the schema has an `unevaluated` keyword.
     pub subschemas: Vec<Node<'a>>,
 }
 
@@ -34,7 +34,7 @@ impl<'a> Scope<'a> {
         Ok(Self { node, subschemas })
     }
 
-    /// A schema that is certain to apply to an undeclared property, or to all of them if `name` is `None`.
+    /// A schema that is certain to apply to an undeclared property, or to every undeclared property if `name` is `None`.
     pub fn certain_for_property(&self, name: Option<&str>) -> Node<'a> {
         let may_evaluate = |schema: &Node<'_>| {
             let properties = &schema.value["properties"];
@@ -48,7 +48,7 @@ impl<'a> Scope<'a> {
         }
     }
 
-    /// A schema that is certain to apply to the items after the prefix.
+    /// A schema that is certain to apply to the items after `prefixItems`.
     pub fn certain_for_items(&self) -> Node<'a> {
         let (_, rest) = self.node.item_keywords();
         let has_evaluating_subschema = self.subschemas.iter().any(|schema| has_any(schema.value, &ITEM_KEYWORDS));

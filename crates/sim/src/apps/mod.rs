@@ -1,5 +1,5 @@
-//! The applications that a world can run. A new kind is a module that implements [`Application`] and [`AppSpec`], and a
-//! line in the list below.
+//! The applications that a world can run. To add one, implement [`Application`] and [`AppSpec`] in a module, and add a
+//! line to `applications!`.
 
 pub(crate) mod admin;
 mod connect;
@@ -33,7 +33,7 @@ applications! {
 }
 
 impl ClientSpec {
-    /// The current settings of an actor, if an action has added it.
+    /// The current settings of an actor, or `None` if no `add-KIND` action has created the actor.
     pub fn of_actor(actor: &Actor) -> Option<Self> {
         Self::of(actor.application()?)
     }

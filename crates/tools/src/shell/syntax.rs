@@ -1,6 +1,6 @@
 //! Parses the part of the POSIX shell language that tutorials use.
 //!
-//! Libraries that split shell words do not fit here: they drop the quotes, which affect variables and operators.
+//! Libraries that split shell words do not fit here: they drop the quotes, which make `$` and operators literal.
 
 /// Pipelines that run one after the other.
 pub(super) type List = Vec<Pipeline>;
@@ -40,7 +40,7 @@ pub(super) enum Stream {
     Stderr,
 }
 
-/// Parts, each with whether it is quoted.
+/// The parts of a word. The flag is true for a quoted part.
 pub(super) type Word = Vec<(Part, bool)>;
 
 #[derive(Clone, Debug, PartialEq)]
@@ -179,7 +179,7 @@ impl Parser {
         Ok(Some((redirection, word)))
     }
 
-    /// Cuts the lines up to the delimiter out of the text.
+    /// Removes the here-document from the input, and returns its body.
     fn here_document(&mut self, delimiter: &Word) -> Parsed<Word> {
         let name: String = delimiter
             .iter()
@@ -270,7 +270,7 @@ impl Parser {
         Ok(if name.is_empty() { Part::Text("$".to_owned()) } else { Part::Variable(name) })
     }
 
-    /// The character after a backslash. A line break needs another line after it.
+    /// The character after a backslash. If it is a line break that ends the input, the command is incomplete.
     fn escaped(&mut self) -> Parsed<char> {
         let character = self.next()?;
         if character == '\n' && self.rest().is_empty() { Err(SyntaxError::Incomplete) } else { Ok(character) }

@@ -1,5 +1,4 @@
-//! A sink task. It commits an offset only when the sink has written all records before it, and Kafka has acknowledged
-//! their dead letters.
+//! A sink task. It commits an offset only after each earlier record has reached the sink or the dead letter topic.
 
 mod config;
 
@@ -17,14 +16,14 @@ use crate::connectors::{Sink, System};
 use crate::data::Record;
 use crate::error::{Error, Result};
 
-/// A large topic is read over many instants, so that the host stays responsive.
+/// The pause between polls, so that a large topic does not block the host.
 const POLL_DELAY: Duration = Duration::from_millis(20);
 
 #[derive(Clone)]
 pub(crate) struct SinkTask {
     pub sink: Box<dyn Sink>,
     pub consumer: Option<ClientId>,
-    /// Where records have gone.
+    /// The external systems that the task has written to.
     pub systems: BTreeSet<System>,
     config: SinkConfig,
     subscription: Vec<String>,
@@ -207,7 +206,8 @@ impl SinkTask {
                 self.batch.retry = Some((context.clock.now + backoff, error.message));
                 return Ok(());
             }
-            // Without tolerance, each restart would write the records before the refused one again.
+            // This needs `errors.tolerance=all`. Otherwise the task would fail at the bad record, and each restart would
+            // write the earlier records again.
             Err(error) if error.is_retriable && task.pipeline.tolerates_errors => {
                 self.write_one_by_one(task, context)?
             }
@@ -219,7 +219,7 @@ impl SinkTask {
         Ok(())
     }
 
-    /// Finds the records of a batch that the sink refuses.
+    /// Writes each record separately, to find those that the sink refuses.
     fn write_one_by_one(&mut self, task: &mut Common, context: &mut TaskContext<'_>) -> Result<()> {
         for (record, (at, original)) in self.batch.converted.iter().zip(&self.batch.originals) {
             match self.sink.put(std::slice::from_ref(record), context.external, context.clock) {
