@@ -21,8 +21,8 @@ export function shrinkWasm(path) {
 }
 
 /**
- * The names of the copies differ only in a hash, which would shuffle them. wasm-bindgen has ordered all functions by size,
- * so a counter in place of the hash keeps similar copies together.
+ * Replaces the hash in each function name with a counter. Sorting by the hash would put the copies of a generic function in
+ * random order. The counter keeps wasm-bindgen's order, which is by size, so similar copies stay together.
  */
 function numberCopies(path) {
   const wasm = readFileSync(path, 'latin1');

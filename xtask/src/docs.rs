@@ -8,7 +8,7 @@ use crate::runner::{Outcome, Run, root};
 
 struct Document {
     path: &'static str,
-    /// What prints the document: a native program with its arguments, or a Node script.
+    /// The command that prints the document. It names a native program or a Node script.
     generator: &'static str,
 }
 

@@ -19,7 +19,7 @@ pub fn build() -> Outcome {
     if env::var_os("RUSTC_WRAPPER").is_some() {
         return build.go();
     }
-    // The build may replace this program.
+    // Cargo runs a copy, because the build may replace this program.
     let copy = target_directory().join(format!("rustc-wrapper{}", env::consts::EXE_SUFFIX));
     env::current_exe()
         .and_then(|program| fs::copy(program, &copy))

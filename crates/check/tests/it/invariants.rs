@@ -1111,15 +1111,7 @@ fn invariant_45_fenced_producers_end_no_transaction() {
         (3, ErrorCode::ProducerFenced, &[]),
         (5, ErrorCode::None, &[]),
     ] {
-        let mut fixture = Fixture::default();
-        fixture.send_request(5, &InitProducerIdRequest::default());
-        fixture.send_response(
-            5,
-            &with(|response: &mut InitProducerIdResponse| {
-                response.producer_id = 7;
-                response.producer_epoch = 4;
-            }),
-        );
+        let mut fixture = fixture_with_producer();
         fixture.send_request(
             5,
             &with(|request: &mut EndTxnRequest| {
@@ -1132,8 +1124,8 @@ fn invariant_45_fenced_producers_end_no_transaction() {
     }
 }
 
-#[test]
-fn a_fenced_abort_may_pass_for_a_retry_if_the_successor_uses_an_old_version() {
+/// A broker has given out producer id 7 with epoch 4.
+fn fixture_with_producer() -> Fixture {
     let mut fixture = Fixture::default();
     fixture.send_request(5, &InitProducerIdRequest::default());
     fixture.send_response(
@@ -1143,6 +1135,12 @@ fn a_fenced_abort_may_pass_for_a_retry_if_the_successor_uses_an_old_version() {
             response.producer_epoch = 4;
         }),
     );
+    fixture
+}
+
+#[test]
+fn a_fenced_abort_may_pass_for_a_retry_if_the_successor_uses_an_old_version() {
+    let mut fixture = fixture_with_producer();
     for (version, epoch) in [(4, 4), (5, 3)] {
         fixture.send_request(
             version,

@@ -1,4 +1,4 @@
-//! What the clients of a single-node run do. A seed selects some of these workloads.
+//! The workloads of single-node runs. Each seed selects some of them.
 //!
 //! A workload plans its topics, its clients and their actions for about 20 seconds. The scenario does the rest: it
 //! waits until all producers have finished and all groups have no lag, and checks the logs.
@@ -65,8 +65,8 @@ fn plan_basics(plan: &mut Plan<'_>) {
     versions::limit_versions(plan, ADMIN, ClientKind::Admin);
 }
 
-/// Cuts a client off for longer than the request timeout, so that responses arrive after the client gave up. The faults
-/// of the swarm are repaired too soon for that.
+/// Cuts a client off for longer than the request timeout, so that responses arrive after the client gave up. The swarm
+/// heals its links before a request can time out.
 fn plan_long_outage(plan: &mut Plan<'_>) {
     let index = plan.below(plan.clients.len() as u64) as usize;
     let from = LinkEnd::Client(plan.clients[index].clone());
