@@ -178,9 +178,10 @@ export const CASES = {
       .catch(({ name, message, retriable }) => [name, message, retriable]),
   'a producer that is disconnecting takes no messages': ({ producer }) =>
     Promise.all([producer.disconnect(), failure(producer.send(oneMessage))]),
-  'a producer can connect again': async ({ producer }) => {
+  'a producer can connect again': async ({ producer, untilSocketsHaveClosed }) => {
     await producer.send(oneMessage);
     await producer.disconnect();
+    await untilSocketsHaveClosed();
     const rejection = await failure(producer.send(oneMessage));
     await producer.connect();
     return [rejection, await producer.send(oneMessage)];

@@ -2,6 +2,7 @@
 // group `g`.
 
 import assert from 'node:assert/strict';
+import { createConnection } from 'node:net';
 
 import * as own from 'kafka-shore';
 import kafkajs from 'kafkajs';
@@ -97,6 +98,7 @@ async function runOn(api, cluster, run) {
 
 class Side {
   clients = [];
+  #sockets = [];
 
   constructor(api, cluster) {
     Object.assign(this, { api, cluster });
@@ -113,8 +115,21 @@ class Side {
       retry,
       ...options,
     };
-    return this.api === own ? this.cluster.kafka(config) : new kafkajs.Kafka(config);
+    if (this.api === own) return this.cluster.kafka(config);
+    return new kafkajs.Kafka({ socketFactory: this.#openSocket, ...config });
   };
+
+  #openSocket = ({ host, port, onConnect }) => {
+    const socket = createConnection({ host, port }, onConnect);
+    this.#sockets.push(socket);
+    return socket;
+  };
+
+  /**
+   * Call this before a client connects again. kafkajs's `disconnect` does not wait for its sockets. If one of them closes
+   * later, kafkajs drops the new connection and sends its requests twice.
+   */
+  untilSocketsHaveClosed = () => until(() => this.#sockets.every((socket) => socket.closed || !socket.writableEnded));
 
   connect = async (client) => {
     this.clients.push(client);
