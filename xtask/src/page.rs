@@ -82,7 +82,7 @@ pub fn compile(profile: Profile) -> Outcome {
         eprintln!("Compiling the page (4 to 9 minutes, unless it is compiled already)");
         return Run::line(BUILD).show();
     }
-    eprintln!("Compiling the page (8 to 16 minutes the first time)");
+    eprintln!("Compiling the page (10 to 25 minutes the first time)");
     // The profiles are those of index.html.
     thread::scope(|scope| {
         let ui = scope.spawn(|| Run::line(&format!("{BUILD} --bin app --profile wasm-ui")).show());

@@ -114,7 +114,7 @@ pub const CHECKS: &[Part] = &[
     },
 ];
 
-/// Each part takes at most 45 minutes on two cores.
+/// CONTRIBUTING.md says how long each part takes.
 pub const LONG_RUN: &[Part] = &[
     Part {
         name: "seeds",
