@@ -129,7 +129,10 @@ class Side {
    * Call this before a client connects again. kafkajs's `disconnect` does not wait for its sockets. If one of them closes
    * later, kafkajs drops the new connection and sends its requests twice.
    */
-  untilSocketsHaveClosed = () => until(() => this.#sockets.every((socket) => socket.closed || !socket.writableEnded));
+  untilSocketsHaveClosed = () => {
+    const isClosing = (socket) => socket.writableEnded && !socket.closed;
+    return until(() => !this.#sockets.some(isClosing));
+  };
 
   connect = async (client) => {
     this.clients.push(client);

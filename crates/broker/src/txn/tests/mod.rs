@@ -3,7 +3,7 @@
 //! `init i1 x` sends InitProducerId for the transactional id `x` as request `i1`. Lines that begin with `=` are the
 //! expected output. Requests and responses are encoded in the newest version of their API, or in the version given with
 //! `v=`. `marked` reports the results of all markers; `marked t:0=NOT_ENOUGH_REPLICAS` reports an error for partition 0
-//! of topic `t`. `marked again` reports a second result for each marker of the previous `marked`.
+//! of topic `t`. `marked again` reports duplicate results for the markers that the previous `marked` line covered.
 
 mod formatting;
 
