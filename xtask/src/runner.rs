@@ -22,7 +22,7 @@ pub fn target_directory() -> PathBuf {
 /// How the page and the npm package are built.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Profile {
-    /// Compiles fast, and has assertions.
+    /// Compiles fast, and checks for integer overflow.
     Dev,
     /// Small and fast at run time.
     Release,

@@ -288,10 +288,11 @@ fn release() -> Outcome {
 
 /// `browser` and `store` run in Chromium, the others in Node.
 fn wasm() -> Outcome {
-    // One command for all packages, so that Cargo selects one set of features and compiles each crate once.
-    let tests = "-p shore-wire -p shore-check -p shore-web --lib --test node --test browser --test store";
+    // The page has no tests. With it, Cargo selects the page's features and reuses that build.
+    let packages = "-p shore-wire -p shore-check -p shore-web -p kafka-shore";
+    let tests = "--lib --test node --test browser --test store";
     // The runner does not know `--quiet`.
-    Run::line(&format!("cargo test --locked --target wasm32-unknown-unknown {tests}"))
+    Run::line(&format!("cargo test --locked --target wasm32-unknown-unknown {packages} {tests}"))
         .env("CARGO_TARGET_WASM32_UNKNOWN_UNKNOWN_RUNNER", "wasm-bindgen-test-runner")
         .env("CHROMEDRIVER", setup::find("chromedriver").unwrap_or_default())
         .env("WASM_BINDGEN_TEST_TIMEOUT", "300")
