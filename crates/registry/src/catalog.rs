@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use shore_base::Collect;
-use shore_schema::{Import, InvalidSchema, Schema};
+use shore_schema::{Import, InvalidSchema, Schema, is_inlined_avro};
 
 use crate::records::{Change, Key, Reference, Version};
 
@@ -102,6 +102,10 @@ impl Catalog {
         self.all().find(|version| version.id == id)
     }
 
+    pub(crate) fn highest_id(&self) -> i32 {
+        self.highest_id
+    }
+
     pub(crate) fn next_id(&self) -> Option<i32> {
         self.highest_id.checked_add(1)
     }
@@ -127,6 +131,12 @@ impl Catalog {
             return Err(format!("its references have more than {MAX_IMPORTED_BYTES} bytes").into());
         }
         Schema::parse(version.schema_type, &version.schema, &imports)
+    }
+
+    /// Whether `inlined` is the Avro schema `version`, with the definitions of its references in their places.
+    pub(crate) fn is_inlined_form(&self, inlined: &Version, version: &Version) -> bool {
+        let imports = self.find_imports(version);
+        imports.is_ok_and(|imports| is_inlined_avro(&inlined.schema, &version.schema, &imports))
     }
 
     /// How many bytes [`Self::parse`] reads, including the list of references.

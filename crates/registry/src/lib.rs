@@ -237,7 +237,9 @@ impl Application for Registry {
             self.connect_at = Some(now);
         }
         self.activity.requests += 1;
-        if let Some(served) = self.serve_from_memory(request) {
+        if let Some(response) = api::serve_metadata(request, context.host) {
+            self.responses.push_back((id, response));
+        } else if let Some(served) = self.serve_from_memory(request) {
             self.activity.add_rejection(now, served.rejection);
             self.responses.push_back((id, served.response));
         } else {

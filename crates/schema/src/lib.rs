@@ -12,6 +12,7 @@ mod protobuf;
 
 use serde::{Deserialize, Serialize};
 
+pub use avro::is_inlined_avro;
 pub use comparison::{Budget, Incompatibility, TooComplex};
 pub use data::{Data, Span};
 pub use json_text::locate_json_fields;
@@ -78,6 +79,11 @@ impl Schema {
             Parsed::Avro(_) | Parsed::Json(_) => json_text::minify(text),
         };
         Ok(Self { text, parsed })
+    }
+
+    /// Refuses an Avro field whose default has another type. [`Self::parse`] accepts it, so that stored schemas stay usable.
+    pub fn check_defaults(&self) -> Result<(), InvalidSchema> {
+        self.as_avro().map_or(Ok(()), avro::Avro::check_defaults).map_err(InvalidSchema)
     }
 
     /// The language of this schema.

@@ -10,7 +10,7 @@ mod settings;
 use percent_encoding::percent_decode_str;
 use serde::Serialize;
 use serde_json::{Value, json};
-use shore_app::{HttpRequest, HttpResponse};
+use shore_app::{Host, HttpRequest, HttpResponse};
 
 use crate::Rejection;
 use crate::catalog::{Catalog, Setting};
@@ -25,6 +25,21 @@ pub(crate) fn serve(catalog: &Catalog, request: &HttpRequest) -> Served {
         Ok(response) => Served { response, changes: call.changes, rejection: None },
         Err(error) => Served { response: error.into(), changes: Vec::new(), rejection: call.rejection },
     }
+}
+
+/// Serves `/v1/metadata`, which needs no catalog.
+pub(crate) fn serve_metadata(request: &HttpRequest, host: &dyn Host) -> Option<HttpResponse> {
+    let body = match (request.method.as_str(), request.path.strip_prefix("/v1/metadata/")?) {
+        ("GET", "id") => {
+            let kafka = host.cluster_id()?.to_string();
+            let clusters = json!({ "kafka-cluster": kafka, "schema-registry-cluster": crate::NAME });
+            json!({ "scope": { "path": [], "clusters": clusters }, "id": "" })
+        }
+        ("GET", "version") => json!({ "version": env!("CARGO_PKG_VERSION"), "commitId": "kafka-shore" }),
+        ("GET", "deployment") => json!({ "attributes": [] }),
+        _ => return None,
+    };
+    Some(HttpResponse::json(&body))
 }
 
 pub(crate) struct Served {
@@ -188,7 +203,14 @@ fn parse_version(text: &str) -> Outcome<Option<i32>> {
     match (text, text.parse()) {
         ("latest" | "-1", _) => Ok(None),
         (_, Ok(number @ 1..)) => Ok(Some(number)),
-        _ => Err(ApiError::new(42202, format!("'{text}' is not a version. Use a number from 1 on, or 'latest'."))),
+        // The tests of clients compare this message.
+        _ => Err(ApiError::new(
+            42202,
+            format!(
+                "The specified version '{text}' is not a valid version id. \
+                 Allowed values are between [1, 2^31-1] and the string \"latest\""
+            ),
+        )),
     }
 }
 

@@ -12,23 +12,21 @@ use super::{ApiError, Call, Outcome, ok};
 use crate::records::{Reference, Version, is_avro};
 
 #[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
 struct VersionBody<'a> {
     subject: &'a str,
     version: i32,
-    id: i32,
-    #[serde(flatten)]
-    schema: SchemaBody<'a>,
-}
-
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct SchemaBody<'a> {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    id: Option<i32>,
     guid: &'a str,
     #[serde(skip_serializing_if = "is_avro")]
     schema_type: Format,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     references: &'a [Reference],
     schema: String,
+    deleted: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    max_id: Option<i32>,
 }
 
 impl<'a> Call<'a> {
@@ -36,12 +34,17 @@ impl<'a> Call<'a> {
         ok(&self.describe_version(version)?)
     }
 
+    /// Several subjects can have the schema. The response prefers that of the query, and then an active one.
     pub(super) fn get_schema(&self, version: &Version) -> Outcome {
-        ok(&self.describe_schema(version)?)
+        let subject = self.parameter("subject").unwrap_or_default();
+        let uses = self.catalog.all().filter(|other| other.id == version.id);
+        let preferred = uses.min_by_key(|other| (other.subject != subject, other.deleted)).unwrap_or(version);
+        let max_id = self.has_flag("fetchMaxId").then(|| self.catalog.highest_id());
+        ok(&VersionBody { id: None, max_id, ..self.describe_version(preferred)? })
     }
 
     pub(super) fn get_text(&self, version: &Version) -> Outcome {
-        Ok(HttpResponse { status: 200, body: self.describe_schema(version)?.schema })
+        Ok(HttpResponse { status: 200, body: self.describe_version(version)?.schema })
     }
 
     pub(super) fn list_subjects(&self) -> Outcome {
@@ -124,21 +127,21 @@ impl<'a> Call<'a> {
     }
 
     fn describe_version<'v>(&self, version: &'v Version) -> Outcome<VersionBody<'v>> {
-        let schema = self.describe_schema(version)?;
-        Ok(VersionBody { subject: &version.subject, version: version.version, id: version.id, schema })
-    }
-
-    fn describe_schema<'v>(&self, version: &'v Version) -> Outcome<SchemaBody<'v>> {
         let mut descriptor = None;
         if self.parameter("format").is_some_and(|format| format == "serialized") {
             descriptor = self.catalog.parse(version).map_err(ApiError::invalid_schema)?.descriptor();
         }
         let schema = descriptor.unwrap_or_else(|| version.schema.clone());
-        Ok(SchemaBody {
+        Ok(VersionBody {
+            subject: &version.subject,
+            version: version.version,
+            id: Some(version.id),
             guid: &version.guid,
             schema_type: version.schema_type,
             references: &version.references,
             schema,
+            deleted: version.deleted,
+            max_id: None,
         })
     }
 }

@@ -31,10 +31,16 @@ impl<'a> Call<'a> {
         if let Some(existing) = active.iter().rfind(|version| is_same(version)) {
             return self.get_version(existing);
         }
+        if new.id == 0
+            && let Some(existing) = self.find_inlined(&new, &active)?
+        {
+            return self.get_version(existing);
+        }
         self.check_writable(Some(subject))?;
         if is_import {
             self.check_import(&new)?;
         } else {
+            schema.check_defaults().map_err(ApiError::invalid_schema)?;
             self.check_next_version(&new, &schema)?;
             let existing_id = self.find_guid(&new.guid).ok().map(|existing| existing.id);
             new.id = existing_id.or(self.catalog.next_id()).ok_or_else(number_overflow)?;
@@ -54,8 +60,23 @@ impl<'a> Call<'a> {
     pub(super) fn look_up(&self, subject: &str) -> Outcome {
         let versions = self.find_subject(subject, self.has_flag("deleted"))?;
         let (wanted, _) = self.read_schema(subject, self.has_flag("deleted"))?;
-        let found = versions.into_iter().rfind(|version| version.guid == wanted.guid);
+        let found = match versions.iter().rfind(|version| version.guid == wanted.guid) {
+            Some(version) => Some(*version),
+            None => self.find_inlined(&wanted, &versions)?,
+        };
         self.get_version(found.ok_or_else(|| ApiError::new(40403, "Schema not found"))?)
+    }
+
+    /// Finds a version with references by its inlined form, which is all that a generated Java class knows.
+    fn find_inlined(&self, wanted: &Version, versions: &[&'a Version]) -> Outcome<Option<&'a Version>> {
+        if wanted.schema_type != Format::Avro || !wanted.references.is_empty() {
+            return Ok(None);
+        }
+        let mut candidates = versions.to_vec();
+        candidates.retain(|version| version.schema_type == Format::Avro && !version.references.is_empty());
+        let compared: Vec<&Version> = candidates.iter().flat_map(|version| [*version, wanted]).collect();
+        self.check_workload(&compared, "Send the references with the schema, or delete old versions.")?;
+        Ok(candidates.into_iter().rfind(|version| self.catalog.is_inlined_form(wanted, version)))
     }
 
     /// Without a version, checks the versions that the registration of a new schema would check.
@@ -69,6 +90,7 @@ impl<'a> Call<'a> {
             Some(number) => vec![self.find_version(subject, number, false)?],
         };
         let (_, schema) = self.read_schema(subject, false)?;
+        schema.check_defaults().map_err(ApiError::invalid_schema)?;
         let messages = self.find_incompatibilities(subject, &schema, &earlier)?;
         let mut response = json!({ "is_compatible": messages.is_empty() });
         if self.has_flag("verbose") {
@@ -146,7 +168,11 @@ impl<'a> Call<'a> {
             "In the mode IMPORT, a schema needs an id.".to_owned()
         } else if self.catalog.find_id(new.id).is_some_and(|existing| existing.guid != new.guid) {
             format!("The id {} belongs to another schema.", new.id)
-        } else if self.catalog.versions_of(&new.subject).any(|existing| existing.version == new.version) {
+        } else if self
+            .catalog
+            .versions_of(&new.subject)
+            .any(|existing| existing.version == new.version && !existing.deleted)
+        {
             format!("Version {} exists already.", new.version)
         } else {
             return Ok(());

@@ -15,6 +15,10 @@ const UNSUPPORTED_CONFIGS: [&str; 7] = [
     "overrideRuleSet",
 ];
 
+/// The tests of clients compare this message.
+const INVALID_LEVEL: &str = "Invalid compatibility level. Valid values are none, backward, forward, full, \
+    backward_transitive, forward_transitive, and full_transitive";
+
 impl Call<'_> {
     pub(super) fn serve_setting(&mut self, method: &str, setting: Setting, subject: Option<&str>) -> Outcome {
         if method != "GET" && setting != Setting::Mode {
@@ -56,7 +60,11 @@ impl Call<'_> {
             return ok(&body);
         }
         let Some(value) = setting.parse(&body[field]) else {
-            return Err(ApiError::new(code, format!("'{field}' must be one of {}.", setting.values().join(", "))));
+            let message = match setting {
+                Setting::Compatibility => INVALID_LEVEL.to_owned(),
+                Setting::Mode => format!("'{field}' must be one of {}.", setting.values().join(", ")),
+            };
+            return Err(ApiError::new(code, message));
         };
         if subject.is_some() && self.catalog.override_of(setting, subject).is_none() {
             self.check_capacity()?;

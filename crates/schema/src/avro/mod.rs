@@ -1,6 +1,7 @@
 //! Avro, with the library apache-avro.
 
 mod compatibility;
+mod defaults;
 mod fields;
 mod json;
 mod rewrite;
@@ -13,6 +14,7 @@ use serde_json::json;
 
 pub(crate) use self::compatibility::check_reading;
 use self::rewrite::Rewriter;
+pub use self::rewrite::is_inlined_avro;
 pub(crate) use self::rewrite::normalize;
 use crate::{Data, Import};
 

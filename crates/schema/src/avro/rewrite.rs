@@ -2,14 +2,14 @@
 //!
 //! For apache-avro's parser, it also hides three attributes that Java treats differently:
 //! - Logical types change neither the encoding nor the compatibility.
-//! - The registry does not validate the defaults of fields. That could take exponential time.
+//! - The parser could take exponential time to validate the defaults of fields. `defaults` does that instead.
 //! - The alias of a type does not define a name.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
 
-use crate::{check_name_length, parse_json};
+use crate::{Import, check_name_length, parse_json};
 
 /// The custom attributes in which the parsed schema has the hidden ones.
 pub(super) const DEFAULT: &str = "shore:default";
@@ -35,6 +35,20 @@ pub(super) struct Rewriter {
 
 pub(crate) fn normalize(text: &str) -> Result<Value, String> {
     Rewriter::default().rewrite(text)
+}
+
+/// Whether `inlined` is the schema `text`, with the definitions of the imported types in their places.
+pub fn is_inlined_avro(inlined: &str, text: &str, imports: &[Import<'_>]) -> bool {
+    let outlines = |text: &str, imports: &[Import<'_>]| {
+        let mut rewriter = Rewriter::default();
+        for import in imports {
+            rewriter.rewrite(import.text).ok()?;
+        }
+        Some((outline_nested(&rewriter.rewrite(text).ok()?), rewriter.defined))
+    };
+    let Some((inlined_root, used)) = outlines(inlined, &[]) else { return false };
+    let Some((root, available)) = outlines(text, imports) else { return false };
+    inlined_root == root && used.iter().all(|(name, definition)| available.get(name) == Some(definition))
 }
 
 impl Rewriter {

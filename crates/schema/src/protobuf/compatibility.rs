@@ -1,6 +1,7 @@
-//! Protobuf's rules for updating a message type. Fields are matched by number, and messages by name.
+//! Protobuf's rules for updating a message type. Fields are matched by number, and messages by name. The type of a field
+//! can move to another file or package.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use protox::prost_reflect::{FieldDescriptor, Kind, MessageDescriptor};
 
@@ -14,29 +15,44 @@ pub(crate) fn check_reading(reader: &Protobuf, writer: &Protobuf) -> Vec<Incompa
         let problem = format!("is '{writer_package}' in the writer, but '{reader_package}' in the reader");
         return vec![Incompatibility::new("PACKAGE_CHANGED", "the package", &problem)];
     }
-    let mut check = Check { pending: writer.file.messages().collect(), found: Findings::default() };
-    let mut visited = BTreeSet::new();
-    while let Some(written) = check.pending.pop_front() {
-        if !visited.insert(written.full_name().to_owned()) {
-            continue;
+    let mut check = Check { pending: VecDeque::new(), missing: Vec::new(), found: Findings::default() };
+    for written in writer.file.messages() {
+        check.add(reader.file.parent_pool().get_message_by_name(written.full_name()), written);
+    }
+    // For each message of the writer, the reader's messages that it was compared with.
+    let mut compared: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    while let Some((read, written)) = check.pending.pop_front() {
+        if compared.entry(written.full_name().to_owned()).or_default().insert(read.full_name().to_owned()) {
+            check.compare_messages(&read, &written);
         }
-        match reader.file.parent_pool().get_message_by_name(written.full_name()) {
-            Some(read) => check.compare_messages(&read, &written),
-            None => check.found.add("MESSAGE_REMOVED", written.full_name(), "is missing in the reader"),
-        }
+    }
+    for written in check.missing.iter().filter(|written| !compared.contains_key(written.full_name())) {
+        check.found.add("MESSAGE_REMOVED", written.full_name(), "is missing in the reader");
     }
     check.found.0
 }
 
 struct Check {
-    /// The writer's messages, and the imported ones that its fields use.
-    pending: VecDeque<MessageDescriptor>,
+    /// The reader's and the writer's version of each message, including the imported ones that fields use.
+    pending: VecDeque<(MessageDescriptor, MessageDescriptor)>,
+    /// The writer's messages whose full names the reader lacks.
+    missing: Vec<MessageDescriptor>,
     found: Findings,
 }
 
 impl Check {
+    fn add(&mut self, read: Option<MessageDescriptor>, written: MessageDescriptor) {
+        match read {
+            Some(read) => self.pending.push_back((read, written)),
+            None => self.missing.push(written),
+        }
+    }
+
     fn compare_messages(&mut self, reader: &MessageDescriptor, writer: &MessageDescriptor) {
-        self.pending.extend(writer.child_messages().filter(|child| !child.is_map_entry()));
+        for child in writer.child_messages().filter(|child| !child.is_map_entry()) {
+            let name = format!("{}.{}", reader.full_name(), child.name());
+            self.add(reader.parent_pool().get_message_by_name(&name), child);
+        }
         for written in writer.fields() {
             let path = written.full_name();
             let read = reader.get_field(written.number());
@@ -85,8 +101,8 @@ impl Check {
                 }
                 return;
             }
-            (Kind::Message(read), Kind::Message(written)) if read.full_name() == written.full_name() => {
-                self.pending.push_back(written);
+            (Kind::Message(read), Kind::Message(written)) if local_name(&read) == local_name(&written) => {
+                self.pending.push_back((read, written));
                 return;
             }
             (Kind::Message(_), Kind::Message(_)) => "FIELD_NAMED_TYPE_CHANGED",
@@ -101,6 +117,11 @@ impl Check {
         let problem = format!("is {} in the writer, but {} in the reader", describe(writer), describe(reader));
         self.found.add(rule, path, &problem);
     }
+}
+
+/// The name without the package.
+fn local_name(message: &MessageDescriptor) -> &str {
+    message.full_name()[message.package_name().len()..].trim_start_matches('.')
 }
 
 /// One type for each set of interchangeable types.
