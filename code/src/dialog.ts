@@ -6,6 +6,11 @@ export function askToConfirm(title: string, text: string, action: string): Promi
   return showDialog(title, element('p', {}, text), element('button', { className: 'button danger' }, action));
 }
 
+/** Like `askToConfirm`, for an action that destroys nothing. */
+export function offer(title: string, text: string, action: string): Promise<boolean> {
+  return showDialog(title, element('p', {}, text), element('button', { className: 'button primary' }, action));
+}
+
 /** Resolves to the entered text, or to `undefined` if the visitor cancels. */
 export async function askForText(title: string, label: string, value: string, action: string) {
   const input = element('input', { type: 'text', value, required: true, autocomplete: 'off', spellcheck: false });

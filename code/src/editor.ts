@@ -8,12 +8,20 @@ import { tags } from '@lezer/highlight';
 
 import { element } from './dom.js';
 
+export interface EditorEvents {
+  change(): void;
+  run(): void;
+  /** The user pastes a whole file. Returns true if the editor must not insert it. */
+  pasteFile(source: string): boolean;
+  caret?(line: number): void;
+}
+
 export class Editor {
   readonly element = element('div', { className: 'editor' });
   readonly #view: EditorView;
 
   /** Without `on`, the source cannot be changed. */
-  constructor(name: string, source: string, on?: { change(): void; run(): void; caret?(line: number): void }) {
+  constructor(name: string, source: string, on?: EditorEvents) {
     // In a shadow root, CodeMirror needs no <style> element, which the page's Content Security Policy forbids.
     const root = this.element.attachShadow({ mode: 'open' });
     const run = () => {
@@ -34,6 +42,14 @@ export class Editor {
       syntaxHighlighting(colors),
 
       EditorState.readOnly.of(!on),
+      EditorView.domEventHandlers({
+        paste: (event, { state }) => {
+          const { from, to } = state.selection.main;
+          // Within other code, a foreign text can be the content of a string.
+          const isWholeFile = to === state.doc.length || from === 0;
+          return isWholeFile && on?.pasteFile(event.clipboardData?.getData('text/plain') ?? '');
+        },
+      }),
       EditorView.contentAttributes.of({ 'aria-label': `Code of ${name}`, tabindex: '0' }),
       EditorView.updateListener.of(({ docChanged, selectionSet, state }) => {
         if (docChanged) on?.change();

@@ -1,28 +1,25 @@
 // Tutorials show whole Java programs, but only the statements of a topology run here.
 
+import { extractProperties } from './java-properties.js';
+
 const NEW_BUILDER = /^[^/]*new StreamsBuilder\(/;
 const END_OF_TOPOLOGY = /^[^/]*(new KafkaStreams\(|return \w+\.build\()/;
 const METHOD_WITH_BUILDER = /^[^/=]*? (\w+)\([^)]*StreamsBuilder (\w+)[^;]*\{\s*$/;
 const MODIFIERS = /(?<=^\s*)((public|protected|private|static) )+/;
 const DECLARATION = /^\s*(import static |record .*\}\s*$)/;
 const CONSTANT = /^\s*(?:final )?(?:Serde<.*>|String|int|long|double|Duration|Pattern) (\w+) = .*;/;
-const PROPERTY = /^\s*\w+\.(?:put|putIfAbsent|setProperty)\((?:\w+\.)?"?([\w.]+)/;
-const UNNEEDED_PROPERTY = /application.id|bootstrap.servers/i;
+const SETUP = /\b(Properties|Logger) \w+ =/;
+const COMMENT_OR_BLANK = /^\s*(\/\/|$)/;
 
-/** Turns the lines around a topology into comments. */
+/** Turns the lines around a topology into comments, and its properties into configs. */
 export function withoutMainClass(source: string): string {
-  const lines = source.split('\n');
+  const { header, rest } = extractProperties(source);
+  const lines = rest.split('\n');
   const kept = findTopology(lines);
-  if (kept.size === 0) return source;
+  if (kept.size === 0) return [...header, rest].join('\n');
   keepDeclarations(lines, kept);
-  const converted = lines.map((line, index) => kept.get(index) ?? (line.trim() && `// ${line}`));
-  const properties = lines.flatMap((line) => PROPERTY.exec(line)?.[1] ?? []);
-  const ignored = properties.filter((name) => !UNNEEDED_PROPERTY.test(name));
-  return [
-    '// Only the topology runs here. The file name is the application id.',
-    ...ignored.map((name) => `// Not applied: ${name}. Set properties with the button Configs instead.`),
-    ...converted,
-  ].join('\n');
+  const converted = lines.map((line, index) => kept.get(index) ?? (COMMENT_OR_BLANK.test(line) ? line : `// ${line}`));
+  return ['// Only the topology runs here. The file name is the application id.', ...header, ...converted].join('\n');
 }
 
 /** The new text of the lines that stay code, by their index. */
@@ -38,8 +35,7 @@ function findTopology(lines: string[]): KeptLines {
   for (let index = methods.length > 0 ? begin + 1 : begin; index < end; index += 1) {
     const line = lines[index]!;
     const isCall = methods.some((method) => line.includes(`${method}(`));
-    const isConfig = PROPERTY.test(line) || /\bProperties \w+ =/.test(line);
-    if (!isCall && !isConfig) kept.set(index, line);
+    if (!isCall && !SETUP.test(line)) kept.set(index, line);
   }
   return kept;
 }

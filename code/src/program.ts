@@ -1,6 +1,6 @@
 import type { SourceFile } from './challenge/types.js';
 import { element } from './dom.js';
-import { Editor } from './editor.js';
+import { Editor, type EditorEvents } from './editor.js';
 import { tellPage } from './page-events.js';
 import { Run } from './run.js';
 import { isEnd, type Entry } from './sandbox/messages.js';
@@ -21,10 +21,10 @@ export class Program {
   readonly #system: SourceFile | undefined;
   #run: Run | undefined;
 
-  constructor(name: string, source: string, on: { edit(): void; state(): void }, system?: SourceFile) {
+  constructor(name: string, source: string, on: EditorEvents & { state(): void }, system?: SourceFile) {
     this.name = name;
     this.#system = system;
-    this.editor = new Editor(name, source, { change: on.edit, run: () => this.run() });
+    this.editor = new Editor(name, source, on);
     this.output = element(
       'div',
       { className: 'output', role: 'log', ariaLabel: `Output of ${name}`, tabIndex: 0 },

@@ -1,8 +1,9 @@
 // The contents of the Code tab. www/code_loader.js calls the exported functions.
 import type { SourceFile } from './challenge/types.js';
-import { askForText, askToConfirm } from './dialog.js';
+import { askForText, askToConfirm, offer } from './dialog.js';
 import { element, icon } from './dom.js';
 import { Editor } from './editor.js';
+import { detectLanguage } from './language.js';
 import { tellPage } from './page-events.js';
 import { Program } from './program.js';
 import type { Run } from './run.js';
@@ -28,6 +29,7 @@ const MENU = {
   'reader.ts': 'Upstash reader',
   'retry.test.ts': 'Test with a fault rule',
   'explore.test.ts': 'Test with explore',
+  'topology.java': 'Empty Java file (Streams)',
   'sales.java': 'Streams: sum by item',
   'wordcount.java': 'Streams: word count',
   'windows.java': 'Streams: windows',
@@ -104,7 +106,7 @@ class Tab {
   );
   readonly #run = element(
     'button',
-    { className: 'button slim primary', onclick: () => this.#shown.run() },
+    { className: 'button slim primary', onclick: () => this.#runShown() },
     icon('M7 4l13 8-13 8z'),
     'Run',
   );
@@ -219,8 +221,7 @@ class Tab {
     const placeholder = element('option', { value: '', hidden: true }, 'New');
     const menu = element('select', { ariaLabel: 'New program' }, placeholder, ...options);
     menu.onchange = () => {
-      this.#show(this.#add(menu.value));
-      this.#save();
+      this.#open(menu.value);
       menu.value = '';
     };
     // On a closed <select>, an arrow key would choose the first sample at once.
@@ -234,15 +235,50 @@ class Tab {
 
   #add(baseName: string, source = SAMPLE_SOURCES[baseName] ?? ''): CodeFile {
     const name = unusedName(baseName, [...this.sources().keys()]);
-    const on = { edit: () => this.#save(), state: () => this.#update() };
+    const on = {
+      change: () => this.#save(),
+      run: () => this.#runShown(),
+      pasteFile: (text: string) => this.#divertForeignCode(text),
+      state: () => this.#update(),
+    };
     const program = name.endsWith('.java')
-      ? new Topology(name, source, on.edit)
+      ? new Topology(name, source, on)
       : new Program(name, source, on, this.#system);
     if (program instanceof Topology) program.update(this.#applications, false);
     const chip = element('button', { className: 'chip', onclick: () => this.#show(program) }, element('i', {}), name);
     this.#programs.set(program, chip);
     this.#chips.append(chip);
     return program;
+  }
+
+  #open(name: string, source?: string): void {
+    this.#show(this.#add(name, source));
+    this.#save();
+  }
+
+  #runShown(): void {
+    if (!this.#divertForeignCode(this.#shown.editor.source)) this.#shown.run();
+  }
+
+  /** Returns true if the code has another language than the shown file. It then gets a new file, or an explanation. */
+  #divertForeignCode(source: string): boolean {
+    const language = detectLanguage(source);
+    const ownLanguage = this.#shown instanceof Topology ? 'Kafka Streams' : 'JavaScript';
+    // A lesson has a fixed set of files.
+    if (!language || language === ownLanguage || this.#isLesson) return false;
+    if (language === 'JavaScript') this.#open('program.ts', source);
+    else if (language === 'Kafka Streams') this.#open('topology.java', source);
+    else void this.#offerKafkaJs(language, source);
+    return true;
+  }
+
+  async #offerKafkaJs(language: string, source: string): Promise<void> {
+    const role = /Consumer|KafkaListener/.test(source) ? 'consumer' : 'producer';
+    const text =
+      'This tab runs JavaScript and TypeScript with kafkajs, and topologies of Kafka Streams. To run your program ' +
+      'unchanged, start a cluster on your machine with "npx kafka-shore" or "shore serve", and connect to localhost:9092.';
+    if (await offer(`This ${language} program cannot run here`, text, `Open a ${role} in kafkajs`))
+      this.#open(`${role}.ts`);
   }
 
   async #restore(): Promise<void> {
@@ -262,8 +298,7 @@ class Tab {
     }
     const source = program.editor.source;
     this.#remove(program);
-    this.#show(this.#add(name, source));
-    this.#save();
+    this.#open(name, source);
   }
 
   async #deleteShown(): Promise<void> {

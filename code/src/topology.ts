@@ -1,5 +1,5 @@
 import { element } from './dom.js';
-import { Editor } from './editor.js';
+import { Editor, type EditorEvents } from './editor.js';
 import { withoutMainClass } from './main-class.js';
 import { tellPage } from './page-events.js';
 
@@ -21,12 +21,11 @@ export class Topology {
   readonly lastEntry = element('span', {});
   #application: ApplicationState | undefined;
 
-  constructor(name: string, source: string, onEdit: () => void) {
+  constructor(name: string, source: string, on: EditorEvents) {
     this.name = name;
     this.id = name.replace(/\.java$/, '');
     this.editor = new Editor(name, source, {
-      change: onEdit,
-      run: () => this.run(),
+      ...on,
       caret: (line) => tellPage({ CaretMoved: line }),
     });
   }

@@ -1,6 +1,7 @@
 // With `clock: 'auto'`, `Activity` counts the program's pending calls and its running handlers. The host skips to the
 // world's next event while a call is pending and every running handler has a pending call.
 import { TEST, callUntilStopped, followsAwaits, isStopped, never, runAs, type Caller } from './caller.js';
+import type { ExternalPoint } from './external.js';
 import type { CoreClient } from './kafka/core-client.js';
 import type { Member } from './kafka/member.js';
 import type { Session } from './kafka/session.js';
@@ -61,6 +62,10 @@ export interface Observer {
   substituted(original: CoreClient, substitute: CoreClient, closed: Promise<unknown>): void;
   handling(handler: Handler): void;
   handled(handler: Handler): void;
+  /** The program continues when the result resolves. */
+  reached(point: ExternalPoint): Promise<unknown>;
+  /** A consumer has emitted `CRASH`, and does not restart. */
+  stoppedForGood(consumer: RunningConsumer, error: Error): void;
   /** A client has opened in the core. */
   opened(session: Session): void;
   /** Whether a group's leader should assign no partitions to this member. */

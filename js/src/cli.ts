@@ -40,6 +40,8 @@ async function serve(options: ServeOptions): Promise<void> {
   const uri = data === null ? 'memory://' : `file://${data.replaceAll('%', '%25')}`;
   const shore = await KafkaShore.create(uri, { brokers: brokerCount ?? undefined, config, memoryBytes, durability });
   shore.on('log', (line) => printError(line));
+  // The log has a line for each failure.
+  shore.on('applicationFailed', () => undefined);
   shore.on('error', (error) => fail(error));
   try {
     const [advertisedHost, advertisedPort] = advertise ?? [];
@@ -49,16 +51,19 @@ async function serve(options: ServeOptions): Promise<void> {
         if ((error as { errorCode?: number }).errorCode !== TOPIC_ALREADY_EXISTS) throw error;
       });
     }
-    const registry = await serveRegistry(shore, options);
+    const services = await serveRegistryAndConnect(shore, options);
     const http = await serveHttp(options);
     closeOnSignals(shore);
-    if (!listener.host.startsWith('127.') && listener.host !== '::1') {
+    const publicAddress = [listener.host, options.httpListen].find(
+      (host) => !host.startsWith('127.') && host !== '::1',
+    );
+    if (publicAddress) {
       printError(
-        `listening on ${listener.host} without authentication or encryption: anyone who can reach it can read and write`,
+        `listening on ${publicAddress} without authentication or encryption: anyone who can reach it can read and write`,
       );
     }
     process.stdout.write(
-      `shore ready: ${shore.brokers.join(',')} cluster=${shore.clusterId} data=${data ?? 'memory'}${registry}${http}\n`,
+      `shore ready: ${shore.brokers.join(',')} cluster=${shore.clusterId} data=${data ?? 'memory'}${services}${http}\n`,
     );
     if (options.readsActions) void runActions();
   } catch (error) {
@@ -82,11 +87,13 @@ async function runActions(): Promise<void> {
 }
 
 /** Opens the REST proxy's port if `--http` is set. Returns the text to append to the `shore ready` line. */
-async function serveHttp({ httpPort, httpCredentials }: ServeOptions): Promise<string> {
+async function serveHttp({ httpPort, httpCredentials, httpListen, allowedHosts }: ServeOptions): Promise<string> {
   if (httpPort === null) return '';
   const credentials = httpCredentials ?? { user: 'shore', password: randomBytes(16).toString('hex') };
   const { url } = await listenForHttp(await newestCluster(), {
     port: httpPort,
+    host: httpListen,
+    allowedHosts,
     name: 'rest',
     title: '--http',
     credentials,
@@ -95,9 +102,14 @@ async function serveHttp({ httpPort, httpCredentials }: ServeOptions): Promise<s
   return ` http=${url}${auth}`;
 }
 
-async function serveRegistry(shore: KafkaShore, { registryPort }: ServeOptions): Promise<string> {
-  if (registryPort === null) return '';
-  return ` schema-registry=${await shore.schemaRegistry({ port: registryPort })}`;
+async function serveRegistryAndConnect(shore: KafkaShore, options: ServeOptions): Promise<string> {
+  const { registryPort, connectPort, httpListen: host, allowedHosts } = options;
+  let text = '';
+  if (registryPort !== null) {
+    text += ` schema-registry=${await shore.schemaRegistry({ port: registryPort, host, allowedHosts })}`;
+  }
+  if (connectPort !== null) text += ` connect=${await shore.kafkaConnect({ port: connectPort, host, allowedHosts })}`;
+  return text;
 }
 
 /** The first signal stops the broker cleanly, the second ends the process. */

@@ -7,6 +7,7 @@ import type { Platform, Sleep } from './platform.js';
 import { Rules } from './rules.js';
 import type { ServiceProcess, Supervisor } from './service.js';
 import { Stopwatch } from './stopwatch.js';
+import type { ApplicationFailure } from './types.js';
 import { Cluster, takePanicMessage, type ClientEvent, type NodeOptions, type Store } from './wasm/kafka_shore.js';
 
 /** The client's end of a connection. */
@@ -34,6 +35,7 @@ export interface ClientEntry {
 export interface HostEvents {
   log(line: string): void;
   failed(error: CoreFailedError): void;
+  applicationFailed?(failure: ApplicationFailure): void;
 }
 
 /** A request to the service in its Host header. */
@@ -125,9 +127,12 @@ export class ClusterHost implements ClusterCallbacks {
   /** Starts the nodes on the store, and resolves when they serve clients. `wall` sets the wall clock. */
   async boot(options: NodeOptions, wall = Date.now() + this.#wallOffsetMillis): Promise<void> {
     await this.#store.waitUntilIdle();
+    const applications = await this.#store.applications().catch((error: unknown) => {
+      throw new StoreFailedError(`The broker cannot start: ${messageOf(error)}`);
+    });
     this.#booting = new Deferred();
     const booted = this.#booting.promise;
-    this.#call((cluster) => cluster.boot(this.#store, options, wall));
+    this.#call((cluster) => cluster.boot(this.#store, applications, options, wall));
     this.#runIteration();
     const failure = await booted;
     if (failure !== undefined) {
@@ -156,7 +161,7 @@ export class ClusterHost implements ClusterCallbacks {
     return this.#terminalError instanceof ClosedError;
   }
 
-  /** Closes all connections and shuts the nodes down cleanly, so that they need no recovery. */
+  /** Closes all connections and stops the applications and nodes cleanly, so that they need no recovery. */
   async stop(): Promise<void> {
     this.#outage ??= new Deferred();
     this.pause(false);
@@ -204,8 +209,17 @@ export class ClusterHost implements ClusterCallbacks {
 
   /** Like `act`, but resolves when the action is done. */
   async actAndWait(action: string): Promise<void> {
+    await this.#waitForAction(this.use((cluster) => cluster.actAndTrack(action)));
+  }
+
+  /** Starts the applications of the store. */
+  async resumeApplications(): Promise<void> {
+    const ticket = this.use((cluster) => cluster.resumeApplications());
+    if (ticket !== undefined) await this.track(() => this.#waitForAction(ticket));
+  }
+
+  async #waitForAction(ticket: number): Promise<void> {
     const done = new Deferred();
-    const ticket = this.use((cluster) => cluster.actAndTrack(action));
     this.#actions.set(ticket, done);
     await done.promise;
   }
@@ -453,6 +467,11 @@ export class ClusterHost implements ClusterCallbacks {
 
   log(line: string): void {
     callListener(() => this.#events.log(line));
+  }
+
+  applicationFailed(application: string, reason: string): void {
+    this.programErrors.set(`The application '${application}'`, reason);
+    callListener(() => this.#events.applicationFailed?.({ application, reason }));
   }
 
   booted(failure: string | undefined): void {

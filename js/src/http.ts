@@ -1,4 +1,5 @@
-// The TCP ports of the REST proxy and the schema registry.
+// The TCP ports of the REST proxy, the schema registry and Kafka Connect.
+
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
@@ -19,32 +20,45 @@ const TIMEOUT_MILLIS = 30_000;
 const JSDOM_WARNING =
   'kafka-shore: a request from jsdom was refused, like one from a web site. See "A schema registry" in the README.';
 
-/** Listens only on the loopback address, because nothing is encrypted. The port does not keep the process alive. */
+/** The port does not keep the process alive. */
 export async function listenForHttp(host: ClusterHost, service: HttpService): Promise<HttpListener> {
   const limits = { requestTimeout: TIMEOUT_MILLIS, headersTimeout: TIMEOUT_MILLIS, connectionsCheckingInterval: 1_000 };
+  const address = service.host ?? '127.0.0.1';
+  const urlHost = hostForUrl(address);
+  const allowedHosts = [urlHost, ...(service.allowedHosts ?? [])];
   const anonymous = new Set<Socket>();
   const largeRequests = new Set<IncomingMessage>();
   const server = createServer(limits, async (request, response) => {
     const closed = new AbortController();
     response.once('close', () => closed.abort());
-    const refusal = checkSender(request, service);
+    const refusal = checkSender(request, service, allowedHosts);
     if (refusal && request.headers['user-agent']?.includes('jsdom')) console.warn(JSDOM_WARNING);
     if (!refusal) anonymous.delete(request.socket);
     const unavailable = (error: unknown) => failure(503, messageOf(error));
-    const rejection = refusal ?? admit(request, largeRequests);
-    const { status, body } = rejection ?? (await respond(host, service, request, closed.signal).catch(unavailable));
+    const serve = async (): Promise<HttpResponse> => {
+      const body = await readBody(request, largeRequests);
+      return Buffer.isBuffer(body) ? respond(host, service, request, body, closed.signal) : body;
+    };
+    const { status, body } = refusal ?? (await serve().catch(unavailable));
+    // Discard the rest of a refused body, or the client could not finish sending it.
+    request.resume();
     const challenge = status === 401 ? { 'WWW-Authenticate': 'Basic realm="kafka-shore"' } : {};
     largeRequests.delete(request);
     response.writeHead(status, { 'Content-Type': 'application/json', ...challenge }).end(body);
   });
   limitConnections(server, anonymous);
-  server.listen(service.port, '127.0.0.1');
+  server.listen(service.port ?? 0, address);
   await once(server, 'listening').catch((error: unknown) => {
-    throw new ListenError(`cannot listen on port ${service.port} of ${service.title}: ${messageOf(error)}`, error);
+    throw new ListenError(`cannot listen on port ${service.port ?? 0} of ${service.title}: ${messageOf(error)}`, error);
   });
   server.on('connection', (socket) => socket.unref()).unref();
   const { port } = server.address() as AddressInfo;
-  return { port, url: `http://127.0.0.1:${port}`, close: () => server.close().closeAllConnections() };
+  return { port, url: `http://${urlHost}:${port}`, close: () => server.close().closeAllConnections() };
+}
+
+function hostForUrl(address: string): string {
+  if (address === '0.0.0.0' || address === '::') return '127.0.0.1';
+  return address.includes(':') ? `[${address}]` : address;
 }
 
 /** At the limit, closes the oldest unauthenticated connection, so that such connections cannot block the port. */
@@ -64,17 +78,38 @@ function limitConnections(server: Server, anonymous: Set<Socket>): void {
   });
 }
 
-function checkSender(request: IncomingMessage, { credentials }: HttpService): HttpResponse | undefined {
-  const body = checkHttpSender(request.rawHeaders, credentials?.user, credentials?.password);
+function checkSender(
+  request: IncomingMessage,
+  { credentials }: HttpService,
+  allowedHosts: string[],
+): HttpResponse | undefined {
+  const body = checkHttpSender(request.rawHeaders, credentials?.user, credentials?.password, allowedHosts);
   return body === undefined ? undefined : { status: JSON.parse(body).status, body };
 }
 
+/** Returns the body, or the refusal. The size of a chunked body is only known at its end. */
+async function readBody(request: IncomingMessage, largeRequests: Set<IncomingMessage>): Promise<Buffer | HttpResponse> {
+  const earlyRefusal = admit(request, Number(request.headers['content-length'] ?? 0), largeRequests);
+  if (earlyRefusal) return earlyRefusal;
+  const chunks: Buffer[] = [];
+  let length = 0;
+  for await (const chunk of request.iterator({ destroyOnReturn: false })) {
+    length += chunk.length;
+    const refusal = admit(request, length, largeRequests);
+    if (refusal) return refusal;
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
+}
+
 /** Refuses a body that is too large, or that arrives while too many large ones are buffered. */
-function admit(request: IncomingMessage, largeRequests: Set<IncomingMessage>): HttpResponse | undefined {
-  if (request.headers['transfer-encoding']) return failure(411, 'Send the body with a Content-Length.');
-  const length = Number(request.headers['content-length'] ?? 0);
+function admit(
+  request: IncomingMessage,
+  length: number,
+  largeRequests: Set<IncomingMessage>,
+): HttpResponse | undefined {
   if (length > MAX_BODY_BYTES) return failure(413, `The body has more than ${MAX_BODY_BYTES} bytes.`);
-  if (length <= LARGE_REQUEST_BYTES) return undefined;
+  if (length <= LARGE_REQUEST_BYTES || largeRequests.has(request)) return undefined;
   if (largeRequests.size >= MAX_LARGE_REQUESTS)
     return failure(503, 'There are too many large requests. Send fewer at a time.');
   largeRequests.add(request);
@@ -85,10 +120,9 @@ async function respond(
   host: ClusterHost,
   service: HttpService,
   request: IncomingMessage,
+  body: Buffer,
   closed: AbortSignal,
 ): Promise<HttpResponse> {
-  const body = Buffer.concat(await request.toArray());
-
   // The first Host header selects the service, which the client must not choose.
   const headers = ['Host', service.name, ...request.rawHeaders];
   return host.requestHttp({

@@ -19,6 +19,8 @@ export interface ClusterCallbacks {
   /** An action of `actAndTrack` is done, or has failed. */
   actionDone(ticket: number, error: string | undefined): void;
   log(line: string): void;
+  /** An application, or one of its tasks, does no more work until it is restarted. */
+  applicationFailed(application: string, reason: string): void;
   /** Startup has finished. `failure` says why a node cannot start, and is undefined if all nodes are ready. */
   booted(failure: string | undefined): void;
   stopped(): void;

@@ -1,7 +1,7 @@
 import { isSameBytes } from './bytes.js';
 import { InvalidOptionError, messageOf } from './errors.js';
 import type { ClusterHost } from './host.js';
-import type { Listener, ListenOptions, WasmSource } from './types.js';
+import type { HttpPortOptions, Listener, ListenOptions, WasmSource } from './types.js';
 import type { StoreUri } from './uri.js';
 import type { Store } from './wasm/kafka_shore.js';
 
@@ -31,8 +31,7 @@ export interface Platform {
 }
 
 /** An HTTP port, and the application to which it leads. */
-export interface HttpService {
-  readonly port: number;
+export interface HttpService extends HttpPortOptions {
   /** The application's host name within the cluster. */
   readonly name: string;
   /** Names the port in errors. */
@@ -119,7 +118,13 @@ async function readCode(source: WasmSource): Promise<Code> {
   if (code instanceof WebAssembly.Module) return code;
   if (ArrayBuffer.isView(code)) return new Uint8Array(code.buffer as ArrayBuffer, code.byteOffset, code.byteLength);
   if (typeof Response === 'undefined' || !(code instanceof Response)) return new Uint8Array(code as ArrayBuffer);
-  if (!code.ok) throw new InvalidOptionError(`${code.url} cannot be loaded: ${code.status} ${code.statusText}`);
+  // A development server responds to an unknown path with its index page.
+  const isPage = code.headers.get('Content-Type')?.startsWith('text/html');
+  if (!code.ok || isPage) {
+    const problem = code.ok ? 'the server sent an HTML page instead' : `${code.status} ${code.statusText}`;
+    const hint = "With Vite, set optimizeDeps: { exclude: ['kafka-shore'] }.";
+    throw new InvalidOptionError(`${code.url} cannot be loaded: ${problem}. ${hint}`);
+  }
   // The next call may pass the same response, whose body can be read only once.
   return new Uint8Array(await code.clone().arrayBuffer());
 }

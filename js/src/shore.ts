@@ -29,6 +29,7 @@ import {
   messageOf,
   type CoreFailedError,
 } from './errors.js';
+import { wrapExternal } from './external.js';
 import { createFetch } from './fetch.js';
 import type { Actions, ApiName, ErrorName } from './generated/actions.js';
 import { ClusterHost } from './host.js';
@@ -40,11 +41,13 @@ import { currentPlatform, loadCore, type HttpListener, type Platform } from './p
 import { Supervisor } from './service.js';
 import { ShoreSocket } from './socket.js';
 import type {
+  ApplicationFailure,
   BrokerControl,
   ClientControl,
   CreateOptions,
   Fault,
   GroupControl,
+  HttpPortOptions,
   HttpRuleOptions,
   KafkaShoreEvents,
   Listener,
@@ -87,6 +90,15 @@ export const SEEDED_START = Date.UTC(2026, 0, 1);
 const SEALED_WAIT_MILLIS = 200;
 const PARTITION = integer(0);
 const PORT = integer(0, 65_535);
+const NAMES = {
+  expected: 'an array of names',
+  isValid: (value: unknown) => Array.isArray(value) && value.every(NAME.isValid),
+};
+const FAKE = {
+  expected: 'an object that is not frozen, or a function',
+  isValid: (value: unknown) => !Object.isFrozen(value),
+};
+const CONNECT_SERVICE = 'kafka-connect';
 
 /** The clusters of this process, oldest first. */
 const clusters = new Set<KafkaShore>();
@@ -105,10 +117,11 @@ export class KafkaShore implements AsyncDisposable {
    * `http://localhost:8081`, and a worker of Kafka Connect at `http://localhost:8083`.
    */
   readonly fetch: typeof fetch = async (input, init) => {
-    // The world does not know the real port.
-    const portUrl = this.#registry && `${this.#registry.url}/`;
-    const isForPort = portUrl !== undefined && String(input).startsWith(portUrl);
-    const target = isForPort ? String(input).replace(portUrl, 'http://schema-registry/') : input;
+    // The world does not know the real ports.
+    let target = input;
+    for (const [name, { url }] of this.#httpPorts) {
+      if (String(input).startsWith(`${url}/`)) target = String(input).replace(url, `http://${name}`);
+    }
     return createFetch(this.#hostOrThrow(), this.#platform.globals)(target, init);
   };
   #clusterId: string;
@@ -119,12 +132,14 @@ export class KafkaShore implements AsyncDisposable {
   readonly #layout: Layout;
   readonly #listeners: { [E in keyof KafkaShoreEvents]: Set<KafkaShoreEvents[E]> } = {
     log: new Set(),
+    applicationFailed: new Set(),
     error: new Set(),
   };
   /** The advertised address of each broker. */
   #advertised: Address[];
   #listener: Listener | undefined;
-  #registry: HttpListener | undefined;
+  /** By the host name of their service within the cluster. */
+  readonly #httpPorts = new Map<string, HttpListener>();
   /** Settles when the last call that starts or stops the broker is done. Such calls run one after the other. */
   #work: Promise<unknown> = Promise.resolve();
   #closed: Promise<void> | undefined;
@@ -147,6 +162,7 @@ export class KafkaShore implements AsyncDisposable {
     const events = {
       log: (line: string) => this.#emit('log', line),
       failed: (error: CoreFailedError) => this.#recover(error),
+      applicationFailed: (failure: ApplicationFailure) => this.#reportFailure(failure),
     };
     this.#host = new ClusterHost(platform, store, events, options.skipsIdleTime);
   }
@@ -200,7 +216,7 @@ export class KafkaShore implements AsyncDisposable {
         throw new StoreFailedError(`${location.text} cannot be opened: ${messageOf(error)}`, error);
       });
       const shore = new KafkaShore(platform, store, layout, clusterOptions);
-      await shore.#boot();
+      await shore.#boot({ removesMembers: store.isReloaded });
       clusters.add(shore);
       KafkaShore.#warnAboutEarlyClients();
       return shore;
@@ -255,6 +271,15 @@ export class KafkaShore implements AsyncDisposable {
       throw new InvalidOptionError(`there is a service '${name}' already; give each instance a name of its own`);
     }
     return new Supervisor(this.#host, name, start).run();
+  }
+
+  /**
+   * Wraps the fake of a database or another system. `explore` can crash or pause a service before and after each call
+   * of an asynchronous method, and a crashed service makes no more such calls. `name` appears in reports.
+   */
+  external<T extends object>(name: string, fake: T): T {
+    check('the name of an external system', name, NAME);
+    return wrapExternal(this.#hostOrThrow(), name, check('the fake', fake, FAKE));
   }
 
   /** The id of the cluster, as Kafka writes it. */
@@ -378,24 +403,26 @@ export class KafkaShore implements AsyncDisposable {
       }));
       const timeBeforeStop = this.now();
       await this.#host.stop();
-      await this.#boot(this.#options.seed === undefined ? this.now() : timeBeforeStop);
+      await this.#boot({ wall: this.#options.seed === undefined ? this.now() : timeBeforeStop });
       return listener;
     });
   }
 
   /** Opens a port for the cluster's schema registry, and returns its URL. The URL stays valid until `close`. */
-  async schemaRegistry(options: { readonly port?: number } = {}): Promise<string> {
+  async schemaRegistry(options: HttpPortOptions = {}): Promise<string> {
     const remedy = 'Let the client use shore.fetch; see "A schema registry" in the README.';
     this.#refuseIfSealed('schemaRegistry', remedy);
-    const { port = 0 } = checkOptions(options, { port: PORT });
+    return this.#exclusively(() => this.#openHttpPort('schema-registry', 'the schema registry', options, remedy));
+  }
+
+  /** Starts a worker of Kafka Connect unless one is running, opens a port for its REST API, and returns its URL. */
+  async kafkaConnect(options: HttpPortOptions = {}): Promise<string> {
+    const remedy = 'Use shore.actions.addConnectWorker(), and shore.fetch with http://localhost:8083.';
+    this.#refuseIfSealed('kafkaConnect', remedy);
     return this.#exclusively(async () => {
-      const service = { port, name: 'schema-registry', title: 'the schema registry' };
-      this.#registry ??= await this.#platform.listenForHttp?.(this.#host, service);
-      if (!this.#registry) throw new UnsupportedError(`A browser cannot listen on a port. ${remedy}`);
-      if (port !== 0 && port !== this.#registry.port) {
-        throw new ListenError(`The schema registry already listens on ${this.#registry.url}; use that URL.`);
-      }
-      return this.#registry.url;
+      const url = await this.#openHttpPort(CONNECT_SERVICE, 'Kafka Connect', options, remedy);
+      this.#host.use((cluster) => cluster.ensureConnectWorker());
+      return url;
     });
   }
 
@@ -511,15 +538,15 @@ export class KafkaShore implements AsyncDisposable {
   }
 
   /**
-   * Copies the topics, records, configs and committed offsets of an in-memory cluster, without disturbing its clients.
+   * Copies the topics, configs, committed offsets and applications of an in-memory cluster, without disturbing its clients.
    */
   async snapshot(): Promise<Snapshot> {
     this.#refuseIfSealed('snapshot');
-    return this.#exclusively(async () => ({
-      ...this.#storeInMemory().contents()!,
-      brokers: this.#layout.brokers,
-      now: this.now(),
-    }));
+    return this.#exclusively(async () => {
+      const store = this.#storeInMemory();
+      this.#host.use((cluster) => cluster.saveApplications());
+      return { ...store.contents()!, brokers: this.#layout.brokers, now: this.now() };
+    });
   }
 
   /**
@@ -545,9 +572,7 @@ export class KafkaShore implements AsyncDisposable {
       this.#host.kill();
       // Other packages' clients use the real time, and brokers refuse timestamps far ahead of the cluster's clock.
       const wall = this.#options.seed === undefined ? Math.max(snapshot.now, Date.now()) : snapshot.now;
-      await this.#bootFresh(wall);
-      const session = sessionOf(this.#host);
-      await this.#host.track(() => removeAllMembers(session).finally(() => session.disconnect()));
+      await this.#bootFresh({ wall, removesMembers: true });
     });
   }
 
@@ -566,7 +591,7 @@ export class KafkaShore implements AsyncDisposable {
     });
   }
 
-  /** Ends connections, stops the broker and closes the store. Further calls return the same promise. */
+  /** Ends connections, stops the applications and brokers, and closes the store. Further calls return the same promise. */
   close(): Promise<void> {
     // `explore` still needs its cluster after the test.
     if (this.#options.isSealed) return Promise.resolve();
@@ -593,6 +618,22 @@ export class KafkaShore implements AsyncDisposable {
   #hostOrThrow(): ClusterHost {
     if (this.#closed) throw new ClosedError();
     return this.#host;
+  }
+
+  async #openHttpPort(name: string, title: string, options: HttpPortOptions, remedy: string): Promise<string> {
+    const { port, host, allowedHosts } = checkOptions(options, { port: PORT, host: NAME, allowedHosts: NAMES });
+    const open = this.#httpPorts.get(name);
+    const hasOtherOptions = (port && port !== open?.port) || host || allowedHosts;
+    if (open && hasOtherOptions) throw new ListenError(`${title} already listens on ${open.url}; use that URL`);
+    const listener = open ?? (await this.#platform.listenForHttp?.(this.#host, { ...options, name, title }));
+    if (!listener) throw new UnsupportedError(`A browser cannot listen on a port. ${remedy}`);
+    this.#httpPorts.set(name, listener);
+    return listener.url;
+  }
+
+  #reportFailure(failure: ApplicationFailure): void {
+    if (this.#listeners.applicationFailed.size > 0) this.#emit('applicationFailed', failure);
+    else console.warn(`kafka-shore: the application '${failure.application}' has failed: ${failure.reason}`);
   }
 
   async #listenForEachBroker(options: ListenOptions): Promise<Listener[]> {
@@ -711,20 +752,28 @@ export class KafkaShore implements AsyncDisposable {
   }
 
   /** Boots on new store contents, so earlier crashes no longer count. */
-  async #bootFresh(wall?: number): Promise<void> {
+  async #bootFresh(options?: BootOptions): Promise<void> {
     this.#setCrash(undefined);
     this.#crashes = 0;
     try {
-      await this.#boot(wall);
+      await this.#boot(options);
     } catch (error) {
       this.#setCrash(error as Error);
       throw error;
     }
   }
 
-  async #boot(wall = this.#options.seed === undefined ? undefined : SEEDED_START): Promise<void> {
+  async #boot({ wall, removesMembers }: BootOptions = {}): Promise<void> {
+    if (this.#options.seed !== undefined) wall ??= SEEDED_START;
     const controllers = [...this.#layout.controllers];
     await this.#host.boot({ ...this.#options, addresses: this.#advertised, controllers }, wall);
+    if (this.#options.isSealed) return;
+    if (removesMembers) {
+      const session = sessionOf(this.#host);
+      await this.#host.track(() => removeAllMembers(session).finally(() => session.disconnect()));
+    }
+    await this.#host.resumeApplications();
+    if (this.#httpPorts.has(CONNECT_SERVICE)) this.#host.use((cluster) => cluster.ensureConnectWorker());
   }
 
   /** Runs work that starts or stops the broker, after all earlier work of this kind. */
@@ -747,13 +796,19 @@ export class KafkaShore implements AsyncDisposable {
     this.#host.setTerminalError(new ClosedError());
     this.#host.stopFastForward(new ClosedError());
     await this.#work.catch(() => undefined);
-    this.#registry?.close();
+    for (const port of this.#httpPorts.values()) port.close();
     await this.#listener?.close();
     this.#listener = undefined;
     await this.#host.stop();
     await this.#store.close();
     this.#store.free();
   }
+}
+
+interface BootOptions {
+  readonly wall?: number;
+  /** The stored group members have ended, and would block their groups until their sessions expire. */
+  readonly removesMembers?: boolean;
 }
 
 type ClusterOptions = Omit<NodeOptions, 'addresses' | 'controllers'> & { readonly skipsIdleTime: boolean };

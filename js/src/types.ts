@@ -50,10 +50,27 @@ export type SocketFactory = (options: {
 export type KafkaSocket = ShoreSocket & any;
 
 export interface KafkaShoreEvents {
-  /** A log line of the broker. */
+  /** A log line of the broker, or of an application that an action has added. */
   log: (line: string) => void;
+  /** Such an application, or a task of Kafka Connect, has failed. Without a listener, the console gets a warning. */
+  applicationFailed: (failure: ApplicationFailure) => void;
   /** The broker crashed, which is a bug in kafka-shore. It restarts on its store, up to three times. */
   error: (error: CoreFailedError) => void;
+}
+
+export interface ApplicationFailure {
+  /** The name of the application, or of the task's worker. */
+  readonly application: string;
+  readonly reason: string;
+}
+
+export interface HttpPortOptions {
+  /** By default 0: any free port. */
+  readonly port?: number;
+  /** The address to listen on. By default 127.0.0.1, which other machines cannot reach. */
+  readonly host?: string;
+  /** The host names that clients may use beside the local ones, such as the name of a container. */
+  readonly allowedHosts?: readonly string[];
 }
 
 export interface ListenOptions {

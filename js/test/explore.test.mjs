@@ -484,3 +484,77 @@ test('a fault that is enough by itself is found, although no pair with it fails'
   const options = { runs: 2, seed: 3, faults: ['lostResponses', 'slowLinks'] };
   await assert.rejects(explore(options, failsWithOneOrThree), { faults: 1 });
 });
+
+test('a test that sleeps for ever fails after its simulated time, and is not repeated', async () => {
+  let runs = 0;
+  const endless = async (shore) => {
+    runs += 1;
+    for (;;) await shore.sleep(100);
+  };
+  await assert.rejects(explore({ simulatedTimeout: 20_000 }, endless), /within 20000 ms on the cluster's clock/);
+  assert.equal(runs, 1);
+});
+
+test('a service crashes between two calls of a fake, and makes no call afterwards', async () => {
+  class Table {
+    #rows = [];
+    async insert(row) {
+      this.#rows.push(row);
+    }
+    rows() {
+      return this.#rows;
+    }
+  }
+  const report = await reportOf('seed=1 crash-at@service-external:2', async (shore) => {
+    const db = shore.external('db', { steps: new Table() });
+    await send(1);
+    const eachMessage = () => db.steps.insert('charged').then(() => db.steps.insert('done'));
+    await shore.service('billing', ({ kafka }) => runConsumer(kafka(QUIET), { eachMessage }));
+    await shore.waitUntilConsumed('billing');
+    assert.fail(db.steps.rows().join());
+  });
+  assert.match(report, /crashed while it handled offset 0 of orders-0, after db.steps.insert\("charged"\)/);
+  assert.match(report, /threw: charged,charged,done\n/);
+});
+
+test('the report says what another instance did during a pause', async () => {
+  const report = await reportOf('seed=1 long-pause@external:1', async (shore) => {
+    const write = shore.external('write', async () => {});
+    await shore.createTopic('orders', { partitions: 1 });
+    for (const name of ['a', 'b']) {
+      await shore.service(name, ({ kafka }) =>
+        runConsumer(kafka(QUIET), { eachMessage: ({ message }) => write('row', message.offset) }),
+      );
+    }
+    await send(2);
+    await shore.waitUntilConsumed('billing');
+    assert.fail('the row is stale');
+  });
+  assert.match(report, /took over orders-0 from the service ., and got offsets 0 to 1/);
+  assert.match(report, /meanwhile, the service . called write\("row", "0"\), write\("row", "1"\)/);
+  assert.match(report, /continued with write\("row", "0"\)/);
+  assert.match(report, /finished offset 0 of orders-0 after the service . had got offset 1/);
+});
+
+test('the report names a consumer that has stopped for good', async () => {
+  const report = await reportOf('seed=1', async (shore) => {
+    await send(1);
+    await consume(shore, () => Promise.reject(Object.assign(new Error('fenced'), { retriable: false })));
+  });
+  assert.match(report, /billing stopped consuming for good: its consumer emitted CRASH with restart: false.*fenced/);
+});
+
+test('a handler without a fake causes one warning', async (context) => {
+  const warn = context.mock.method(console, 'warn', () => {});
+  const withoutFake = async (shore) => {
+    await send(1);
+    const consumer = shore.kafka().consumer({ groupId: 'unmarked' });
+    await consumer.subscribe({ topic: 'orders', fromBeginning: true });
+    await consumer.run({ eachMessage: async () => {} });
+    await shore.waitUntilConsumed('unmarked');
+  };
+  await explore({ runs: 1, faults: ['pauses'] }, withoutFake);
+  const { skipped } = await explore({ runs: 1, faults: ['pauses'] }, withoutFake);
+  assert.match(skipped.join(), /the handlers of 'unmarked' call no fake of shore.external/);
+  assert.equal(warn.mock.callCount(), 1);
+});

@@ -11,7 +11,7 @@ const examples = [...readFileSync(new URL('../README.md', import.meta.url), 'utf
   ([, code]) => code,
 );
 
-test('there are fifteen examples', () => assert.equal(examples.length, 15));
+test('there are seventeen examples', () => assert.equal(examples.length, 17));
 
 for (const [index, code] of examples.entries()) {
   test(`example ${index + 1} runs and ends by itself`, () => {

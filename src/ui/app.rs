@@ -232,6 +232,7 @@ fn stage(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
         {
             html! {
                 <Changes file={file.clone()} changes={challenge.changes.clone()} crashed={challenge.crashed.clone()}
+                    recreated_topics={challenge.recreated_topics.clone()}
                     can_undo={is_running && screen.history.is_live} />
             }
         }

@@ -97,6 +97,10 @@ fn local_storage() -> Option<Storage> {
     if is_embedded() { None } else { window().local_storage().ok().flatten() }
 }
 
+pub fn session_storage() -> Option<Storage> {
+    if is_embedded() { None } else { window().session_storage().ok().flatten() }
+}
+
 pub fn load(key: &str) -> Option<String> {
     local_storage()?.get_item(key).ok()?
 }

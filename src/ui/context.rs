@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_view::message::{Command, Query};
-use shore_view::state::{App, Dialog, Guide, Msg, Selection};
+use shore_view::state::{App, Dialog, Guide, Msg, Question, Selection};
 use yew::prelude::*;
 
 use super::worker_link::WorkerLink;
@@ -97,6 +97,16 @@ impl Ui {
         let ui = self.clone();
         let command = command.into();
         Callback::from(move |_| ui.command(command.clone()))
+    }
+
+    /// Calls `confirmed` if the visitor agrees. The texts are the title, the consequence and the label of the button.
+    pub fn on_confirmed(
+        &self,
+        [title, text, action]: [&'static str; 3],
+        confirmed: Callback<()>,
+    ) -> Callback<MouseEvent> {
+        let on_confirm = Rc::new(move || confirmed.emit(()));
+        self.on_open(Dialog::Confirm(Question { title, text, action, on_confirm }))
     }
 
     pub fn on_open(&self, dialog: Dialog) -> Callback<MouseEvent> {

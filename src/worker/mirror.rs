@@ -3,26 +3,23 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use bytes::Bytes;
-use shore_app::external::{External, SharedFiles, Stores};
-use shore_base::{Collect, NodeId, WallTime};
+use shore_base::{NodeId, WallTime};
 use shore_broker::node_directory;
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{FileEntry, ReadRange, StoreCall, StoreError, StoreOp, StoreReply, Token};
+use shore_sim::saved::{SHARED_FILES_FILE, STORES_FILE, SavedApplications};
 use shore_sim::{Action, World};
 use shore_view::capture::restore;
 use shore_view::message::{decode, encode};
-use shore_web::store::{Notes, Store};
+use shore_web::store::{Notes, Store, application_changes};
 
 use super::start::wall_time_now;
 
-/// The actions that set the racks and the faults and add the clients, one per line. Kept beside the cluster's files.
-const CLIENTS: &str = "clients";
-const SHELL_FILES: &str = "shell files";
-const EXTERNAL_STORES: &str = "external stores";
+/// The note with the actions that set the racks and the faults, one per line.
+const ACTIONS: &str = "clients";
 const WALL_CLOCK: &str = "wall clock";
-
-type ShellFiles = BTreeMap<String, Bytes>;
+/// Earlier versions of the page kept these files as notes.
+const FORMER_NOTES: [(&str, &str); 2] = [("shell files", SHARED_FILES_FILE), ("external stores", STORES_FILE)];
 
 pub struct Mirror {
     store: Rc<Store>,
@@ -31,13 +28,12 @@ pub struct Mirror {
     resumed_at_millis: i64,
 }
 
-/// The files of all nodes, the clients, and the external systems.
+/// The files of all nodes, the faults, and the applications.
 #[derive(Clone, Default)]
 struct Content {
     disks: BTreeMap<NodeId, MemoryStore>,
-    clients: String,
-    shell_files: ShellFiles,
-    stores: Stores,
+    actions: String,
+    applications: SavedApplications,
     /// The next full second of the cluster's wall clock, if a high speed has moved it ahead of the real one. Else 0.
     ahead_until_millis: i64,
 }
@@ -67,14 +63,15 @@ impl Mirror {
             }
             stored.disks.insert(node, disk);
         }
-        let clients = store.get_note(CLIENTS).await?.unwrap_or_default();
-        stored.clients = String::from_utf8_lossy(&clients).into_owned();
-        let shell_files = store.get_note(SHELL_FILES).await?.unwrap_or_default();
-        let shell_files: Vec<(String, &[u8])> = decode(&shell_files).unwrap_or_default();
-        stored.shell_files =
-            shell_files.into_iter().map(|(path, bytes)| (path, Bytes::copy_from_slice(bytes))).collect_map();
-        let stores = store.get_note(EXTERNAL_STORES).await?.unwrap_or_default();
-        stored.stores = decode(&stores).unwrap_or_default();
+        let actions = store.get_note(ACTIONS).await?.unwrap_or_default();
+        stored.actions = String::from_utf8_lossy(&actions).into_owned();
+        for (note, file) in FORMER_NOTES {
+            if let Some(bytes) = store.get_note(note).await?.filter(|bytes| !bytes.is_empty()) {
+                let ops = vec![StoreOp::Replace { file: file.into(), bytes: bytes.into() }];
+                store.write_with_notes(ops, vec![(note, Vec::new())]).await?;
+            }
+        }
+        stored.applications = store.read_applications().await?;
         let wall_clock = store.get_note(WALL_CLOCK).await?.unwrap_or_default();
         stored.ahead_until_millis = decode(&wall_clock).unwrap_or_default();
         Ok(Self { store, resumed_at_millis: stored.ahead_until_millis, stored })
@@ -94,13 +91,13 @@ impl Mirror {
         self.stored.disks.get(&node).cloned().unwrap_or_default()
     }
 
-    pub fn external(&self) -> External {
-        External { files: SharedFiles { by_path: self.stored.shell_files.clone() }, stores: self.stored.stores.clone() }
+    pub fn applications(&self) -> SavedApplications {
+        self.stored.applications.clone()
     }
 
-    /// The actions that restore the racks, the faults and the clients. Skips actions that this release cannot parse.
+    /// The actions that restore the racks and the faults. Skips actions that this release cannot parse.
     pub fn actions(&self) -> Vec<Action> {
-        self.stored.clients.lines().filter_map(|line| line.parse().ok()).collect()
+        self.stored.actions.lines().filter_map(|line| line.parse().ok()).collect()
     }
 
     /// The changes that must be written before anyone may see this world. `None` if there are none.
@@ -114,18 +111,16 @@ impl Mirror {
             ops.extend(files.changes_since(&self.disk(node)));
             disks.insert(node, files.clone());
         }
-        let clients: String = restore::actions(world).iter().map(|action| format!("{action}\n")).collect();
-        let External { files: SharedFiles { by_path: shell_files }, stores } = world.external().clone();
+        // Nothing reloads a cluster in memory.
+        let applications = match self.store.is_in_memory() {
+            true => world.save_applications(),
+            false => world.save_applications_with_pending_work(),
+        };
+        ops.extend(application_changes(&applications, &self.stored.applications));
+        let actions: String = restore::actions(world).iter().map(|action| format!("{action}\n")).collect();
         let mut notes = Notes::new();
-        if clients != self.stored.clients {
-            notes.push((CLIENTS, clients.clone().into()));
-        }
-        if !identities(&shell_files).eq(identities(&self.stored.shell_files)) {
-            let files: Vec<_> = shell_files.iter().map(|(path, bytes)| (path, &bytes[..])).collect();
-            notes.push((SHELL_FILES, encode(&files)));
-        }
-        if stores != self.stored.stores {
-            notes.push((EXTERNAL_STORES, encode(&stores)));
+        if actions != self.stored.actions {
+            notes.push((ACTIONS, actions.clone().into()));
         }
         if ops.is_empty() && notes.is_empty() {
             return None;
@@ -136,17 +131,12 @@ impl Mirror {
         if ahead_until_millis != self.stored.ahead_until_millis {
             notes.push((WALL_CLOCK, encode(&ahead_until_millis)));
         }
-        Some(Changes { ops, notes, content: Content { disks, clients, shell_files, stores, ahead_until_millis } })
+        Some(Changes { ops, notes, content: Content { disks, actions, applications, ahead_until_millis } })
     }
 
     pub fn mark_written(&mut self, changes: Changes) {
         self.stored = changes.content;
     }
-}
-
-/// The path, address and length of each file. Shared bytes never change, so these detect changes without a read.
-fn identities(files: &ShellFiles) -> impl Iterator<Item = (&String, *const u8, usize)> {
-    files.iter().map(|(path, bytes)| (path, bytes.as_ptr(), bytes.len()))
 }
 
 impl Changes {

@@ -4,8 +4,8 @@
 //! (`src/worker/mirror.rs`). It sends messages only after that write, so whatever a visitor has seen survives a killed
 //! tab. If IndexedDB has no space, the worker rolls the iteration back and marks the world's disks as full.
 //!
-//! Beside the disks, the worker stores the actions that recreate the racks, faults and clients, the external
-//! systems, and the wall clock. `crates/view/src/capture/restore.rs` applies the actions after a reload. Only one tab
+//! Beside the disks, the worker stores the applications (`crates/sim/src/saved`), the actions that recreate the racks
+//! and the faults, and the wall clock. `crates/view/src/capture/restore.rs` restores them after a reload. Only one tab
 //! can own the store. Another tab can ask the owner to end its worker (`src/ui/other_tabs.rs`).
 //!
 //! While the visitor is in a lesson, the Sandbox's worker stays alive with its clock stopped (`src/ui/worker_link.rs`).

@@ -14,6 +14,7 @@ use shore_sim::layout::{Layout, base_config, on_localhost};
 use shore_sim::{Action, Disk, DiskFault, DiskModel, Event, NodeAction, RACK_CONFIG, ScriptLine, World, parse_script};
 use shore_view::capture::{Observer, restore, share};
 use shore_view::demo;
+use shore_view::examples::EXAMPLES;
 use shore_view::message::StartError;
 use shore_web::browser::entropy;
 use shore_web::host::stored_layout;
@@ -84,9 +85,12 @@ pub async fn open_shared(brokers: i32, script: &str) -> Result<Opened, String> {
     if share::is_truncated(script) {
         return Err("The link is invalid: its end is missing. Copy the whole link.".into());
     }
+    let reason = match EXAMPLES.iter().find(|example| example.script == script) {
+        Some(example) => format!("This is the example \u{201c}{}\u{201d}. Your sandbox is unchanged.", example.title),
+        None => "This cluster was opened from a shared link. Your sandbox is unchanged.".to_owned(),
+    };
     let script = parse_script(script).map_err(|error| format!("The link is invalid. In its script, {error}."))?;
-    let reason = "This cluster was opened from a shared link. Your sandbox is unchanged.";
-    Ok(Opened { layout: Layout::new(brokers), script, ..open_in_memory(reason).await })
+    Ok(Opened { layout: Layout::new(brokers), script, ..open_in_memory(&reason).await })
 }
 
 /// Replaces the cluster in the store `name` with the cluster of `world`.
@@ -112,14 +116,16 @@ pub async fn replace_stored_cluster(name: &str, world: &World) -> Result<(), Str
 }
 
 /// Starts the stored cluster or, if the store is empty and the browser has space, a new cluster with its script.
-pub fn start(opened: &Opened, is_full: bool) -> Result<Started, String> {
+/// Also returns [`restore::Resumed::crashes`].
+pub fn start(opened: &Opened, is_full: bool) -> Result<(Started, Vec<String>), String> {
     let Opened { mirror, layout, script, .. } = opened;
     if mirror.store().bytes() > 0 || is_full {
         return start_stored(opened, is_full);
     }
     let nodes = configs(layout, mirror.store());
     let script = script.clone();
-    start_setup(Setup { seed: entropy(), wall: wall_time_now(), nodes, disk_capacity: Some(DISK_BYTES), script })
+    let setup = Setup { seed: entropy(), wall: wall_time_now(), nodes, disk_capacity: Some(DISK_BYTES), script };
+    Ok((start_setup(setup)?, Vec::new()))
 }
 
 pub fn start_setup(setup: Setup) -> Result<Started, String> {
@@ -129,7 +135,7 @@ pub fn start_setup(setup: Setup) -> Result<Started, String> {
 }
 
 /// Starts the nodes on their stored files, and then restores the faults and the clients.
-fn start_stored(Opened { mirror, layout, .. }: &Opened, is_full: bool) -> Result<Started, String> {
+fn start_stored(Opened { mirror, layout, .. }: &Opened, is_full: bool) -> Result<(Started, Vec<String>), String> {
     let mut world = World::new(entropy());
     world.keep_ledger();
     world.set_wall(mirror.resumed_wall_time());
@@ -145,12 +151,12 @@ fn start_stored(Opened { mirror, layout, .. }: &Opened, is_full: bool) -> Result
         let disk = Disk::Files(disk_model(is_full), mirror.disk(config.node_id));
         world.boot(config, disk);
     }
-    world.restore_external(mirror.external());
-    let (observer, errors) = restore::resume(&mut world, actions)?;
+    world.load_applications(mirror.applications());
+    let restore::Resumed { observer, errors, crashes } = restore::resume(&mut world, actions)?;
     for error in errors {
         gloo::console::warn!(error.to_string());
     }
-    Ok(Started { world, watcher: PageWatcher::new(observer), setup: None })
+    Ok((Started { world, watcher: PageWatcher::new(observer), setup: None }, crashes))
 }
 
 /// Starts the cluster of a lesson, and runs its start script.

@@ -10,9 +10,9 @@ import {
   setSpeed,
   showTab,
   tabTo,
+  topic,
   until,
   waitForDialogClose,
-  waitForDialogError,
   waitForFocus,
 } from './page.mjs';
 
@@ -152,11 +152,10 @@ test('a challenge is solved with dialogs, after a failed run was replayed', { ta
   await page.goto('#/learn');
   await page.getByRole('link', { name: /^Challenge: Book every payment/ }).click();
   await openSettings(page, 'Producer shop');
-  await fill(page, { 'Records per second': '0' }, 'Restart');
-  await waitForDialogError(page, 'load is a part of the challenge');
+  assert.ok(!(await dialog(page).getByLabel('Records per second').isEditable()));
   await dialog(page).getByLabel('Acknowledged by').selectOption('all');
   await dialog(page).getByLabel('Idempotence').selectOption('on');
-  await fill(page, { 'Records per second': '5' }, 'Restart');
+  await fill(page, {}, 'Restart');
   await changes(page).getByText('acks from 1 to all').waitFor();
 
   await button(page, 'Test my solution').click();
@@ -212,6 +211,29 @@ test('a challenge is solved in the terminal, and a change can be undone', async 
   await undo.waitFor({ state: 'detached' });
   assert.equal(await changes(page).getByRole('listitem').count(), 2);
   await assertSolved(page);
+
+  await page.reload();
+  await button(page, 'Start over').click();
+  await button(dialog(page), 'Cancel').click();
+  await column(page).getByText('Challenge solved').waitFor();
+});
+
+test('a report names a failure once, and a deleted topic is listed', { tag: '@long' }, async ({ page }) => {
+  await page.goto('#/learn/build-a-data-pipeline');
+  await button(page, 'Test my solution').click();
+  await button(page, 'Run 1, failed').click(TEST_TIMEOUT);
+  const failures = await column(page).locator('.broken').allInnerTexts();
+  assert.deepEqual(failures, [...new Set(failures)]);
+
+  await page.goto('#/learn/addresses-within-a-budget');
+  await topic(page, 'addresses').waitFor();
+  await showTab(page, 'Terminal');
+  await page
+    .getByRole('tabpanel')
+    .getByRole('textbox')
+    .fill('kafka-topics --bootstrap-server localhost:9092 --delete --topic addresses');
+  await page.keyboard.press('Enter');
+  await changes(page).getByText('addresses was deleted here, and exists again').waitFor();
 });
 
 test("a teacher's challenge is tested by keyboard on a phone", { tag: '@long' }, async ({ page }) => {

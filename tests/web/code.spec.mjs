@@ -475,6 +475,7 @@ test('the lesson kafkajs-clients is solved with its programs', { tag: '@long' },
   await tab(page).locator('.outputs > p').getByText("value: 'hi there'").waitFor();
   await takePicture(page, 'code-lesson');
   await pressInLesson(page, 'Start over');
+  await page.getByRole('dialog').getByRole('button', { name: 'Start over' }).click();
   await waitForOutput(page, 'Press Run');
   await press(page, withoutRecord[0]);
   assert.match(await editor(page).innerText(), /my-app3/, 'the programs are the original ones again');

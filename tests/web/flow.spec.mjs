@@ -8,6 +8,8 @@ import {
   dialog,
   download,
   fill,
+  removeClient,
+  rows,
   SANDBOX,
   setSpeed,
   sharedRoute,
@@ -88,8 +90,46 @@ test('a record is followed through a topology, whose code is then changed', asyn
   const archive = await download(page, button(page, 'Export'));
   assert.match(
     `${execFileSync('tar', ['-xOf', archive, 'words/src/main/java/app/Pipeline.java'])}`,
-    /Not applied: linger.ms.*-> KEY.*builder\.build/s,
+    /config: linger.ms=5.*-> KEY.*builder\.build/s,
   );
+});
+
+test('pasted code gets a file of its language, and a reload changes no totals', { tag: '@long' }, async ({
+  page,
+  context,
+}) => {
+  await context.grantPermissions(['clipboard-write']);
+  await page.goto(SANDBOX);
+  await showTab(page, 'Code');
+  const paste = async (text) => {
+    await page.getByRole('textbox', { name: /^Code of / }).selectText();
+    await page.evaluate((text) => navigator.clipboard.writeText(text), text);
+    await page.keyboard.press('ControlOrMeta+a');
+    await page.keyboard.press('ControlOrMeta+v');
+  };
+  await paste('from kafka import KafkaConsumer');
+  await dialog(page).getByText('shore serve').waitFor();
+  await takePicture(page, 'pasted-python');
+  await button(dialog(page), 'Open a consumer in kafkajs').click();
+  await page.getByLabel('Code of consumer-2.ts').waitFor();
+  await paste(readFileSync(new URL('../../code/samples/sales.java', import.meta.url), 'utf8'));
+  await page.getByLabel('Code of topology.java').waitFor();
+  await button(page, 'Run').click();
+  await showTab(page, 'Records');
+  await rows(page).filter({ hasText: 'items-sold' }).first().waitFor();
+  assert.doesNotMatch((await texts(rows(page))).join(), /u\{0\}/);
+
+  await button(page, 'Brokers').click();
+  await removeClient(page, 'Producer shop');
+  const readTotals = async () => {
+    await button(page, 'Flow').click();
+    await waitForClock(page, 6);
+    return texts(node(page, 'topic:items-sold'));
+  };
+  const totals = await readTotals();
+  await page.reload();
+  await page.getByText('Restored the cluster').waitFor();
+  assert.deepEqual(await readTotals(), totals);
 });
 
 test('a link and another browser tab leave the saved code alone', { tag: '@long' }, async ({ page }) => {

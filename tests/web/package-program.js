@@ -26,7 +26,9 @@ globalThis.readTopic = (topic) =>
   withCluster(async (kafka) => {
     const admin = kafka.admin();
     await admin.connect();
-    const count = (await fetchEndOffsets(admin, topic)).reduce((sum, { high }) => sum + Number(high), 0);
+    // The page's producer runs here too, so more records follow.
+    const ends = await fetchEndOffsets(admin, topic);
+    let missing = ends.reduce((sum, { high }) => sum + Number(high), 0);
     await admin.disconnect();
     const records = [];
     const consumer = kafka.consumer({ groupId: 'npm' });
@@ -36,7 +38,8 @@ globalThis.readTopic = (topic) =>
       consumer.run({
         eachMessage: async ({ partition, message: { offset, value } }) => {
           records.push({ partition, offset: Number(offset), value: String(value) });
-          if (records.length === count) resolve();
+          if (Number(offset) < Number(ends.find((end) => end.partition === partition).high)) missing -= 1;
+          if (missing === 0) resolve();
         },
       }),
     );
@@ -53,3 +56,19 @@ globalThis.writeTopic = (topic, value) =>
     await producer.send({ topic, messages: [{ value }] });
     await producer.disconnect();
   });
+
+/** Sends a value to an application that joins all values. Leaves a consumer and the cluster running, for a reload. */
+globalThis.sendAndJoin = async (value) => {
+  const shore = await KafkaShore.create('idb://reloaded', { clock: 'auto' });
+  const admin = shore.kafka().admin();
+  await admin.connect();
+  const { groups } = await admin.describeGroups(['readers']);
+  await shore.actions.send({ topic: 'in', key: 'k', value });
+  const source = 'builder.stream("in").groupByKey().reduce((all, next) -> all + next).toStream().to("out");';
+  await shore.actions.addStreamsApp({ name: 'joiner', source });
+  const consumer = shore.kafka().consumer({ groupId: 'readers' });
+  await consumer.subscribe({ topic: 'in' });
+  await consumer.run({ eachMessage: async () => {} });
+  const records = await shore.waitForRecords('out', { count: (await shore.records('in')).length });
+  return { oldMembers: groups[0].members.length, joined: records.map((record) => String(record.value)) };
+};

@@ -58,6 +58,10 @@ test('the npm package and the page open the same cluster', async ({ page, contex
   assert.ok(records.some(({ value }) => value === 'from the page'));
   await page.evaluate(() => globalThis.writeTopic('parcels', 'from the package'));
 
+  await page.evaluate(() => globalThis.sendAndJoin('a'));
+  await page.reload();
+  assert.deepEqual(await page.evaluate(() => globalThis.sendAndJoin('b')), { oldMembers: 0, joined: ['a', 'ab'] });
+
   await page.goto(SANDBOX);
   await waitForNewRecords(page, ends);
   await batches(page, 'parcels-0').click();

@@ -268,6 +268,7 @@ fn build_dev_package() -> Outcome {
 fn test_package() -> Outcome {
     native::script("js/test/run.mjs")?.go()?;
     setup::npm_packages("code")?;
+    Run::line("node --test code/test/pasted.test.mjs").go()?;
     Run::line("node code/test/challenges.mjs").go()
 }
 

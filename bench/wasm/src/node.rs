@@ -212,7 +212,9 @@ impl<S: Store> Node<S> {
                     WorldOutput::Respond { conn, frame } => self.responses.push_back((conn, frame)),
                     WorldOutput::Ready { .. } => self.is_ready = true,
                     WorldOutput::Close { reason, .. } => panic!("the node closed the connection: {reason}"),
-                    WorldOutput::Log { line, .. } => panic!("unexpected log line: {line}"),
+                    WorldOutput::Log { line, .. } | WorldOutput::ApplicationLog(line) => {
+                        panic!("unexpected log line: {line}")
+                    }
                     WorldOutput::BootFailed { reason, .. } => panic!("the node does not start: {reason}"),
                     WorldOutput::Stopped { .. } | WorldOutput::ShutDown => panic!("the node stopped"),
                     WorldOutput::Http { .. } => panic!("there are no HTTP requests"),

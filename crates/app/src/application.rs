@@ -11,6 +11,7 @@ use crate::clients::{ClientId, ClientOutput};
 use crate::event::ActorEvent;
 use crate::host::Context;
 use crate::http::{HttpRequest, HttpResponse, RequestId};
+use crate::pending_work::PendingWork;
 use crate::state::ActorState;
 
 /// A program that uses Kafka. After each input, the host calls [`run`](Self::run) once, then [`poll`](Self::poll) until
@@ -33,6 +34,14 @@ pub trait Application: DynClone + Any {
 
     /// Begins a clean shutdown. In a crash, the host just drops the application.
     fn stop(&mut self, _now: Instant) {}
+
+    /// Adds the writes that a clean shutdown would make now. An application with transactions needs none.
+    fn collect_pending_work(&self, _work: &mut PendingWork) {}
+
+    /// Whether the application still checks its environment. The action that has started it waits for the result.
+    fn is_starting(&self) -> bool {
+        false
+    }
 
     /// Whether the application has ended and has nothing more to send.
     fn is_done(&self) -> bool {
@@ -103,8 +112,10 @@ pub enum Output {
     StartApplication(u32, Box<ApplicationSpec>),
     /// End the process of an [`Output::StartProgram`] or an [`Output::StartApplication`].
     StopProgram(u32),
-    /// Print a line in the terminal that has started the application, if there is one.
+    /// Print a line in the terminal that has started the application, or else in the host's log.
     Log(String),
+    /// Report that the application, or one of its tasks, does no more work until it is restarted. This logs nothing.
+    Failure(String),
 }
 
 /// Identifies a process within the application that has started it. Ids are never reused.

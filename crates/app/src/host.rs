@@ -1,7 +1,7 @@
 //! What a host gives to an application.
 
 use bytes::Bytes;
-use shore_base::{Instant, WallTime};
+use shore_base::{Instant, Uuid, WallTime};
 use shore_client::ClientConfig;
 use shore_external::External;
 
@@ -23,6 +23,9 @@ pub struct Context<'a> {
 pub trait Host: LogDirectories {
     /// The settings for new clients. Their random seed depends on `name`.
     fn environment(&self, name: &str) -> Environment;
+
+    /// `None` in a world without nodes.
+    fn cluster_id(&self) -> Option<Uuid>;
 }
 
 /// The current virtual time and wall time.

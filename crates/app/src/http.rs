@@ -74,7 +74,6 @@ impl HttpResponse {
             404 => "Not Found",
             405 => "Method Not Allowed",
             409 => "Conflict",
-            411 => "Length Required",
             413 => "Content Too Large",
             415 => "Unsupported Media Type",
             422 => "Unprocessable Entity",

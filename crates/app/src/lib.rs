@@ -13,6 +13,7 @@ mod files;
 mod host;
 mod http;
 pub mod json;
+mod pending_work;
 mod state;
 
 pub use application::{Application, ApplicationSpec, Output, ProcessEvent, ProcessId, Signal};
@@ -21,5 +22,6 @@ pub use event::{ActionId, ActorEvent, SendFailure, Source, TransactionStep, cons
 pub use files::LocalFiles;
 pub use host::{Clock, Context, Environment, Host, LogDirectories};
 pub use http::{HttpRequest, HttpResponse, RequestId};
+pub use pending_work::{PendingBatch, PendingOffset, PendingRecord, PendingWork};
 pub use shore_external as external;
 pub use state::{ActorState, Membership, PartitionSnapshot, Rate, TransactionsSnapshot, assigned_partitions};

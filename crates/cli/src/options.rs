@@ -1,7 +1,7 @@
 //! The options, and the checks and defaults that depend on several of them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 
 use clap::Parser;
@@ -86,8 +86,8 @@ pub struct ServeArgs {
     #[arg(long, value_name = "-", value_parser = ["-"], hide_possible_values = true, verbatim_doc_comment)]
     actions: Option<String>,
 
-    /// Serve a REST proxy with the API of @upstash/kafka on this port of
-    /// 127.0.0.1, and POST /actions and GET /rules for faults; 0 picks a free one
+    /// Serve a REST proxy with the API of @upstash/kafka on this port, and
+    /// POST /actions and GET /rules for faults; 0 picks a free one
     #[arg(long, value_name = "PORT", value_parser = parse_port, verbatim_doc_comment)]
     http: Option<u16>,
 
@@ -96,10 +96,25 @@ pub struct ServeArgs {
     #[arg(allow_hyphen_values = true)]
     http_auth: Option<Credentials>,
 
-    /// Serve a schema registry with Confluent's API on this port of 127.0.0.1,
-    /// without a login; 0 picks a free one
+    /// Serve a schema registry with Confluent's API on this port, without a
+    /// login; 0 picks a free one
     #[arg(long, value_name = "PORT", value_parser = parse_port, verbatim_doc_comment)]
     schema_registry: Option<u16>,
+
+    /// Run a worker of Kafka Connect, and serve its REST API on this port, without
+    /// a login; 0 picks a free one
+    #[arg(long, value_name = "PORT", value_parser = parse_port, verbatim_doc_comment)]
+    connect: Option<u16>,
+
+    /// The IP address on which --http, --schema-registry and --connect listen
+    /// [default: 127.0.0.1]
+    #[arg(long, value_name = "ADDRESS", verbatim_doc_comment)]
+    http_listen: Option<IpAddr>,
+
+    /// Let HTTP clients use this host name, such as that of a container; can be
+    /// repeated [default: only local names, and the address of --http-listen]
+    #[arg(long = "allow-host", value_name = "NAME", verbatim_doc_comment)]
+    allowed_hosts: Vec<String>,
 
     /// Set a broker config, as in server.properties; can be repeated
     #[arg(long = "config", value_name = "KEY=VALUE", value_parser = parse_config)]
@@ -141,6 +156,12 @@ pub struct ServeOptions {
     pub http_credentials: Option<Credentials>,
     /// `None` without `--schema-registry`.
     pub registry_port: Option<u16>,
+    /// `None` without `--connect`.
+    pub connect_port: Option<u16>,
+    /// The address of all HTTP ports.
+    pub http_listen: IpAddr,
+    /// The names that the Host header of an HTTP request may have, beside the local ones.
+    pub allowed_hosts: Vec<String>,
 }
 
 impl ServeOptions {
@@ -175,6 +196,13 @@ impl ServeArgs {
         if !has_data && durability != Durability::Memory {
             return Err("--durability written and synced need --data".to_owned());
         }
+        let has_http_port = self.http.or(self.schema_registry).or(self.connect).is_some();
+        if !has_http_port && (self.http_listen.is_some() || !self.allowed_hosts.is_empty()) {
+            return Err("--http-listen and --allow-host need --http, --schema-registry or --connect".to_owned());
+        }
+        let mut allowed_hosts = self.allowed_hosts;
+        let own_address = self.http_listen.filter(|address| !address.is_unspecified());
+        allowed_hosts.extend(own_address.map(|address| SocketAddr::new(address, 0).to_string()));
         Ok(ServeOptions {
             port: self.port,
             listen: self.listen.iter().filter_map(ListenAddress::ip).collect(),
@@ -192,6 +220,9 @@ impl ServeArgs {
             http_port: self.http,
             http_credentials: self.http_auth,
             registry_port: self.schema_registry,
+            connect_port: self.connect,
+            http_listen: self.http_listen.unwrap_or(Ipv4Addr::LOCALHOST.into()),
+            allowed_hosts,
         })
     }
 

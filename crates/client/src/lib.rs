@@ -28,5 +28,5 @@ pub use io::{Input, Output};
 pub use network::{NetworkReport, ReportKind, ReportLevel, Reports, RequestInfo};
 pub use producer::{
     Acks, Producer, ProducerConfig, ProducerEvent, Record, SendError, SendId, SendOptions, SendProgress,
-    TransactionCall, TransactionError, TransactionState, key_hash,
+    TransactionCall, TransactionError, TransactionState, Undelivered, key_hash,
 };

@@ -48,6 +48,8 @@ pub(crate) struct RunningApp {
     /// The clients that are actors of their own.
     pub client_actors: SmallMap<ClientId, ActorId>,
     pub is_stopping: bool,
+    /// The last problem that was logged.
+    pub last_problem: String,
     pub successor: Option<Arc<dyn AnyAction>>,
     pub process: Option<Process>,
 }
@@ -206,6 +208,7 @@ impl Body {
             files,
             client_actors: SmallMap::new(),
             is_stopping: false,
+            last_problem: String::new(),
             successor: None,
             process,
         }))

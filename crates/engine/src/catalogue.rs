@@ -46,6 +46,12 @@ impl dyn AnyAction {
 
 impl Engine {
     /// The catalogue, if it has this type.
+    pub fn catalogue<C: Catalogue>(&self) -> Option<&C> {
+        let catalogue: &dyn Any = &*self.catalogue;
+        catalogue.downcast_ref()
+    }
+
+    /// The catalogue, if it has this type.
     pub fn catalogue_mut<C: Catalogue>(&mut self) -> Option<&mut C> {
         let catalogue: &mut dyn Any = &mut *self.catalogue;
         catalogue.downcast_mut()

@@ -1,4 +1,5 @@
-//! Converts real time to a cluster's virtual time, and skips the time during which the host was frozen.
+//! Converts real time to a cluster's virtual time, and skips the time during which the host was frozen. Also
+//! limits the work of one iteration of a host.
 
 use shore_base::Duration;
 
@@ -52,6 +53,44 @@ impl Pace {
     pub fn sleep(&mut self, wait: Duration, has_clients: bool) -> Duration {
         self.planned_sleep = wait.min(if has_clients { MAX_SLEEP_WITH_CLIENTS } else { MAX_SLEEP });
         self.planned_sleep
+    }
+}
+
+/// The work that applications may cause before the host polls its sockets again. Without a limit, an application that
+/// reads its own output would leave all other clients without a response.
+#[derive(Clone, Copy, Debug)]
+pub enum Budget {
+    Unlimited,
+    /// `now_micros` reads the host's clock.
+    Time {
+        now_micros: fn() -> u64,
+        end_micros: u64,
+    },
+    /// The remaining steps.
+    Steps(u32),
+}
+
+impl Budget {
+    /// The real time of one budget.
+    pub const TIME: Duration = Duration::from_millis(10);
+    /// For a run that must not depend on the machine's speed.
+    pub const DETERMINISTIC: Self = Self::Steps(1_000);
+
+    /// A budget of [`Self::TIME`] that begins now.
+    pub fn start(now_micros: fn() -> u64) -> Self {
+        Self::Time { now_micros, end_micros: now_micros() + Self::TIME.as_micros() as u64 }
+    }
+
+    pub fn is_spent(&self) -> bool {
+        matches!(self, Self::Steps(0))
+    }
+
+    pub(crate) fn charge_step(&mut self) {
+        match self {
+            Self::Time { now_micros, end_micros } if now_micros() >= *end_micros => *self = Self::Steps(0),
+            Self::Steps(remaining) => *remaining -= 1,
+            Self::Unlimited | Self::Time { .. } => {}
+        }
     }
 }
 

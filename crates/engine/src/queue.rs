@@ -44,6 +44,7 @@ pub(crate) enum WakeTarget {
     /// A timer of a program, by its number.
     Timer(u32),
     RollingRestart,
+    Shutdown,
 }
 
 #[derive(Debug)]

@@ -229,7 +229,9 @@ impl Value {
         match self {
             Self::Char(_) | Self::Int(_) => self.int().map(i64::from),
             Self::Long(number) => Ok(*number),
-            _ => Err(self.mismatch(Scalar::Long.class())),
+            Self::Double(_) => Err(self.mismatch(Scalar::Long.class())),
+            // Arithmetic with any integers uses this method, so the code need not have a Long.
+            _ => Err(self.mismatch("java.lang.Number")),
         }
     }
 

@@ -10,7 +10,7 @@ use shore_app::{HttpRequest, HttpResponse};
 use shore_base::{ConnId, Duration, NodeId, Random, SmallMap, WallTime};
 use shore_broker::Role;
 use shore_history::recording::Setup;
-use shore_sim::{Action, LinkAction, ParseActionError, Ticket, World, WorldOutput};
+use shore_sim::{Action, ApplicationFailure, LinkAction, ParseActionError, Ticket, World, WorldOutput};
 use shore_web::host::Host;
 use shore_wire::frame::Frame;
 use tsify::Ts;
@@ -20,7 +20,7 @@ use crate::clients::ClientEvent;
 use crate::connection::Connection;
 use crate::options::NodeOptions;
 use crate::panics;
-use crate::store::Store;
+use crate::store::{Applications, Store};
 use crate::values::{from_js, to_js};
 
 #[wasm_bindgen]
@@ -47,6 +47,9 @@ extern "C" {
     fn action_done(this: &ClusterCallbacks, ticket: u32, error: Option<String>);
     #[wasm_bindgen(method)]
     fn log(this: &ClusterCallbacks, line: &str);
+
+    #[wasm_bindgen(method, js_name = applicationFailed)]
+    fn application_failed(this: &ClusterCallbacks, application: &str, reason: &str);
     #[wasm_bindgen(method)]
     fn booted(this: &ClusterCallbacks, failure: Option<String>);
     #[wasm_bindgen(method)]
@@ -72,6 +75,8 @@ pub struct State {
     random: Option<Random>,
     /// The actions that JavaScript waits for.
     tickets: Vec<Ticket>,
+    /// The number of the last failure that JavaScript knows.
+    last_failure: u64,
     /// The client inputs since the last iteration.
     inputs: Vec<Input>,
     outputs: VecDeque<Output>,
@@ -96,6 +101,7 @@ enum Output {
     Http { number: u32, response: HttpResponse },
     ActionDone { ticket: Ticket, error: Option<String> },
     Log(String),
+    ApplicationFailed(ApplicationFailure),
     Booted { failure: Option<String> },
     Stopped,
     FastForwarded,
@@ -112,7 +118,13 @@ impl Cluster {
 
     /// Starts the nodes on an idle store. `wall` sets the wall clock, in milliseconds since 1970. Fails if an option is
     /// invalid. The `booted` callback reports all other failures.
-    pub fn boot(&self, store: &Store, options: Ts<NodeOptions>, wall: f64) -> Result<(), String> {
+    pub fn boot(
+        &self,
+        store: &Store,
+        applications: Applications,
+        options: Ts<NodeOptions>,
+        wall: f64,
+    ) -> Result<(), String> {
         let store = store.share();
         let options: NodeOptions = from_js(options)?;
         let has_seed = options.seed.is_some();
@@ -128,6 +140,7 @@ impl Cluster {
         }
         let mut world = World::new(nodes[0].seed);
         world.set_wall(WallTime::from_millis(wall as i64));
+        world.load_applications(applications.0);
         // In-process links have no latency.
         let no_latency = LinkAction::SetLatency { of: None, latency: Duration::ZERO, jitter: Duration::ZERO };
         world.act(Action::Link(no_latency))?;
@@ -140,7 +153,26 @@ impl Cluster {
         Ok(())
     }
 
-    /// Shuts all nodes down cleanly, so that they need no recovery. Then calls `stopped`.
+    /// Starts the stored applications, after `booted`. If that takes time, returns the number of an `actionDone`.
+    #[wasm_bindgen(js_name = resumeApplications)]
+    pub fn resume_applications(&self) -> Result<Option<u32>, String> {
+        let ticket = self.with_world(World::resume_applications)?;
+        self.state.borrow_mut().tickets.extend(ticket);
+        Ok(ticket.map(|ticket| ticket.0))
+    }
+
+    /// Writes the applications to a store in memory, for a snapshot.
+    #[wasm_bindgen(js_name = saveApplications)]
+    pub fn save_applications(&self) -> Result<(), String> {
+        self.with_host(Host::save_applications_in_memory)
+    }
+
+    #[wasm_bindgen(js_name = ensureConnectWorker)]
+    pub fn ensure_connect_worker(&self) -> Result<(), String> {
+        self.with_world(World::ensure_connect_worker)
+    }
+
+    /// Stops all applications and nodes cleanly, so that they need no recovery. Then calls `stopped`.
     pub fn stop(&self) {
         let mut state = self.state.borrow_mut();
         match &mut state.host {
@@ -290,6 +322,7 @@ impl Cluster {
             Output::Http { number, response } => callbacks.http_response(number, response.status, &response.body),
             Output::ActionDone { ticket, error } => callbacks.action_done(ticket.0, error),
             Output::Log(line) => callbacks.log(&line),
+            Output::ApplicationFailed(failure) => callbacks.application_failed(&failure.application, &failure.reason),
             Output::Booted { failure } => callbacks.booted(failure),
             Output::Stopped => callbacks.stopped(),
             Output::FastForwarded => callbacks.fast_forwarded(),
@@ -373,9 +406,18 @@ impl State {
             if let Some(output) = self.outputs.pop_front() {
                 return Some(output);
             }
-            let Some(output) = self.host.as_mut()?.poll() else { return self.take_action_result() };
+            let Some(output) = self.host.as_mut()?.poll() else {
+                return self.take_failure().or_else(|| self.take_action_result());
+            };
             self.handle(output);
         }
+    }
+
+    fn take_failure(&mut self) -> Option<Output> {
+        let mut failures = self.host.as_ref()?.cluster().application_failures();
+        let failure = failures.find(|failure| failure.number > self.last_failure)?;
+        self.last_failure = failure.number;
+        Some(Output::ApplicationFailed(failure.clone()))
     }
 
     fn take_action_result(&mut self) -> Option<Output> {
@@ -398,7 +440,9 @@ impl State {
                 self.connections.remove(&connection);
                 self.outputs.push_back(Output::Close { connection, reason });
             }
-            WorldOutput::Log { line, .. } => self.outputs.push_back(Output::Log(line)),
+            WorldOutput::Log { line, .. } | WorldOutput::ApplicationLog(line) => {
+                self.outputs.push_back(Output::Log(line))
+            }
             WorldOutput::Ready { .. } => {
                 if self.is_ready || !self.host.as_mut().is_some_and(|host| host.world().is_ready()) {
                     return;

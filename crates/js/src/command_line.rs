@@ -49,6 +49,9 @@ pub struct ServeOptions {
     config: BTreeMap<String, String>,
     reads_actions: bool,
     registry_port: Option<u16>,
+    connect_port: Option<u16>,
+    http_listen: String,
+    allowed_hosts: Vec<String>,
     http_port: Option<u16>,
     http_credentials: Option<HttpCredentials>,
 }
@@ -78,6 +81,9 @@ impl From<shore_cli::ServeOptions> for ServeOptions {
             config: options.configs,
             reads_actions: options.reads_actions,
             registry_port: options.registry_port,
+            connect_port: options.connect_port,
+            http_listen: options.http_listen.to_string(),
+            allowed_hosts: options.allowed_hosts,
             http_port: options.http_port,
             http_credentials: credentials.map(|given| HttpCredentials { user: given.user, password: given.password }),
         }

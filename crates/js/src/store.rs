@@ -108,8 +108,20 @@ impl Store {
         Ok(Layout(host::stored_layout(&self.0, brokers).await?))
     }
 
-    /// Deletes the files of every node. The cluster id stays.
+    /// Reads the applications for `Cluster.boot`. Rejects with a string.
+    pub async fn applications(&self) -> Result<Applications, String> {
+        self.0.read_applications().await.map(Applications).map_err(|error| error.to_string())
+    }
+
+    /// Whether an earlier page has used this store in IndexedDB.
+    #[wasm_bindgen(getter, js_name = isReloaded)]
+    pub fn is_reloaded(&self) -> bool {
+        self.0.is_in_browser() && self.0.bytes() > 0
+    }
+
+    /// Deletes the applications and the files of every node. The cluster id stays.
     pub async fn clear(&self, layout: &Layout) -> Result<(), JsValue> {
+        self.0.delete_applications().await.map_err(|error| Error::new(&error.to_string()))?;
         for node in layout.0.nodes() {
             let cleared = self.0.delete_node(node).await;
             cleared.map_err(|error| Error::new(&error.to_string()))?;
@@ -122,6 +134,10 @@ impl Store {
         self.0.close().await
     }
 }
+
+/// The stored applications and external systems.
+#[wasm_bindgen]
+pub struct Applications(pub(crate) shore_sim::saved::SavedApplications);
 
 /// The brokers and the controllers of a cluster.
 #[wasm_bindgen]

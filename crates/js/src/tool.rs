@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde_bytes::ByteBuf;
 use shore_base::{ConnId, Instant, WallTime};
 use shore_client::{ClientConfig, Input, Output};
-use shore_tools::rest::http::check_sender;
+use shore_tools::rest::http::Access;
 use shore_tools::rest::{Credentials, HttpRequest};
 use shore_tools::{ClientId, ClientOutput, Environment, FileError, Files, Process, ProcessOutput, find_tool};
 use shore_web::browser::{entropy, now_micros};
@@ -43,11 +43,16 @@ const MAX_RESPONSE_BYTES: usize = 1 << 30;
 /// Returns the JSON of the refusal if a request comes from a web site or lacks these credentials. `headers` has the
 /// name and the value of each header.
 #[wasm_bindgen(js_name = checkHttpSender)]
-pub fn check_http_sender(headers: Vec<String>, user: Option<String>, password: Option<String>) -> Option<String> {
+pub fn check_http_sender(
+    headers: Vec<String>,
+    user: Option<String>,
+    password: Option<String>,
+    allowed_hosts: Vec<String>,
+) -> Option<String> {
     let headers = headers.chunks_exact(2).map(|pair| (pair[0].clone(), pair[1].clone())).collect();
     let request = HttpRequest { method: String::new(), path: String::new(), headers, body: Bytes::new() };
     let credentials = user.zip(password).map(|(user, password)| Credentials { user, password });
-    check_sender(&request, credentials.as_ref()).err().map(|response| response.body)
+    Access { credentials, allowed_hosts }.check(&request).err().map(|response| response.body)
 }
 
 #[wasm_bindgen]

@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use shore_base::{NodeId, Uuid};
-use shore_broker::node_directory;
+use shore_broker::{Durability, node_directory};
 use shore_log::storage::FileName;
 use shore_sim::layout::{StoredNode, first_metadata_range, quorum_state_file};
 
@@ -136,14 +136,7 @@ impl Directory {
 
     fn replace_file(&self, name: &str, text: &str) -> Result<(), Failure> {
         let file = self.path.join(name);
-        let temporary = self.path.join(format!("{name}.tmp"));
-        let replace = || {
-            let mut temporary_file = File::create(&temporary)?;
-            temporary_file.write_all(text.as_bytes())?;
-            temporary_file.sync_all()?;
-            fs::rename(&temporary, &file)
-        };
-        replace().map_err(|error| directory_error(&file, &error))
+        replace_file(&file, text.as_bytes(), Durability::Synced).map_err(|error| directory_error(&file, &error))
     }
 
     /// Returns the node of a log directory of Apache Kafka, which corresponds to our `n1/d0`.
@@ -194,6 +187,17 @@ impl Directory {
         let text = fs::read_to_string(self.path.join(node_directory(node).as_str()).join("meta.properties")).ok()?;
         Uuid::parse(text.lines().find_map(|line| line.strip_prefix("cluster.id="))?.trim())
     }
+}
+
+/// Replaces a file atomically.
+pub fn replace_file(file: &Path, bytes: &[u8], durability: Durability) -> io::Result<()> {
+    let temporary = file.with_added_extension("tmp");
+    let mut temporary_file = File::create(&temporary)?;
+    temporary_file.write_all(bytes)?;
+    if durability == Durability::Synced {
+        temporary_file.sync_all()?;
+    }
+    fs::rename(&temporary, file)
 }
 
 fn directory_error(path: &Path, error: &io::Error) -> Failure {

@@ -1,17 +1,17 @@
-//! The TCP ports of the REST proxy and the schema registry. Each connection has a thread, which passes its requests to
-//! the host.
+//! The TCP ports of the REST proxy, the schema registry and Kafka Connect. Each connection has a thread, which passes
+//! its requests to the host.
 
 use std::collections::{HashMap, VecDeque};
 use std::io::{self, ErrorKind, Read, Write};
-use std::net::{Ipv4Addr, Shutdown, TcpListener, TcpStream};
+use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
 use mio::Waker;
 use shore_sim::World;
-use shore_tools::rest::http::parse_request;
-use shore_tools::rest::{Credentials, HttpRequest, HttpResponse};
+use shore_tools::rest::http::{Access, parse_request};
+use shore_tools::rest::{HttpRequest, HttpResponse};
 
 const MAX_CONNECTIONS: usize = 256;
 /// Without this limit, the connections of a port could buffer a gigabyte.
@@ -41,7 +41,7 @@ pub struct Service {
     pub name: &'static str,
     /// The command-line option for the port, without its dashes.
     pub option: &'static str,
-    pub credentials: Option<Credentials>,
+    pub access: Access,
 }
 
 struct Caller {
@@ -68,16 +68,19 @@ impl Http {
         Self { addresses: String::new(), sender, requests, pending: HashMap::new(), unsent: Vec::new(), last_number: 0 }
     }
 
-    /// Listens only on the loopback address, because nothing is encrypted.
-    pub fn listen(&mut self, port: u16, service: Service, waker: Arc<Waker>) -> Result<(), String> {
+    pub fn listen(&mut self, address: SocketAddr, service: Service, waker: Arc<Waker>) -> Result<(), String> {
         let option = service.option;
+        let port = address.port();
         let failed = |error: io::Error| match error.kind() {
             ErrorKind::AddrInUse => format!("port {port} is in use; choose another with --{option}"),
-            _ => format!("cannot listen on port {port} of --{option}: {error}"),
+            _ => format!("cannot listen on {address} for --{option}: {error}"),
         };
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).map_err(failed)?;
-        let port = listener.local_addr().map_err(failed)?.port();
-        self.addresses += &format!(" {option}=http://127.0.0.1:{port}");
+        let listener = TcpListener::bind(address).map_err(failed)?;
+        let mut address = listener.local_addr().map_err(failed)?;
+        if address.ip().is_unspecified() {
+            address.set_ip(Ipv4Addr::LOCALHOST.into());
+        }
+        self.addresses += &format!(" {option}=http://{address}");
         let server = Arc::new(Server {
             service,
             requests: self.sender.clone(),
@@ -195,7 +198,7 @@ fn serve(socket: Arc<TcpStream>, server: &Server) -> io::Result<()> {
                 Err(response) => return refuse(&socket, &response),
             }
         }
-        match parse_request(&buffer, server.service.credentials.as_ref()) {
+        match parse_request(&buffer, &server.service.access) {
             Ok(None) => buffer.extend_from_slice(read(&socket, &mut chunk, deadline)?),
             Ok(Some((mut request, size))) => {
                 request.address_to(server.service.name);
@@ -263,7 +266,7 @@ mod tests {
         let socket = Arc::new(TcpStream::connect(listener.local_addr().unwrap()).unwrap());
         let mut http = Http::new();
         let mut exchange = |length| {
-            let (request, _) = parse_request(b"GET / HTTP/1.1\r\n\r\n", None).unwrap().unwrap();
+            let (request, _) = parse_request(b"GET / HTTP/1.1\r\n\r\n", &Access::default()).unwrap().unwrap();
             let (responder, response) = channel();
             http.sender.send((request, Caller { socket: socket.clone(), responder, waker: waker.clone() })).unwrap();
             if let Some((number, _)) = http.admit_next() {
@@ -282,7 +285,8 @@ mod tests {
         let poll = mio::Poll::new().unwrap();
         let waker = Arc::new(Waker::new(poll.registry(), mio::Token(0)).unwrap());
         let mut http = Http::new();
-        http.listen(0, Service { name: "test", option: "test", credentials: None }, waker).unwrap();
+        let service = Service { name: "test", option: "test", access: Access::default() };
+        http.listen((Ipv4Addr::LOCALHOST, 0).into(), service, waker).unwrap();
         let send = |length: usize| {
             let mut socket = TcpStream::connect(http.addresses.split_once("//").unwrap().1).unwrap();
             socket.set_read_timeout(Some(TIMEOUT)).unwrap();

@@ -9,6 +9,7 @@ use clap_complete::Shell;
 use shore_cli::{Host, ServeArgs};
 
 mod actions;
+mod application_files;
 mod buffers;
 mod clock;
 mod connection;

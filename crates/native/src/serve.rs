@@ -16,10 +16,12 @@ use shore_broker::{
 use shore_cli::ServeOptions;
 use shore_client::calls::NewTopic;
 use shore_sim::layout::{FIRST_BROKER, choose_controllers, fixed_node_configs};
-use shore_sim::{Disk, World};
+use shore_sim::{CONNECT_SERVICE, Disk, World};
 use shore_tools::rest::Credentials;
+use shore_tools::rest::http::Access;
 
 use crate::actions::Actions;
+use crate::application_files::ApplicationFiles;
 use crate::buffers::Buffers;
 use crate::directory::{Directory, Owner};
 use crate::host::{Host, Limits, Listeners, Resources};
@@ -92,7 +94,9 @@ pub fn run(options: &ServeOptions) -> Result<(), Failure> {
         password: format!("{:016x}{:016x}", random_seed(), random_seed()),
     });
     let mut resources = open_resources(options, &cluster, listeners, limits, &credentials)?;
-    if let Some(public_address) = options.listen.iter().find(|address| !address.is_loopback()) {
+    if let Some(public_address) =
+        options.listen.iter().chain([&options.http_listen]).find(|address| !address.is_loopback())
+    {
         log_line(format_args!(
             "listening on {public_address} without authentication or encryption: \
              everybody who can connect can read and write"
@@ -231,13 +235,16 @@ fn open_resources(
     let stop = stop_on_signal(waker.clone()).map_err(Failure::Crash)?;
     let actions = options.reads_actions.then(|| Actions::from_stdin(waker.clone())).transpose().map_err(crash)?;
     let mut http = Http::new();
-    if let Some(port) = options.registry_port {
-        let service = Service { name: shore_registry::NAME, option: "schema-registry", credentials: None };
-        http.listen(port, service, waker.clone()).map_err(Failure::Listen)?;
-    }
-    if let Some(port) = options.http_port {
-        let service = Service { name: "rest", option: "http", credentials: Some(credentials.clone()) };
-        http.listen(port, service, waker.clone()).map_err(Failure::Listen)?;
+    let services = [
+        (options.registry_port, shore_registry::NAME, "schema-registry", None),
+        (options.connect_port, CONNECT_SERVICE, "connect", None),
+        (options.http_port, "rest", "http", Some(credentials.clone())),
+    ];
+    for (port, name, option, credentials) in services {
+        let Some(port) = port else { continue };
+        let access = Access { credentials, allowed_hosts: options.allowed_hosts.clone() };
+        let address = (options.http_listen, port).into();
+        http.listen(address, Service { name, option, access }, waker.clone()).map_err(Failure::Listen)?;
     }
     let buffers = Buffers::default();
     let store = match &cluster.owner {
@@ -250,6 +257,11 @@ fn open_resources(
     let mut resources = Resources::new(poll, listeners, store, buffers, stop, limits).map_err(crash)?;
     resources.actions = actions;
     resources.http = http;
+    resources.needs_connect_worker = options.connect_port.is_some();
+    if let Some(directory) = &options.data {
+        let files = ApplicationFiles::read(directory, options.durability).map_err(Failure::Directory)?;
+        resources.application_files = Some(files);
+    }
     Ok(resources)
 }
 

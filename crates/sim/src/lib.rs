@@ -5,6 +5,7 @@
 
 mod action;
 mod apps;
+pub mod saved;
 mod script;
 pub mod snapshot;
 mod spread;
@@ -32,10 +33,10 @@ pub use shore_engine::action::{
 pub use shore_engine::disk::{self, Disk, DiskFault, DiskModel};
 pub use shore_engine::event::{self, Event, EventId, EventKind};
 pub use shore_engine::{
-    ActorId, Engine, HOST_CLIENT_ID, NO_GROUP, NodeClock, Observer, ProgramEvent, RACK_CONFIG, RuleState, WorldOutput,
-    layout, pace, remote, testing,
+    ActorId, ApplicationFailure, Engine, HOST_CLIENT_ID, NO_GROUP, NodeClock, Observer, ProgramEvent, RACK_CONFIG,
+    RuleState, WorldOutput, layout, pace, remote, testing,
 };
 pub use shore_wire::compress::Codec;
 pub use snapshot::Snapshot;
 pub use start::StartError;
-pub use world::World;
+pub use world::{CONNECT_SERVICE, World};

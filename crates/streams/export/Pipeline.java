@@ -15,9 +15,10 @@ import org.apache.kafka.streams.kstream.Predicate;
 import org.apache.kafka.streams.kstream.Suppressed.BufferConfig;
 import org.apache.kafka.streams.processor.TimestampExtractor;
 import org.apache.kafka.streams.state.*;
+import org.slf4j.*;
 {{imports}}
 public final class Pipeline {
-    private final StreamsBuilder builder = new StreamsBuilder();
+{{loggers}}    private final StreamsBuilder builder = new StreamsBuilder();
 
     public Topology build() {
 {{statements}}

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use shore_base::Duration;
 use shore_client::{Isolation, OffsetReset};
-use shore_java::Exception;
+use shore_java::{Exception, Position};
 
 use crate::{Serde, Serdes};
 
@@ -146,6 +146,26 @@ impl Config {
         }
         Ok(())
     }
+}
+
+/// Adds the configs of the lines `// config: KEY=VALUE`. The Code tab turns the properties of a program into these.
+pub(crate) fn with_configs_of_source(
+    overrides: &BTreeMap<String, String>,
+    source: &str,
+) -> shore_java::Result<BTreeMap<String, String>> {
+    let mut configs = overrides.clone();
+    for (line, text) in (1..).zip(source.lines()) {
+        let Some((key, value)) = text.trim().strip_prefix("// config:").and_then(|rest| rest.split_once('=')) else {
+            continue;
+        };
+        let invalid = |message| Exception::invalid(message).at(Position { line, column: 1 });
+        let (key, value) = normalize(key.trim(), value.trim()).map_err(invalid)?;
+        if let Some(other) = overrides.get(key).filter(|other| normalize(key, other) != Ok((key, value.clone()))) {
+            return Err(invalid(format!("{key} is {other} in the application's configs; remove it there or here")));
+        }
+        configs.insert(key.to_owned(), value);
+    }
+    Ok(configs)
 }
 
 /// Checks a config, and returns it as Kafka spells it.

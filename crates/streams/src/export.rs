@@ -2,22 +2,29 @@
 
 use shore_java::Result;
 
+use crate::dsl::{LOGGERS, parse};
 use crate::topology::TopicKind;
-use crate::{CATALOG, Config, compile};
+use crate::{Config, compile};
 
 /// Returns the path and the content of each file.
 pub fn maven_project(source: &str, config: &Config) -> Result<Vec<(&'static str, String)>> {
     let topology = compile(source, config)?;
     let mut statements = source.to_owned();
     let mut imports = String::new();
-    for range in shore_java::parse(source, &CATALOG, &["builder"])?.imports.into_iter().rev() {
+    for range in parse(source)?.imports.into_iter().rev() {
         imports.insert_str(0, &format!("{}\n", &source[range.clone()]));
         statements.replace_range(range, "");
     }
     let indented: Vec<String> =
         statements.trim().lines().map(|line| format!("        {line}").trim_end().to_owned()).collect();
     let (before, after) = include_str!("../export/Pipeline.java").split_once("{{statements}}").unwrap_or_default();
-    let pipeline = before.replace("{{imports}}", &imports)
+    let mut loggers = String::new();
+    for name in
+        LOGGERS.iter().filter(|name| source.split(|next: char| !next.is_alphanumeric()).any(|word| word == **name))
+    {
+        loggers += &format!("    private static final Logger {name} = LoggerFactory.getLogger(Pipeline.class);\n");
+    }
+    let pipeline = before.replace("{{imports}}", &imports).replace("{{loggers}}", &loggers)
         + &indented.join("\n")
         + &after.replace("{{builder}}", &topology.builder_variable);
 

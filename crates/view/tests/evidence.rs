@@ -1,5 +1,7 @@
 //! What the page says about lost, duplicated and compacted records, for clusters that are driven by scripts.
 
+mod lifecycle;
+
 use shore_base::{Duration, NodeId, Uuid};
 use shore_history::timeline::{Input, Timeline};
 use shore_ledger::WithLedger;
@@ -593,7 +595,9 @@ impl Cluster {
         let old = self.0.world();
         let disk = |node| Disk::Files(DiskModel::default(), old.files_of(node).unwrap().clone());
         let mut world = boot_nodes(brokers, disk);
-        let (observer, errors) = restore::resume(&mut world, restore::actions(old)).expect("the nodes start");
+        world.load_applications(old.save_applications_with_pending_work());
+        let restore::Resumed { observer, errors, .. } =
+            restore::resume(&mut world, restore::actions(old)).expect("the nodes start");
         assert_eq!(errors, []);
         assert_eq!(restore::actions(&world), restore::actions(old));
         Self(Timeline::new(world, observer, u64::MAX, || 0))

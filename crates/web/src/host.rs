@@ -14,13 +14,14 @@ use shore_base::{Duration, Instant, NodeId, WallTime};
 use shore_broker::{CONTROLLERS, Durability, NodeConfig};
 use shore_explore::SealedCluster;
 use shore_history::recording::Setup;
-use shore_log::storage::{StoreCall, StoreError, StoreReply};
+use shore_log::storage::{StoreCall, StoreError, StoreReply, Token};
 use shore_sim::layout::{Layout, MissingMetadata, StoredNode, base_config, first_metadata_range, quorum_state_file};
-use shore_sim::pace::Pace;
+use shore_sim::pace::{Budget, Pace};
+use shore_sim::saved::SavedApplications;
 use shore_sim::{Action, ActionError, Disk, StartError, Ticket, World, WorldOutput};
 
 use crate::browser::{entropy, now_micros, reserve_memory};
-use crate::store::Store;
+use crate::store::{Store, application_changes};
 
 /// The virtual time per iteration of a deterministic cluster, so that time also advances if the program is never idle.
 const ITERATION_TIME: Duration = Duration::from_micros(50);
@@ -90,10 +91,17 @@ pub struct Host {
     world: World,
     sealed: Option<SealedCluster>,
     pace: Pace,
+    /// What remains for this iteration, and the virtual time at its beginning.
+    budget: Budget,
+    iteration_start: Instant,
     store: Rc<Store>,
     calls: Vec<(NodeId, StoreCall)>,
     /// The nodes whose calls the store is executing.
     in_flight_nodes: Vec<NodeId>,
+    stored_applications: SavedApplications,
+    /// Set while the store writes these, before the calls of `in_flight_nodes`.
+    in_flight_applications: Option<SavedApplications>,
+    has_failed_to_save: bool,
     replies: Rc<RefCell<Vec<StoreReply>>>,
     /// The time since which calls have been pending.
     busy_since: Option<Instant>,
@@ -115,6 +123,11 @@ impl Host {
             world.boot(node, Disk::External);
         }
         Self {
+            budget: Budget::Unlimited,
+            iteration_start: world.now(),
+            stored_applications: world.save_applications(),
+            in_flight_applications: None,
+            has_failed_to_save: false,
             world,
             sealed: None,
             pace: Pace::new(now_micros()),
@@ -185,7 +198,7 @@ impl Host {
     fn advance(&mut self, to: Instant) {
         match &mut self.sealed {
             Some(sealed) => sealed.advance(&mut self.world, to),
-            None => self.world.advance(to),
+            None => self.world.advance_within(to, &mut self.budget),
         }
     }
 
@@ -237,6 +250,7 @@ impl Host {
     /// [`Host::prepare_sleep`].
     pub fn pass_time(&mut self, has_slept: bool) {
         reserve_memory();
+        self.renew_budget();
         self.deliver_replies();
         self.catch_up();
         if let Some(end) = self.fast_forward_to {
@@ -255,10 +269,21 @@ impl Host {
         }
     }
 
+    fn renew_budget(&mut self) {
+        // Applications can be busy without any virtual time passing. Timeouts must expire nevertheless.
+        if self.budget.is_spent() && !self.follows_real_time() && !self.is_paused {
+            let end = self.iteration_start + Budget::TIME;
+            self.world.wait(end.min(self.fast_forward_to.unwrap_or(end)));
+        }
+        self.budget = if self.since_jump.is_some() { Budget::DETERMINISTIC } else { Budget::start(now_micros) };
+        self.iteration_start = self.world.now();
+    }
+
     /// Skips idle time, until JavaScript has something to handle. Returns false if nothing can be skipped now.
     pub fn skip(&mut self) -> bool {
         let due = self.next_due().filter(|_| !self.is_paused && self.busy_since.is_none());
         let Some(due) = due else { return false };
+        self.renew_budget();
         self.catch_up();
         self.run_until(due.max(self.world.now() + MAX_SKIP));
         self.since_jump = self.since_jump.map(|_| Duration::ZERO);
@@ -274,7 +299,7 @@ impl Host {
         if !self.follows_real_time() {
             return;
         }
-        self.world.advance(self.world.now() + step.passed);
+        self.advance(self.world.now() + step.passed);
         if step.skipped > Duration::ZERO {
             // Record timestamps must follow the real wall clock, even if the cluster was suspended.
             let wall = add_duration(self.world.wall(), step.skipped);
@@ -291,7 +316,7 @@ impl Host {
             let is_for_program = |output: &WorldOutput| {
                 matches!(output, WorldOutput::Program { .. } | WorldOutput::Http { .. } | WorldOutput::Timer(_))
             };
-            if self.outputs.iter().any(is_for_program) {
+            if self.budget.is_spent() || self.outputs.iter().any(is_for_program) {
                 return;
             }
             let until = self.busy_since.map_or(until, |since| until.min(since + MAX_STORE_TIME));
@@ -303,7 +328,9 @@ impl Host {
                     }
                     match &mut self.sealed {
                         Some(sealed) => sealed.advance(&mut self.world, until.min(due + MAX_SKIP)),
-                        None => drop(self.world.step()),
+                        None => {
+                            self.world.step_within(due, &mut self.budget);
+                        }
                     }
                 }
                 // A store call takes real time, which must not be skipped.
@@ -334,29 +361,72 @@ impl Host {
                         self.calls.push((node, call));
                     }
                 },
+                WorldOutput::ShutDown => {
+                    self.save_applications_in_memory();
+                    self.outputs.push_back(output);
+                }
                 other => self.outputs.push_back(other),
             }
         }
     }
 
     fn deliver_replies(&mut self) {
-        let replies = self.replies.take();
+        let mut replies = self.replies.take();
         if replies.is_empty() {
             return;
         }
         self.busy_since = (!self.calls.is_empty()).then(|| self.world.now());
+        if let Some(applications) = self.in_flight_applications.take() {
+            let reply = replies.remove(0);
+            match reply.error() {
+                None => self.stored_applications = applications,
+                Some(_) if self.has_failed_to_save => {}
+                Some(error) => {
+                    self.world.log_for_application("store", &format!("cannot save the applications: {error}"))
+                }
+            }
+            self.has_failed_to_save = reply.error().is_some();
+        }
         for (node, reply) in self.in_flight_nodes.drain(..).zip(replies) {
             self.world.store_reply(node, reply);
         }
     }
 
-    /// Starts pending store calls. Returns how long to sleep before the next iteration, or `None` if only a store
-    /// reply or an action can make progress.
-    pub fn prepare_sleep(&mut self, has_clients: bool) -> Option<Duration> {
-        self.collect_outputs();
-        if self.in_flight_nodes.is_empty() && !self.calls.is_empty() {
-            let (nodes, calls) = std::mem::take(&mut self.calls).into_iter().unzip();
-            self.in_flight_nodes = nodes;
+    /// A store in memory gets the applications only when they are needed: for a restart or a snapshot.
+    pub fn save_applications_in_memory(&mut self) {
+        if self.store.is_in_memory() {
+            let current = self.world.save_applications_with_pending_work();
+            let ops = application_changes(&current, &self.stored_applications);
+            let _ = self.store.try_execute_now(StoreCall::Store { token: Token(0), ops });
+            self.stored_applications = current;
+        }
+    }
+
+    fn is_store_idle(&self) -> bool {
+        self.in_flight_nodes.is_empty() && self.in_flight_applications.is_none()
+    }
+
+    fn start_store_calls(&mut self) {
+        // Retrying a failed save at once would be a busy loop.
+        let is_backing_off = self.has_failed_to_save && self.calls.is_empty();
+        if self.store.is_in_memory() || !self.is_store_idle() || is_backing_off {
+            return;
+        }
+        let mut calls = Vec::new();
+        let current = match self.store.is_in_browser() {
+            true => self.world.save_applications_with_pending_work(),
+            false => self.world.save_applications(),
+        };
+        let ops = application_changes(&current, &self.stored_applications);
+        if !ops.is_empty() {
+            calls.push(StoreCall::Store { token: Token(0), ops });
+            self.in_flight_applications = Some(current);
+        }
+        for (node, call) in self.calls.drain(..) {
+            self.in_flight_nodes.push(node);
+            calls.push(call);
+        }
+        if !calls.is_empty() {
             let replies = self.replies.clone();
             let on_reply = self.on_reply.clone();
             self.store.start(calls, move |completed| {
@@ -364,11 +434,21 @@ impl Host {
                 on_reply();
             });
         }
+    }
+
+    /// Starts pending store calls. Returns how long to sleep before the next iteration, or `None` if only a store
+    /// reply or an action can make progress.
+    pub fn prepare_sleep(&mut self, has_clients: bool) -> Option<Duration> {
+        self.collect_outputs();
+        self.start_store_calls();
         if self.fast_forward_to.is_some() {
-            return self.in_flight_nodes.is_empty().then_some(Duration::ZERO);
+            return self.is_store_idle().then_some(Duration::ZERO);
         }
         if self.is_paused || self.cluster().is_paused() {
             return None;
+        }
+        if self.budget.is_spent() {
+            return Some(Duration::ZERO);
         }
         let wait = self.next_due().map_or(Duration::MAX, |due| due.since(self.world.now()));
         Some(match self.since_jump {

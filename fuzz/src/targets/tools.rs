@@ -6,7 +6,7 @@ use shore_base::Duration;
 use shore_broker::Durability;
 use shore_sim::{Action, Disk, DiskModel, TerminalAction, World, WorldOutput, testing};
 use shore_tools::rest::Credentials;
-use shore_tools::rest::http::parse_request;
+use shore_tools::rest::http::{Access, parse_request};
 
 thread_local! {
     static CLUSTER: LazyCell<World> = LazyCell::new(|| {
@@ -25,9 +25,10 @@ thread_local! {
 pub fn http_requests(mut bytes: &[u8]) {
     let mut world = CLUSTER.with(|world| World::clone(world));
     let credentials = Credentials { user: "u".to_owned(), password: "p".to_owned() };
+    let access = Access { credentials: Some(credentials), ..Access::default() };
     let mut requests = 0;
     let mut responses = 0;
-    while let Ok(Some((request, size))) = parse_request(bytes, Some(&credentials)) {
+    while let Ok(Some((request, size))) = parse_request(bytes, &access) {
         world.request_http(requests, request);
         requests += 1;
         responses += run_for(&mut world, 1);

@@ -3,11 +3,13 @@ export { ExploreError, explore, type ExploreOptions, type ExploreResult } from '
 export type { FaultKind } from '../explore/faults.js';
 export type { Actions, ApiName, ErrorName } from '../generated/actions.js';
 export type {
+  ApplicationFailure,
   BrokerControl,
   ClientControl,
   Fault,
   GroupControl,
   RuleOptions,
+  HttpPortOptions,
   HttpRuleOptions,
   WaitForRecordsOptions,
   WaitOptions,

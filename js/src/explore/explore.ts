@@ -47,6 +47,8 @@ export interface ExploreOptions extends Pick<CreateOptions, 'config' | 'wasm'> {
    * counts.
    */
   readonly timeout?: number;
+  /** A run also fails this long after its start or its last fault, on the cluster's clock. By default 600000. */
+  readonly simulatedTimeout?: number;
   /** Where the file of a failed run is written. By default in the directory for temporary files. */
   readonly directory?: string;
 }
@@ -55,7 +57,7 @@ export interface ExploreResult {
   readonly runs: number;
   /** The number of faults that have fired in all runs. */
   readonly faults: number;
-  /** The faults that this test cannot trigger, each with the reason. They are also logged as a warning. */
+  /** The faults that this test cannot trigger, each with the reason. A warning names each of them once. */
   readonly skipped: readonly string[];
 }
 
@@ -140,8 +142,14 @@ const REPETITIONS = 10;
 const MAX_SEED = 10 ** 14;
 /** After this time no further repetition begins, so that the report comes before a test runner gives up. */
 const REPETITION_MILLIS = 3_000;
+/** After this time no further run begins that removes faults. */
+const SHRINK_MILLIS = 20_000;
+const NOT_MINIMAL = `The failure may not need all of these faults: explore() stops removing them after ${SHRINK_MILLIS} ms.`;
 /** If a report takes longer than this, a warning prints the `replay` value of the failed run. */
 const SLOW_REPORT_MILLIS = 10_000;
+
+/** The skipped faults that a warning has named. */
+const warned = new Set<string>();
 
 /** Searches run one at a time, because `new Kafka` uses the newest cluster of the process. */
 let queue: Promise<unknown> = Promise.resolve();
@@ -191,6 +199,7 @@ class Search {
       seed: integer(0, MAX_SEED),
       replay: NAME,
       timeout: MILLIS,
+      simulatedTimeout: MILLIS,
       directory: NAME,
       config: OBJECT,
       wasm: OBJECT,
@@ -249,7 +258,9 @@ class Search {
       }
     }
     const skipped = first!.describeSkipped(kinds);
-    if (skipped.length > 0) console.warn(['kafka-shore: explore() has skipped', ...skipped].join('\n  - '));
+    const news = skipped.filter((line) => !warned.has(line));
+    for (const line of news) warned.add(line);
+    if (news.length > 0) console.warn(['kafka-shore: explore() has skipped', ...news].join('\n  - '));
     return { runs, faults, skipped };
   }
 
@@ -259,7 +270,10 @@ class Search {
     const warning = `kafka-shore: ${title}. explore() is still removing faults from replay: '${replay}'`;
     const timer = setTimeout(() => console.warn(warning), SLOW_REPORT_MILLIS);
     try {
-      const failure = await this.#shrink(found);
+      const deadline = performance.now() + SHRINK_MILLIS;
+      const hasTime = () => performance.now() < deadline;
+      const failure = await this.#shrink(found, hasTime);
+      if (!hasTime()) return this.#report(title, failure, NOT_MINIMAL);
       return this.#report(title, failure, await this.#describeRepeatability(failure));
     } finally {
       clearTimeout(timer);
@@ -277,10 +291,10 @@ class Search {
     return { runs: 1, faults: fired.length, skipped: [] };
   }
 
-  async #shrink(failure: Failure): Promise<Failure> {
+  async #shrink(failure: Failure, hasTime: () => boolean): Promise<Failure> {
     const { seed, faults } = failure;
     const shrinker = new Shrinker(faults.length);
-    for (let indexes = shrinker.candidate(); indexes; indexes = shrinker.candidate()) {
+    for (let indexes = shrinker.candidate(); indexes && hasTime(); indexes = shrinker.candidate()) {
       const kept = Array.from(indexes, (index) => faults[index]!);
       const { failure: smaller } = await this.#runOnce({ seed, faults: kept });
       shrinker.report(smaller !== undefined);
@@ -290,6 +304,7 @@ class Search {
     if (failure.faults.length <= 1) return failure;
     // One fault can hide the effect of another, so removing them one by one can miss a fault that is enough by itself.
     for (const fault of faults) {
+      if (!hasTime()) break;
       const { failure: single } = await this.#runOnce({ seed, faults: [fault] });
       if (single) return single;
     }
@@ -298,6 +313,8 @@ class Search {
 
   /** Empty if the run repeats exactly. */
   async #describeRepeatability(failure: Failure): Promise<string> {
+    // Each repetition would take as long again.
+    if (failure.error instanceof RunTimeoutError) return '';
     const repeat = async () => (await this.#runOnce(failure)).failure;
     const deadline = performance.now() + REPETITION_MILLIS;
     const repeats = [await repeat()];
@@ -308,7 +325,7 @@ class Search {
     return `The test is not deterministic: it may use real timers, a database, Date or Math.random. ${count}`;
   }
 
-  #report(title: string, failure: Failure, repeatability: string): ExploreError {
+  #report(title: string, failure: Failure, caveat: string): ExploreError {
     const { seed, faults, fired, error, heading, log, recording } = failure;
     const replay = formatRun(seed, faults);
     const { file, problem } = this.#save(failure);
@@ -317,7 +334,7 @@ class Search {
       `${title}, ${faultCount}:`,
       ...log.map(formatLine),
       `${heading}: ${messageOf(error).trim()}`,
-      repeatability,
+      caveat,
       `To repeat it, add this option: replay: '${replay}'`,
     ];
     const instructions = [
@@ -344,7 +361,7 @@ class Search {
   }
 
   async #runOnce({ seed, faults }: Run, { keepsRecord = false } = {}): Promise<RunResult> {
-    const { brokers = 3, config, wasm, timeout = 10_000 } = this.#options;
+    const { brokers = 3, config, wasm } = this.#options;
     const configs = { ...CLUSTER_CONFIG, 'min.insync.replicas': brokers >= 3 ? 2 : 1, ...config };
     const { shore, host, discard } = await KafkaShore.seal({ brokers, seed, config: configs, wasm });
     const activity = host.activity!;
@@ -352,7 +369,7 @@ class Search {
     activity.observer = injector;
     try {
       const faultsEndAt = () => Math.max(activity.faultsEndAt, injector.outageEnd);
-      const outcome = await this.#runTest(shore, { seed, faultsEndAt }, injector, timeout);
+      const outcome = await this.#runTest(shore, { seed, faultsEndAt }, injector);
       activity.freeze();
       activity.observer = undefined;
       // Unhandled rejections are reported only in the next task. Those of this run must not outlive it.
@@ -372,15 +389,11 @@ class Search {
   }
 
   /** Returns nothing if the test has passed. */
-  async #runTest(
-    shore: KafkaShore,
-    context: RunContext,
-    injector: Injector,
-    timeout: number,
-  ): Promise<Outcome | undefined> {
+  async #runTest(shore: KafkaShore, context: RunContext, injector: Injector): Promise<Outcome | undefined> {
     const outcome = new Deferred<Outcome | undefined>();
     const endWith = (heading: string) => (error: unknown) => outcome.resolve({ heading, error });
-    const watchdog = new Watchdog(injector, timeout);
+    const { timeout = 10_000, simulatedTimeout = 600_000 } = this.#options;
+    const watchdog = new Watchdog(injector, { timeout, simulatedTimeout });
     watchdog.expired.catch(endWith('Then the run was stopped'));
     shore.on('error', endWith('Then the cluster failed'));
     // An unhandled rejection ends a real process. Here it would end the test runner, without a report.
@@ -403,5 +416,5 @@ function isSameFailure(one: Failure, other: Failure): boolean {
 }
 
 function hasTimedOut({ error }: Failure): boolean {
-  return error instanceof WaitTimeoutError || error instanceof RunTimeoutError;
+  return error instanceof WaitTimeoutError;
 }

@@ -11,6 +11,7 @@ export type FaultKind =
   | 'partitionMoves'
   | 'cutOffs'
   | 'crashes'
+  | 'pauses'
   | 'slowLinks';
 
 /** @internal */
@@ -29,10 +30,20 @@ export interface PlannedFault {
  * - `service-send`: a send by a service
  * - `service-step`: a call of a service, or the start of one of its handlers
  * - `shared-handler`: the start of a handler whose group has another consumer
+ * - `external`: the point before or after a call of `shore.external`, in a handler or a service
+ * - `service-external`: such a point in a service
  *
  * @internal
  */
-export type Trigger = 'send' | 'handler' | 'handler-send' | 'service-send' | 'service-step' | 'shared-handler';
+export type Trigger =
+  | 'send'
+  | 'handler'
+  | 'handler-send'
+  | 'service-send'
+  | 'service-step'
+  | 'shared-handler'
+  | 'external'
+  | 'service-external';
 /** @internal */
 export type Counts = ReadonlyMap<Trigger, number>;
 
@@ -58,6 +69,7 @@ export const KINDS: Readonly<Record<FaultKind, { percent: number; maxFaults: num
   partitionMoves: { percent: 35, maxFaults: 2 },
   cutOffs: { percent: 20, maxFaults: 1 },
   crashes: { percent: 50, maxFaults: 2 },
+  pauses: { percent: 50, maxFaults: 3 },
   slowLinks: { percent: 35, maxFaults: 2 },
 };
 
@@ -142,6 +154,13 @@ export const FAULTS: Readonly<Record<string, FaultType>> = {
   'crash-before': { kind: 'crashes', triggers: ['service-step'], begin: (injection) => injection.crash() },
   'crash-sending': { kind: 'crashes', triggers: ['service-send'], begin: (injection) => injection.crashWhileSending() },
   'crash-after': { kind: 'crashes', triggers: ['handler'], begin: (injection) => injection.crashAfterHandler() },
+  'crash-at': { kind: 'crashes', triggers: ['service-external'], begin: (injection) => injection.crash() },
+  pause: { kind: 'pauses', triggers: ['external'], begin: (injection) => injection.pause({ losesSession: false }) },
+  'long-pause': {
+    kind: 'pauses',
+    triggers: ['external'],
+    begin: (injection) => injection.pause({ losesSession: true }),
+  },
   'slow-leader': { kind: 'slowLinks', triggers: ANY, begin: (injection) => injection.slowDownLeader() },
 };
 

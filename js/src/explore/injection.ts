@@ -1,6 +1,7 @@
 import { quote } from '../actions.js';
 import type { Observer, RunningConsumer } from '../activity.js';
 import { InvalidOptionError } from '../errors.js';
+import type { ExternalPoint } from '../external.js';
 import type { ClusterHost } from '../host.js';
 import type { CoreClient } from '../kafka/core-client.js';
 import type { TopicPartition } from '../kafka/types/common.js';
@@ -16,6 +17,7 @@ export interface Target {
   readonly partition?: TopicPartition;
   readonly process?: ServiceProcess;
   readonly consumer?: RunningConsumer;
+  readonly point?: ExternalPoint;
 }
 
 /** Builds the text of an action on a broker. */
@@ -32,6 +34,7 @@ const MOVE_MILLIS = 1_000;
 /** How long a service lives on with a send that does not reach the broker. */
 const STUCK_SEND_MILLIS = 50;
 const SLOW_MILLIS = 2_000;
+const PAUSE_MILLIS = 2_000;
 const REPLICATION_ERRORS = { refused: 'NOT_ENOUGH_REPLICAS', applied: 'NOT_ENOUGH_REPLICAS_AFTER_APPEND' };
 const SINGLE_BROKER_ERRORS = { refused: 'KAFKA_STORAGE_ERROR', applied: 'REQUEST_TIMED_OUT' };
 
@@ -42,6 +45,8 @@ export class Injection {
   hooks: Partial<Observer> = {};
   /** The send whose attempts this fault makes fail. */
   failedSend: Target | undefined;
+  /** The program waits for this at the trigger. */
+  paused: Promise<void> | undefined;
   readonly #injector: Injector;
   readonly #host: ClusterHost;
   readonly #target: Target;
@@ -181,6 +186,15 @@ export class Injection {
       if (reconnected.length === 0) return;
       this.#injector.log.add(`${describeConsumer(consumer!)} could reach the cluster again`);
     });
+  }
+
+  /** Like a slow query, or a pause of the garbage collector. A waiting handler sends no heartbeats. */
+  pause({ losesSession }: { losesSession: boolean }): void {
+    const millis = losesSession ? this.#injector.sessionTimeout + CUT_OFF_MARGIN_MILLIS : PAUSE_MILLIS;
+    this.hasFired = () => true;
+    this.#injector.allowRecovery(millis);
+    this.#injector.log.calls.addPause(this.#target.point!, millis);
+    this.paused = this.#host.startTimer(millis).done;
   }
 
   crash(): void {

@@ -1,5 +1,6 @@
 import type { Handler, Observer, RunningConsumer } from '../activity.js';
 import { TEST, type Caller } from '../caller.js';
+import type { ExternalPoint } from '../external.js';
 import type { ClusterHost } from '../host.js';
 import type { CoreClient } from '../kafka/core-client.js';
 import type { Session } from '../kafka/session.js';
@@ -7,7 +8,7 @@ import type { TopicPartition } from '../kafka/types/common.js';
 import type { ServiceProcess } from '../service.js';
 import { formatSeconds } from '../text.js';
 import { FAULTS, type FaultKind, type Trigger, type PlannedFault } from './faults.js';
-import { RunLog } from './run-log.js';
+import { RunLog, describeConsumer } from './run-log.js';
 import { Injection, type Target } from './injection.js';
 
 /**
@@ -41,6 +42,8 @@ export class Injector implements Observer {
   readonly #sharedTopics = new Set<string>();
   /** The groups that have consumers outside of services. */
   readonly #groupsWithoutService = new Set<string>();
+  /** Whether the handlers of each group have called an external system. */
+  readonly #usesExternal = new Map<string, boolean>();
   /** The errors with which calls have failed, and who has made those calls. */
   readonly #rejections = new Map<unknown, Caller>();
 
@@ -83,6 +86,11 @@ export class Injector implements Observer {
     }
     if (kinds.includes('partitionMoves') && has('handler') && !has('shared-handler')) {
       skipped.push('partitions that move away and back, because no group has two consumers');
+    }
+    const unmarked = [...this.#usesExternal].filter(([, uses]) => !uses).map(([group]) => `'${group}'`);
+    if (kinds.includes('pauses') && unmarked.length > 0) {
+      const what = 'crashes and pauses between two calls to a database';
+      skipped.push(`${what}, because the handlers of ${unmarked.join(', ')} call no fake of shore.external()`);
     }
     return skipped;
   }
@@ -136,6 +144,7 @@ export class Injector implements Observer {
     this.sessionTimeout = Math.max(this.sessionTimeout, consumer.sessionTimeout);
     if (process) this.#countTrigger('service-step', target);
     else this.#groupsWithoutService.add(groupId);
+    if (!this.#usesExternal.has(groupId)) this.#usesExternal.set(groupId, false);
     if (process?.hasEnded) return;
     const { topic, partition, offsets } = delivery;
     this.host.use((cluster) => {
@@ -149,7 +158,22 @@ export class Injector implements Observer {
 
   handled(handler: Handler): void {
     this.log.checkLostSession(handler);
+    this.log.checkOvertaken(handler);
     for (const injection of this.#injections.values()) injection.hooks.handled?.(handler);
+  }
+
+  reached(point: ExternalPoint): Promise<unknown> {
+    const { process, handler } = point.caller;
+    if (handler) this.#usesExternal.set(handler.consumer.groupId, true);
+    if (point.side === 'after') this.log.calls.addCall(point);
+    if (process) this.#countTrigger('service-external', { process });
+    const injections = process?.hasEnded ? [] : this.#countTrigger('external', { point });
+    return Promise.all(injections.map(({ paused }) => paused));
+  }
+
+  stoppedForGood(consumer: RunningConsumer, error: Error): void {
+    const event = `its consumer emitted CRASH with restart: false, after this error: ${error.message}`;
+    this.log.add(`${describeConsumer(consumer)} stopped consuming for good: ${event}`);
   }
 
   opened(session: Session): void {
@@ -201,7 +225,8 @@ export class Injector implements Observer {
     });
   }
 
-  #countTrigger(trigger: Trigger, target: Target): void {
+  /** Returns the faults that begin at this trigger. */
+  #countTrigger(trigger: Trigger, target: Target): Injection[] {
     const number = (this.counts.get(trigger) ?? 0) + 1;
     this.counts.set(trigger, number);
     const isProgress = (trigger === 'send' || trigger === 'handler') && this.#ownCrashes <= MAX_OWN_CRASHES;
@@ -214,5 +239,6 @@ export class Injector implements Observer {
       if (type.delays) this.after(fault.delay, () => type.begin(injection));
       else type.begin(injection);
     }
+    return triggered.map((fault) => this.#injections.get(fault)!);
   }
 }

@@ -4,6 +4,7 @@ import type { TopicPartition } from '../kafka/types/common.js';
 import type { ServiceProcess } from '../service.js';
 import { SEEDED_START } from '../shore.js';
 import { formatSeconds, plural } from '../text.js';
+import { CallLog } from './call-log.js';
 
 /** Of many lines that differ only in their numbers, this many are shown. */
 const MAX_SIMILAR_LINES = 2;
@@ -26,13 +27,25 @@ interface Interruption {
   readonly wasCommitted: boolean;
 }
 
+/** Consecutive deliveries of a partition to one consumer. */
+interface Tenure {
+  readonly at: number;
+  readonly consumer: string;
+  readonly predecessor: string | undefined;
+  readonly first: Delivery;
+  lastOffset: string;
+}
+
 /** What went wrong in a run: its faults, and what they did to records. Each line states something that was observed. */
 export class RunLog {
+  readonly calls = new CallLog(() => this.#uptime());
   readonly #host: ClusterHost;
   readonly #lines: Line[] = [];
   readonly #delivered = new Set<string>();
   /** Who was last assigned a partition, by the key of the partition. */
   readonly #owners = new Map<string, RunningConsumer>();
+  /** By the key of the partition, oldest first. */
+  readonly #tenures = new Map<string, Tenure[]>();
   /** The handlers that have worked after more than a session timeout without a heartbeat. */
   readonly #overdue = new Set<Handler>();
   /** Keyed by the handler's last record. An entry is removed when that record is delivered again. */
@@ -68,6 +81,17 @@ export class RunLog {
       }
       this.#delivered.add(key);
     }
+    this.#extendTenure(consumer, delivery);
+  }
+
+  /** Called at the end of a handler. Adds a line if another consumer has handled its partition meanwhile. */
+  checkOvertaken({ consumer, delivery }: Handler): void {
+    const current = this.#tenures.get(keyOf(consumer.groupId, delivery))?.at(-1);
+    const name = describeConsumer(consumer);
+    if (!current || current.consumer === name) return;
+    this.add(
+      `${name} finished ${describeDelivery(delivery)} after ${current.consumer} had got offset ${current.lastOffset}`,
+    );
   }
 
   addAssignment(consumer: RunningConsumer, partitions: readonly TopicPartition[]): void {
@@ -98,10 +122,13 @@ export class RunLog {
     this.add(`the group ${group} had no committed offset for ${nameOf(partition)}, ${start}`);
   }
 
-  addCrash({ name, pendingSends }: ServiceProcess, handlers: readonly Handler[], cause: string | undefined): void {
+  addCrash(process: ServiceProcess, handlers: readonly Handler[], cause: string | undefined): void {
+    const { name, pendingSends } = process;
     const running = handlers.find(({ isRunning }) => isRunning);
     let text = `the service ${name} crashed`;
     if (running) text += ` while it handled ${describeDelivery(running.delivery)}`;
+    const lastCall = this.calls.lastCallOf({ process, handler: running });
+    if (lastCall) text += `, after ${lastCall}`;
     if (pendingSends > 0) text += `, with ${plural(pendingSends, 'send')} pending`;
     if (cause) text += `, because ${cause}`;
     this.add(text);
@@ -124,8 +151,20 @@ export class RunLog {
       const list = isFailedSend ? failedSends : others;
       list.push(this.#resolveAliases(at, text));
     }
-    const lines = [...failedSends, ...observed, ...interruptions, ...others].sort((one, other) => one.at - other.at);
-    return summarize(lines);
+    const takeovers = [...this.#tenures.values()].flatMap((tenures) => tenures.slice(1).map(describeTakeover));
+    const lines = [...failedSends, ...takeovers, ...this.calls.lines(), ...observed, ...interruptions, ...others];
+    return summarize(lines.sort((one, other) => one.at - other.at));
+  }
+
+  #extendTenure(owner: RunningConsumer, delivery: Delivery): void {
+    const key = keyOf(owner.groupId, delivery);
+    const tenures = this.#tenures.get(key) ?? [];
+    this.#tenures.set(key, tenures);
+    const consumer = describeConsumer(owner);
+    const current = tenures.at(-1);
+    const lastOffset = delivery.offsets.at(-1)!;
+    if (current?.consumer === consumer) current.lastOffset = lastOffset;
+    else tenures.push({ at: this.#uptime(), consumer, predecessor: current?.consumer, first: delivery, lastOffset });
   }
 
   #resolveAliases(at: number, text: string): Line {
@@ -184,6 +223,12 @@ function summarize(lines: readonly Line[]): Line[] {
     const standsForMore = hidden > 0 && line === shown.at(-1);
     return standsForMore ? { at: line.at, text: `${line.text} (and ${hidden} more like this)` } : line;
   });
+}
+
+function describeTakeover({ at, consumer, predecessor, first, lastOffset }: Tenure): Line {
+  const [firstOffset] = first.offsets;
+  const offsets = firstOffset === lastOffset ? `offset ${lastOffset}` : `offsets ${firstOffset} to ${lastOffset}`;
+  return { at, text: `${consumer} took over ${nameOf(first)} from ${predecessor}, and got ${offsets}` };
 }
 
 export function describeConsumer({ process, clientId }: RunningConsumer): string {

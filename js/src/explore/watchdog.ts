@@ -13,6 +13,11 @@ const SIMULATION_WEIGHT = 0.1;
 const CRASH_HINT =
   ' The calls of a crashed service never return. Use service.call() for requests, and its signal for locks.';
 
+export interface Limits {
+  readonly timeout: number;
+  readonly simulatedTimeout: number;
+}
+
 /** A run has taken too long. */
 export class RunTimeoutError extends Error {}
 
@@ -20,17 +25,17 @@ export class RunTimeoutError extends Error {}
 export class Watchdog {
   readonly #expired = new Deferred<never>();
   readonly #injector: Injector;
-  readonly #timeout: number;
-  readonly #start: { readonly real: number; readonly waited: number };
+  readonly #limits: Limits;
+  readonly #start: { readonly real: number; readonly waited: number; readonly wall: number };
   /** The program's progress, and the clocks at its last change. */
   #seen = { progress: -1, wall: 0, waited: 0 };
   #isSkipping = false;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(injector: Injector, timeout: number) {
+  constructor(injector: Injector, limits: Limits) {
     this.#injector = injector;
-    this.#timeout = timeout;
-    this.#start = { real: performance.now(), waited: injector.host.timeoutClock };
+    this.#limits = limits;
+    this.#start = { real: performance.now(), waited: injector.host.timeoutClock, wall: injector.host.wall };
     this.#check();
   }
 
@@ -46,8 +51,13 @@ export class Watchdog {
     const { host, progress } = this.#injector;
     const waited = host.timeoutClock - this.#start.waited;
     const simulated = performance.now() - this.#start.real - waited;
-    if (waited + simulated * SIMULATION_WEIGHT > this.#timeout) {
-      this.#expired.reject(this.#timeoutError());
+    const { timeout, simulatedTimeout } = this.#limits;
+    if (waited + simulated * SIMULATION_WEIGHT > timeout) {
+      this.#expire(`${timeout} ms`, 'timeout');
+      return;
+    }
+    if (host.wall - Math.max(this.#start.wall, host.activity!.faultsEndAt) > simulatedTimeout) {
+      this.#expire(`${simulatedTimeout} ms on the cluster's clock`, 'simulatedTimeout');
       return;
     }
     if (progress !== this.#seen.progress) this.#seen = { progress, wall: host.wall, waited: host.timeoutClock };
@@ -67,10 +77,10 @@ export class Watchdog {
     });
   }
 
-  #timeoutError(): Error {
+  #expire(limit: string, option: keyof Limits): void {
     const { host, hasCrashedService } = this.#injector;
-    const problem = `The test has not finished within ${this.#timeout} ms. explore() has an option 'timeout'.`;
+    const problem = `The test has not finished within ${limit}. explore() has an option '${option}'.`;
     const hint = hasCrashedService ? CRASH_HINT : '';
-    return new RunTimeoutError(problem + hint + describeProgram(host));
+    this.#expired.reject(new RunTimeoutError(problem + hint + describeProgram(host)));
   }
 }

@@ -1,4 +1,5 @@
 import { ErrorCode } from '../error-codes.js';
+import { describeAnyGroup } from '../inspector.js';
 import type {
   AdminCall,
   CallOutcome,
@@ -371,9 +372,12 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
  */
 export async function removeAllMembers(session: Session): Promise<void> {
   for (const { groupId: group } of await listGroups(session)) {
-    const description = await session.describeGroup(group);
-    const members = description.members.map(({ memberId }) => memberId);
-    if (members.length > 0) throwFirst(await session.call({ type: 'removeMembers', group, members }));
+    const { members, isShared } = await describeAnyGroup(group, (call) => session.call(call));
+    if (isShared) {
+      for (const member of members) throwFirst(await session.call({ type: 'removeShareMember', group, member }));
+    } else if (members.length > 0) {
+      throwFirst(await session.call({ type: 'removeMembers', group, members }));
+    }
   }
 }
 

@@ -204,6 +204,7 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
     await this.#stopRunner();
     await this.session.disconnect();
     const restart = await this.#shouldRestart(error);
+    if (!restart) this.#host?.activity?.observer?.stoppedForGood(this.#runningConsumer, error);
     this.session.emit('CRASH', { error, groupId, restart });
     if (restart) {
       const { retryTime } = error as KafkaJSNumberOfRetriesExceeded;

@@ -9,8 +9,9 @@ use shore_sim::{
     OnError, ProcessorSpec, ProducerSpec, Rate, TransactionSpec,
 };
 use shore_view::demo;
-use shore_view::message::SchemaFormat;
-use web_sys::HtmlInputElement;
+use shore_view::message::{Group, GroupType, SchemaFormat};
+use shore_view::state::App;
+use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 
 use super::frame::{Form, Frame, Input, OnSubmit, folded_settings};
@@ -200,7 +201,7 @@ pub(super) fn select_field(
         <label class="field"><span>{ label }</span>
             <select {name}>
                 { for choices.iter().map(|(value, text)| html! {
-                    <option value={*value} selected={*value == selected}>{ *text }</option>
+                    <option key={*value} value={*value} selected={*value == selected}>{ *text }</option>
                 }) }
             </select>
         </label>
@@ -280,8 +281,72 @@ pub fn AddProcessor(props: &TopicsProps) -> Html {
 #[derive(PartialEq, Properties)]
 pub struct ConsumerProps {
     pub topics: Vec<Rc<str>>,
-    /// Each group with the assignors that a new member should have.
-    pub groups: Vec<(Rc<str>, Option<Vec<Assignor>>)>,
+    pub groups: Vec<ExistingGroup>,
+}
+
+/// What a new member has to know about a group.
+#[derive(PartialEq)]
+pub struct ExistingGroup {
+    id: Rc<str>,
+    is_share_group: bool,
+    /// The first simulated consumer. A new member gets its protocol and its assignors.
+    model: Option<ConsumerSpec>,
+    /// False if only other kinds of clients are members, such as Kafka Streams, whose assignors a consumer lacks.
+    accepts_consumers: bool,
+    assignor_choices: Vec<&'static str>,
+    locked_fields: &'static [&'static str],
+}
+
+impl ExistingGroup {
+    pub fn of(group: &Group, app: &App) -> Self {
+        let consumers = group.members.iter().filter_map(|member| match &*app.screen.client(member.name())? {
+            ClientSpec::Consumer(spec) => Some(spec.clone()),
+            _ => None,
+        });
+        let consumers: Vec<ConsumerSpec> = consumers.collect();
+        let is_common = |assignor| consumers.iter().all(|spec| spec.assignors.contains(&assignor));
+        let can_join_with = |names: &&str| names.split(',').filter_map(Assignor::from_name).any(is_common);
+        let model = consumers.first().cloned();
+        Self {
+            id: group.id.clone(),
+            is_share_group: group.kind == GroupType::Share,
+            accepts_consumers: model.is_some() || group.members.is_empty(),
+            assignor_choices: ASSIGNORS.into_iter().filter(can_join_with).collect(),
+            model,
+            locked_fields: locked_fields_in_group(&group.id, app),
+        }
+    }
+
+    fn fits(&self, protocol: GroupProtocol) -> bool {
+        self.is_share_group == (protocol == GroupProtocol::Share)
+    }
+}
+
+/// The settings of a client that are a part of a challenge's or an incident's problem.
+pub fn locked_fields(client: &ClientSpec, app: &App) -> &'static [&'static str] {
+    let is_set_up = app.challenge.as_ref().is_some_and(|challenge| challenge.text.program.is_none());
+    match client {
+        ClientSpec::Producer(_) if is_set_up => &["rate", "keys"],
+        ClientSpec::Producer(_) if app.incident.is_some() => &["rate"],
+        ClientSpec::Consumer(spec) => locked_fields_in_group(&spec.group, app),
+        _ => &[],
+    }
+}
+
+fn locked_fields_in_group(group: &str, app: &App) -> &'static [&'static str] {
+    let is_of_group = |preset| matches!(preset, Action::Add(client) if client.group() == Some(group));
+    if app.lesson.is_none() && app.presets().any(is_of_group) { &["pace", "fails-on", "fail-percent"] } else { &[] }
+}
+
+/// The first group that a consumer with this protocol can join, or else a new one.
+fn suggest_group(groups: &[ExistingGroup], protocol: Option<GroupProtocol>) -> String {
+    let can_join = |group: &&ExistingGroup| group.accepts_consumers && protocol.is_none_or(|chosen| group.fits(chosen));
+    if let Some(group) = groups.iter().find(can_join) {
+        return group.id.to_string();
+    }
+    let base = if protocol == Some(GroupProtocol::Share) { "workers" } else { "readers" };
+    let mut names = [base.to_owned()].into_iter().chain((2..).map(|number| format!("{base}-{number}")));
+    names.find(|name| groups.iter().all(|group| *group.id != **name)).unwrap_or_default()
 }
 
 /// Values of `partition.assignment.strategy`, Kafka's default first.
@@ -293,17 +358,29 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
         Action::Add(ClientSpec::Consumer(spec)) => Some(spec.clone()),
         _ => None,
     });
-    let group = props.groups.first().map_or("readers", |(group, _)| group);
-    let mut defaults = (*preset).clone().unwrap_or_else(|| demo::consumer("", group, ""));
-    let typed_group = use_state_eq(|| defaults.group.clone());
-    let follows_lesson = preset.is_some() && *typed_group == defaults.group;
-    let existing = props.groups.iter().find(|(group, _)| **group == **typed_group);
-    if let Some((_, Some(assignors))) = existing.filter(|_| !follows_lesson) {
-        defaults.assignors.clone_from(assignors);
+    let chosen_protocol = use_state_eq(|| None);
+    let typed_group = use_state_eq(|| None::<String>);
+    let suggested = || demo::consumer("", &suggest_group(&props.groups, *chosen_protocol), "");
+    let mut defaults = (*preset).clone().unwrap_or_else(suggested);
+    let group = (*typed_group).clone().unwrap_or_else(|| defaults.group.clone());
+    let follows_lesson = preset.is_some() && group == defaults.group;
+    let existing = props.groups.iter().find(|existing| *existing.id == *group.trim());
+    match existing.filter(|_| !follows_lesson) {
+        Some(ExistingGroup { is_share_group: true, .. }) => defaults.protocol = GroupProtocol::Share,
+        Some(ExistingGroup { model: Some(model), .. }) => {
+            defaults.protocol = model.protocol;
+            defaults.assignors.clone_from(&model.assignors);
+        }
+        _ => {}
     }
-    let oninput = Callback::from(move |event: InputEvent| {
-        typed_group.set(event.target_unchecked_into::<HtmlInputElement>().value().trim().to_owned());
-    });
+    let is_wrong_kind = existing.is_some_and(|existing| !existing.fits(chosen_protocol.unwrap_or(defaults.protocol)));
+    let locked = existing.filter(|_| follows_lesson).map_or(&[][..], |existing| existing.locked_fields);
+    let assignors = existing.filter(|_| !follows_lesson).map_or(&ASSIGNORS[..], |existing| &existing.assignor_choices);
+    let oninput =
+        move |event: InputEvent| typed_group.set(Some(event.target_unchecked_into::<HtmlInputElement>().value()));
+    let onchange = move |event: Event| {
+        chosen_protocol.set(find_protocol(&event.target_unchecked_into::<HtmlSelectElement>().value()));
+    };
     let onsubmit = {
         let defaults = defaults.clone();
         OnSubmit::from(move |form: Form| {
@@ -315,21 +392,26 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
                 topics: vec![form.text("topic")],
                 ..read_consumer(&form, &defaults)
             };
-            Some(Action::add(consumer).into())
+            (!is_wrong_kind).then(|| Action::add(consumer).into())
         })
     };
     let topic = defaults.topics.first().map(|topic| Rc::from(&**topic));
     html! {
-        <Frame title="Add a consumer" action="Add" {onsubmit}>
-            <label class="field" {oninput}><span>{ "Group" }</span>
-                <Input name="group" value={defaults.group.clone()} list="groups" />
-                <datalist id="groups">{ for props.groups.iter().map(|(group, _)| suggestion(group)) }</datalist>
+        <Frame title="Add a consumer" action="Add" {onsubmit} {locked}>
+            <label class="field"><span>{ "Group" }</span>
+                <input type="text" name="group" required=true autocomplete="off" list="groups" value={group} {oninput} />
+                <datalist id="groups">{ for props.groups.iter().map(|group| suggestion(&group.id)) }</datalist>
                 <small>{ "The members of a group share the partitions. Enter a new name for a new group." }</small>
             </label>
             <TopicField topics={props.topics.clone()} selected={topic} />
-            <ProtocolField protocol={defaults.protocol} />
+            <ProtocolField protocol={defaults.protocol} onchange={Callback::from(onchange)} />
+            if is_wrong_kind {
+                <p class="form-error" role="alert">
+                    { "Share consumers and other consumers cannot be in the same group. Enter another group." }
+                </p>
+            }
             // A lesson's setting must not be hidden.
-            { folded_settings(defaults.isolation == Isolation::ReadCommitted, consumer_fields(&defaults)) }
+            { folded_settings(defaults.isolation == Isolation::ReadCommitted, consumer_fields(&defaults, assignors)) }
         </Frame>
     }
 }
@@ -348,10 +430,19 @@ const PROTOCOLS: [(&str, GroupProtocol, &str); 3] = [
     ("share", GroupProtocol::Share, "share (a queue)"),
 ];
 
+fn find_protocol(name: &str) -> Option<GroupProtocol> {
+    PROTOCOLS.iter().find(|(known, ..)| *known == name).map(|(_, protocol, _)| *protocol)
+}
+
 /// The style sheet hides each element whose `data-protocols` lacks the chosen protocol.
 #[derive(PartialEq, Properties)]
 struct ProtocolProps {
     protocol: GroupProtocol,
+    /// A restart keeps the group, which is either a share group or not.
+    #[prop_or_default]
+    keeps_group: bool,
+    #[prop_or_default]
+    onchange: Callback<Event>,
 }
 
 /// The text of most lessons holds for one protocol only. The hidden field still selects the other fields.
@@ -359,9 +450,12 @@ struct ProtocolProps {
 fn ProtocolField(props: &ProtocolProps) -> Html {
     let ui = use_ui();
     let is_hidden = !ui.guide.shows(Control::Protocol);
-    let choices = PROTOCOLS.map(|(name, _, text)| (name, text));
+    let is_share = |protocol| protocol == GroupProtocol::Share;
+    let possible =
+        PROTOCOLS.iter().filter(|(_, other, _)| !props.keeps_group || is_share(*other) == is_share(props.protocol));
+    let choices: Vec<_> = possible.map(|(name, _, text)| (*name, *text)).collect();
     let field = select_field("protocol", "Protocol", &choices, &props.protocol.to_string());
-    html! { <div hidden={is_hidden}>{ field }</div> }
+    html! { <div hidden={is_hidden} onchange={props.onchange.clone()}>{ field }</div> }
 }
 
 fn share_fields(spec: &ConsumerSpec) -> Html {
@@ -383,7 +477,8 @@ fn share_fields(spec: &ConsumerSpec) -> Html {
 }
 
 /// The settings of a consumer except for its name, its group and its topic.
-fn consumer_fields(spec: &ConsumerSpec) -> Html {
+fn consumer_fields(spec: &ConsumerSpec, assignor_choices: &[&'static str]) -> Html {
+    let assignor_choices: Vec<_> = assignor_choices.iter().map(|name| (*name, *name)).collect();
     let isolation = ["read_uncommitted", "read_committed"].map(|name| (name, name));
     let assignors = spec.assignors.iter().map(|assignor| assignor.name()).collect::<Vec<_>>().join(",");
     let commits =
@@ -432,7 +527,7 @@ fn consumer_fields(spec: &ConsumerSpec) -> Html {
                 { spec.reset.to_string() }{ "." }
             </p>
             <div data-protocols="classic">
-                { select_field("assignors", "Assignors", &ASSIGNORS.map(|name| (name, name)), &assignors) }
+                { select_field("assignors", "Assignors", &assignor_choices, &assignors) }
                 <p class="small muted">{ "All members of a group need one assignor in common." }</p>
             </div>
             <div class="pair" data-protocols="classic consumer">
@@ -475,9 +570,8 @@ fn read_consumer(form: &Form, old: &ConsumerSpec) -> ConsumerSpec {
     let commit = form.text("commit");
     let commit_interval = Duration::from_secs(form.text("every").parse().unwrap_or(DEFAULT_COMMIT_SECONDS));
     let on_error = form.text("on-error");
-    let protocol = PROTOCOLS.iter().find(|(name, ..)| *name == form.text("protocol"));
     ConsumerSpec {
-        protocol: protocol.map_or(old.protocol, |(_, protocol, _)| *protocol),
+        protocol: find_protocol(&form.text("protocol")).unwrap_or(old.protocol),
         is_manual: form.text("manual") == ON,
         fail_percent: form.text("fail-percent").parse().unwrap_or(0),
         assignors: form.text("assignors").split(',').filter_map(Assignor::from_name).collect(),
@@ -504,6 +598,7 @@ fn read_consumer(form: &Form, old: &ConsumerSpec) -> ConsumerSpec {
 #[derive(PartialEq, Properties)]
 pub struct SettingsProps {
     pub client: Rc<ClientSpec>,
+    pub locked: &'static [&'static str],
 }
 
 /// Changes the settings of a client, which restarts it.
@@ -523,12 +618,13 @@ pub fn ClientSettings(props: &SettingsProps) -> Html {
     let fields = match &*props.client {
         ClientSpec::Producer(spec) => html! { <>{ common_producer_fields(spec) }{ other_producer_fields(spec) }</> },
         ClientSpec::Consumer(spec) => {
-            html! { <><ProtocolField protocol={spec.protocol} />{ consumer_fields(spec) }</> }
+            let fields = consumer_fields(spec, &ASSIGNORS);
+            html! { <><ProtocolField protocol={spec.protocol} keeps_group=true />{ fields }</> }
         }
         _ => Html::default(),
     };
     html! {
-        <Frame title={format!("Settings of {}", props.client.name())} action="Restart" {onsubmit}>
+        <Frame title={format!("Settings of {}", props.client.name())} action="Restart" {onsubmit} locked={props.locked}>
             { fields }
             <p class="small muted">
                 { "A client reads its settings when it starts, so it restarts with the new ones." }

@@ -32,8 +32,17 @@ pub struct FrameProps {
     /// The dialog that the submit button opens, instead of sending a command.
     #[prop_or_default]
     pub next: Option<Dialog>,
+    /// What the submit button calls, instead of sending a command.
+    #[prop_or_default]
+    pub onconfirm: Option<Callback<()>>,
+    /// The names of the [`Input`]s that a challenge or an incident does not let the learner change.
+    #[prop_or_default]
+    pub locked: &'static [&'static str],
     pub children: Html,
 }
+
+#[derive(Clone, PartialEq)]
+struct LockedFields(&'static [&'static str]);
 
 /// Reads the controls of a form by their names.
 pub struct Form(Element);
@@ -98,6 +107,7 @@ pub fn Frame(props: &FrameProps) -> Html {
         let ui = ui.clone();
         let onsubmit = props.onsubmit.clone();
         let next = props.next.clone();
+        let onconfirm = props.onconfirm.clone();
         Callback::from(move |event: SubmitEvent| {
             event.prevent_default();
             let command = onsubmit.as_ref().and_then(|onsubmit| onsubmit.emit(Form(event.target_unchecked_into())));
@@ -105,6 +115,9 @@ pub fn Frame(props: &FrameProps) -> Html {
                 ui.submit_dialog(command);
             } else if let Some(next) = &next {
                 ui.open(next.clone());
+            } else if let Some(onconfirm) = &onconfirm {
+                ui.send(Msg::SetDialog(None));
+                onconfirm.emit(());
             }
         })
     };
@@ -127,7 +140,9 @@ pub fn Frame(props: &FrameProps) -> Html {
         <dialog ref={node} {onclose} aria-label={props.title.clone()} class={classes!(props.wide.then_some("wide"))}>
             <form {onsubmit} {oninvalid} oninput={update_equivalent.reform(drop)}>
                 <header><h2 tabindex={autofocus.then_some("-1")} {autofocus}>{ props.title.clone() }</h2></header>
-                { props.children.clone() }
+                <ContextProvider<LockedFields> context={LockedFields(props.locked)}>
+                    { props.children.clone() }
+                </ContextProvider<LockedFields>>
                 if let Some(command) = (*equivalent).clone() {
                     <div class="commands">
                         <span class="small muted">{ caption(&command) }</span><CommandButton {command} />
@@ -213,10 +228,13 @@ pub fn Input(props: &InputProps) -> Html {
             value.set(event.target_unchecked_into::<HtmlInputElement>().value().into());
         })
     };
+    let readonly = use_context().is_some_and(|LockedFields(names)| names.contains(&props.name));
+    let title = readonly.then_some("This is a part of the problem, so it cannot be changed");
+    let value = if readonly { props.value.clone() } else { (*value).clone() };
     html! {
         <input type={props.kind} name={props.name} required={props.placeholder.is_none()} autocomplete="off"
             min={props.min} max={props.max.clone()} step={props.step} list={props.list} placeholder={props.placeholder}
-            value={(*value).clone()} {oninput} />
+            {value} {readonly} {title} {oninput} />
     }
 }
 

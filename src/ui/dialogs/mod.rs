@@ -17,13 +17,15 @@ mod until;
 
 use std::rc::Rc;
 
-use shore_sim::{Action, AdminAction, Assignor, ClientSpec};
-use shore_view::message::{Command, Config, Group};
-use shore_view::state::{App, Dialog, SentCommand};
+use shore_sim::{Action, AdminAction};
+use shore_view::message::{Command, Config};
+use shore_view::state::{App, Dialog, Question, SentCommand};
 use yew::prelude::*;
 
 use self::brokers::AssignRacks;
-use self::clients::{AddConsumer, AddProcessor, AddProducer, ClientSettings, ResetOffsets};
+use self::clients::{
+    AddConsumer, AddProcessor, AddProducer, ClientSettings, ExistingGroup, ResetOffsets, locked_fields,
+};
 use self::frame::{Confirm, Frame};
 use self::help::Help;
 use self::records::{DeleteRecords, SendRecord};
@@ -103,13 +105,12 @@ fn content(dialog: &Dialog, app: &App) -> Html {
         Dialog::InsertRow(table) => connect::insert_row(table),
         Dialog::NewProducer => html! { <AddProducer {topics} /> },
         Dialog::NewConsumer => {
-            let groups = app.screen.groups.iter().map(|group| (group.id.clone(), group_assignors(app, group)));
-            let groups: Vec<_> = groups.collect();
+            let groups: Vec<_> = app.screen.groups.iter().map(|group| ExistingGroup::of(group, app)).collect();
             html! { <AddConsumer {topics} {groups} /> }
         }
         Dialog::NewProcessor => html! { <AddProcessor {topics} /> },
         Dialog::ClientSettings { name } => match app.screen.client(name) {
-            Some(client) => html! { <ClientSettings {client} /> },
+            Some(client) => html! { <ClientSettings locked={locked_fields(&client, app)} {client} /> },
             None => Html::default(),
         },
         Dialog::ResetOffsets { group } => {
@@ -138,6 +139,7 @@ fn content(dialog: &Dialog, app: &App) -> Html {
                 text="This deletes all topics, records, groups and clients, and starts a new cluster." action="Reset"
                 command={Command::Reset} />
         },
+        Dialog::Confirm(question) => ask(question),
         Dialog::AssignRacks => {
             html! { <AssignRacks brokers={app.screen.brokers().map(|broker| broker.id).collect::<Vec<_>>()} /> }
         }
@@ -147,7 +149,6 @@ fn content(dialog: &Dialog, app: &App) -> Html {
         Dialog::SaveToSandbox => html! {
             <Confirm title="Open this cluster in the sandbox?"
                 text="This cluster and its records replace the cluster in your sandbox, which cannot be restored. \
-                    Clients restart as after a crash, so they may repeat records. \
                     Your code is kept. If two files have the same name, yours is renamed and loses its configs."
                 action="Replace" command={Command::SaveToSandbox} />
         },
@@ -157,19 +158,19 @@ fn content(dialog: &Dialog, app: &App) -> Html {
     }
 }
 
+fn ask(question: &Question) -> Html {
+    let on_confirm = question.on_confirm.clone();
+    let onconfirm = Callback::from(move |()| on_confirm());
+    html! {
+        <Frame title={question.title} action={question.action} danger=true {onconfirm}><p>{ question.text }</p></Frame>
+    }
+}
+
 /// The first preset of the lesson that `pick` accepts. A dialog opens with its values.
 #[hook]
 fn use_preset<T: 'static>(pick: impl Fn(&Action) -> Option<T>) -> Rc<Option<T>> {
     let presets: Option<Rc<[Action]>> = use_context();
     use_memo((), |()| presets?.iter().find_map(pick))
-}
-
-/// The assignors of a group's first simulated consumer.
-fn group_assignors(app: &App, group: &Group) -> Option<Vec<Assignor>> {
-    group.members.iter().find_map(|member| match &*app.screen.client(member.name())? {
-        ClientSpec::Consumer(spec) => Some(spec.assignors.clone()),
-        _ => None,
-    })
 }
 
 /// Clears the name of a new client if that name is taken. A client without a name gets an unused one.

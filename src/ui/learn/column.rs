@@ -332,16 +332,20 @@ fn focus_prediction() {
 }
 
 fn start_over(ui: &Ui, props: &Props) -> Callback<MouseEvent> {
-    let ui = ui.clone();
+    let question = ["Start over?", "This discards your answers and your code in this lesson.", "Start over"];
     let name = props.name.clone();
     let start = props.start.clone();
-    Callback::from(move |_| {
-        let Start::Lesson { file, .. } = &start else { return };
-        saved::set_run(&name, None);
-        code::reset_programs(&name);
-        ui.send(Msg::SetNotes(Notes::default()));
-        ui.link.restart(Start::Lesson { file: file.clone(), saved: None });
-    })
+    let restart = Callback::from({
+        let ui = ui.clone();
+        move |()| {
+            let Start::Lesson { file, .. } = &start else { return };
+            saved::set_run(&name, None);
+            code::reset_programs(&name);
+            ui.send(Msg::SetNotes(Notes::default()));
+            ui.link.restart(Start::Lesson { file: file.clone(), saved: None });
+        }
+    });
+    ui.on_confirmed(question, restart)
 }
 
 /// The next lesson of the chapter, or else the chapter's review.

@@ -51,11 +51,18 @@ pub fn Editor(props: &EditorProps) -> Html {
             check.set(Check::NotDone);
         }
     };
-    let open_file = browser::on_file_chosen({
+    let is_example = [&*props.course.example, &*props.course.example_challenge].contains(&&**text);
+    let has_own_text = !text.trim().is_empty() && !is_example;
+    let replace = {
         let edit = edit.clone();
-        move |bytes| edit(&String::from_utf8_lossy(&bytes))
-    });
-    let examples = example_buttons(&props.course, &text, edit.clone());
+        move |new: &str| {
+            if !has_own_text || window().confirm_with_message("Replace your text?") == Ok(true) {
+                edit(new);
+            }
+        }
+    };
+    let examples = example_buttons(&props.course, replace.clone());
+    let open_file = browser::on_file_chosen(move |bytes| replace(&String::from_utf8_lossy(&bytes)));
     let oninput =
         Callback::from(move |event: InputEvent| edit(&event.target_unchecked_into::<HtmlTextAreaElement>().value()));
     let save = {
@@ -115,17 +122,12 @@ pub fn Editor(props: &EditorProps) -> Html {
     }
 }
 
-fn example_buttons(course: &Course, text: &str, edit: impl Fn(&str) + Clone + 'static) -> Html {
+fn example_buttons(course: &Course, replace: impl Fn(&str) + Clone + 'static) -> Html {
     let examples = [("Example lesson", &course.example), ("Example challenge", &course.example_challenge)];
-    let has_own_text = !text.trim().is_empty() && examples.iter().all(|(_, example)| *example != text);
     let button = |(label, example): (&'static str, &String)| {
         let example = example.clone();
-        let edit = edit.clone();
-        let onclick = Callback::from(move |_| {
-            if !has_own_text || window().confirm_with_message("Replace your text with the example?") == Ok(true) {
-                edit(&example);
-            }
-        });
+        let replace = replace.clone();
+        let onclick = Callback::from(move |_| replace(&example));
         html! { <button class="button plain" {onclick}>{ label }</button> }
     };
     examples.into_iter().map(button).collect()

@@ -216,7 +216,10 @@ fn buttons(ui: &Ui, props: &Props, phase: Phase, choice: Option<usize>, navigato
         button("button primary next", "Name the cause", name_cause)
     } else {
         let class = if phase == Phase::PostMortem { "button primary next" } else { "button next" };
-        button(class, "Another incident", Some(on_next(props, navigator)))
+        let next = on_next(props, navigator);
+        let question = ["Leave this incident?", "This discards your repairs so far.", "Leave"];
+        let onclick = if phase == Phase::PostMortem { next.reform(drop) } else { ui.on_confirmed(question, next) };
+        button(class, "Another incident", Some(onclick))
     };
     let hint = button("button plain", "Show a hint", has_more_hints.then_some(show_hint));
     html! { <>{ (phase != Phase::PostMortem).then_some(hint) }{ primary }</> }
@@ -237,16 +240,17 @@ fn on_undo(ui: &Ui, props: &Props) -> Callback<MouseEvent> {
     let link = ui.link.clone();
     let name = props.name.clone();
     let start = props.start.clone();
-    Callback::from(move |_| {
+    let undo = Callback::from(move |()| {
         if let Start::Incident { file, seed, .. } = start.clone() {
             saved::set_run(&name, None);
             link.restart(Start::Incident { file, seed, saved: None });
         }
-    })
+    });
+    ui.on_confirmed(["Undo all your changes?", "The incident begins again at your arrival.", "Undo"], undo)
 }
 
 /// Opens the next seed, and deletes this seed's saved state.
-fn on_next(props: &Props, navigator: Navigator) -> Callback<MouseEvent> {
+fn on_next(props: &Props, navigator: Navigator) -> Callback<()> {
     let name = props.name.clone();
     let seed = props.state.text.seed;
     Callback::from(move |_| {

@@ -5,11 +5,12 @@ use std::rc::Rc;
 use shore_base::SmallSort;
 use shore_lesson::{RENAMED_LESSONS, current_name};
 use shore_view::message::{decode, encode};
-use shore_view::state::Notes;
+use shore_view::state::{Notes, SavedTest};
 
 use crate::ui::browser::{self, from_base64, to_base64};
 
 const FINISHED_KEY: &str = "kafka-shore lessons";
+const TEST_KEY: &str = "kafka-shore test";
 const INCIDENT_KEY: &str = "kafka-shore incident";
 
 pub fn finished() -> Vec<String> {
@@ -42,6 +43,25 @@ pub fn run(lesson: &str) -> Option<Rc<[u8]>> {
 
 pub fn set_run(lesson: &str, run: Option<&[u8]>) {
     browser::store(&format!("kafka-shore run {lesson}"), run.map(to_base64).as_deref());
+}
+
+/// The last test in this browser tab, if it has tested the challenge in `file`.
+pub fn test(file: &str) -> Option<SavedTest> {
+    let bytes = from_base64(&browser::session_storage()?.get_item(TEST_KEY).ok()??);
+    let (tested_file, test): (&str, SavedTest) = decode(&bytes)?;
+    (tested_file == file).then_some(test)
+}
+
+/// Uses the session storage, because recordings are large, and must not take the space of the learner's code.
+pub fn set_test(file: &str, mut test: SavedTest) {
+    let Some(storage) = browser::session_storage() else { return };
+    let store = |test: &SavedTest| storage.set_item(TEST_KEY, &to_base64(&encode(&(file, test))));
+    if store(&test).is_err() {
+        for run in &mut test.runs {
+            run.recording = Rc::default();
+        }
+        let _ = store(&test);
+    }
 }
 
 /// Moves everything that is stored under the former name of a lesson to its current name.

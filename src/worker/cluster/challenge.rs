@@ -70,7 +70,11 @@ impl Inner {
             self.messages.push(FromWorker::LessonRun(encode(&changes)));
             run.saved = Some(changes.clone());
         }
-        let update = ChallengeUpdate::SetUp { changes, crashed: workbench.crashed_clients(self.timeline.world()) };
+        let update = ChallengeUpdate::SetUp {
+            changes,
+            crashed: workbench.crashed_clients(self.timeline.world()),
+            recreated_topics: workbench.recreated_topics(),
+        };
         if run.sent.as_ref() != Some(&update) {
             self.messages.push(FromWorker::Challenge(update.clone()));
             run.sent = Some(update);

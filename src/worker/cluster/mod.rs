@@ -116,7 +116,7 @@ struct Inner {
 impl Cluster {
     /// Runs the cluster of a store.
     pub async fn start(mut opened: Opened) -> Result<Self, ErrorText> {
-        let mut started = start::start(&opened, false)?;
+        let (mut started, crashes) = start::start(&opened, false)?;
         let mut write_error = None;
         // If the store is full, start with full disks, so that the cluster can still be viewed and exported.
         let store = opened.mirror.store().clone();
@@ -124,7 +124,7 @@ impl Cluster {
             match changes.write(&store).await {
                 Ok(()) => opened.mirror.mark_written(changes),
                 Err(error) => {
-                    started = start::start(&opened, true)?;
+                    (started, _) = start::start(&opened, true)?;
                     write_error = Some(error);
                 }
             }
@@ -135,9 +135,9 @@ impl Cluster {
         if is_restored {
             let notice =
                 "Restored the cluster, but not its history, request faults, running commands or rolling restart.";
-            let may_repeat = cluster.world().streams_instances().any(|instance| !instance.config.is_exactly_once);
-            let warning = " For Kafka Streams, this was a crash: without exactly-once, recent records count again.";
-            cluster.0.borrow_mut().respond(0, Ok(notice.to_owned() + if may_repeat { warning } else { "" }));
+            let result =
+                if crashes.is_empty() { Ok(notice.to_owned()) } else { Err(format!("{notice} {}", crashes.join(" "))) };
+            cluster.0.borrow_mut().respond(0, result);
         }
         // Starting has taken more virtual time than real time.
         let _ = cluster.0.borrow_mut().timeline.input(Input::SetWall(wall));

@@ -44,15 +44,30 @@ pub(super) fn plan(seed: u64) -> Plan {
             vec![stop, add_worker(worker)],
             vec![action(&format!("isolate of={worker}")), action(&format!("reconnect of={worker}"))],
             // The worker crashes with records that Kafka does not have.
-            vec![action(&format!("fail-request error=NOT_ENOUGH_REPLICAS api=Produce topic={TOPIC} times=20")), crash],
+            vec![refuse_records(), crash],
             vec![registry::crash(), action("restart-connector name=archive")],
             vec![action("pause-connector name=cdc"), action("resume-connector name=cdc")],
         ];
         let start = 3_000 + random.below(18_000);
         plan.extend([start, start + random.below(9_000)].into_iter().zip(one_of(random, &faults)));
     }
-    let steps = plan.into_iter().map(|(at, action)| (Duration::from_millis(at), FaultStep::Act(action)));
+    let mut steps: Vec<_> = plan.into_iter().map(|(at, action)| (at, FaultStep::Act(action))).collect();
+    if random.below(3) == 0 {
+        let start = 12_000 + random.below(10_000);
+        steps.extend([(start, FaultStep::Act(refuse_records())), (start + 1_000, FaultStep::ReloadConnect)]);
+    }
+    let steps = steps.into_iter().map(|(at, step)| (Duration::from_millis(at), step));
     steps.filter(|(at, _)| *at < TIME_WITH_FAULTS).collect()
+}
+
+/// Does to the workers what the reload of a page does. [`revive`] starts them again.
+pub(super) fn reload(world: &mut World) {
+    let work = world.pending_work().filter(|(name, _)| WORKERS.contains(&name.as_str())).collect();
+    for crash in end_workers(world) {
+        // The registry may be down already.
+        let _ = world.act(crash);
+    }
+    world.add_finisher(&format!("{PREFIX}-reload"), work);
 }
 
 /// Starts whatever does not run. The new row helps to fill the last objects.
@@ -134,6 +149,10 @@ fn add_worker(name: &str) -> Action {
         "add-connect-worker name={name} config.offset.flush.interval.ms=400 config.session.timeout.ms=6000 \
          config.heartbeat.interval.ms=500 config.consumer.session.timeout.ms=6000"
     ))
+}
+
+fn refuse_records() -> Action {
+    action(&format!("fail-request error=NOT_ENOUGH_REPLICAS api=Produce topic={TOPIC} times=20"))
 }
 
 fn insert() -> Action {

@@ -299,6 +299,7 @@ impl Run {
                 }
             }
             FaultStep::Registry(request) => request.send(&mut self.world),
+            FaultStep::ReloadConnect => connect::reload(&mut self.world),
             FaultStep::FlipBit { node, partition, seed } => self.flip_bit(*node, partition, *seed),
         }
         self.observe_events()

@@ -74,6 +74,7 @@ const SINGLE_NODE_KINDS: [Kind; 5] = [
 pub(crate) enum FaultStep {
     Act(Action),
     Registry(RegistryRequest),
+    ReloadConnect,
     Send(NodeId, Request),
     /// Flips a bit in a segment of a partition, such as `source-0`, if the broker is down. Flips with the same seed
     /// prefer the same batch.
@@ -88,6 +89,7 @@ impl fmt::Display for FaultStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Act(action) => action.fmt(f),
+            Self::ReloadConnect => f.write_str("end the Connect workers, and finish their pending work"),
             Self::Send(node, request) => write!(f, "send {request} to broker {node}"),
             Self::Registry(request) => write!(f, "send {request:?} to the registry"),
             Self::FlipBit { node, partition, seed } => write!(f, "flip a bit of {partition} on {node} (seed {seed})"),

@@ -1,5 +1,6 @@
 //! Builds common calls. An owner can change their fields, or build any other [`Call`] itself.
 
+use bytes::Bytes;
 use shore_wire::message;
 use shore_wire::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use shore_wire::messages::create_partitions_request::{CreatePartitionsAssignment, CreatePartitionsTopic};
@@ -16,6 +17,7 @@ use shore_wire::messages::metadata_request::MetadataRequestTopic;
 use shore_wire::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use shore_wire::messages::offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
 use shore_wire::messages::offset_fetch_request::OffsetFetchRequestTopic;
+use shore_wire::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use shore_wire::messages::*;
 
 use super::{Call, Route};
@@ -132,6 +134,13 @@ pub fn delete_records(tp: TopicPartition, offset: i64) -> Call<DeleteRecordsRequ
     let partitions = vec![message!(DeleteRecordsPartition { partition_index: tp.partition, offset })];
     let topics = vec![message!(DeleteRecordsTopic { name: tp.topic.as_str().into(), partitions })];
     Call::new(Route::Leader(tp), message!(DeleteRecordsRequest { topics, timeout_ms: TIMEOUT_MS }))
+}
+
+/// Appends an encoded batch as it is, with its producer id and sequence number.
+pub fn produce(tp: TopicPartition, batch: Bytes) -> Call<ProduceRequest> {
+    let partition_data = vec![message!(PartitionProduceData { index: tp.partition, records: Some(batch) })];
+    let topic_data = vec![message!(TopicProduceData { name: tp.topic.as_str().into(), partition_data })];
+    Call::new(Route::Leader(tp), message!(ProduceRequest { acks: -1, topic_data, timeout_ms: TIMEOUT_MS }))
 }
 
 /// Elects the preferred replicas of these partitions, or of all. An unclean election gives a partition without a leader

@@ -155,7 +155,9 @@ requests! {
     FindCoordinatorRequest: [] + error_message { const MAX_VERSION: i16 = 3; };
     IncrementalAlterConfigsRequest: [responses: resource_name] + error_message;
     InitProducerIdRequest: [] { const MAX_VERSION: i16 = 5; };
+    ProduceRequest: [responses: name, partition_responses: index] { const MAX_VERSION: i16 = 11; };
     LeaveGroupRequest: [];
+    ShareGroupHeartbeatRequest: [];
     ListConfigResourcesRequest: [];
     ListGroupsRequest: [];
     ListOffsetsRequest: [topics: name, partitions: partition_index];

@@ -87,7 +87,7 @@ impl Consumer {
     }
 
     /// The oldest explicit commit, or else the positions that differ from the committed offsets.
-    fn uncommitted(&self) -> Vec<Commit> {
+    pub fn uncommitted(&self) -> Vec<Commit> {
         if let Some(explicit) = self.commits.explicit.front() {
             return explicit.clone();
         }

@@ -116,6 +116,7 @@ pub enum ConsumerEvent {
         partitions: Vec<TopicPartition>,
     },
     /// The consumer starts to read a partition at the committed offset, or at the offset for `auto.offset.reset`.
+    /// In a topic that was deleted and created again, it starts at 0.
     Positioned {
         tp: TopicPartition,
         offset: i64,
@@ -458,7 +459,10 @@ impl Consumer {
             match event {
                 NetworkEvent::Disconnected(target) => self.handle_disconnect(target),
                 NetworkEvent::Unlisted(id) => self.handle_disconnect(Target::Coordinator(id)),
-                NetworkEvent::ClusterChanged => self.rejoin_for_new_partitions(),
+                NetworkEvent::ClusterChanged => {
+                    self.restart_recreated_topics();
+                    self.rejoin_for_new_partitions();
+                }
                 NetworkEvent::Response { purpose, version, frame } => self.handle_response(purpose, version, frame),
                 NetworkEvent::Failed { purpose } => self.handle_lost_request(purpose),
             }
@@ -575,7 +579,8 @@ impl Consumer {
             None => Position::NeedsReset { in_flight: false, not_before: Instant::ZERO },
         };
         for tp in partitions {
-            self.partitions.entry(tp.clone()).or_insert_with(|| PartitionState::new(position.clone()));
+            let topic_id = self.network.cluster.topic_id(&tp.topic);
+            self.partitions.entry(tp.clone()).or_insert_with(|| PartitionState::new(position.clone(), topic_id));
         }
     }
 }

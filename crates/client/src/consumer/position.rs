@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 
 use shore_base::Instant;
+use shore_wire::messages::Uuid;
 
 use super::ConsumedRecord;
 
@@ -29,6 +30,8 @@ pub(super) enum Position {
 #[derive(Clone, Debug)]
 pub(super) struct PartitionState {
     pub state: Position,
+    /// The topic that the offsets belong to. Zero until the metadata has it.
+    pub topic_id: Uuid,
     pub paused: bool,
     /// Fetched records that the owner has not received yet.
     pub buffer: VecDeque<ConsumedRecord>,
@@ -42,9 +45,10 @@ pub(super) struct PartitionState {
 }
 
 impl PartitionState {
-    pub fn new(state: Position) -> Self {
+    pub fn new(state: Position, topic_id: Uuid) -> Self {
         Self {
             state,
+            topic_id,
             paused: false,
             buffer: VecDeque::new(),
             end: None,

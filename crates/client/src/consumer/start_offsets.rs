@@ -97,6 +97,26 @@ impl Consumer {
         }
     }
 
+    /// The offsets of a deleted topic would skip the first records of a new topic with its name.
+    pub(super) fn restart_recreated_topics(&mut self) {
+        for (tp, partition_state) in &mut self.partitions {
+            let new_id = self.network.cluster.topic_id(&tp.topic);
+            let old_id = core::mem::replace(&mut partition_state.topic_id, new_id);
+            let is_recreated = old_id != new_id && !old_id.is_zero() && !new_id.is_zero();
+            if !is_recreated || partition_state.position().is_none() {
+                continue;
+            }
+            // All records of the new topic are newer than the position, so `auto.offset.reset` does not apply.
+            partition_state.seek_to(0);
+            partition_state.committed = None;
+            partition_state.end = None;
+            for commit in self.commits.explicit.iter_mut().flatten().filter(|commit| commit.tp == *tp) {
+                commit.offset = 0;
+            }
+            self.events.push_back(ConsumerEvent::Positioned { tp: tp.clone(), offset: 0, committed: false });
+        }
+    }
+
     /// Applies `auto.offset.reset` to a partition without a valid offset.
     pub(super) fn reset(&mut self, tp: &TopicPartition) {
         let Some(partition_state) = self.partitions.get_mut(tp) else { return };

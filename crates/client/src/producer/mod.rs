@@ -1,7 +1,7 @@
 //! The producer. It collects records in a batch per partition and sends the batches to the leaders. With idempotence,
 //! retries keep the order and do not duplicate records.
 //!
-//! - `partitioner`, `batch`, `queue`: the records that are not delivered yet
+//! - `partitioner`, `batch`, `queue`, `undelivered`: the records that are not delivered yet
 //! - `sender`, `results`: requests to the leaders, and the handling of their responses
 //! - `identity`, `transactions`: producer ids, epochs and transactions
 
@@ -13,6 +13,7 @@ mod queue;
 mod results;
 mod sender;
 mod transactions;
+mod undelivered;
 
 #[cfg(test)]
 mod tests;
@@ -27,6 +28,7 @@ pub use config::{Acks, ProducerConfig, SendOptions};
 pub use partitioner::key_hash;
 use partitioner::partition_for_key;
 pub use transactions::{TransactionCall, TransactionError, TransactionState};
+pub use undelivered::Undelivered;
 
 use crate::cluster::{Cluster, TopicPartition};
 use crate::error::ClientError;

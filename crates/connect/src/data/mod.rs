@@ -117,10 +117,15 @@ impl Data {
     pub fn fields(&self) -> Fields {
         match self.kind() {
             Some(Kind::Struct(fields)) => {
-                let field = |(name, schema): &(Name, Rc<Schema>)| {
-                    (name.clone(), Self { schema: Some(schema.clone()), value: self.value.get(name).clone() })
+                let field = |(index, (name, schema)): (usize, &(Name, Rc<Schema>))| {
+                    // The values are usually in the order of the schema. Searching for each would take quadratic time.
+                    let value = match self.value.entries().get(index) {
+                        Some((known, value)) if known == name => value,
+                        _ => self.value.get(name),
+                    };
+                    (name.clone(), Self { schema: Some(schema.clone()), value: value.clone() })
                 };
-                fields.iter().map(field).collect()
+                fields.iter().enumerate().map(field).collect()
             }
             Some(_) => Vec::new(),
             None => self

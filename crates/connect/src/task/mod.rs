@@ -5,12 +5,12 @@ mod sink;
 mod source;
 mod writer;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::rc::Rc;
 
 use shore_app::external::External;
-use shore_app::{ClientId, Clients, Clock, Output};
+use shore_app::{ClientId, Clients, Clock, Output, PendingWork};
 use shore_base::{Duration, Instant, Random};
 use shore_client::{AnyEvent, ClientConfig};
 
@@ -21,6 +21,7 @@ pub(crate) use self::source::SourceConfig;
 use self::source::SourceTask;
 use self::writer::Writer;
 use crate::connectors::{Connector, Direction};
+use crate::data::Value;
 use crate::error::{Error, Result};
 use crate::worker::{Storage, SyncTicket, WorkerConfig};
 
@@ -136,6 +137,20 @@ impl Task {
         self.stop(now);
     }
 
+    /// Returns the uncommitted offsets of a source, by their keys, because the worker knows where they belong.
+    pub fn collect_pending_work(&self, clients: &Clients, work: &mut PendingWork) -> BTreeMap<String, Value> {
+        let is_writing = self.error.is_none() && matches!(self.phase, Phase::Running | Phase::Flushing { .. });
+        if is_writing {
+            self.common.writer.collect_pending_work(clients, work);
+        }
+        match &self.work {
+            Work::Source(source) if is_writing => return source.uncommitted_offsets(&self.common),
+            Work::Sink(sink) if self.phase != Phase::Ended => sink.collect_pending_work(is_writing, work),
+            Work::Source(_) | Work::Sink(_) => {}
+        }
+        BTreeMap::new()
+    }
+
     pub fn owns(&self, client: ClientId) -> bool {
         self.common.writer.owns(client) || self.consumer() == Some(client)
     }
@@ -170,6 +185,7 @@ impl Task {
     fn check(&mut self, result: Result<()>, context: &mut TaskContext<'_>) {
         if let (Err(error), None) = (result, &self.error) {
             context.log("ERROR", &format!("Task {} has failed, and needs a restart: {error}", self.common.id));
+            context.outputs.push_back(Output::Failure(format!("task {}: {error}", self.common.id)));
             self.error = Some(error);
             self.stop(context.clock.now);
         }

@@ -101,6 +101,15 @@ impl SourceTask {
         }
     }
 
+    /// The offsets that the task would commit if all its records were acknowledged.
+    pub fn uncommitted_offsets(&self, task: &Common) -> BTreeMap<String, Value> {
+        let mut offsets = self.committable.clone();
+        for (partition, offset) in self.in_flight.iter().filter_map(|sent| sent.position.as_ref()) {
+            offsets.insert(offset_key(&task.id.connector, partition), offset.clone());
+        }
+        offsets
+    }
+
     pub fn timers(&self, task: &Common) -> Vec<Option<Instant>> {
         vec![Some(self.poll_at), self.commit_at, task.pipeline.retry_at()]
     }

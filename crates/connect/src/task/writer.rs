@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use shore_app::{ClientId, Clients};
+use shore_app::{ClientId, Clients, PendingWork};
 use shore_client::calls::{self, NewTopic};
-use shore_client::{AnyEvent, ClientError, ProducerEvent, Record, SendError, SendId};
+use shore_client::{AnyClient, AnyEvent, ClientError, ProducerEvent, Record, SendError, SendId};
 use shore_wire::error::ErrorCode;
 
 use super::TaskContext;
@@ -95,6 +95,12 @@ impl Writer {
             AnyEvent::Producer(_) | AnyEvent::Consumer(_) => {}
         }
         Ok(())
+    }
+
+    pub fn collect_pending_work(&self, clients: &Clients, work: &mut PendingWork) {
+        if let Some(AnyClient::Producer(producer)) = self.producer.and_then(|id| clients.get(id)) {
+            work.add_producer(producer);
+        }
     }
 
     pub fn is_acknowledged(&self, id: SendId) -> bool {

@@ -9,6 +9,9 @@ use crate::config::Reader;
 use crate::data::{Data, Fields, Kind, TIMESTAMP, Value};
 use crate::error::{Error, Result};
 
+/// Each flattened name repeats those of its parents, so a small record could become gigabytes.
+const MAX_FLATTENED_NAME_BYTES: usize = 4 << 20;
+
 pub(super) fn insert(config: &mut Reader, side: Side) -> Apply {
     let names =
         ["topic", "partition", "offset", "timestamp", "static"].map(|what| config.optional(&format!("{what}.field")));
@@ -126,23 +129,35 @@ pub(super) fn flatten(config: &mut Reader, side: Side) -> Apply {
     let delimiter = config.text("delimiter", ".");
     side.map_non_null(move |data, _| {
         data.require_fields("flattening")?;
-        rebuild(&data, leaves(&data, &delimiter))
+        let mut leaves = Leaves::default();
+        leaves.collect(&data, "", &delimiter)?;
+        rebuild(&data, leaves.fields)
     })
 }
 
-fn leaves(parent: &Data, delimiter: &str) -> Fields {
-    let mut flat = Fields::new();
-    for (name, field) in parent.fields() {
-        let field = if parent.is_optional() { field.optional() } else { field };
-        let is_schemaless_map = field.schema.is_none() && matches!(field.value, Value::Map(_));
-        if field.is_struct() || is_schemaless_map {
-            let inner = leaves(&field, delimiter).into_iter();
-            flat.extend(inner.map(|(inner, leaf)| (format!("{name}{delimiter}{inner}").into(), leaf)));
-        } else {
-            flat.push((name, field));
+#[derive(Default)]
+struct Leaves {
+    fields: Fields,
+    name_bytes: usize,
+}
+
+impl Leaves {
+    fn collect(&mut self, parent: &Data, prefix: &str, delimiter: &str) -> Result<()> {
+        for (name, field) in parent.fields() {
+            self.name_bytes += prefix.len() + name.len();
+            if self.name_bytes > MAX_FLATTENED_NAME_BYTES {
+                return Err(Error::data("The flattened field names exceed 4 MiB. Use shorter names or fewer fields."));
+            }
+            let field = if parent.is_optional() { field.optional() } else { field };
+            let is_schemaless_map = field.schema.is_none() && matches!(field.value, Value::Map(_));
+            if field.is_struct() || is_schemaless_map {
+                self.collect(&field, &format!("{prefix}{name}{delimiter}"), delimiter)?;
+            } else {
+                self.fields.push((format!("{prefix}{name}").into(), field));
+            }
         }
+        Ok(())
     }
-    flat
 }
 
 pub(super) fn to_headers(config: &mut Reader, side: Side) -> Apply {

@@ -164,8 +164,10 @@ impl Side {
 /// Like [`Data::with_fields`]. A repeated name replaces the value in a map, and is an error in a struct.
 fn rebuild(data: &Data, fields: Fields) -> Result<Data> {
     let mut distinct = Fields::new();
+    let mut indexes = BTreeMap::new();
     for (name, field) in fields {
-        match distinct.iter_mut().find(|(known, _)| *known == name) {
+        let index = *indexes.entry(name.clone()).or_insert(distinct.len());
+        match distinct.get_mut(index) {
             None => distinct.push((name, field)),
             Some((_, earlier)) if data.schema.is_none() => *earlier = field,
             Some(_) => {

@@ -41,6 +41,8 @@ pub(crate) enum Mode {
 
 pub(crate) struct Distributed {
     pub group: String,
+    /// Each rebalance restarts all tasks.
+    pub is_eager: bool,
     pub session_timeout: Duration,
     pub heartbeat_interval: Duration,
     /// In the order of [`super::Topic`].
@@ -109,7 +111,7 @@ impl WorkerConfig {
 impl Distributed {
     fn read(config: &mut Reader, group: &str, brokers: usize) -> Self {
         config.accept(&["group.id"]);
-        config.choice("connect.protocol", &["eager"]);
+        let protocol = config.choice("connect.protocol", &["sessioned", "compatible", "eager"]);
         let topics = [("config", "configs", 1), ("offset", "offsets", 50), ("status", "status", 50)];
         let topics = topics.map(|(prefix, suffix, max_partitions)| {
             config.within(&format!("{prefix}.storage"), |config| NewTopic {
@@ -128,6 +130,7 @@ impl Distributed {
         }
         Self {
             group: group.to_owned(),
+            is_eager: protocol == "eager",
             session_timeout: config.interval("session.timeout.ms", 10_000),
             heartbeat_interval: config.interval("heartbeat.interval.ms", 3_000),
             topics,

@@ -1,25 +1,24 @@
-//! The group of workers, with Connect's eager protocol: each worker stops all its tasks and stores their offsets
-//! before it joins, and the leader then deals out the jobs in turn.
+//! The group of workers. Rebalances are incremental: a worker keeps its tasks running while it joins, and stops only
+//! those that the leader revokes.
 
-use bytes::Bytes;
 use shore_app::{ClientId, Clients};
 use shore_base::{Duration, Instant, SmallSort};
-use shore_client::{ClientConfig, ConsumerConfig, ConsumerEvent};
-use shore_wire::codec::{DecodeError, Reader, Writer};
+use shore_client::{ClientConfig, Consumer, ConsumerConfig, ConsumerEvent};
 
+use super::assignor::assign;
 use super::config::Distributed;
+use super::protocol::{self, Sender, decode_assignment, decode_subscription, encode_assignment, encode_subscription};
 use super::state::Job;
 use super::storage::{Storage, SyncTicket};
-use crate::task::TaskId;
-
-const PROTOCOL_VERSION: i16 = 0;
-const CONNECTOR_TASK_NUMBER: i32 = -1;
 
 #[derive(Clone)]
 pub(crate) struct Group {
     pub member: ClientId,
     pub phase: Phase,
     pub generation: i32,
+    /// The jobs of this worker.
+    pub jobs: Vec<Job>,
+    is_eager: bool,
     /// The id of this worker.
     worker: String,
     /// All jobs at the time of the last join. A change needs a rebalance.
@@ -33,7 +32,6 @@ pub(crate) enum Phase {
     Joining,
     /// `leader` is the id of another worker, or `None` in the leader.
     Stable {
-        jobs: Vec<Job>,
         leader: Option<String>,
     },
 }
@@ -60,19 +58,26 @@ impl Group {
         clients.consumer(member).subscribe(now, &[]);
         // There are never records, so the member stays in this poll.
         clients.consumer(member).poll_records(now);
-        Self { member, phase: Phase::Joining, generation: -1, worker: worker.to_owned(), known_jobs: Vec::new() }
+        Self {
+            member,
+            phase: Phase::Joining,
+            generation: -1,
+            jobs: Vec::new(),
+            is_eager: config.is_eager,
+            worker: worker.to_owned(),
+            known_jobs: Vec::new(),
+        }
     }
 
-    pub fn run(&mut self, has_tasks: bool, storage: &mut Storage, clients: &mut Clients, now: Instant) {
+    /// `is_revoking` is true while the worker has tasks that are no longer its own.
+    pub fn run(&mut self, is_revoking: bool, storage: &mut Storage, clients: &mut Clients, now: Instant) {
         let member = clients.consumer(self.member);
         match self.phase {
-            Phase::Revoking if !has_tasks => self.phase = Phase::Syncing(storage.sync()),
+            Phase::Revoking if !is_revoking => self.phase = Phase::Syncing(storage.sync()),
             Phase::Syncing(ticket) if storage.is_synced(ticket) => {
                 self.known_jobs = storage.state.jobs();
-                let mut metadata = Writer::new();
-                metadata.i16(PROTOCOL_VERSION);
-                self.write_worker(&mut metadata, storage);
-                member.offer_protocols(now, vec![("default".to_owned(), metadata.into_bytes())]);
+                let subscription = encode_subscription(&self.sender(member, storage), &self.jobs);
+                member.offer_protocols(now, vec![(protocol::NAME.to_owned(), subscription)]);
                 self.phase = Phase::Joining;
             }
             Phase::Stable { .. } if self.known_jobs != storage.state.jobs() => {
@@ -92,22 +97,35 @@ impl Group {
     ) -> Result<(), String> {
         let member = clients.consumer(self.member);
         match event {
-            ConsumerEvent::NeedsProtocols => self.phase = Phase::Revoking,
+            ConsumerEvent::NeedsProtocols => {
+                // Other workers have taken over the jobs of a removed member.
+                let was_removed = member.group_metadata().is_some_and(|membership| membership.generation < 0);
+                let remaining = if self.is_eager || was_removed { Vec::new() } else { storage.state.jobs() };
+                self.jobs.retain(|job| remaining.contains(job));
+                self.phase = Phase::Revoking;
+            }
             ConsumerEvent::NeedsAssignment { generation, mut members, .. } => {
                 self.known_jobs = storage.state.jobs();
                 members.small_sort();
-                let assignments = members.iter().enumerate().map(|(index, (id, _))| {
-                    let jobs: Vec<&Job> = self.known_jobs.iter().skip(index).step_by(members.len()).collect();
-                    (id.clone(), self.encode_assignment(member.member_id(), jobs, storage))
-                });
-                let assignments = assignments.collect();
+                let owned: Vec<_> =
+                    members.iter().map(|(_, bytes)| decode_subscription(bytes).unwrap_or_default()).collect();
+                let leader = self.sender(member, storage);
+                let encoded =
+                    assign(&self.known_jobs, &owned).into_iter().map(|changes| encode_assignment(&leader, &changes));
+                let assignments = members.into_iter().map(|(id, _)| id).zip(encoded).collect();
                 member.assign_members(now, generation, assignments);
             }
             ConsumerEvent::Assigned { generation, member_id, leader_id, .. } => {
                 let assignment = decode_assignment(member.assignment_user_data().unwrap_or_default());
-                let (leader, jobs) = assignment.map_err(|error| format!("The assignment is malformed: {error}"))?;
+                let (leader, changes) = assignment.map_err(|error| format!("The assignment is malformed: {error}"))?;
                 self.generation = generation;
-                self.phase = Phase::Stable { jobs, leader: (member_id != leader_id).then_some(leader) };
+                self.jobs.retain(|job| !changes.revoked.contains(job));
+                self.jobs.extend(changes.assigned);
+                if changes.revoked.is_empty() {
+                    self.phase = Phase::Stable { leader: (member_id != leader_id).then_some(leader) };
+                } else {
+                    member.subscribe(now, &[]);
+                }
             }
             ConsumerEvent::Failed { what, error } if member.state() == "fatal" => {
                 return Err(format!("{what}: {error}. Check group.id and session.timeout.ms."));
@@ -117,46 +135,8 @@ impl Group {
         Ok(())
     }
 
-    fn encode_assignment(&self, leader: &str, mut jobs: Vec<&Job>, storage: &Storage) -> Bytes {
-        jobs.small_sort_by_key(|job| job.connector());
-        let by_connector: Vec<_> = jobs.chunk_by(|one, other| one.connector() == other.connector()).collect();
-        let mut w = Writer::new();
-        w.i16(PROTOCOL_VERSION);
-        // No error.
-        w.i16(0);
-        w.string(leader);
-        self.write_worker(&mut w, storage);
-        w.array(&by_connector, |w, jobs| {
-            w.string(jobs[0].connector());
-            w.array(jobs, |w, job| {
-                w.i32(if let Job::Task(task) = job { task.number as i32 } else { CONNECTOR_TASK_NUMBER })
-            });
-        });
-        w.into_bytes()
+    fn sender<'a>(&'a self, member: &'a Consumer, storage: &Storage) -> Sender<'a> {
+        let config_offset = storage.topics().map_or(-1, |topics| topics.config_offset);
+        Sender { worker: &self.worker, member_id: member.member_id(), config_offset }
     }
-
-    fn write_worker(&self, w: &mut Writer, storage: &Storage) {
-        w.string(&format!("http://{}/", self.worker));
-        w.i64(storage.topics().map_or(-1, |topics| topics.config_offset));
-    }
-}
-
-/// Returns the id of the leader, and the jobs.
-fn decode_assignment(bytes: &[u8]) -> Result<(String, Vec<Job>), DecodeError> {
-    let mut r = Reader::new(bytes);
-    let _version = r.i16()?;
-    let _error = r.i16()?;
-    let _leader_member = r.string()?;
-    let leader = r.string()?.trim_start_matches("http://").trim_end_matches('/');
-    let _config_offset = r.i64()?;
-    let by_connector = r.array(|r| {
-        let name = r.string()?;
-        r.array(|r| {
-            Ok(match u32::try_from(r.i32()?) {
-                Ok(number) => Job::Task(TaskId { connector: name.to_owned(), number }),
-                Err(_) => Job::Connector(name.to_owned()),
-            })
-        })
-    })?;
-    Ok((leader.to_owned(), by_connector.concat()))
 }

@@ -1,11 +1,14 @@
 //! A worker. A standalone one is a leader without a group, whose storage is its memory.
 //!
 //! - `storage`, `topics`, `state`: the configs, offsets and statuses
-//! - `group`: which jobs this worker has; `reconcile`: starts and stops tasks, and writes what follows from the state
+//! - `group`, `assignor`, `protocol`: which jobs this worker has
+//! - `reconcile`: starts and stops tasks, and writes what follows from the state
 //! - `view`: the connectors for observers
 
+mod assignor;
 mod config;
 mod group;
+mod protocol;
 mod reconcile;
 mod state;
 mod storage;
@@ -18,7 +21,7 @@ use std::rc::Rc;
 use shore_app::external::External;
 use shore_app::{
     ActorEvent, ActorState, Application, ClientId, ClientOutput, Clients, Clock, Context, HttpRequest, HttpResponse,
-    Output, RequestId,
+    Output, PendingWork, RequestId,
 };
 use shore_base::{Duration, Instant, SmallMap, SmallSort, WallTime, calendar};
 use shore_client::{
@@ -33,7 +36,7 @@ use self::group::{Group, Phase};
 pub(crate) use self::state::{Job, StoredConnector, Target, Topic, offset_key};
 use self::storage::Backend;
 pub(crate) use self::storage::{Storage, SyncTicket};
-use self::topics::Topics;
+use self::topics::{Topics, storage_record};
 pub use self::view::{ConnectorView, TaskFailure, TaskView};
 use crate::config::ConfigError;
 use crate::connectors::Direction;
@@ -286,9 +289,10 @@ impl Application for Worker {
         self.clock = context.clock;
         if self.life == Life::New {
             self.life = Life::Running;
+            let port = self.config.port;
             self.log(
                 "INFO",
-                &format!("Kafka Connect started. Its REST API is at http://localhost:{}", self.config.port),
+                &format!("Kafka Connect started. Within the cluster, its REST API is at http://localhost:{port}"),
             );
             if let Some(warning) = self.config.warning.clone() {
                 self.log("WARN", &warning);
@@ -301,6 +305,7 @@ impl Application for Worker {
             self.clients.collect();
         } else if let Err(reason) = self.work(context.external) {
             self.outputs.push_back(Output::Event(ActorEvent::Problem(format!("The worker exits. {reason}"))));
+            self.outputs.push_back(Output::Failure(reason));
             self.abort();
         }
     }
@@ -331,6 +336,21 @@ impl Application for Worker {
             self.life = Life::StoppingTasks;
             self.storage.has_changed = true;
             self.shutdown_deadline = Some(now + SHUTDOWN_TIMEOUT);
+        }
+    }
+
+    fn collect_pending_work(&self, work: &mut PendingWork) {
+        let topics = self.storage.topics();
+        if let Some(AnyClient::Producer(producer)) = topics.and_then(|topics| self.clients.get(topics.producer)) {
+            work.add_producer(producer);
+        }
+        for task in self.tasks.values() {
+            let source_offsets = task.collect_pending_work(&self.clients, work);
+            let Some(topics) = topics else { continue };
+            for (key, offset) in source_offsets {
+                let record = storage_record(key, Some(offset.to_json()), self.clock);
+                work.add_commit_record(topics.offsets_topic(), &record);
+            }
         }
     }
 

@@ -5,7 +5,6 @@ use std::rc::Rc;
 
 use shore_base::{Collect, SmallMap};
 
-use super::group::Phase;
 use super::state::{Job, Target, Topic};
 use super::{Life, Worker};
 use crate::Connector;
@@ -15,11 +14,10 @@ use crate::task::{self, Task, TaskId};
 impl Worker {
     pub(super) fn reconcile(&mut self) {
         let mut jobs = self.storage.state.jobs();
-        match self.group.as_ref().map(|group| &group.phase) {
+        match &self.group {
             _ if self.life != Life::Running => jobs.clear(),
             None => {}
-            Some(Phase::Stable { jobs: assigned, .. }) => jobs.retain(|job| assigned.contains(job)),
-            Some(_) => jobs.clear(),
+            Some(group) => jobs.retain(|job| group.jobs.contains(job)),
         }
         self.reconcile_tasks(&jobs);
         let is_current = self.storage.is_synced(self.last_write);
@@ -32,7 +30,8 @@ impl Worker {
             self.last_write = self.storage.sync();
         }
         if let Some(group) = self.group.as_mut().filter(|_| self.life == Life::Running) {
-            group.run(!self.tasks.is_empty(), &mut self.storage, &mut self.clients, self.clock.now);
+            let is_revoking = self.tasks.keys().any(|id| !jobs.contains(&Job::Task(id.clone())));
+            group.run(is_revoking, &mut self.storage, &mut self.clients, self.clock.now);
         }
     }
 

@@ -87,6 +87,10 @@ impl Topics {
         self.unsent.push_back((topic, key, value.non_null().map(Value::to_json)));
     }
 
+    pub fn offsets_topic(&self) -> &str {
+        &self.specs[Topic::Offsets as usize].name
+    }
+
     pub fn sync(&mut self) -> SyncTicket {
         self.requested.0 += 1;
         self.requested
@@ -95,14 +99,7 @@ impl Topics {
     /// Returns whether the state has changed, or a sync has ended.
     pub(crate) fn run(&mut self, state: &mut State, clients: &mut Clients, clock: Clock) -> Result<bool, String> {
         while let Some((topic, key, value)) = self.unsent.pop_front() {
-            let timestamp = clock.wall.as_millis();
-            let record = Record {
-                partition: None,
-                timestamp,
-                key: Some(key.into()),
-                value: value.map(Into::into),
-                headers: Vec::new(),
-            };
+            let record = storage_record(key, value, clock);
             let topic = &self.specs[topic as usize].name;
             let id = clients.producer(self.producer).send(clock.now, topic, record);
             self.unacknowledged.insert(id.map_err(|error| format!("Could not write to {topic}: {error}"))?);
@@ -248,5 +245,14 @@ impl Topics {
             }
         }
         Ok(())
+    }
+}
+
+pub(super) fn storage_record(key: String, value: Option<String>, clock: Clock) -> Record {
+    Record {
+        timestamp: clock.wall.as_millis(),
+        key: Some(key.into()),
+        value: value.map(Into::into),
+        ..Record::default()
     }
 }

@@ -43,6 +43,8 @@ pub enum Condition {
     NodeReady(NodeId),
     /// The node is down, and its files no longer change.
     NodeDown(NodeId),
+    /// The application with this name has checked its environment.
+    Started(String),
     ClientGone(ActorId),
     Committed(ActorId),
 }
@@ -116,6 +118,10 @@ impl Engine {
                 let slot = &self.nodes[node];
                 (!slot.is_down() || slot.has_calls_at_host()).then(|| format!("node {node} has not stopped"))
             }
+            Condition::Started(name) => {
+                let app = self.actor(self.find_actor(name)?)?.application()?;
+                app.is_starting().then(|| format!("{name} has not started"))
+            }
             Condition::ClientGone(actor) => Some(format!("{} has not stopped", self.actors.get(*actor)?.name)),
             Condition::Committed(actor) => {
                 let actor = self.actors.get(*actor)?;
@@ -137,6 +143,14 @@ impl Engine {
                 }
                 _ => {}
             }
+        }
+    }
+
+    /// Fails the tracked actions that wait for this application to start.
+    pub(crate) fn track_application_failure(&mut self, name: &str, reason: &str) {
+        let started = Condition::Started(name.to_owned());
+        for tracked in self.tracked.pending.values_mut().filter(|tracked| tracked.conditions.contains(&started)) {
+            tracked.error.get_or_insert_with(|| format!("{name} has failed: {reason}").into());
         }
     }
 

@@ -168,6 +168,9 @@ impl Engine {
         if let Some(uplink) = &mut self.uplink {
             uplink.mark_changed(id);
         }
+        if self.actors.app_mut::<ProgramApp>(id).is_none() {
+            self.last_application_step = self.steps;
+        }
         self.with_context(id, |app, context| app.run(context));
         while let Some(output) = self.actors.running_mut(id).and_then(|running| running.app.poll()) {
             self.handle_app_output(id, output);
@@ -212,7 +215,8 @@ impl Engine {
             Output::HttpResponse(request, response) => self.send_http_response(request, response),
             Output::StartProgram(process, file) => self.report_program(child(process), Some(file)),
             Output::StartApplication(process, spec) => self.start_process(child(process), *spec),
-            Output::Log(line) => self.log_to_parent(id, &line),
+            Output::Log(line) => self.log_for_actor(id, &line),
+            Output::Failure(reason) => self.report_failure(id, reason),
             Output::StopProgram(process) => self.stop_process(child(process)),
         }
     }
@@ -237,9 +241,7 @@ impl Engine {
                 if let Some(Body::Client(card)) = self.actors.body_mut(id) {
                     card.observe(&event);
                 }
-                if let Some(problem) = &event.problem() {
-                    self.log_to_parent(id, problem);
-                }
+                self.log_client_event(owner, &event);
                 self.track_actor_event(id, &event);
                 self.recorder.add(self.now, || EventKind::Actor { actor: id, event });
             }
@@ -297,5 +299,6 @@ impl Engine {
             }
         }
         self.recorder.add(self.now, || EventKind::Actor { actor: id, event: ActorEvent::Gone });
+        self.continue_shutdown();
     }
 }

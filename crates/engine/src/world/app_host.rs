@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use shore_app::{Application, Clock, Context, Environment, Host, LogDirectories};
-use shore_base::{NodeId, Random, SmallMap};
+use shore_base::{NodeId, Random, SmallMap, Uuid};
 use shore_broker::node_directory;
 use shore_client::ClientConfig;
 use shore_log::storage::ReadRange;
@@ -103,6 +103,10 @@ impl Host for AppHost<'_> {
             controllers: voters.into_iter().map(|voter| (voter.host, voter.port)).collect(),
             is_interactive: false,
         }
+    }
+
+    fn cluster_id(&self) -> Option<Uuid> {
+        self.nodes.values().next().map(|slot| slot.config.cluster_id)
     }
 }
 

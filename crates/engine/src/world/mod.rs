@@ -2,6 +2,7 @@
 
 mod actors;
 mod app_host;
+mod app_log;
 mod clients;
 mod connections;
 mod http;
@@ -9,6 +10,7 @@ mod logs;
 mod nodes;
 mod processes;
 mod programs;
+mod shutdown;
 
 use std::collections::VecDeque;
 
@@ -29,12 +31,15 @@ use crate::event::{Event, EventRecorder};
 use crate::links::Links;
 use crate::node::{NodeDisk, NodeSlot};
 use crate::observer::Observer;
+use crate::pace::Budget;
 use crate::program::ProgramEvent;
 use crate::queue::{Due, Pending, Queue, WakeTarget};
 use crate::remote::Uplink;
 use crate::rules::Rules;
 use crate::trace::{EntryKind, Trace};
+pub use app_log::ApplicationFailure;
 use http::Http;
+use shutdown::Shutdown;
 
 pub(crate) use http::Sender;
 
@@ -52,7 +57,7 @@ pub struct Engine {
     /// The wall clock at [`Instant::ZERO`].
     pub(crate) wall: WallTime,
     pub(crate) is_paused: bool,
-    is_shutting_down: bool,
+    shutdown: Option<Shutdown>,
     /// `None` if actions cannot change the speed.
     pub(crate) speed: Option<Speed>,
     pub(crate) nodes: SmallMap<NodeId, NodeSlot>,
@@ -73,6 +78,9 @@ pub struct Engine {
     pub(crate) queue: Queue,
     /// The number of simulation steps so far.
     steps: u64,
+    /// The last step in which an application has run.
+    last_application_step: u64,
+    failures: VecDeque<ApplicationFailure>,
     pub(crate) outputs: VecDeque<WorldOutput>,
     pub(crate) recorder: EventRecorder,
     pub(crate) observer: Option<Box<dyn Observer>>,
@@ -106,6 +114,8 @@ pub enum WorldOutput {
     Timer(u32),
     /// A line of the node's log.
     Log { node: NodeId, line: String },
+    /// A line of an application's log, which begins with the application's name.
+    ApplicationLog(String),
     /// The node is registered and serves clients.
     Ready { node: NodeId },
     /// The node's config is invalid, or the node must not use its files. The node is down. If
@@ -125,7 +135,7 @@ impl Engine {
             now: Instant::ZERO,
             wall: DEFAULT_WALL,
             is_paused: false,
-            is_shutting_down: false,
+            shutdown: None,
             speed: None,
             nodes: SmallMap::new(),
             links: Links::new(seed),
@@ -141,6 +151,8 @@ impl Engine {
             rolling_restart: None,
             queue: Queue::default(),
             steps: 0,
+            last_application_step: 0,
+            failures: VecDeque::new(),
             outputs: VecDeque::new(),
             recorder: EventRecorder::default(),
             observer: None,
@@ -200,24 +212,39 @@ impl Engine {
     /// Advances the clock to `to` and handles every item that is due on the way, each at its own time. Stops early if
     /// an action pauses the clock.
     pub fn advance(&mut self, to: Instant) {
+        self.advance_within(to, &mut Budget::Unlimited);
+    }
+
+    /// Like [`Self::advance`], but once the budget is spent, only the clock advances. The next call then handles the
+    /// remaining items late, as an overloaded machine would.
+    pub fn advance_within(&mut self, to: Instant, budget: &mut Budget) {
         loop {
             let to = if self.is_paused { self.now } else { to };
-            let Some((at, due)) = self.queue.pop(to) else {
-                self.now = self.now.max(to);
-                return;
-            };
-            self.now = self.now.max(at);
-            self.handle_due(due);
+            if !self.step_within(to, budget) {
+                return self.wait(to);
+            }
         }
+    }
+
+    /// Handles the next item that is due until then. Returns false if there is none, or if the budget is spent.
+    pub fn step_within(&mut self, until: Instant, budget: &mut Budget) -> bool {
+        if budget.is_spent() {
+            return false;
+        }
+        let Some((at, due)) = self.queue.pop(until) else { return false };
+        self.wait(at);
+        self.handle_due(due);
+        // Only applications can cause work without end. The work of nodes follows from requests.
+        if self.last_application_step == self.steps {
+            budget.charge_step();
+        }
+        true
     }
 
     /// Runs one simulation step: advances to the next scheduled item and handles it. Returns the time, or `None` if
     /// nothing is scheduled.
     pub fn step(&mut self) -> Option<Instant> {
-        let (at, due) = self.queue.pop(Instant::MAX)?;
-        self.now = self.now.max(at);
-        self.handle_due(due);
-        Some(self.now)
+        self.step_within(Instant::MAX, &mut Budget::Unlimited).then_some(self.now)
     }
 
     /// The number of simulation steps so far. Together with the time, it orders an input relative to the steps.
@@ -308,11 +335,6 @@ impl Engine {
         &mut self.external
     }
 
-    /// Continues with the external systems of an earlier world.
-    pub fn restore_external(&mut self, external: External) {
-        self.external = external;
-    }
-
     /// The files of all modelled disks.
     pub fn files(&self) -> impl Iterator<Item = (NodeId, &MemoryStore)> {
         self.nodes.keys().filter_map(|&node| Some((node, self.files_of(node)?)))
@@ -362,6 +384,7 @@ impl Engine {
                         self.wake_actor(actor);
                     }
                     WakeTarget::RollingRestart => self.continue_rolling_restart(),
+                    WakeTarget::Shutdown => self.kill_stopping_applications(),
                     WakeTarget::Timer(timer) => self.outputs.push_back(WorldOutput::Timer(timer)),
                 }
             }

@@ -1,7 +1,7 @@
 //! Nodes: starting, stopping and killing them, and carrying out their outputs.
 
 use shore_base::{NodeId, Uuid};
-use shore_broker::{Input, Node, Output, Role};
+use shore_broker::{Input, Node, Output};
 use shore_log::storage::{StoreCall, StoreOp, StoreReply};
 
 use super::{Engine, WorldOutput};
@@ -37,31 +37,6 @@ impl Engine {
         self.drive_node(node, Input::Stop);
     }
 
-    /// Stops all nodes cleanly. [`WorldOutput::ShutDown`] follows. The controllers stop last, because the brokers need
-    /// them to shut down.
-    pub fn shut_down(&mut self) {
-        self.is_shutting_down = true;
-        self.rolling_restart = None;
-        self.continue_shut_down();
-    }
-
-    fn continue_shut_down(&mut self) {
-        if !self.is_shutting_down {
-            return;
-        }
-        let running_nodes = self.nodes.iter().filter(|(_, slot)| !slot.is_down());
-        let (controllers, brokers): (Vec<NodeId>, Vec<NodeId>) =
-            running_nodes.map(|(&node, _)| node).partition(|node| self.nodes[node].config.has_role(Role::Controller));
-        if brokers.is_empty() && controllers.is_empty() {
-            self.is_shutting_down = false;
-            self.outputs.push_back(WorldOutput::ShutDown);
-        }
-        let next = if brokers.is_empty() { controllers } else { brokers };
-        for node in next {
-            self.stop_node(node);
-        }
-    }
-
     /// The cluster's id, even if all nodes are down. `None` in a world without nodes.
     pub fn cluster_id(&self) -> Option<Uuid> {
         self.nodes.values().next().map(|slot| slot.config.cluster_id)
@@ -84,7 +59,7 @@ impl Engine {
         let reason = if is_power_loss { "without power" } else { "killed" };
         self.recorder.add(self.now, || EventKind::NodeKilled { node, is_power_loss });
         self.disconnect_node(node, reason);
-        self.continue_shut_down();
+        self.continue_shutdown();
     }
 
     fn fail_boot(&mut self, node: NodeId, reason: String) {
@@ -96,7 +71,7 @@ impl Engine {
             self.outputs.push_back(WorldOutput::BootFailed { node, reason });
         }
         self.disconnect_node(node, "boot failed");
-        self.continue_shut_down();
+        self.continue_shutdown();
     }
 
     /// Closes the connections of a node that is down.
@@ -155,10 +130,10 @@ impl Engine {
                     self.recorder.add(self.now, || EventKind::NodeStopped { node });
                     self.outputs.push_back(WorldOutput::Stopped { node, has_lost_writes });
                     self.disconnect_node(node, "stopped");
-                    if self.nodes.get(&node).is_some_and(|slot| slot.is_restarting) && !self.is_shutting_down {
+                    if self.nodes.get(&node).is_some_and(|slot| slot.is_restarting) && self.shutdown.is_none() {
                         self.schedule(self.now, self.catalogue.node_action(node, NodeAction::Start));
                     }
-                    self.continue_shut_down();
+                    self.continue_shutdown();
                 }
             }
         }

@@ -4,7 +4,7 @@ use shore_app::{ApplicationSpec, ProcessEvent};
 
 use super::Engine;
 use crate::action::ActionError;
-use crate::actor::{Actor, ActorId, Process};
+use crate::actor::Process;
 use crate::event::EventKind;
 
 impl Engine {
@@ -26,12 +26,6 @@ impl Engine {
     /// Asks the host to run a file, or without one to stop it.
     pub(super) fn report_program(&mut self, process: Process, file: Option<String>) {
         self.recorder.add(self.now, || EventKind::TerminalProgram { process: process.id, file });
-    }
-
-    pub(super) fn log_to_parent(&mut self, id: ActorId, line: &str) {
-        if let Some(process) = self.actors.get(id).and_then(Actor::process) {
-            self.notify_parent(process, ProcessEvent::Log(line));
-        }
     }
 
     pub(super) fn notify_parent(&mut self, process: Process, event: ProcessEvent<'_>) {

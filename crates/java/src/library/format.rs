@@ -4,7 +4,7 @@ use std::fmt;
 
 use super::strings::length;
 use crate::value::check_size;
-use crate::{Exception, Result, Value};
+use crate::{Exception, Machine, Result, Value};
 
 pub(super) fn format(template: &str, values: &[Value]) -> Result<String> {
     let unsupported =
@@ -116,4 +116,18 @@ pub(crate) fn write_double(number: f64, f: &mut fmt::Formatter<'_>) -> fmt::Resu
     }
     let shortest = format!("{number:E}");
     if shortest.contains('.') { f.write_str(&shortest) } else { write!(f, "{number:.1E}") }
+}
+
+/// Formats a message of SLF4J, in which each `{}` stands for the next value.
+pub(super) fn log_line(level: &str, message: &Value, values: &[Value], machine: &mut Machine) -> Result<String> {
+    let mut line = format!("{} ", level.to_uppercase());
+    let mut values = values.iter();
+    for (index, text) in message.to_string().splitn(values.len() + 1, "{}").enumerate() {
+        if index > 0 {
+            line.extend(values.next().map(Value::to_string));
+            machine.charge(line.len() as u64)?;
+        }
+        line += text;
+    }
+    Ok(line)
 }

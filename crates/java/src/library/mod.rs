@@ -78,6 +78,12 @@ pub const STANDARD: Catalog = Catalog {
         Class::new("Function", "", "apply(values...); test(values...); accept(values...)"),
         Class::new("System", "out; err", ""),
         Class::new("PrintStream", "", "println(value?); printf(format, values...)"),
+        Class::new(
+            "Logger",
+            "",
+            "trace(message, values...); debug(message, values...); info(message, values...); \
+             warn(message, values...); error(message, values...)",
+        ),
     ],
     types: "Void Iterable Collection BiFunction BinaryOperator UnaryOperator BiPredicate Consumer BiConsumer",
     alternatives: &[
@@ -109,7 +115,7 @@ pub const STANDARD: Catalog = Catalog {
             "remove this argument; (?i) in the pattern ignores case",
         ),
         ("TimeUnit ChronoUnit", "use Duration.ofSeconds(n)"),
-        ("log logger LOG LOGGER", "use System.out.println(…)"),
+        ("LoggerFactory LogManager", "remove this line, because LOG, LOGGER, log and logger exist already"),
         (
             "Random UUID Math.random Instant.now System.currentTimeMillis System.nanoTime Thread",
             "a replay must give the same result, so derive the value from the input",
@@ -178,8 +184,12 @@ fn call_method(
             Value::Long(millis.div_euclid(1_000))
         }
 
-        (Value::Singleton("PrintStream"), "println" | "printf", _) => {
+        (Value::Singleton("PrintStream"), "println" | "printf", _)
+        | (Value::Singleton("Logger"), "trace" | "debug" | "info" | "warn" | "error", _) => {
             let line = match arguments {
+                [message, values @ ..] if !name.starts_with("print") => {
+                    format::log_line(name, message, values, machine)?
+                }
                 [template, values @ ..] if name == "printf" => format::format(template.text()?, values)?,
                 _ => arguments.first().map(Value::to_string).unwrap_or_default(),
             };

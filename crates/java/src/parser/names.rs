@@ -313,7 +313,12 @@ impl<'a> Parser<'a> {
         let similar = nearest(name, variables.map(|local| local.name).chain(self.type_names()));
         let owner = self.classes().find(|class| self.token(1).text == "(" && has_static(class, name));
         let is_class = name.starts_with(char::is_uppercase) && name.contains(char::is_lowercase);
+        let is_serde = ["serde", "serdes", "serializer"].iter().any(|suffix| name.to_lowercase().ends_with(suffix));
+        let is_typo = similar.is_some_and(|similar| strsim::osa_distance(name, similar) <= 1);
         self.error(match (owner, similar) {
+_ if is_serde && !is_typo => {
+format!("cannot find {name}; there are no custom serdes, so declare a record and use JsonSerde.of(Order.class)")
+}
             (Some(class), _) => format!("cannot find {name}; did you mean {}.{name}?", class.name),
             (_, Some(similar)) if similar == name => format!("{name} is supported only as a type; use a lambda"),
             (_, Some(similar)) => format!("cannot find {name}; did you mean {similar}?"),

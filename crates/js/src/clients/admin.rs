@@ -98,6 +98,10 @@ pub enum AdminCall {
         group: String,
         members: Vec<String>,
     },
+    RemoveShareMember {
+        group: String,
+        member: String,
+    },
     ListReassignments,
     /// Moves each partition to the listed brokers.
     Reassign {
@@ -232,6 +236,11 @@ impl AdminCall {
                 let members = members.into_iter().map(|id| message!(MemberIdentity { member_id: id.into() })).collect();
                 calls::to_coordinator(&group, message!(LeaveGroupRequest { group_id: group.as_str().into(), members }))
                     .into()
+            }
+            Self::RemoveShareMember { group, member } => {
+                let (group_id, member_id) = (group.as_str().into(), member.into());
+                let last_heartbeat = message!(ShareGroupHeartbeatRequest { group_id, member_id, member_epoch: -1 });
+                calls::to_coordinator(&group, last_heartbeat).into()
             }
             Self::ListReassignments => with!(calls::list_reassignments(), timeout_ms),
             Self::Reassign { partitions } => {

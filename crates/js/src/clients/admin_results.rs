@@ -211,7 +211,7 @@ pub struct ListedGroup {
 #[derive(Serialize, Tsify)]
 pub struct Membership {
     state: String,
-    members: usize,
+    members: Vec<String>,
     /// The topics that the members read, with duplicates.
     topics: Vec<String>,
 }
@@ -364,7 +364,8 @@ fn convert_consumer_groups(response: ConsumerGroupDescribeResponse) -> Vec<Membe
         // Only the assignment shows which topics a pattern has matched.
         let assigned = group.members.iter().flat_map(|member| &member.target_assignment.topic_partitions);
         let topics = subscribed.chain(assigned.map(|topic| &topic.topic_name)).map(ToString::to_string).collect();
-        Membership { state: group.group_state.to_string(), members: group.members.len(), topics }
+        let members = group.members.iter().map(|member| member.member_id.to_string()).collect();
+        Membership { state: group.group_state.to_string(), members, topics }
     });
     groups.collect()
 }
@@ -373,7 +374,8 @@ fn convert_share_groups(response: ShareGroupDescribeResponse) -> Vec<Membership>
     let groups = response.groups.iter().filter(|group| group.error_code == 0).map(|group| {
         let subscribed = group.members.iter().flat_map(|member| &member.subscribed_topic_names);
         let topics = subscribed.map(ToString::to_string).collect();
-        Membership { state: group.group_state.to_string(), members: group.members.len(), topics }
+        let members = group.members.iter().map(|member| member.member_id.to_string()).collect();
+        Membership { state: group.group_state.to_string(), members, topics }
     });
     groups.collect()
 }

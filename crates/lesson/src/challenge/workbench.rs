@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
-use shore_base::{Collect, Duration};
+use shore_base::{Collect, Duration, SmallMap, Uuid};
 use shore_broker::Node;
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::group::GroupEvent;
@@ -20,7 +20,7 @@ use shore_streams::topology::is_internal_topic;
 use shore_tools::shell::LineKind;
 use shore_wire::records::metadata::MetadataRecord;
 
-use super::change::{Change, Setting, Settings, changes_between, with_changes};
+use super::change::{Change, Setting, Settings, changes_between, partition_count, with_changes};
 use super::{Challenge, ChallengeError, apply};
 use crate::NotPermitted;
 use crate::goal::{ClusterState, History};
@@ -34,6 +34,9 @@ pub struct Workbench {
     /// kill of all brokers.
     topics: Rc<Settings>,
     metadata_end: i64,
+    /// The first id of each topic, and the topics that have another one now.
+    first_topic_ids: SmallMap<String, Uuid>,
+    recreated_topics: Vec<String>,
     /// The connectors that the workers of the set-up have last known. They outlast a crash of all workers.
     connectors: Rc<Settings>,
     /// The settings that only events reveal: broker configs, resets of offsets, and clients that have crashed.
@@ -147,6 +150,11 @@ impl Workbench {
     /// How the set-up of `world` differs from the start state.
     pub fn changes(&self, world: &World) -> Vec<Change> {
         changes_between(&self.start, &self.settings(world))
+    }
+
+    /// The topics that the learner has deleted, and that exist again, usually because a producer has created them.
+    pub fn recreated_topics(&self) -> Vec<String> {
+        self.recreated_topics.clone()
     }
 
     /// The clients that a test starts although they do not run in `world`.
@@ -329,10 +337,16 @@ impl Watcher for Workbench {
         let newer = views.filter(|(_, view)| view.is_ready && view.metadata_end > self.metadata_end);
         let Some((node, view)) = newer.max_by_key(|(_, view)| view.metadata_end) else { return };
         let mut settings = Settings::new();
+        self.recreated_topics.clear();
         // An application creates its internal topics in each test.
         let is_of_application = |topic| self.applications.iter().any(|id| is_internal_topic(topic, id));
         for topic in view.topics.iter().filter(|topic| !topic.is_internal && !is_of_application(&topic.name)) {
             let name = || topic.name.to_string();
+            let first_id = *self.first_topic_ids.entry(name()).or_insert(topic.id);
+            // With fewer partitions, the topic is a change, and a test deletes it too.
+            if first_id != topic.id && topic.partitions.len() as i32 >= partition_count(&self.start, &topic.name) {
+                self.recreated_topics.push(name());
+            }
             settings.insert(Setting::Topic { topic: name() }, topic.partitions.len().to_string());
             for (config, value) in &topic.configs {
                 settings.insert(Setting::TopicConfig { topic: name(), name: config.clone() }, value.clone());

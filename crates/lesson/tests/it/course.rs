@@ -44,6 +44,27 @@ fn play(entry: &Entry) -> Result<(), String> {
     Ok(())
 }
 
+/// A dialog with an empty field cannot be accepted as it is.
+#[test]
+fn accepting_a_complete_dialog_leads_to_no_dead_end() {
+    check_all(|_, entry| {
+        let lines: Vec<&str> = entry.file.lines().collect();
+        for pair in lines.windows(2) {
+            let Some(preset) = pair[0].strip_prefix("  dialog: ") else { continue };
+            if preset == "empty" || preset.contains("=\"\"") {
+                continue;
+            }
+            let file = entry.file.replace(pair[1], &format!("  do: {preset}"));
+            let lesson = Rc::new(Lesson::parse(&file).map_err(|error| error.to_string())?);
+            let report = solve(start(&lesson, 1)?, Duration::ZERO, drop).map_err(|error| error.to_string())?;
+            if let Some(failure) = report.failure {
+                return Err(failure.to_string());
+            }
+        }
+        Ok(())
+    });
+}
+
 #[test]
 fn code_that_only_fits_the_sent_records_does_not_finish_a_lesson() {
     let course = course();

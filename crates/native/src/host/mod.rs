@@ -15,11 +15,13 @@ use shore_broker::Role;
 use shore_client::calls::{self, NewTopic};
 use shore_client::{AnyClient, CallOptions, ClientError, Response};
 use shore_log::storage::StoreReply;
+use shore_sim::pace::Budget;
 use shore_sim::{Action, LinkAction, ProgramEvent, World, WorldOutput};
 use shore_wire::error::ErrorCode;
 use shore_wire::frame::Frame;
 
 use crate::actions::Actions;
+use crate::application_files::ApplicationFiles;
 use crate::buffers::Buffers;
 use crate::clock::{self, Clock};
 use crate::connection::{BufferedBytes, Connection, FIRST_REQUEST_TIMEOUT};
@@ -74,6 +76,10 @@ pub struct Resources {
     pub stop: Arc<AtomicBool>,
     pub actions: Option<Actions>,
     pub http: Http,
+    /// `None` without `--data`.
+    pub application_files: Option<ApplicationFiles>,
+    /// Set by `--connect`.
+    pub needs_connect_worker: bool,
     pub limits: Limits,
 }
 
@@ -89,7 +95,18 @@ impl Resources {
         for (index, (_, listener)) in listeners.iter_mut().enumerate() {
             poll.registry().register(listener, Token(FIRST_LISTENER + index), Interest::READABLE)?;
         }
-        Ok(Self { poll, listeners, store, buffers, stop, actions: None, http: Http::new(), limits })
+        Ok(Self {
+            poll,
+            listeners,
+            store,
+            buffers,
+            stop,
+            actions: None,
+            http: Http::new(),
+            application_files: None,
+            needs_connect_worker: false,
+            limits,
+        })
     }
 
     pub fn waker(poll: &Poll) -> std::io::Result<Arc<Waker>> {
@@ -103,6 +120,8 @@ pub struct Host<'a> {
     /// With a single node, log lines do not name the node.
     has_one_node: bool,
     clock: Clock,
+    /// What remains for this iteration.
+    budget: Budget,
     connections: HashMap<ConnId, Connection>,
     /// Outbound connections to remote nodes.
     peers: HashMap<ConnId, Peer>,
@@ -142,12 +161,16 @@ impl<'a> Host<'a> {
         // Within the process, messages take no time.
         let no_latency = LinkAction::SetLatency { of: None, latency: Duration::ZERO, jitter: Duration::ZERO };
         world.act(Action::Link(no_latency)).expect("this action does not fail");
+        if let Some(files) = &resources.application_files {
+            world.load_applications(files.stored.clone());
+        }
         let has_one_node = world.snapshot().nodes.len() == 1;
         Self {
             resources,
             world,
             has_one_node,
             clock: Clock::start(),
+            budget: Budget::start(clock::now_micros),
             connections: HashMap::new(),
             peers: HashMap::new(),
             to_receive: Vec::new(),
@@ -178,7 +201,8 @@ impl<'a> Host<'a> {
         for (_, connection) in self.connections.drain() {
             connection.close(&self.resources.buffers);
         }
-        self.stop_failure.map_or(Ok(()), Err)
+        let write_error = self.resources.application_files.as_mut().and_then(|files| files.error.take());
+        self.stop_failure.or(write_error).map_or(Ok(()), Err)
     }
 
     /// Waits for a socket event or a timer, then does all pending work.
@@ -241,10 +265,16 @@ impl<'a> Host<'a> {
 
     fn advance_clock(&mut self, slept: Duration) {
         let (step, was_suspended) = self.clock.step(slept);
-        self.world.advance(self.world.now() + step);
+        self.budget = Budget::start(clock::now_micros);
+        self.advance_world(step);
         if was_suspended {
             self.world.set_wall(clock::wall());
         }
+    }
+
+    fn advance_world(&mut self, by: Duration) {
+        let to = self.world.now() + by;
+        self.world.advance_within(to, &mut self.budget);
     }
 
     fn handle_event(&mut self, event: &mio::event::Event, now: Instant) {
@@ -355,11 +385,14 @@ impl<'a> Host<'a> {
         self.request_bytes.in_flight > self.resources.limits.max_queued_bytes
     }
 
-    /// Runs the nodes and the store until both are idle.
+    /// Runs the nodes and the store until both are idle, or the budget is spent.
     fn run_until_idle(&mut self) -> Result<(), String> {
         loop {
             // Delivers the messages between nodes.
-            self.world.advance(self.world.now());
+            self.advance_world(Duration::ZERO);
+            if let Some(files) = &mut self.resources.application_files {
+                files.update(&self.world);
+            }
             while let Some(output) = self.world.poll() {
                 self.handle_output(output)?;
             }
@@ -387,6 +420,7 @@ impl<'a> Host<'a> {
             WorldOutput::Store { node, call } => self.resources.store.start(node, call, &mut self.replies),
             WorldOutput::Log { line, .. } if self.has_one_node => log_line(format_args!("{line}")),
             WorldOutput::Log { node, line } => log_line(format_args!("node {node}: {line}")),
+            WorldOutput::ApplicationLog(line) => log_line(format_args!("{line}")),
             WorldOutput::Ready { .. } => {
                 if self.world.is_ready() && !self.is_creating_topic {
                     self.create_next_topic();
@@ -506,8 +540,20 @@ impl<'a> Host<'a> {
 
     fn report_ready(&mut self) {
         if let Some(ready) = self.on_ready.take() {
+            self.start_applications();
             ready();
             self.resume_accepting_at = Some(Instant::now());
+        }
+    }
+
+    /// This host stores no pending work: it stops cleanly, unless the user chooses to kill it.
+    fn start_applications(&mut self) {
+        if self.stopping_since.is_some() {
+            return;
+        }
+        self.world.start_loaded_applications();
+        if self.resources.needs_connect_worker {
+            self.world.ensure_connect_worker();
         }
     }
 

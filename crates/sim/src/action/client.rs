@@ -131,8 +131,14 @@ pub(super) fn add_client(
     name_client(engine, &mut client);
     check_spec(&client)?;
     let name = client.name().to_owned();
-    if engine.find_actor(&name).is_some() {
-        return Err(format!("there is a client called {name} already").into());
+    if let Some(existing) = engine.find_actor(&name) {
+        // A script can add its applications at each start, whether the store has restored them or not.
+        let was_restored = Applications::of(engine).restored.contains(&existing);
+        if was_restored && engine.actor(existing).and_then(ClientSpec::of_actor).as_ref() == Some(&client) {
+            return Ok(());
+        }
+        let way_out = format!("choose another name, or replace it with {}", client.restart_verb());
+        return Err(format!("there is a client called {name} already; {way_out}").into());
     }
     if let ClientSpec::Worker(settings) = &mut client {
         Applications::of(engine).share_worker_configs(settings);

@@ -36,6 +36,11 @@ impl World {
         workers(self)
     }
 
+    /// Adds a worker with the default configs, unless one is running.
+    pub fn ensure_connect_worker(&mut self) {
+        ensure_worker(self).expect("the default configs are valid");
+    }
+
     /// The connectors that the running workers know.
     pub fn connectors(&self) -> Vec<ConnectorView> {
         ConnectorView::all(&self.workers().collect::<Vec<_>>(), self.external())

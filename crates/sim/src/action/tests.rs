@@ -188,7 +188,10 @@ fn clients_that_cannot_be_added_are_rejected() {
     let mut world = World::new(1);
     act(&mut world, "add-producer name=shop topic=orders").unwrap();
     let cases = [
-        ("add-producer name=shop topic=orders", "there is a client called shop already"),
+        (
+            "add-producer name=shop topic=orders",
+            "there is a client called shop already; choose another name, or replace it with restart-producer",
+        ),
         ("add-producer name=admin topic=orders", "there is a client called admin already"),
         ("add-processor group=g from=x to=x", "a processor cannot write to x, the topic that it reads"),
     ];

@@ -5,6 +5,7 @@ use shore_engine::action::{Condition, NodeAction, Ticket};
 use shore_engine::{ActorId, Engine};
 
 use super::admin::spread_partitions;
+use super::client::name_client;
 use super::{Action, AdminAction, ClientAction, ConnectAction};
 use crate::World;
 
@@ -40,7 +41,15 @@ impl Action {
             Self::Node(node, NodeAction::Stop | NodeAction::Kill | NodeAction::LosePower) => {
                 vec![Condition::NodeDown(*node)]
             }
-            Self::Restart(client) => on_client(client.name(), Condition::ClientGone),
+            Self::Add(client) => {
+                let mut client = client.clone();
+                name_client(engine, &mut client);
+                vec![Condition::Started(client.name().to_owned())]
+            }
+            Self::Restart(client) => {
+                let predecessor = engine.find_actor(client.name()).map(Condition::ClientGone);
+                [Condition::Started(client.name().to_owned())].into_iter().chain(predecessor).collect()
+            }
             Self::Client(name, ClientAction::Stop) => on_client(name, Condition::ClientGone),
             Self::Client(name, ClientAction::Commit) => on_client(name, Condition::Committed),
             Self::Node(..)
@@ -48,7 +57,6 @@ impl Action {
             | Self::Link(_)
             | Self::Rule(_)
             | Self::Fault(_)
-            | Self::Add(_)
             | Self::Client(..)
             | Self::Clock(_)
             | Self::Terminal(_) => Vec::new(),

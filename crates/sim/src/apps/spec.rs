@@ -24,7 +24,7 @@ pub(crate) trait AppSpec: Sized {
     /// Creates the application, with the `files` that the last application with this name has left.
     fn start(self, client: ClientConfig, files: &LocalFiles, now: Instant) -> Self::App;
 
-    /// The current settings of a running application. A reload of the page restores only these, not its local files.
+    /// The current settings of a running application. A host stores only these, not its local files.
     fn of(app: &Self::App) -> &Self;
 
     /// Refuses invalid settings, before the application is added or its predecessor is stopped.

@@ -4,21 +4,27 @@ use std::sync::Arc;
 
 use shore_app::{ApplicationSpec, HttpRequest, HttpResponse};
 use shore_base::NodeId;
-use shore_connect::{Config, Settings};
+use shore_connect::{Config, Settings, Worker};
 use shore_engine::action::NodeAction;
 use shore_engine::{ActorId, AnyAction, Catalogue, Engine, Process};
 
-use super::{ADMIN, CONSOLE, REGISTRY, REST_PROXY};
+use super::{ADMIN, CONNECT_SERVICE, CONSOLE, REGISTRY, REST_PROXY};
 use crate::action::{Action, Launch};
+use crate::saved::SavedApplications;
 use crate::{ClientSpec, StreamsSpec};
 
 const NO_WORKER: &str = "No worker of Kafka Connect is running. Press Add connector in the Flow view, or run \
-    connect-distributed.sh config/connect-distributed.properties in another terminal.";
+    connect-distributed.sh config/connect-distributed.properties in another terminal. In a script, use the action \
+    add-connect-worker.";
 
 #[derive(Clone, Default)]
 pub(crate) struct Applications {
     /// The configs of the last distributed worker that was added, which may have crashed since.
     worker_configs: Config,
+    /// The applications of the store while they do not run: before they are resumed, and during a shutdown.
+    pub suspended: Option<Box<SavedApplications>>,
+    /// The actors that the store has restored.
+    pub restored: Vec<ActorId>,
 }
 
 impl Catalogue for Applications {
@@ -39,12 +45,7 @@ impl Catalogue for Applications {
     }
 
     fn find_service(&self, engine: &Engine, request: &HttpRequest) -> Result<ActorId, HttpResponse> {
-        let service = find_service(engine, request);
-        let is_for_worker = [request.address().1, guess_port(&request.path)].contains(&Some(shore_connect::PORT));
-        if is_for_worker && service == REST_PROXY {
-            return Err(HttpResponse::error(503, NO_WORKER));
-        }
-        Ok(service)
+        find_service(engine, request).ok_or_else(|| HttpResponse::error(503, NO_WORKER))
     }
 
     fn is_reserved_name(&self, name: &str) -> bool {
@@ -77,15 +78,21 @@ impl Applications {
 }
 
 /// The service with the request's host name, or else with its port. For a remote host, the path decides, because code
-/// for a hosted Kafka has that provider's URLs.
-pub(super) fn find_service(engine: &Engine, request: &HttpRequest) -> ActorId {
+/// for a hosted Kafka has that provider's URLs. `None` if the request is for a worker that does not run.
+pub(super) fn find_service(engine: &Engine, request: &HttpRequest) -> Option<ActorId> {
     let (host, port) = request.address();
+    let has_worker_path = guess_port(&request.path) == Some(shore_connect::PORT);
+    if host == CONNECT_SERVICE || (host == "rest" && has_worker_path) {
+        return engine.services().find(|(_, actor)| actor.app::<Worker>().is_some()).map(|(id, _)| id);
+    }
     let find_port = |port| engine.services().find(|(_, actor)| actor.http_port() == port);
     let found = engine.services().find(|(_, actor)| actor.name == host).or_else(|| find_port(port));
     // A local name with another port is a mistake, or a worker that is down.
     let is_remote = host.contains('.') && host != "127.0.0.1";
     let guessed = || find_port(guess_port(&request.path)).filter(|_| is_remote);
-    found.or_else(guessed).map_or(REST_PROXY, |(id, _)| id)
+    let service = found.or_else(guessed).map_or(REST_PROXY, |(id, _)| id);
+    let is_for_worker = has_worker_path || port == Some(shore_connect::PORT);
+    (service != REST_PROXY || !is_for_worker).then_some(service)
 }
 
 /// The usual port of the service that has this path.

@@ -10,7 +10,7 @@ impl World {
     /// Serves a request of the HTTP port. [`WorldOutput::Http`] has the response, with the same number.
     pub fn request_http(&mut self, number: u32, request: HttpRequest) {
         // Only the port of the REST proxy has a password, so only that port may control the cluster.
-        let may_control = !self.has_uplink() && find_service(self, &request) == REST_PROXY;
+        let may_control = !self.has_uplink() && find_service(self, &request) == Some(REST_PROXY);
         if !(may_control && self.serve_control_request(number, &request)) {
             self.engine.request_http(number, request);
         }

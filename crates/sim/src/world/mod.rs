@@ -22,6 +22,9 @@ pub(crate) const REGISTRY: ActorId = ActorId(u32::MAX - 2);
 pub(crate) const REST_PROXY: ActorId = ActorId(u32::MAX - 1);
 pub(crate) const SHELL: ActorId = ActorId(u32::MAX);
 
+/// The host name that leads to the oldest worker of Kafka Connect.
+pub const CONNECT_SERVICE: &str = "kafka-connect";
+
 /// The name of the client that sends admin requests. It is created on first use.
 pub(crate) const ADMIN: &str = "admin";
 /// The name of the producer that sends the records of actions. It is created on first use.

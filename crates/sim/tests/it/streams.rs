@@ -1,7 +1,7 @@
 //! Instances of Kafka Streams applications in a cluster. `streams.txt` has the transcripts, and `UPDATE=1` rewrites it.
 //!
 //! In a transcript, `|` lines are the source for the following instances. `$` is an action, after which two seconds
-//! pass. `?` shows the instances, or the committed records of a topic.
+//! pass. `?` shows the instances, their log, or the committed records of a topic.
 
 use std::time::Duration;
 
@@ -100,6 +100,10 @@ fn play(transcript: &str) -> String {
             }
             ("wait", seconds) => wait(&mut world, seconds.parse().unwrap()),
             ("?", "instances") => lines.extend(world.streams_instances().map(describe)),
+            ("?", "log") => {
+                let printed = world.streams_instances().flat_map(|instance| &instance.log);
+                lines.extend(printed.map(|line| format!("  {}", line.text)));
+            }
             ("?", topic) => lines.push(format!("  [{}]", read(world.clone(), topic).join(", "))),
             _ => {}
         }

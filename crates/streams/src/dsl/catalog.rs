@@ -135,7 +135,7 @@ pub const CATALOG: Catalog = Catalog {
     alternatives: &[
         (
             "Properties StreamsConfig ConsumerConfig ProducerConfig",
-            "remove these lines, and use the button Configs, or config.KEY=VALUE in an action",
+            "remove these lines, and write each config as a comment: // config: linger.ms=5",
         ),
         ("KafkaStreams CountDownLatch Runtime", "remove these lines, because the instance starts the topology itself"),
         (

@@ -12,7 +12,7 @@ mod options;
 mod streams;
 mod tables;
 
-use shore_java::{Call, Exception, Host, Interpreter, Machine, Native, Result, Value};
+use shore_java::{Call, Exception, Host, Interpreter, Machine, Native, Program, Result, Value};
 
 use self::arguments::Arguments;
 use self::builder::Builder;
@@ -23,15 +23,24 @@ use crate::{Config, Serde, Serdes, Topology};
 
 const BUILDER: Value = Value::Singleton("StreamsBuilder");
 
+/// The usual names of a program's logger. Every source has these variables.
+pub(crate) const LOGGERS: [&str; 4] = ["LOG", "LOGGER", "log", "logger"];
+
 /// Runs the statements that build a topology.
 pub fn compile(source: &str, config: &Config) -> Result<Topology> {
-    let program = shore_java::parse(source, &CATALOG, &["builder"])?;
+    let program = parse(source)?;
+    let mut predefined = vec![BUILDER];
+    predefined.extend(LOGGERS.map(|_| Value::Singleton("Logger")));
     let mut builder = Builder::new(config);
     let mut machine = Machine::default();
-    let variables = Interpreter { machine: &mut machine, host: &mut builder }.run(&program, &[BUILDER])?;
+    let variables = Interpreter { machine: &mut machine, host: &mut builder }.run(&program, &predefined)?;
     let builders = variables.iter().zip(&program.variables).filter(|(value, _)| value.class() == BUILDER.class());
     let builder_variable = builders.rev().find_map(|(_, name)| name.clone()).unwrap_or_else(|| "builder".to_owned());
     Ok(Topology { printed: machine.printed, builder_variable, ..builder.finish()? })
+}
+
+pub(crate) fn parse(source: &str) -> Result<Program> {
+    shore_java::parse(source, &CATALOG, &[&["builder"][..], &LOGGERS].concat())
 }
 
 /// The serdes that the source has stated. The others are the defaults of the config.

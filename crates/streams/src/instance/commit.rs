@@ -6,7 +6,7 @@ use shore_app::{ClientId, producer_event};
 use shore_base::{Duration, Instant};
 use shore_client::{
     CallOptions, ClientConfig, ClientError, Commit, GroupMetadata, Producer, ProducerConfig, ProducerEvent,
-    TransactionCall, TransactionState, calls,
+    TopicPartition, TransactionCall, TransactionState, calls,
 };
 use shore_wire::error::ErrorCode;
 
@@ -95,12 +95,7 @@ impl Instance {
             return self.producer.flush(self.now);
         }
         self.commits.step = Step::InFlight;
-        let offsets = self.commits.offsets.iter().map(|(partition, processed)| {
-            // Transaction markers can follow the last processed record.
-            let tp = self.topic_partition(*partition);
-            let next = self.next_queued(*partition).or_else(|| self.consumer.position(&tp)).unwrap_or(*processed);
-            (tp, next)
-        });
+        let offsets = self.uncommitted_offsets().into_iter();
         let Some(membership) = self.commits.membership.clone().filter(|_| self.config.is_exactly_once) else {
             let commits = offsets.map(|(tp, offset)| Commit { tp, offset, metadata: String::new() }).collect();
             return self.consumer.commit_offsets(self.now, commits);
@@ -108,6 +103,26 @@ impl Instance {
         let offsets = offsets.collect();
         if let Err(error) = self.producer.send_offsets_to_transaction(self.now, offsets, membership) {
             self.recover(&error.to_string());
+        }
+    }
+
+    pub(super) fn uncommitted_offsets(&self) -> Vec<(TopicPartition, i64)> {
+        let offsets = self.commits.offsets.iter().map(|(partition, processed)| {
+            // Transaction markers can follow the last processed record.
+            let tp = self.topic_partition(*partition);
+            let next = self.next_queued(*partition).or_else(|| self.consumer.position(&tp)).unwrap_or(*processed);
+            (tp, next)
+        });
+        offsets.collect()
+    }
+
+    /// The consumer has moved back if the topic was created again. Offsets of the old topic must not be committed.
+    pub(super) fn handle_new_position(&mut self, tp: &TopicPartition, position: i64) {
+        let Some(partition) = self.find_partition(tp) else { return };
+        if self.next_queued(partition).is_some_and(|queued| queued >= position) {
+            self.recover(&format!("{tp} has been replaced"));
+        } else if let Some(processed) = self.commits.offsets.get_mut(&partition) {
+            *processed = position.min(*processed);
         }
     }
 

@@ -29,6 +29,7 @@ impl Instance {
             }
             ConsumerEvent::NeedsAssignment { generation, members, .. } => self.lead(generation, members),
             ConsumerEvent::Assigned { partitions, .. } => self.take_assignment(&partitions),
+            ConsumerEvent::Positioned { tp, offset, .. } => self.handle_new_position(&tp, offset),
             ConsumerEvent::Lost { .. } if !self.commits.is_clean() => {
                 self.recover("the group has removed this instance")
             }

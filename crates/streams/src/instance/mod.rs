@@ -23,7 +23,8 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 use shore_app::{
-    ActorEvent, ActorState, Application, ClientId, Context, LocalFiles, Output, Source, assigned_partitions,
+    ActorEvent, ActorState, Application, ClientId, Context, LocalFiles, Output, PendingWork, Source,
+    assigned_partitions,
 };
 use shore_base::{Collect, Duration, Instant, SmallMap};
 use shore_client::{Admin, ClientConfig, Consumer, ConsumerConfig, Input, OffsetReset, Producer, TopicPartition};
@@ -31,6 +32,7 @@ use shore_client::{Admin, ClientConfig, Consumer, ConsumerConfig, Input, OffsetR
 use self::commit::{Commits, new_producer};
 use self::restoration::Changelog;
 use self::topics::Topics;
+use crate::config::with_configs_of_source;
 use crate::task::{Failure, Outgoing, Stores, Task, global_stores, streams_exception};
 use crate::topology::TopicId;
 use crate::{Config, Topology, compile};
@@ -171,7 +173,7 @@ type Partition = (TopicId, i32);
 
 impl Settings {
     pub fn compile(&self) -> Result<(Topology, Config), Box<shore_java::Exception>> {
-        let config = Config::new(&self.application_id, &self.configs)?;
+        let config = Config::new(&self.application_id, &with_configs_of_source(&self.configs, &self.source)?)?;
         Ok((compile(&self.source, &config)?, config))
     }
 }
@@ -311,6 +313,7 @@ impl Instance {
             let problem = format!("failed: {failure}");
             self.add_log_line(&problem, true);
             self.emit(ActorEvent::Problem(problem));
+            self.outputs.push_back(Output::Failure(failure.to_string()));
             self.failure = Some(Rc::new(failure));
             self.close();
         }
@@ -330,12 +333,13 @@ impl Instance {
     }
 
     fn warn(&mut self, problem: String) {
-        self.print(&problem);
+        self.add_log_line(&problem, false);
         self.emit(ActorEvent::Problem(problem));
     }
 
     fn print(&mut self, line: &str) {
         self.add_log_line(line, false);
+        self.outputs.push_back(Output::Log(line.to_owned()));
     }
 
     fn add_log_line(&mut self, line: &str, is_failure: bool) {
@@ -420,6 +424,23 @@ impl Application for Instance {
 
     fn stop(&mut self, now: Instant) {
         self.stop_by.get_or_insert(now + CLOSE_TIMEOUT);
+    }
+
+    fn collect_pending_work(&self, work: &mut PendingWork) {
+        if self.config.is_exactly_once || matches!(self.phase, Phase::Closing) {
+            return;
+        }
+        work.add_producer(&self.producer);
+        for outgoing in &self.unsent {
+            work.add_record(&self.topology.topics[outgoing.topic].name, &outgoing.record, outgoing.key_hash);
+        }
+        for (tp, offset) in self.uncommitted_offsets() {
+            work.add_offset(&self.config.application_id, tp, offset);
+        }
+    }
+
+    fn is_starting(&self) -> bool {
+        self.status() == Status::Starting
     }
 
     /// A failed instance stays until it is stopped, so that its error can be seen.

@@ -32,7 +32,7 @@ pub(super) enum Interruption {
 
 pub(super) type Outcome = Result<(), Interruption>;
 
-const SERDE_HINT: &str = "Check which types arrive here. Without Consumed.with(…), a topic has strings.";
+const SERDE_HINT: &str = "Check which types arrive here. Without Consumed.with(…), a topic has the default serdes.";
 
 impl Execution<'_> {
     pub fn handle_unreadable(&mut self, source: NodeId, exception: Box<Exception>) -> Outcome {

@@ -10,10 +10,7 @@ const MAX_HEAD_BYTES: usize = 16 << 10;
 
 /// Returns the first request and its size, or `None` if it is not complete yet. After an error, the host sends that
 /// response and closes the connection. The sender is checked before the body has arrived.
-pub fn parse_request(
-    bytes: &[u8],
-    credentials: Option<&Credentials>,
-) -> Result<Option<(HttpRequest, usize)>, HttpResponse> {
+pub fn parse_request(bytes: &[u8], access: &Access) -> Result<Option<(HttpRequest, usize)>, HttpResponse> {
     let mut headers = [httparse::EMPTY_HEADER; 64];
     let mut head = httparse::Request::new(&mut headers);
     let head_bytes = match head.parse(&bytes[..bytes.len().min(MAX_HEAD_BYTES)]) {
@@ -27,7 +24,7 @@ pub fn parse_request(
         }
         Err(error) => return Err(HttpResponse::error(400, &format!("This is not an HTTP request: {error}."))),
     };
-    let mut request = HttpRequest {
+    let request = HttpRequest {
         method: head.method.unwrap_or_default().to_owned(),
         path: head.path.unwrap_or_default().to_owned(),
         headers: head
@@ -37,34 +34,79 @@ pub fn parse_request(
             .collect(),
         body: Bytes::new(),
     };
-    check_sender(&request, credentials)?;
-    if request.header("Transfer-Encoding").is_some() {
-        return Err(HttpResponse::error(411, "Send the body with a Content-Length."));
-    }
-    let length = match request.header("Content-Length").map_or(Ok(0), str::parse::<u64>) {
-        Ok(length) if length <= MAX_BODY_BYTES as u64 => length as usize,
-        Ok(_) => return Err(HttpResponse::error(413, &format!("The body has more than {MAX_BODY_BYTES} bytes."))),
-        Err(_) => return Err(HttpResponse::error(400, "The Content-Length is not a number.")),
+    access.check(&request)?;
+    let rest = &bytes[head_bytes..];
+    let body = match (request.header("Transfer-Encoding"), request.header("Content-Length")) {
+        (None, length) => read_sized_body(rest, length.unwrap_or("0"))?,
+        (Some(encoding), None) if encoding.eq_ignore_ascii_case("chunked") => read_chunked_body(rest)?,
+        _ => return Err(HttpResponse::error(400, "Send either a Content-Length or Transfer-Encoding: chunked.")),
     };
-    let Some(body) = bytes.get(head_bytes..head_bytes + length) else { return Ok(None) };
-    request.body = Bytes::copy_from_slice(body);
-    Ok(Some((request, head_bytes + length)))
+    Ok(body.map(|(body, size)| (HttpRequest { body, ..request }, head_bytes + size)))
 }
 
-/// Checks the request's site, and then its credentials. In this order, another site cannot make the browser ask for the
-/// password.
-pub fn check_sender(request: &HttpRequest, credentials: Option<&Credentials>) -> Result<(), HttpResponse> {
-    check_site(request)?;
-    credentials.map_or(Ok(()), |credentials| credentials.check(request.header("Authorization")))
+/// A body and its size on the wire, or `None` if it is not complete yet.
+type BodyResult = Result<Option<(Bytes, usize)>, HttpResponse>;
+
+fn read_sized_body(bytes: &[u8], content_length: &str) -> BodyResult {
+    let length = content_length.parse().map_err(|_| HttpResponse::error(400, "The Content-Length is not a number."))?;
+    let length = check_body_size(length)?;
+    Ok(bytes.get(..length).map(|body| (Bytes::copy_from_slice(body), length)))
+}
+
+fn read_chunked_body(bytes: &[u8]) -> BodyResult {
+    let malformed = || HttpResponse::error(400, "A chunk of the body is malformed. Trailers are not supported.");
+    let mut body = Vec::new();
+    let mut position = 0;
+    loop {
+        let size_line = httparse::parse_chunk_size(&bytes[position..]).map_err(|_| malformed())?;
+        let httparse::Status::Complete((line_bytes, size)) = size_line else {
+            return check_body_size(bytes.len() as u64).map(|_| None);
+        };
+        let start = position + line_bytes;
+        position = check_body_size(size.saturating_add(start as u64))? + b"\r\n".len();
+        let Some(chunk) = bytes.get(start..position) else { return Ok(None) };
+        body.extend_from_slice(chunk.strip_suffix(b"\r\n").ok_or_else(malformed)?);
+        if size == 0 {
+            return Ok(Some((body.into(), position)));
+        }
+    }
+}
+
+fn check_body_size(size: u64) -> Result<usize, HttpResponse> {
+    if size > MAX_BODY_BYTES as u64 {
+        return Err(HttpResponse::error(413, &format!("The body has more than {MAX_BODY_BYTES} bytes.")));
+    }
+    Ok(size as usize)
+}
+
+/// Who may use a port.
+#[derive(Clone, Default)]
+pub struct Access {
+    pub credentials: Option<Credentials>,
+    /// The names that a Host header may have, beside the local ones.
+    pub allowed_hosts: Vec<String>,
+}
+
+impl Access {
+    /// Checks the request's site, and then its credentials. In this order, another site cannot make the browser ask for
+    /// the password.
+    pub fn check(&self, request: &HttpRequest) -> Result<(), HttpResponse> {
+        check_site(request, &self.allowed_hosts)?;
+        self.credentials.as_ref().map_or(Ok(()), |credentials| credentials.check(request.header("Authorization")))
+    }
 }
 
 /// Refuses a request that a web site has made a browser send. Every port needs this, with or without a password:
 /// a browser reaches the loopback address, and adds the credentials of an earlier login.
-fn check_site(request: &HttpRequest) -> Result<(), HttpResponse> {
+fn check_site(request: &HttpRequest, allowed_hosts: &[String]) -> Result<(), HttpResponse> {
     let host = request.header("Host");
     // A site can point its own domain at 127.0.0.1, and is then the same origin (DNS rebinding).
-    if host.is_some_and(|host| !is_local_host(host)) {
-        return Err(HttpResponse::error(403, "The Host header names another machine. Use localhost or 127.0.0.1."));
+    if let Some(name) = host.map(host_name).filter(|name| !is_allowed_host(name, allowed_hosts)) {
+        let message = format!(
+            "The Host header names another machine. Use localhost, or allow the name with --allow-host {name} \
+             (allowedHosts in the npm package)."
+        );
+        return Err(HttpResponse::error(403, &message));
     }
     let is_own_url = |url: &str| url.strip_prefix("http://").and_then(|rest| rest.split('/').next()) == host;
     let mut urls = ["Origin", "Referer"].into_iter().filter_map(|name| request.header(name));
@@ -78,10 +120,14 @@ fn check_site(request: &HttpRequest) -> Result<(), HttpResponse> {
     Ok(())
 }
 
-/// Accepts any port, because a tunnel can change it.
-fn is_local_host(host: &str) -> bool {
+/// Removes the port, because a tunnel can change it.
+fn host_name(host: &str) -> &str {
     let has_port = |(_, port): &(&str, &str)| port.parse::<u16>().is_ok();
-    let name = host.rsplit_once(':').filter(has_port).map_or(host, |(name, _)| name);
-    let is_loopback = name.trim_matches(['[', ']']).parse::<IpAddr>().is_ok_and(|address| address.is_loopback());
-    is_loopback || ["localhost", "host.docker.internal"].iter().any(|local| local.eq_ignore_ascii_case(name))
+    host.rsplit_once(':').filter(has_port).map_or(host, |(name, _)| name).trim_matches(['[', ']'])
+}
+
+fn is_allowed_host(name: &str, allowed_hosts: &[String]) -> bool {
+    let is_loopback = name.parse::<IpAddr>().is_ok_and(|address| address.is_loopback());
+    let allowed = allowed_hosts.iter().map(|host| host_name(host));
+    is_loopback || allowed.chain(["localhost", "host.docker.internal"]).any(|known| known.eq_ignore_ascii_case(name))
 }

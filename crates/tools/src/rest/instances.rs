@@ -3,10 +3,9 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use serde_json::json;
-use shore_app::{ClientId, HttpResponse, RequestId};
+use shore_app::{ClientId, HttpResponse, RequestId, Signal};
 use shore_base::{Duration, Instant, MapValues, SmallMap};
 use shore_client::{AnyClient, Commit, Consumer, ConsumerConfig, ConsumerEvent, TopicPartition, calls};
-use shore_wire::messages::Uuid;
 
 use super::messages::Messages;
 use super::request::{InstanceCall, InstanceName};
@@ -20,8 +19,6 @@ pub(super) struct Instances(SmallMap<InstanceName, Instance>);
 struct Instance {
     consumer: ClientId,
     topics: Vec<String>,
-    /// The ids of the topics that the positions and `consumed` belong to.
-    topic_ids: SmallMap<String, Uuid>,
     auto_commit: Option<Duration>,
     next_auto_commit: Option<Instant>,
     /// The offsets after the records that requests have returned, until the coordinator has confirmed their commit.
@@ -64,7 +61,6 @@ impl Instances {
             let instance = Instance {
                 consumer: context.clients.open_consumer(config),
                 topics: Vec::new(),
-                topic_ids: SmallMap::new(),
                 auto_commit,
                 next_auto_commit: None,
                 consumed: BTreeMap::new(),
@@ -84,7 +80,6 @@ impl Instances {
             InstanceCall::Consume { topics, timeout, .. } => {
                 if topics != instance.topics {
                     context.clients.consumer(instance.consumer).subscribe(now, &topics);
-                    instance.topic_ids.retain(|topic, _| topics.contains(topic));
                     instance.topics = topics;
                 }
                 instance.has_lost_offsets = false;
@@ -143,6 +138,10 @@ impl Instances {
                 instance.has_lost_offsets |= partitions.iter().any(|tp| instance.consumed.contains_key(tp));
                 return instance.consumed.retain(|tp, _| !partitions.contains(tp));
             }
+            ConsumerEvent::Positioned { tp, .. } => {
+                instance.consumed.remove(&tp);
+                return;
+            }
             ConsumerEvent::Failed { error, .. } => Failure::from(error).into(),
             ConsumerEvent::NoOffset { tp } => HttpResponse::error(
                 400,
@@ -159,13 +158,18 @@ impl Instances {
         self.0.values_mut().any(|instance| instance.waiting.extract_if(.., |(waiting, _)| *waiting == id).count() > 0)
     }
 
-    pub fn kill(&mut self, context: &mut Context, client: ClientId) -> bool {
+    pub fn signal(&mut self, context: &mut Context, client: ClientId, signal: Signal) -> bool {
         let Some(name) = self.0.iter().find(|(_, instance)| instance.consumer == client).map(|(name, _)| name.clone())
         else {
             return false;
         };
-        self.remove(context, &name, &HttpResponse::error(503, "The instance has crashed."));
-        context.clients.abort(client);
+        match signal {
+            Signal::Stop => self.remove(context, &name, &HttpResponse::error(503, "The instance was stopped.")),
+            Signal::Kill => {
+                self.remove(context, &name, &HttpResponse::error(503, "The instance has crashed."));
+                context.clients.abort(client);
+            }
+        }
         true
     }
 
@@ -214,7 +218,6 @@ impl Instances {
 impl Instance {
     fn run(&mut self, context: &mut Context) {
         let now = context.now;
-        self.restart_recreated_topics(context);
         while !self.waiting.is_empty()
             && let Some(polled) = context.clients.consumer(self.consumer).poll_records(now)
         {
@@ -244,25 +247,6 @@ impl Instance {
             self.commit_consumed(context, None);
         }
         resume_polling(context.clients.consumer(self.consumer), now);
-    }
-
-    /// The offsets of a deleted topic would skip the first records of a new topic with its name.
-    fn restart_recreated_topics(&mut self, context: &mut Context) {
-        let consumer = context.clients.consumer(self.consumer);
-        for topic in &self.topics {
-            let id = consumer.cluster().topic_id(topic);
-            if id.is_zero() || self.topic_ids.get(topic) == Some(&id) {
-                continue;
-            }
-            let is_recreated = self.topic_ids.insert(topic.clone(), id).is_some();
-            if is_recreated {
-                self.consumed.retain(|tp, _| tp.topic != *topic);
-                let partitions: Vec<_> = consumer.assignment().filter(|tp| tp.topic == *topic).cloned().collect();
-                for tp in &partitions {
-                    consumer.seek_to_reset(context.now, tp);
-                }
-            }
-        }
     }
 
     /// Seeks to a committed offset beyond the position, so that a client can skip a record that is too large.

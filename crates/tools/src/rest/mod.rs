@@ -7,7 +7,7 @@
 //! - `http`: HTTP for hosts with a TCP port
 //!
 //! Requests reach the proxy from `--http`, from `curl` in a terminal, and from the `fetch` of a program. Each host with
-//! an HTTP port must call `rest::http::check_sender`, which refuses cross-site requests and wrong credentials.
+//! an HTTP port must call `rest::http::Access::check`, which refuses cross-site requests and wrong credentials.
 
 pub mod http;
 mod instances;
@@ -304,10 +304,10 @@ impl Application for RestProxy {
         self.context.clients.get(id)
     }
 
-    /// Only a consumer instance can crash.
+    /// Only a consumer instance can stop or crash.
     fn signal_client(&mut self, now: Instant, id: ClientId, signal: Signal) -> bool {
         self.context.now = now;
-        signal == Signal::Kill && self.instances.kill(&mut self.context, id)
+        self.instances.signal(&mut self.context, id, signal)
     }
 
     fn describe_client_owner(&self) -> &'static str {

@@ -81,7 +81,16 @@ pub(super) fn reply(name: &str, arguments: &[&str], random: &mut Random) -> Opti
         ("brew" | "apt" | "apt-get" | "yum" | "wget" | "tar" | "systemctl", _) => {
             note(&format!("Nothing to install or start: {RUNNING}"))
         }
-        ("java", _) => note("These tools need no Java."),
+        ("java", ["-version" | "--version"]) => note("These tools need no Java."),
+        (
+            "python" | "python3" | "pip" | "pip3" | "java" | "javac" | "mvn" | "mvnw" | "gradle" | "gradlew" | "go",
+            _,
+        ) => refuse(&format!(
+            "There is no {name} in this tab. The Code tab runs JavaScript with kafkajs, and topologies of Kafka \
+                 Streams. Its menu New has a producer and a consumer.\n\
+                 To run your own program, start a cluster on your machine with npx kafka-shore or shore serve, and \
+                 connect to localhost:9092."
+        )),
         ("kafka-storage", ["random-uuid"]) => Launch::print(format!("{}\n", Uuid::random(random))),
         ("kafka-storage", _) => note("Nothing to format: the brokers on the stage have their disks already."),
         ("kafka-server-start", _) => note(&format!("Nothing to start: {RUNNING}")),

@@ -33,6 +33,7 @@ pub mod sent;
 pub mod share;
 mod share_groups;
 mod stored_batches;
+mod topic_serdes;
 mod updates;
 
 pub use self::applications::Applications;

@@ -12,6 +12,7 @@ use shore_sim::World;
 use shore_sim::snapshot::{NodeSnapshot, NodeState, Snapshot};
 
 use super::schemas::Schemas;
+use super::topic_serdes::TopicSerdes;
 
 /// Clones are cheap.
 #[derive(Clone, Debug, Default)]
@@ -19,6 +20,7 @@ pub struct Nodes {
     by_id: SmallMap<NodeId, Rc<NodeEntry>>,
     /// The schemas in the logs of these nodes.
     pub(super) schemas: Schemas,
+    pub(super) serdes: TopicSerdes,
 }
 
 #[derive(Clone, Debug)]
@@ -43,6 +45,7 @@ impl Nodes {
         }
         self.apply_controller_changes(world);
         self.schemas = self.schemas.updated(world, self);
+        self.serdes.update(world);
     }
 
     /// While no broker runs, only the active controller knows the current fenced brokers, leaders and ISRs. Copies them

@@ -7,7 +7,8 @@ use shore_broker::group::GroupView;
 use shore_history::timeline::Watcher;
 use shore_sim::snapshot::NodeState;
 use shore_sim::{
-    Action, ActionError, Event, HOST_CLIENT_ID, LinkAction, LinkEnd, NodeAction, StartError, World, WorldOutput,
+    Action, ActionError, ActorEvent, Event, EventKind, HOST_CLIENT_ID, LinkAction, LinkEnd, NodeAction, StartError,
+    World, WorldOutput,
 };
 use shore_wire::frame::encode_request;
 use shore_wire::message;
@@ -27,25 +28,35 @@ const ELECTION_STEP: Duration = Duration::from_millis(250);
 const SETTLE_TIME: Duration = Duration::from_millis(300);
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
-/// The actions that give a restarted cluster the same racks, faults and clients.
+/// The actions that give a restarted cluster the same racks and faults.
 pub fn actions(world: &World) -> Vec<Action> {
     // While the browser's storage is full, the page fills all disks that have no other fault. Do not save those faults:
     // the next visit detects a full storage again.
     let may_be_full_store = world.snapshot().nodes.iter().all(|node| node.disk_fault.is_some());
     let mut faults = share::fault_actions(world);
     faults.retain(|action| !(may_be_full_store && matches!(action, Action::Node(_, NodeAction::FillDisk))));
-    [world.broker_config_actions(), faults, world.client_actions()].concat()
+    [world.broker_config_actions(), faults].concat()
 }
 
-/// Starts a world whose nodes have just booted on their old disks, and applies [`actions`]. Returns the observer of
-/// that world, and the errors of the actions. Fails if a node cannot start.
-pub fn resume(world: &mut World, actions: Vec<Action>) -> Result<(Observer, Vec<ActionError>), StartError> {
+/// The result of [`resume`].
+pub struct Resumed {
+    pub observer: Observer,
+    /// The errors of the actions.
+    pub errors: Vec<ActionError>,
+    /// A message for each application whose results the reload changes.
+    pub crashes: Vec<String>,
+}
+
+/// Starts a world whose nodes have just booted on their old disks, applies [`actions`], and starts the applications that
+/// the world has loaded. Fails if a node cannot start.
+pub fn resume(world: &mut World, actions: Vec<Action>) -> Result<Resumed, StartError> {
     let cut_off = start_absent_brokers_last(world, &absent_brokers(world, &actions))?;
     world.start(&[], |_, _| {})?;
     remove_old_members(world);
     if actions.iter().any(is_restored_fault) {
         wait_for_full_isrs(world, &cut_off);
     }
+    let mut crashes = finish_pending_work(world);
     let mut observer = Observer::for_existing_cluster(world);
     observer.check(world);
     stop_killed_brokers(world, &actions, &mut observer);
@@ -61,7 +72,27 @@ pub fn resume(world: &mut World, actions: Vec<Action>) -> Result<(Observer, Vec<
             errors.extend(world.act(action).err());
         }
     }
-    Ok((observer, errors))
+    world.start_loaded_applications();
+    crashes.extend(world.streams_instances().filter_map(|instance| {
+        let store = instance.topology.stores.iter().find(|store| store.changelog.is_none())?;
+        let name = &instance.settings.name;
+        Some(format!("For {name}, the reload was a crash: its store {} has no changelog, and is empty.", store.name))
+    }));
+    Ok(Resumed { observer, errors, crashes })
+}
+
+/// Returns a message for each application whose work cannot be finished.
+fn finish_pending_work(world: &mut World) -> Vec<String> {
+    let finisher = world.finish_pending_work();
+    let mut events = world.events();
+    while finisher.is_some_and(|id| world.actor(id).is_some()) {
+        events.extend(step(world));
+    }
+    let problem = |event: Event| match event.kind {
+        EventKind::Actor { event: ActorEvent::Problem(problem), .. } => Some(problem),
+        _ => None,
+    };
+    events.into_iter().filter_map(problem).collect()
 }
 
 /// The brokers that were down, or cut off from a controller.

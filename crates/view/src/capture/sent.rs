@@ -90,7 +90,9 @@ pub(super) fn entry_text(entry: &RecordEntry, ledger: &Ledger, nodes: &Nodes) ->
         nodes.schemas.decode_and_truncate(&mut content, usize::MAX);
         content
     };
-    let key = key.as_ref().map(content);
-    let value = value.as_ref().map(content);
-    Some(record_text(&ledger.records().stream_of(entry).topic, key.as_ref(), value.as_ref(), ledger))
+    let mut key = key.as_ref().map(content);
+    let mut value = value.as_ref().map(content);
+    let topic = &ledger.records().stream_of(entry).topic;
+    nodes.serdes.decode(topic, key.as_mut(), value.as_mut());
+    Some(record_text(topic, key.as_ref(), value.as_ref(), ledger))
 }

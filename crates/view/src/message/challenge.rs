@@ -11,7 +11,7 @@ pub enum ChallengeUpdate {
     /// `consumers` has the actions that have added the consumers of the start state.
     Began { text: Rc<ChallengeText>, consumers: Vec<String> },
     /// The learner's set-up at the point in time that is shown.
-    SetUp { changes: Rc<[Change]>, crashed: Vec<CrashedClient> },
+    SetUp { changes: Rc<[Change]>, crashed: Vec<CrashedClient>, recreated_topics: Vec<String> },
 }
 
 /// What a test runs.

@@ -125,8 +125,10 @@ pub struct Content {
     pub bytes: Vec<u8>,
     /// The full length, before truncation.
     pub len: usize,
-    /// The JSON, if the content matches a schema of the registry.
+    /// The JSON if the content matches a schema of the registry, or the result of a Kafka Streams serde.
     pub decoded: Option<Box<Content>>,
+    /// Whether a schema of the registry has decoded the content.
+    pub has_schema: bool,
     /// Only in a record that was read with its whole content.
     pub layout: Option<Box<ByteLayout>>,
 }

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::rc::Rc;
 
+use serde::{Deserialize, Serialize};
 use shore_base::SmallMap;
 use shore_lesson::challenge::{ChallengeText, Change, CrashedClient, ProgramLine, RUNS, RunReport};
 
@@ -23,6 +24,8 @@ pub struct ChallengeState {
     pub live_rows: Vec<ProgramLine>,
     /// The clients of the set-up that are not running.
     pub crashed: Vec<CrashedClient>,
+    /// The topics that were deleted, and exist again.
+    pub recreated_topics: Vec<String>,
     /// The last test of the learner's set-up.
     pub test: Option<TestState>,
     /// The test of the reference solution. It begins when the learner's set-up has passed.
@@ -49,11 +52,21 @@ pub struct TestState {
     is_stopped: bool,
 }
 
+/// A test that has ended, as the browser stores it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct SavedTest {
+    changes: Rc<[Change]>,
+    source: Option<Rc<str>>,
+    pub runs: Vec<RunReport>,
+}
+
 /// A change of a [`ChallengeState`].
 #[derive(Clone, Debug)]
 pub enum ChallengeMsg {
     StartTest,
     StopTest,
+    /// Shows the test from before a reload.
+    RestoreTest(SavedTest),
     Tested(Solution, TestUpdate),
     SelectRun(u32),
     SetOpenRun(Option<u32>),
@@ -100,7 +113,8 @@ impl ChallengeState {
                 self.live_rows.clear();
                 self.open_run = None;
             }
-            ChallengeUpdate::SetUp { changes, crashed } => {
+            ChallengeUpdate::SetUp { changes, crashed, recreated_topics } => {
+                self.recreated_topics = recreated_topics;
                 self.crashed = crashed;
                 self.changes = changes;
                 self.shows_explanation &= self.is_solved();
@@ -117,6 +131,13 @@ impl ChallengeState {
                     ..TestState::default()
                 });
                 self.selected_run = None;
+            }
+            ChallengeMsg::RestoreTest(SavedTest { changes, source, runs }) => {
+                self.test = Some(TestState { changes, source, ..TestState::default() });
+                for run in runs {
+                    self.apply_to_own_test(TestUpdate::Run(run.into()));
+                }
+                self.update(ChallengeMsg::StopTest);
             }
             ChallengeMsg::StopTest => {
                 if let Some(test) = &mut self.test {
@@ -163,6 +184,17 @@ impl ChallengeState {
 }
 
 impl TestState {
+    /// `None` while the test runs, and if it has no results.
+    pub fn save(&self) -> Option<SavedTest> {
+        let runs = self.runs.values().map(|run| RunReport::clone(run));
+        let has_results = !self.is_running() && !self.runs.is_empty();
+        has_results.then(|| SavedTest {
+            changes: self.changes.clone(),
+            source: self.source.clone(),
+            runs: runs.collect(),
+        })
+    }
+
     /// Whether more runs will finish.
     pub fn is_running(&self) -> bool {
         !self.is_complete() && !self.is_stopped && self.error.is_none()
@@ -243,7 +275,11 @@ mod tests {
         assert!(state.is_solved() && state.shows_explanation);
         assert_eq!(state.solution_under_test(), Some(Solution::Reference));
         let change = Change { setting: Setting::Topic { topic: "new".into() }, from: None, to: Some("1".into()) };
-        state.apply(ChallengeUpdate::SetUp { changes: [change].into(), crashed: Vec::new() });
+        state.apply(ChallengeUpdate::SetUp {
+            changes: [change].into(),
+            crashed: Vec::new(),
+            recreated_topics: Vec::new(),
+        });
         assert!(state.is_test_outdated() && !state.is_solved() && !state.shows_explanation);
     }
 }

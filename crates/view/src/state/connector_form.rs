@@ -28,6 +28,7 @@ pub const TEMPLATES: [(&str, &str, &str); 6] = [
         "archive",
         "Sink: an object store (S3)",
         "connector.class=io.confluent.connect.s3.S3SinkConnector topics=TOPIC s3.bucket.name=lake flush.size=10 \
+         rotate.schedule.interval.ms=5000 timezone=UTC \
          storage.class=io.confluent.connect.s3.storage.S3Storage behavior.on.null.values=ignore \
          format.class=io.confluent.connect.s3.format.bytearray.ByteArrayFormat \
          key.converter=org.apache.kafka.connect.storage.StringConverter \

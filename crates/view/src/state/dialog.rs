@@ -1,5 +1,6 @@
 //! The open dialog, and the command that it waits for.
 
+use std::fmt;
 use std::rc::Rc;
 
 use crate::message::{ConnectorNode, SchemaDraft, TableRows};
@@ -59,6 +60,7 @@ pub enum Dialog {
     Examples,
     SaveToSandbox,
     Reset,
+    Confirm(Question),
     Help,
 }
 
@@ -83,4 +85,26 @@ pub struct SentCommand {
     pub id: u32,
     /// Why the command failed.
     pub error: Option<Rc<str>>,
+}
+
+/// Asks before the page itself discards the visitor's work.
+#[derive(Clone)]
+pub struct Question {
+    pub title: &'static str,
+    pub text: &'static str,
+    /// The label of the button that calls `on_confirm`.
+    pub action: &'static str,
+    pub on_confirm: Rc<dyn Fn()>,
+}
+
+impl PartialEq for Question {
+    fn eq(&self, other: &Self) -> bool {
+        Rc::ptr_eq(&self.on_confirm, &other.on_confirm)
+    }
+}
+
+impl fmt::Debug for Question {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.title)
+    }
 }

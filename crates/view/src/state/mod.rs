@@ -25,8 +25,8 @@ use std::rc::Rc;
 use shore_base::SmallMap;
 use shore_lesson::{LessonText, SequenceFilter};
 
-pub use self::challenge::{ChallengeMsg, ChallengeState, TestState};
-pub use self::dialog::{Dialog, SentCommand};
+pub use self::challenge::{ChallengeMsg, ChallengeState, SavedTest, TestState};
+pub use self::dialog::{Dialog, Question, SentCommand};
 pub use self::filter::{EventCategory, Filter, RANGES};
 pub use self::flow::{FlowMsg, FlowState};
 pub use self::incident::IncidentState;

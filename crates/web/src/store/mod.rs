@@ -15,6 +15,7 @@ use shore_base::{Collect, NodeId, Random, Uuid};
 use shore_broker::node_directory;
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{FileEntry, FileName, ReadRange, StoreCall, StoreError, StoreOp, StoreReply, Token};
+use shore_sim::saved::{self, SavedApplications};
 use wasm_bindgen::JsValue;
 use wasm_bindgen_futures::{JsFuture, future_to_promise};
 
@@ -102,6 +103,11 @@ impl Store {
         matches!(self.backend, Backend::Memory(_))
     }
 
+    /// Whether the store is in IndexedDB, where a reload ends the cluster without a clean stop.
+    pub fn is_in_browser(&self) -> bool {
+        matches!(self.backend, Backend::Indexed(_))
+    }
+
     /// The size of all files. 0 for a directory that JavaScript manages.
     pub fn bytes(&self) -> u64 {
         match &self.backend {
@@ -171,10 +177,33 @@ impl Store {
 
     /// Empty if the file cannot be read.
     pub async fn read_range(&self, range: ReadRange) -> Vec<u8> {
+        self.load(range).await.unwrap_or_default()
+    }
+
+    async fn load(&self, range: ReadRange) -> Result<Vec<u8>, StoreError> {
         match self.execute(vec![StoreCall::Load { token: Token(0), reads: vec![range] }]).await.pop() {
-            Some(StoreReply::Loaded { result: Ok(loaded), .. }) => loaded.concat(),
-            _ => Vec::new(),
+            Some(StoreReply::Loaded { result, .. }) => Ok(result?.concat()),
+            _ => Ok(Vec::new()),
         }
+    }
+
+    /// Reads the applications and the external systems.
+    pub async fn read_applications(&self) -> Result<SavedApplications, StoreError> {
+        let mut applications = SavedApplications::default();
+        for name in saved::FILES {
+            match self.load(ReadRange { file: name.into(), position: 0, len: i32::MAX as u64 }).await {
+                Ok(bytes) => applications.read_file(name, &bytes).map_err(|error| StoreError::Failed(error.into()))?,
+                Err(StoreError::NotFound(_)) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(applications)
+    }
+
+    /// Deletes the applications and the external systems.
+    pub async fn delete_applications(&self) -> Result<(), StoreError> {
+        let ops = saved::FILES.map(|name| StoreOp::Delete { file: name.into() });
+        self.write_with_notes(ops.into(), Notes::new()).await
     }
 
     /// Deletes the files of a node.
@@ -216,6 +245,12 @@ impl Store {
             Backend::Files(files) => files.close().await.map(drop),
         }
     }
+}
+
+/// The ops that replace the `stored` applications by the `current` ones.
+pub fn application_changes(current: &SavedApplications, stored: &SavedApplications) -> Vec<StoreOp> {
+    let changed = current.changed_files(stored).into_iter();
+    changed.map(|(name, bytes)| StoreOp::Replace { file: name.into(), bytes }).collect()
 }
 
 fn random_cluster_id() -> Uuid {

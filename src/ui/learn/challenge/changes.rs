@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_lesson::challenge::{Change, CrashedClient, Difference};
+use shore_lesson::challenge::{Change, CrashedClient, Difference, Setting};
 use shore_view::message::{Command, Start, encode};
 use yew::prelude::*;
 
@@ -15,6 +15,7 @@ pub struct ChangesProps {
     pub file: Rc<str>,
     pub changes: Rc<[Change]>,
     pub crashed: Vec<CrashedClient>,
+    pub recreated_topics: Vec<String>,
     /// False after a rewind and during a restart, when `changes` may not be the latest ones.
     pub can_undo: bool,
 }
@@ -28,19 +29,23 @@ pub fn Changes(props: &ChangesProps) -> Html {
         let file = props.file.clone();
         let all = props.changes.clone();
         let removed = removed.to_vec();
-        Callback::from(move |_| {
+        Callback::from(move |()| {
             let remaining: Vec<&Change> = all.iter().filter(|change| !removed.contains(change)).collect();
             link.restart(Start::Lesson { file: file.clone(), saved: Some(encode(&remaining).into()) });
         })
     };
     let item = |change: &Change| {
         let label = format!("Undo: {}", change.title().replace('`', ""));
+        let undo = restart_without(std::slice::from_ref(change));
+        let has_typed_text = change.listing().is_some() || matches!(change.setting, Setting::Connector { .. });
+        let question =
+            ["Undo this change?", "This discards the code or the config that you have written for it.", "Undo"];
+        let onclick = if has_typed_text { ui.on_confirmed(question, undo) } else { undo.reform(drop) };
         html! {
             <li>
                 { describe(change) }
                 <button class="button plain slim icon" aria-label={label} disabled={!props.can_undo}
-                    title="Starts the cluster again without this change"
-                    onclick={restart_without(std::slice::from_ref(change))}>
+                    title="Starts the cluster again without this change" {onclick}>
                     { icon(icons::UNDO) }
                 </button>
             </li>
@@ -57,6 +62,13 @@ pub fn Changes(props: &ChangesProps) -> Html {
             </li>
         }
     };
+    let recreated_item = |topic: &String| {
+        let text = " was deleted here, and exists again. That does not count: each test run has its original records.";
+        html! { <li><p><code>{ topic }</code>{ text }</p></li> }
+    };
+    let notes = props.crashed.iter().map(crashed_item).chain(props.recreated_topics.iter().map(recreated_item));
+    let question = ["Start over?", "This discards all your changes, including code and connectors.", "Start over"];
+    let start_over = ui.on_confirmed(question, restart_without(&props.changes));
     html! {
         <section class="changes" aria-label="Your changes">
             <h2>{ "Your changes" }</h2>
@@ -65,12 +77,12 @@ pub fn Changes(props: &ChangesProps) -> Html {
                     { "None yet. Click the name of a client, a group, a topic or a partition, or use the terminal." }
                 </p>
             }
-            <ul>{ for props.changes.iter().map(item).chain(props.crashed.iter().map(crashed_item)) }</ul>
+            <ul>{ for props.changes.iter().map(item).chain(notes) }</ul>
             if !props.changes.is_empty() {
                 <button class="button slim" title="Starts the cluster again with your changes"
-                    disabled={!props.can_undo} onclick={restart_without(&[])}>{ "Rerun" }</button>
+                    disabled={!props.can_undo} onclick={restart_without(&[]).reform(drop)}>{ "Rerun" }</button>
             }
-            <button class="button plain slim" onclick={restart_without(&props.changes)}>{ "Start over" }</button>
+            <button class="button plain slim" onclick={start_over}>{ "Start over" }</button>
         </section>
     }
 }

@@ -73,6 +73,7 @@ pub fn ChallengeColumn(props: &Props) -> Html {
             reveal_all(".challenge .runs");
         }
     });
+    use_saved_test(props, is_testing);
     let hints = &state.text.hints[..shown_hints(props)];
     use_effect_with(hints.len(), |_| reveal_all(".challenge:focus-within .hint:last-child"));
     let chapter = if is_shared { "A shared challenge" } else { &header.chapter };
@@ -109,6 +110,22 @@ pub fn ChallengeColumn(props: &Props) -> Html {
             <footer>{ buttons(&ui, props, course.as_deref()) }</footer>
         </section>
     }
+}
+
+/// Keeps the results of the last test over a reload.
+#[hook]
+fn use_saved_test(props: &Props, is_testing: bool) {
+    let ui = use_ui();
+    let state = props.state.clone();
+    use_effect_with((props.file.clone(), is_testing), move |(file, _)| {
+        if let Some(test) = state.test.as_ref().and_then(TestState::save) {
+            saved::set_test(file, test);
+        } else if state.test.is_none()
+            && let Some(test) = saved::test(file)
+        {
+            ui.send(Msg::Challenge(ChallengeMsg::RestoreTest(test)));
+        }
+    });
 }
 
 fn problem(ui: &Ui, state: &ChallengeState) -> Html {

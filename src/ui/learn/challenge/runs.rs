@@ -80,7 +80,10 @@ fn report(ui: &Ui, run: &Rc<RunReport>, is_open: bool) -> Html {
         count => format!("broke {}", text::count(count, "guarantee")),
     };
     // The verdict comes first, because a long timeline would push it out of view.
-    let (verdicts, timeline): (Vec<_>, Vec<_>) = run.steps.iter().partition(|it| it.kind == StepKind::BrokenGuarantee);
+    let (mut verdicts, timeline): (Vec<_>, Vec<_>) =
+        run.steps.iter().partition(|it| it.kind == StepKind::BrokenGuarantee);
+    // One mistake can break two guarantees in the same way.
+    verdicts.dedup();
     let toggle = on_open(ui, Some(run).filter(|_| !is_open));
     html! {
         <div class="run-report" role="group" aria-label="Report">
@@ -89,7 +92,7 @@ fn report(ui: &Ui, run: &Rc<RunReport>, is_open: bool) -> Html {
                 <p class="muted">{ "This run had no faults." }</p>
             }
             <ol>{ for verdicts.iter().map(|it| step(ui, it, is_open)) }</ol>
-            <button class="button" onclick={toggle}>
+            <button class="button" hidden={run.recording.is_empty()} onclick={toggle}>
                 { if is_open { "Close this run" } else { "Open this run" } }
             </button>
             <ol>{ for timeline.iter().map(|it| step(ui, it, is_open)) }</ol>

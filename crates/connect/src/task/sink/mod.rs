@@ -5,7 +5,7 @@ mod config;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::task::Poll;
 
-use shore_app::ClientId;
+use shore_app::{ClientId, PendingWork};
 use shore_base::{Duration, Instant};
 use shore_client::{ClientConfig, Commit, ConsumedRecord, ConsumerConfig, ConsumerEvent, Records, TopicPartition};
 
@@ -104,6 +104,13 @@ impl SinkTask {
                     self.sink.discard(partition);
                 }
             }
+            // The topic was created again.
+            ConsumerEvent::Positioned { tp, offset, .. } if self.delivered.get(&tp) > Some(&offset) => {
+                self.delivered.remove(&tp);
+                self.committable.remove(&tp);
+                self.batch.polled.retain(|records| records.tp != tp);
+                self.sink.discard(&tp);
+            }
             ConsumerEvent::CommitFailed { .. } => self.schedule_commit(context),
             ConsumerEvent::Failed { what, error }
                 if self.consumer.is_some_and(|id| context.clients.consumer(id).state() == "fatal") =>
@@ -120,6 +127,20 @@ impl SinkTask {
         self.finish_batch(task, context);
         self.commit(consumer, context);
         context.clients.close(context.clock.now, consumer);
+    }
+
+    /// If `work` has the undelivered dead letters, a batch that waits only for them counts as finished.
+    pub(super) fn collect_pending_work(&self, has_dead_letters: bool, work: &mut PendingWork) {
+        let mut offsets = self.committable.clone();
+        if has_dead_letters && self.batch.unconverted.is_empty() && self.batch.converted.is_empty() {
+            for Records { tp, records } in &self.batch.polled {
+                let next = self.sink.first_buffered(tp).or(records.last().map(|last| last.offset + 1));
+                offsets.extend(next.map(|next| (tp.clone(), next)));
+            }
+        }
+        for (tp, offset) in offsets {
+            work.add_offset(&self.config.group, tp, offset);
+        }
     }
 
     pub(super) fn timers(&self, task: &Common) -> Vec<Option<Instant>> {

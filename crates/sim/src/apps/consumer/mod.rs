@@ -8,8 +8,8 @@ use std::collections::VecDeque;
 use std::task::Poll;
 
 use shore_app::{
-    ActorEvent, ActorState, Application, ClientId, Clock, Context, HttpResponse, Output, assigned_partitions,
-    consumer_event, producer_event,
+    ActorEvent, ActorState, Application, ClientId, Clock, Context, HttpResponse, Output, PendingWork,
+    assigned_partitions, consumer_event, producer_event,
 };
 use shore_base::{Duration, Instant, Random, earlier};
 use shore_client::{
@@ -268,6 +268,18 @@ impl Application for ConsumerApp {
         self.consumer.close(now);
         if let Some(producer) = &mut self.dead_letters {
             producer.close(now);
+        }
+    }
+
+    fn collect_pending_work(&self, work: &mut PendingWork) {
+        if let Some(producer) = &self.dead_letters {
+            work.add_producer(producer);
+        }
+        let commits = self.spec.auto_commit.is_some() || self.spec.commit.is_some();
+        if commits && self.spec.protocol != GroupProtocol::Share {
+            for commit in self.consumer.uncommitted() {
+                work.add_offset(&self.spec.group, commit.tp, commit.offset);
+            }
         }
     }
 

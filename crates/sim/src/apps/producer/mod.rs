@@ -7,8 +7,8 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 use shore_app::{
-    ActionId, ActorEvent, ActorState, Application, ClientId, Clock, Context, HttpResponse, LocalFiles, Output, Rate,
-    producer_event,
+    ActionId, ActorEvent, ActorState, Application, ClientId, Clock, Context, HttpResponse, LocalFiles, Output,
+    PendingWork, Rate, producer_event,
 };
 use shore_base::{Duration, Instant, Random, SmallMap, earlier};
 use shore_client::{ClientConfig, Input, Producer, ProducerConfig, ProducerEvent, Record, SendError};
@@ -47,6 +47,8 @@ pub(crate) struct ProducerApp {
     /// The `send` actions that wait for a result, by record number.
     pending_actions: SmallMap<u64, ActionId>,
     events: VecDeque<ActorEvent>,
+    /// Why the producer has stopped generating records, until the host knows it.
+    failure: Option<String>,
 }
 
 impl ProducerApp {
@@ -84,6 +86,7 @@ impl ProducerApp {
             stopping: false,
             pending_actions: SmallMap::new(),
             events: VecDeque::new(),
+            failure: None,
         };
         app.schedule_next_record(now);
         app
@@ -104,6 +107,17 @@ impl ProducerApp {
         self.spec.rate = rate;
         self.rate_start = (now, self.sent);
         self.schedule_next_record(now);
+    }
+
+    /// How many records a successor must not send again to reach the limit.
+    pub fn settled_records(&self) -> u64 {
+        if self.keeps_buffer_in_reload() { self.sent } else { self.sent - self.producer.unfinished() }
+    }
+
+    /// Only a limit needs an exact count. The backlog of an outage is generated again, because it must wait for its broker.
+    fn keeps_buffer_in_reload(&self) -> bool {
+        let has_backlog = self.producer.unfinished() > self.spec.rate.in_1000_seconds().div_ceil(1_000);
+        self.spec.limit.is_some() && self.spec.is_idempotent() && self.transactions.is_none() && !has_backlog
     }
 
     fn has_reached_limit(&self) -> bool {
@@ -215,6 +229,7 @@ impl ProducerApp {
 
     fn stop_generating(&mut self, problem: String) {
         self.next_record_at = None;
+        self.failure = Some(problem.clone());
         self.events.push_back(ActorEvent::Problem(problem));
     }
 
@@ -308,6 +323,9 @@ impl Application for ProducerApp {
         if let Some(event) = self.events.pop_front() {
             return Some(Output::Event(event));
         }
+        if let Some(reason) = self.failure.take() {
+            return Some(Output::Failure(reason));
+        }
         if let Some(request) = self.serializer.as_mut().and_then(|serializer| serializer.registry.next_request()) {
             return Some(Output::HttpRequest(0, request));
         }
@@ -331,6 +349,12 @@ impl Application for ProducerApp {
         self.stopping = true;
         if self.transactions.is_none() {
             self.producer.close(now);
+        }
+    }
+
+    fn collect_pending_work(&self, work: &mut PendingWork) {
+        if self.keeps_buffer_in_reload() {
+            work.add_producer(&self.producer);
         }
     }
 

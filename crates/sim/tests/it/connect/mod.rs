@@ -6,7 +6,7 @@ mod player;
 
 use std::fs;
 
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 use shore_connect::{Config, testing};
 
 use self::player::Player;
@@ -64,6 +64,21 @@ fn transforms_have_the_results_of_kafka() {
         }
     }
     check_differences("transforms", &differences);
+}
+
+#[test]
+fn flatten_limits_the_size_of_its_names() {
+    let config = Config::from([("type".to_owned(), "org.apache.kafka.connect.transforms.Flatten$Value".to_owned())]);
+    let transform = testing::transform(&config).unwrap();
+    let row: Map<_, _> = (0..1_000).map(|number| (number.to_string(), 1.into())).collect();
+    let leaves: Map<_, _> = (0..12).map(|number| (number.to_string(), row.clone().into())).collect();
+    let flatten = |key: String| {
+        let value = json!({ "schema": null, "payload": { key: leaves } });
+        transform(&json!({ "topic": "t", "partition": 0, "offset": 0, "value": value }).to_string())
+    };
+    let flat = flatten("k".to_owned());
+    assert!(flat.contains(r#""k.11.999":1"#), "{flat:.300}");
+    assert!(flatten("k".repeat(400)).contains("exceed 4 MiB"));
 }
 
 #[test]

@@ -56,7 +56,7 @@ impl Capture<'_> {
         found.retain(|record| !record.is_marker());
         let found = &found[found.len().saturating_sub(MAX_RECORDS)..];
         let describe = |record: &Rc<Record>| {
-            let has_schema = record.key.iter().chain(&record.value).any(|content| content.decoded.is_some());
+            let has_schema = record.key.iter().chain(&record.value).any(|content| content.has_schema);
             let user = user.filter(|_| !has_schema);
             let decoded = user.and_then(|(topology, id)| values::decode(record, id, topology, self.ledger));
             LaneRecord {

@@ -44,7 +44,7 @@ pub fn read(query: &RecordQuery, world: &World, nodes: &Nodes, recovered: &mut R
     if sources.is_empty() && offline.is_empty() {
         return None;
     }
-    let mut page = decode_page(read_page(query, sources), nodes);
+    let mut page = decode_page(read_page(query, sources), &topic.name, nodes);
     if !offline.is_empty() {
         page.error = Some(format!("No broker has the log of partition {}", offline.join(", ")).into());
     }
@@ -61,7 +61,7 @@ pub(super) fn read_with_uncommitted(
     let topic = nodes.metadata()?.topics.iter().find(|topic| *topic.name == *query.topic)?;
     let partition = topic.partitions.iter().find(|view| Some(view.partition) == query.partition)?;
     let source = Source::find(world, nodes, recovered, topic, partition)?.with_uncommitted();
-    Some(decode_page(read_page(query, vec![source]), nodes))
+    Some(decode_page(read_page(query, vec![source]), &topic.name, nodes))
 }
 
 /// A single record, with up to `MAX_DETAIL_BYTES` of each part. `None` if the log has no readable record at `offset`.
@@ -87,6 +87,7 @@ pub fn record_at(
         content.layout = nodes.schemas.layout(content).map(Box::new);
         nodes.schemas.decode_and_truncate(content, MAX_DETAIL_BYTES);
     }
+    nodes.serdes.decode(&topic.name, record.key.as_mut(), record.value.as_mut());
     Some(record)
 }
 
@@ -103,11 +104,12 @@ pub(super) fn read_first_partition(topic: &str, from: i64, world: &World, nodes:
 }
 
 /// Decoding comes last, because a cursor reads many more records than the page gets.
-fn decode_page(mut page: RecordPage, nodes: &Nodes) -> RecordPage {
+fn decode_page(mut page: RecordPage, topic: &str, nodes: &Nodes) -> RecordPage {
     for record in page.records.iter_mut().map(Rc::make_mut) {
         for content in record.key.iter_mut().chain(&mut record.value) {
             nodes.schemas.decode_and_truncate(content, MAX_PREVIEW_BYTES);
         }
+        nodes.serdes.decode(topic, record.key.as_mut(), record.value.as_mut());
     }
     page
 }

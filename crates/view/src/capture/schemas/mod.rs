@@ -78,6 +78,7 @@ impl Schemas {
     pub fn decode_and_truncate(&self, content: &mut Content, max_len: usize) {
         if !content.is_truncated() {
             content.decoded = self.to_json(&content.bytes).map(|json| Box::new(Content::new(json.as_bytes(), max_len)));
+            content.has_schema = content.decoded.is_some();
         }
         content.bytes.truncate(max_len);
     }

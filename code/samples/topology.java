@@ -1,0 +1,1 @@
+// Write a Kafka Streams topology with `builder`, or paste a whole program.

@@ -1,0 +1,106 @@
+// Each dialog works with its defaults, and with each choice of each of its lists.
+import assert from 'node:assert/strict';
+import { test } from './fixtures.mjs';
+import {
+  dialog,
+  panel,
+  setSpeed,
+  sharedRoute,
+  showGroup,
+  showPartition,
+  showTopic,
+  until,
+  waitForClock,
+} from './page.mjs';
+
+const CLUSTER = sharedRoute(3, [
+  'create-topic name=orders partitions=2',
+  'create-topic name=copies partitions=1',
+  'add-producer name=shop topic=orders rate=0.2',
+  'add-consumer name=billing-1 group=billing topics=orders',
+  'add-consumer name=jobs-1 group=jobs topics=orders protocol=share',
+  'reset-offsets group=idle topic=orders offset=0',
+  'sql text="CREATE TABLE customers (id serial PRIMARY KEY); INSERT INTO customers VALUES (100)"',
+  String.raw`add-streams-app name=app source="builder.stream(\"orders\").to(\"copies\");"`,
+]);
+
+const press = (within, name) => within.getByRole('button', { name, exact: true }).first().click();
+const onStage = (name) => (page) => press(page, name);
+const inFlow = (name) => (page) => press(page, 'Flow').then(() => press(page, name));
+const inPanel = (show, name) => async (page) => {
+  if (!(await panel(page).isVisible())) await show(page);
+  await press(panel(page), name);
+};
+const ofTopic = (name) => inPanel((page) => showTopic(page, 'orders'), name);
+const ofPartition = (name) => inPanel((page) => showPartition(page, 'orders', 0), name);
+
+const DIALOGS = {
+  'Add a producer': onStage('Add producer'),
+  'Add a consumer': onStage('Add consumer'),
+  'Add a processor': onStage('Add processor'),
+  'Settings of a producer': inPanel(onStage('Producer shop'), 'Settings'),
+  'Settings of a consumer': inPanel(onStage('Consumer billing-1'), 'Settings'),
+  'Settings of a share consumer': inPanel(onStage('Consumer jobs-1'), 'Settings'),
+  'Reset the offsets': inPanel((page) => showGroup(page, 'idle'), 'Reset offsets'),
+  'Configs of a share group': inPanel((page) => showGroup(page, 'jobs'), /configs/i),
+  'Send a record': ofTopic('Send a record'),
+  'Add partitions': ofTopic('Add partitions'),
+  'Configs of a topic': ofTopic(/configs/i),
+  Reassign: ofPartition(/^Reassign/),
+  'Assign racks': onStage('Assign racks'),
+  'Rolling restart': onStage('Rolling restart'),
+  'Add a connector': inFlow('Add connector'),
+};
+
+for (const [title, open] of Object.entries(DIALOGS)) {
+  test(`${title} works with its defaults and each choice`, { tag: '@long' }, async ({ page }) => {
+    await page.goto(CLUSTER);
+    await page.locator('.flow').waitFor();
+    await press(page, 'Brokers');
+    await setSpeed(page, 10);
+    await openUnfolded(page, open);
+    const lists = dialog(page).locator('select:visible');
+    const choices = await lists.evaluateAll((all) =>
+      all.flatMap(({ options }, list) =>
+        [...options].filter(({ selected }) => !selected).map(({ label }) => [list, label]),
+      ),
+    );
+    await accept(page, 'the defaults');
+    for (const [list, label] of choices.reverse()) {
+      await openUnfolded(page, open);
+      // An earlier choice can rule out a later one, such as an assignor that a new member of the group lacks.
+      const labels = await lists.nth(list).locator('option').allInnerTexts();
+      if (labels.includes(label)) await lists.nth(list).selectOption({ label });
+      await accept(page, label);
+    }
+    if (title === 'Add a connector')
+      await page
+        .locator('.flow')
+        .getByText(/\.bin$/)
+        .first()
+        .waitFor();
+  });
+}
+
+test('an example does not claim to come from a shared link', { tag: '@long' }, async ({ page }) => {
+  await page.goto(CLUSTER);
+  await press(page, 'Examples');
+  await dialog(page).getByText('Job queue').click();
+  await page.getByText('This is the example “Job queue”').first().waitFor();
+});
+
+async function openUnfolded(page, open) {
+  await open(page);
+  await dialog(page).locator('[type=submit]').waitFor();
+  for (const summary of await dialog(page).locator('summary').all()) await summary.click();
+}
+
+/** The dialog must close, and nothing may fail afterwards. */
+async function accept(page, choice) {
+  await dialog(page).locator('[type=submit]').click();
+  const refusal = dialog(page).getByRole('alert');
+  await until(async () => (await dialog(page).count()) === 0 || (await refusal.count()) > 0);
+  assert.deepEqual(await refusal.allInnerTexts(), [], choice);
+  await waitForClock(page, 8);
+  assert.doesNotMatch(await page.getByRole('main').innerText(), /[A-Z]+_[A-Z_]+|Exception|failed/, choice);
+}
