@@ -33,7 +33,10 @@ async function build({ isDev }) {
   if (!isDev) shrinkWasm(core);
   await buildHost();
   buildTypes();
-  cpSync(join(root, 'LICENSE'), join(js, 'LICENSE'));
+  const documents = ['actions', 'CONNECT', 'FIDELITY', 'SCHEMAS', 'STREAMS', 'streams-api'].map(
+    (name) => `docs/${name}.md`,
+  );
+  for (const path of ['LICENSE', ...documents]) cpSync(join(root, path), join(js, path));
 }
 
 /**

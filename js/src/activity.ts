@@ -62,6 +62,7 @@ export interface Observer {
   substituted(original: CoreClient, substitute: CoreClient, closed: Promise<unknown>): void;
   handling(handler: Handler): void;
   handled(handler: Handler): void;
+  finishedExternalCall(point: ExternalPoint): void;
   /** The program continues when the result resolves. */
   reached(point: ExternalPoint): Promise<unknown>;
   /** A consumer has emitted `CRASH`, and does not restart. */

@@ -14,9 +14,12 @@ export interface ExternalPoint {
 
 type Method = (...args: unknown[]) => unknown;
 
+/** The fake behind each wrapper. A pool must recognize the connection that it gets back. */
+const fakes = new WeakMap<object, object>();
+
 /** `self` is the object that has `fake` as a method. */
 export function wrapExternal<T extends object>(host: ClusterHost, name: string, fake: T, self?: object): T {
-  return new Proxy(fake, {
+  const wrapper = new Proxy(fake, {
     // A method gets the fake itself as `this`, so its own calls are not interrupted.
     apply: (method, _, args) => callExternal(host, name, method as Method, self, args),
     get(target, key) {
@@ -28,29 +31,41 @@ export function wrapExternal<T extends object>(host: ClusterHost, name: string, 
     },
     set: (target, key, value) => Reflect.set(target, key, value),
   });
+  fakes.set(wrapper, fake);
+  return wrapper;
 }
 
 function callExternal(host: ClusterHost, name: string, method: Method, self: unknown, args: unknown[]): unknown {
   const caller = currentCaller();
-  const call = () => method.apply(self, args);
-  if (caller === TEST) return call();
-  // The promise never settles if the caller has crashed.
-  const reach = (side: ExternalPoint['side']) =>
-    host.track(
-      async () => host.activity?.observer?.reached({ caller, side, method: name, args }),
-      'work',
-      caller.process,
+  const call = () =>
+    method.apply(
+      self,
+      args.map((arg) => fakes.get(arg as object) ?? arg),
     );
+  // A result with calls of its own is a connection, a transaction or a collection.
+  const wrap = (value: unknown) => (hasAsyncMethod(value) ? wrapExternal(host, `${name}()`, value as object) : value);
+  const reach = (side: ExternalPoint['side']) => reachPoint(host, { caller, side, method: name, args });
   // Whether another function is asynchronous is only known from its result.
-  const result = isAsync(method) ? reach('before').then(call) : call();
-  return isPromise(result) ? result.finally(() => reach('after')) : result;
+  const result = isAsync(method) && caller !== TEST ? reach('before').then(call) : call();
+  return isPromise(result) ? result.finally(() => reach('after')).then(wrap) : wrap(result);
+}
+
+/** Never settles if the caller has crashed. */
+async function reachPoint(host: ClusterHost, point: ExternalPoint): Promise<void> {
+  if (point.caller === TEST) return;
+  const observer = host.activity?.observer;
+  // The service can crash as soon as the call is tracked, and the report must then have this call.
+  if (point.side === 'after') observer?.finishedExternalCall(point);
+  await host.track(async () => observer?.reached(point), 'work', point.caller.process);
 }
 
 function hasAsyncMethod(value: unknown): boolean {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return false;
+  if (typeof value !== 'object' || value === null || Array.isArray(value) || ArrayBuffer.isView(value)) return false;
+  if (fakes.has(value)) return false;
   const owners = [value, Object.getPrototypeOf(value) ?? {}];
   const properties = owners.flatMap((owner) => Object.values(Object.getOwnPropertyDescriptors(owner)));
-  return properties.some((property) => isAsync(property.value));
+  // The mock functions of Jest and Vitest hide whether they are asynchronous.
+  return properties.some(({ value: method }) => isAsync(method) || method?._isMockFunction === true);
 }
 
 // `instanceof` would fail in Jest, whose tests have their own globals.

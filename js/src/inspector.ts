@@ -243,9 +243,10 @@ function subscribedTopicsOf({ memberMetadata }: MemberDescription): string[] {
 
 /** Each type of group has its own API, to which the other types are unknown. */
 export async function describeAnyGroup(group: string, call: <T>(call: AdminCall) => Promise<T>): Promise<GroupSummary> {
-  const { state, members } = await call<GroupDescription>({ type: 'describeGroup', group });
+  const { state, members, protocolType } = await call<GroupDescription>({ type: 'describeGroup', group });
   const ids = members.map(({ memberId }) => memberId);
-  const classic = { state, members: ids, topics: members.flatMap(subscribedTopicsOf) };
+  const topics = protocolType === 'consumer' ? members.flatMap(subscribedTopicsOf) : [];
+  const classic = { state, members: ids, topics };
   if (state !== 'Dead') return classic;
   const [consumerGroup] = await call<Membership[]>({ type: 'describeConsumerGroup', group });
   if (consumerGroup) return consumerGroup;

@@ -503,6 +503,17 @@ export class KafkaShore implements AsyncDisposable {
     return this.#inspect((inspector) => inspector.transactions());
   }
 
+  /** Runs a `SELECT` in the simulated database of Kafka Connect. Decimals and times are strings. */
+  async query(select: string): Promise<Record<string, string | number | boolean | null>[]> {
+    check('a query', select, NAME);
+    return JSON.parse(this.#hostOrThrow().use((cluster) => cluster.query(select)));
+  }
+
+  /** The text of the simulated files of Kafka Connect by path, and of its objects by `s3://bucket/key`. */
+  async files(): Promise<Record<string, string>> {
+    return JSON.parse(this.#hostOrThrow().use((cluster) => cluster.externalFiles()));
+  }
+
   /** The cluster's wall clock, in milliseconds since 1970. `fastForward` puts it ahead of `Date.now()`. */
   now(): number {
     return this.#host.wall;

@@ -25,6 +25,8 @@ interface PollOptions extends WaitOptions {
 
 /** Below the 5 seconds after which Jest and Vitest end a test, because their error says nothing about the state. */
 const DEFAULT_TIMEOUT_MILLIS = 4_000;
+const REAL_CLOCK_HINT =
+  "A session timeout or a commit interval can take 30 s. The option clock: 'auto' skips that time.";
 /** One wait skips at most this much time. It is enough for several session and request timeouts in a row. */
 const MAX_SKIPPED_MILLIS = 300_000;
 /** A query gets this much time even after the deadline. */
@@ -161,7 +163,8 @@ class Poller<T> {
     const state = described ?? this.#lastError?.message ?? 'The brokers do not respond.';
     const elapsed = formatSeconds(this.#host.wall - this.#startedAt);
     const problem = `Timed out waiting for ${goal}, after ${elapsed} on the cluster's clock.`;
-    return new WaitTimeoutError(`${problem} ${state}${describeProgram(this.#host)}`);
+    const hint = this.#host.activity ? '' : `\n${REAL_CLOCK_HINT}`;
+    return new WaitTimeoutError(`${problem} ${state}${describeProgram(this.#host)}${hint}`);
   }
 }
 

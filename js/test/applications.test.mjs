@@ -30,6 +30,8 @@ for (const host of Object.keys(HOSTS)) {
     // A start script can run again.
     await act(cluster, KINDS.find(({ id }) => id === 'streams').add[0]);
     await checkInput(cluster, 2);
+    assert.deepEqual(await (await cluster.request('/query', 'SELECT count(*) FROM t')).json(), [{ count: 2 }]);
+    assert.deepEqual(await (await cluster.request('/files')).json(), { 'f.txt': 'v1\nv2\n' });
     await checkFailures(cluster, cluster.log);
   });
 
@@ -50,9 +52,17 @@ for (const host of Object.keys(HOSTS)) {
       });
     assert.equal(await put(`${urls['schema-registry']}/config`, 'kafka:8081', { compatibility: 'FULL' }), 200);
     assert.equal(await put(`${urls['schema-registry']}/config`, 'other:8081', {}), 403);
-    const config = { 'connector.class': 'FileStreamSource', file: 'f', topic: 't' };
+    const config = {
+      'connector.class': 'FileStreamSource',
+      file: 'f',
+      topic: 't',
+      'value.converter': 'AvroConverter',
+      'value.converter.schema.registry.url': urls['schema-registry'],
+    };
     assert.equal(await put(`${urls.connect}/connectors/lines/config`, 'kafka', config), 201);
     assert.deepEqual(await (await request('/connectors')).json(), ['lines']);
+    await act({ request }, 'append-line file=f line=a');
+    await until(async () => (await fetch(`${urls['schema-registry']}/subjects/t-value/versions`)).ok);
     await act({ request }, 'vanish actor=worker-1');
     const action = await fetch(`${urls.connect}/actions`, { method: 'POST', body: 'kill-node node=1' });
     assert.equal(action.status, 503, 'a port without a password takes no actions');
@@ -81,6 +91,9 @@ test('the package: applications continue after restore() and listen(), and end w
   await checkInput(cluster, 2);
   await shore.listen();
   await checkInput(cluster, 3);
+  assert.deepEqual(await shore.query("SELECT * FROM t WHERE id = 'v3';"), [{ id: 'v3' }]);
+  assert.deepEqual(await shore.files(), { 'f.txt': 'v1\nv2\nv3\n' });
+  await assert.rejects(shore.query('DELETE FROM t'), { code: 'INVALID_OPTION', message: /must be a SELECT/ });
   await shore.reset();
   await assert.rejects(shore.actions.stop({ actor: 'streams' }), /no client called streams/);
   await assert.rejects(shore.actions.sql({ text: 'DROP TABLE t' }), /does not exist/);

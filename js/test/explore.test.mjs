@@ -517,6 +517,33 @@ test('a service crashes between two calls of a fake, and makes no call afterward
   assert.match(report, /threw: charged,charged,done\n/);
 });
 
+test("the report has the last call of a pool's connection, whose methods are mocks", async () => {
+  const claimsFirst = async (shore) => {
+    const steps = [];
+    const insert = Object.assign((step) => Promise.resolve(steps.push(step)), { _isMockFunction: true });
+    const original = { insert };
+    const pool = shore.external('pool', {
+      connect: async () => original,
+      release: (used) => assert.equal(used, original),
+    });
+    const eachMessage = async () => {
+      const connection = await pool.connect();
+      if (steps.length === 0) await connection.insert('claimed').then(() => connection.insert('done'));
+      pool.release(connection);
+    };
+    await send(1);
+    await shore.service('billing', ({ kafka }) => runConsumer(kafka(QUIET), { eachMessage }));
+    await shore.waitUntilConsumed('billing');
+    assert.deepEqual(steps, ['claimed', 'done']);
+  };
+  for (const seed of [1, 101, 201]) {
+    await assert.rejects(
+      explore({ seed, faults: ['crashes'] }, claimsFirst),
+      /after pool.connect\(\).insert\("claimed"\)/,
+    );
+  }
+});
+
 test('the report says what another instance did during a pause', async () => {
   const report = await reportOf('seed=1 long-pause@external:1', async (shore) => {
     const write = shore.external('write', async () => {});
@@ -557,4 +584,18 @@ test('a handler without a fake causes one warning', async (context) => {
   const { skipped } = await explore({ runs: 1, faults: ['pauses'] }, withoutFake);
   assert.match(skipped.join(), /the handlers of 'unmarked' call no fake of shore.external/);
   assert.equal(warn.mock.callCount(), 1);
+});
+
+test('removing faults ends after a limited real time', async (context) => {
+  const realNow = performance.now.bind(performance);
+  let runs = 0;
+  // Each run seems to take a minute.
+  context.mock.method(performance, 'now', () => realNow() + 60_000 * runs);
+  const failsWithFaults = async () => {
+    await send(5);
+    runs += 1;
+    assert.notEqual(runs, 2);
+  };
+  await assert.rejects(explore({ timeout: 600_000 }, failsWithFaults), /stops removing them after 20000 ms/);
+  assert.ok(runs <= 3, `${runs} runs`);
 });

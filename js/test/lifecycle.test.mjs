@@ -255,6 +255,11 @@ test('all clusters of a process share the core of the first call', () => {
   assert.deepEqual([status, stdout, stderr], [0, 'INVALID_OPTION\n', '']);
 });
 
+test('the index page of a development server gives a hint for Vite', async () => {
+  const wasm = new Response('<!doctype html>', { headers: { 'Content-Type': 'text/html' } });
+  await assert.rejects(KafkaShore.create('memory://', { wasm }), /an HTML page instead. With Vite, set optimizeDeps/);
+});
+
 test('an open cluster in memory does not keep the process alive', () => {
   const { status, stdout, stderr } = runScript(`
     const shore = await KafkaShore.create('memory://');

@@ -29,8 +29,6 @@ pub async fn export(name: &str, running: Option<Cluster>) {
 }
 
 fn pack(cluster_id: Option<Uuid>, mut files: BTreeMap<String, Vec<u8>>) -> Vec<u8> {
-    // Only a page finishes that work.
-    files.remove(shore_sim::saved::PENDING_WORK_FILE);
     if let Some(id) = cluster_id {
         files.insert(CLUSTER_ID_FILE.to_owned(), format!("{id}\n").into_bytes());
     }

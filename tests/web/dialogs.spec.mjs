@@ -28,7 +28,7 @@ const press = (within, name) => within.getByRole('button', { name, exact: true }
 const onStage = (name) => (page) => press(page, name);
 const inFlow = (name) => (page) => press(page, 'Flow').then(() => press(page, name));
 const inPanel = (show, name) => async (page) => {
-  if (!(await panel(page).isVisible())) await show(page);
+  await show(page);
   await press(panel(page), name);
 };
 const ofTopic = (name) => inPanel((page) => showTopic(page, 'orders'), name);
@@ -54,10 +54,6 @@ const DIALOGS = {
 
 for (const [title, open] of Object.entries(DIALOGS)) {
   test(`${title} works with its defaults and each choice`, { tag: '@long' }, async ({ page }) => {
-    await page.goto(CLUSTER);
-    await page.locator('.flow').waitFor();
-    await press(page, 'Brokers');
-    await setSpeed(page, 10);
     await openUnfolded(page, open);
     const lists = dialog(page).locator('select:visible');
     const choices = await lists.evaluateAll((all) =>
@@ -66,19 +62,17 @@ for (const [title, open] of Object.entries(DIALOGS)) {
       ),
     );
     await accept(page, 'the defaults');
-    for (const [list, label] of choices.reverse()) {
+    for (const [list, label] of choices) {
       await openUnfolded(page, open);
-      // An earlier choice can rule out a later one, such as an assignor that a new member of the group lacks.
-      const labels = await lists.nth(list).locator('option').allInnerTexts();
-      if (labels.includes(label)) await lists.nth(list).selectOption({ label });
+      await lists.nth(list).selectOption({ label });
       await accept(page, label);
+      if (label.includes('S3'))
+        await page
+          .locator('.flow')
+          .getByText(/\.bin$/)
+          .first()
+          .waitFor();
     }
-    if (title === 'Add a connector')
-      await page
-        .locator('.flow')
-        .getByText(/\.bin$/)
-        .first()
-        .waitFor();
   });
 }
 
@@ -89,7 +83,13 @@ test('an example does not claim to come from a shared link', { tag: '@long' }, a
   await page.getByText('This is the example “Job queue”').first().waitFor();
 });
 
+/** Each choice gets a new cluster, because choices can exclude each other, like two schema formats in a topic. */
 async function openUnfolded(page, open) {
+  await page.goto('about:blank');
+  await page.goto(CLUSTER);
+  await page.locator('.flow').waitFor();
+  await press(page, 'Brokers');
+  await setSpeed(page, 10);
   await open(page);
   await dialog(page).locator('[type=submit]').waitFor();
   for (const summary of await dialog(page).locator('summary').all()) await summary.click();
@@ -100,7 +100,10 @@ async function accept(page, choice) {
   await dialog(page).locator('[type=submit]').click();
   const refusal = dialog(page).getByRole('alert');
   await until(async () => (await dialog(page).count()) === 0 || (await refusal.count()) > 0);
-  assert.deepEqual(await refusal.allInnerTexts(), [], choice);
+  const refusals = await refusal.allInnerTexts();
+  // This choice needs a second one, and the dialog says so.
+  if (/cannot write to .*, the topic that it reads/.test(refusals)) return;
+  assert.deepEqual(refusals, [], choice);
   await waitForClock(page, 8);
-  assert.doesNotMatch(await page.getByRole('main').innerText(), /[A-Z]+_[A-Z_]+|Exception|failed/, choice);
+  assert.doesNotMatch(await page.getByRole('main').innerText(), /[A-Z]+_[A-Z_]+|Exception|failed|finds no/, choice);
 }

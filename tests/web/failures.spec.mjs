@@ -153,7 +153,10 @@ test('commands wait until the cluster has started, and fail if it cannot start',
   const owner = await openWithHeldDownload();
   await waitForDialogClose(owner);
   await owner.getByRole('log').getByText('early', { exact: true }).waitFor();
-  await owner.getByText('finds no table').waitFor();
+  await owner
+    .locator('.flow')
+    .getByText(/r: 1 alice/)
+    .waitFor({ state: 'attached' });
 
   const secondTab = await openWithHeldDownload();
   await waitForDialogError(secondTab, 'No cluster is running.');

@@ -20,6 +20,8 @@ pub struct PendingWork {
     pub offsets: Vec<PendingOffset>,
     /// Like `offsets`, for an application that commits by writing to a topic of its own.
     pub commit_records: Vec<PendingRecord>,
+    /// The path and the new content of the file with the offsets of an application that has no such topic.
+    pub commit_file: Option<(String, Vec<u8>)>,
     /// Some output is left out, so the work cannot be finished.
     pub is_too_large: bool,
     bytes: u64,

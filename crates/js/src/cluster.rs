@@ -167,6 +167,18 @@ impl Cluster {
         self.with_host(Host::save_applications_in_memory)
     }
 
+    /// The rows as JSON.
+    pub fn query(&self, select: &str) -> Result<String, String> {
+        let rows = self.with_world(|world| world.query(select))?;
+        rows.map(|rows| rows.to_string()).map_err(|error| error.to_string())
+    }
+
+    /// The contents by path, as JSON.
+    #[wasm_bindgen(js_name = externalFiles)]
+    pub fn external_files(&self) -> Result<String, String> {
+        self.with_world(|world| world.external_files().to_string())
+    }
+
     #[wasm_bindgen(js_name = ensureConnectWorker)]
     pub fn ensure_connect_worker(&self) -> Result<(), String> {
         self.with_world(World::ensure_connect_worker)

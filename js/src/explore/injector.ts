@@ -162,10 +162,13 @@ export class Injector implements Observer {
     for (const injection of this.#injections.values()) injection.hooks.handled?.(handler);
   }
 
+  finishedExternalCall(point: ExternalPoint): void {
+    this.log.calls.addCall(point);
+  }
+
   reached(point: ExternalPoint): Promise<unknown> {
     const { process, handler } = point.caller;
     if (handler) this.#usesExternal.set(handler.consumer.groupId, true);
-    if (point.side === 'after') this.log.calls.addCall(point);
     if (process) this.#countTrigger('service-external', { process });
     const injections = process?.hasEnded ? [] : this.#countTrigger('external', { point });
     return Promise.all(injections.map(({ paused }) => paused));

@@ -399,7 +399,8 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
     html! {
         <Frame title="Add a consumer" action="Add" {onsubmit} {locked}>
             <label class="field"><span>{ "Group" }</span>
-                <input type="text" name="group" required=true autocomplete="off" list="groups" value={group} {oninput} />
+                <input type="text" name="group" required=true autocomplete="off" list="groups"
+                    value={group} {oninput} />
                 <datalist id="groups">{ for props.groups.iter().map(|group| suggestion(&group.id)) }</datalist>
                 <small>{ "The members of a group share the partitions. Enter a new name for a new group." }</small>
             </label>

@@ -38,6 +38,17 @@ pub fn NewConnector(props: &NewConnectorProps) -> Html {
         let topic = props.topics.last().map_or("orders", |topic| topic);
         (name, connector_form::fill_template(pairs, topic, props.tables.first().map_or("customers", |table| table)))
     });
+    let needs_sample_table = preset.is_none() && props.tables.is_empty() && TEMPLATES[*chosen].2.contains("TABLE");
+    let onsubmit = {
+        let ui = use_ui();
+        let template = config.clone();
+        OnSubmit::from(move |form: Form| {
+            if needs_sample_table && connector_form::parse(&form.text("config")).is_ok_and(|typed| typed == template) {
+                ui.command(Action::Connect(ConnectAction::Sql { text: SAMPLE_TABLE.to_owned() }));
+            }
+            on_put(None).emit(form)
+        })
+    };
     let pasted_name = use_state_eq(|| None::<String>);
     let name = (*pasted_name).clone().unwrap_or(name);
     let oninput = {
@@ -62,7 +73,7 @@ pub fn NewConnector(props: &NewConnectorProps) -> Html {
     // A new key replaces the fields, and with them their contents. The tables can arrive after the dialog has opened.
     let key = format!("{} {}", *chosen, props.tables.is_empty());
     html! {
-        <Frame title="Add a connector" action="Add" wide=true onsubmit={on_put(None)}>
+        <Frame title="Add a connector" action="Add" wide=true {onsubmit}>
             if preset.is_none() {
                 <label class="field"><span>{ "Kind" }</span><select {onchange}>{ for options }</select></label>
             }
@@ -75,6 +86,7 @@ pub fn NewConnector(props: &NewConnectorProps) -> Html {
             <p class="small muted">
                 { "The database and the object store are small models in this page, and any address leads to them. \
                    A connector with the same name is replaced." }
+                if needs_sample_table { { " With this config, the database gets a sample table." } }
             </p>
         </Frame>
     }

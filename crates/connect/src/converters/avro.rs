@@ -38,7 +38,9 @@ struct Written {
 
 impl AvroConverter {
     pub fn read(config: &mut Reader, side: &'static str) -> Self {
-        let registry = RegistryClient::new(&config.required("schema.registry.url"));
+        // The URL may have a real port of the host, which means nothing within the cluster.
+        config.required("schema.registry.url");
+        let registry = RegistryClient::new(shore_registry::URL);
         let registers = config.flag("auto.register.schemas", true);
         Self { registry, side, registers, written: BTreeMap::new(), read: BTreeMap::new() }
     }

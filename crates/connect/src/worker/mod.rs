@@ -294,6 +294,7 @@ impl Application for Worker {
                 "INFO",
                 &format!("Kafka Connect started. Within the cluster, its REST API is at http://localhost:{port}"),
             );
+            self.log("INFO", "Connectors use simulated files, tables and buckets, never real ones (docs/CONNECT.md)");
             if let Some(warning) = self.config.warning.clone() {
                 self.log("WARN", &warning);
             }
@@ -344,13 +345,21 @@ impl Application for Worker {
         if let Some(AnyClient::Producer(producer)) = topics.and_then(|topics| self.clients.get(topics.producer)) {
             work.add_producer(producer);
         }
+        let mut source_offsets = Vec::new();
         for task in self.tasks.values() {
-            let source_offsets = task.collect_pending_work(&self.clients, work);
-            let Some(topics) = topics else { continue };
-            for (key, offset) in source_offsets {
-                let record = storage_record(key, Some(offset.to_json()), self.clock);
-                work.add_commit_record(topics.offsets_topic(), &record);
+            source_offsets.extend(task.collect_pending_work(&self.clients, work));
+        }
+        match &self.storage.backend {
+            Backend::Topics(topics) => {
+                for (key, offset) in source_offsets {
+                    let record = storage_record(key, Some(offset.to_json()), self.clock);
+                    work.add_commit_record(topics.offsets_topic(), &record);
+                }
             }
+            Backend::File { path, .. } if !source_offsets.is_empty() => {
+                work.commit_file = Some(self.storage.offsets_file_with(path, source_offsets));
+            }
+            Backend::File { .. } => {}
         }
     }
 

@@ -83,12 +83,20 @@ impl Storage {
             }
             Backend::File { path, is_saved: is_saved @ false, .. } => {
                 *is_saved = true;
-                let json = serde_json::to_vec(self.state.entries(Topic::Offsets)).expect("all keys are strings");
-                files.write(&SharedFiles::resolve(HOME, path), &json, false)?;
+                let path = path.clone();
+                let (path, json) = self.offsets_file_with(&path, Vec::new());
+                files.write(&path, &json, false)?;
             }
             Backend::File { .. } => {}
         }
         Ok(())
+    }
+
+    /// The absolute path and the content of a standalone worker's file, after `newer` offsets have been stored.
+    pub fn offsets_file_with(&self, path: &str, newer: Vec<(String, Value)>) -> (String, Vec<u8>) {
+        let mut offsets = self.state.entries(Topic::Offsets).clone();
+        offsets.extend(newer);
+        (SharedFiles::resolve(HOME, path), serde_json::to_vec(&offsets).expect("all keys are strings"))
     }
 
     pub fn put_connector(&mut self, name: &str, config: Option<&Config>) {

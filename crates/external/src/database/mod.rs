@@ -83,7 +83,7 @@ impl Database {
             let statement;
             (statement, rest) = split_statement(rest).unwrap_or((rest, ""));
             if let Outcome::Rows(..) = session.execute(&mut changed, statement, now)? {
-                return Err("the rows of a SELECT cannot be shown here; use psql in the terminal".into());
+                return Err("an action returns no rows; use psql in the page, shore.query() or POST /query".into());
             }
         }
         if session.is_in_transaction() {

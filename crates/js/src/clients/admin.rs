@@ -238,7 +238,8 @@ impl AdminCall {
                     .into()
             }
             Self::RemoveShareMember { group, member } => {
-                let (group_id, member_id) = (group.as_str().into(), member.into());
+                let group_id = group.as_str().into();
+                let member_id = member.into();
                 let last_heartbeat = message!(ShareGroupHeartbeatRequest { group_id, member_id, member_epoch: -1 });
                 calls::to_coordinator(&group, last_heartbeat).into()
             }

@@ -16,7 +16,7 @@ use shore_client::calls::{self, NewTopic};
 use shore_client::{AnyClient, CallOptions, ClientError, Response};
 use shore_log::storage::StoreReply;
 use shore_sim::pace::Budget;
-use shore_sim::{Action, LinkAction, ProgramEvent, World, WorldOutput};
+use shore_sim::{Action, LinkAction, ProgramEvent, Ticket, World, WorldOutput};
 use shore_wire::error::ErrorCode;
 use shore_wire::frame::Frame;
 
@@ -142,6 +142,8 @@ pub struct Host<'a> {
     /// The topics of `--topic`, until the host begins to create them.
     topics: std::vec::IntoIter<NewTopic>,
     is_creating_topic: bool,
+    /// Only a copy that a page has saved has pending work, so only its applications take time to resume.
+    resuming: Option<Ticket>,
     on_ready: Option<Box<dyn FnOnce()>>,
     stopping_since: Option<Instant>,
     has_stopped: bool,
@@ -184,6 +186,7 @@ impl<'a> Host<'a> {
             replies: Vec::new(),
             topics: topics.into_iter(),
             is_creating_topic: false,
+            resuming: None,
             on_ready: Some(Box::new(on_ready)),
             stopping_since: None,
             has_stopped: false,
@@ -390,6 +393,9 @@ impl<'a> Host<'a> {
         loop {
             // Delivers the messages between nodes.
             self.advance_world(Duration::ZERO);
+            if self.resuming.take_if(|ticket| self.world.take_action_result(*ticket).is_some()).is_some() {
+                self.report_ready();
+            }
             if let Some(files) = &mut self.resources.application_files {
                 files.update(&self.world);
             }
@@ -528,7 +534,7 @@ impl<'a> Host<'a> {
 
     /// Each topic gets its own request, because the controller limits the partitions of one request.
     fn create_next_topic(&mut self) {
-        let Some(topic) = self.topics.next() else { return self.report_ready() };
+        let Some(topic) = self.topics.next() else { return self.resume_applications() };
         self.is_creating_topic = true;
         let admin = self.world.open_direct_admin();
         self.world.use_client(admin, |client, clock| {
@@ -538,23 +544,22 @@ impl<'a> Host<'a> {
         });
     }
 
-    fn report_ready(&mut self) {
-        if let Some(ready) = self.on_ready.take() {
-            self.start_applications();
-            ready();
-            self.resume_accepting_at = Some(Instant::now());
+    fn resume_applications(&mut self) {
+        if self.on_ready.is_some() && self.resuming.is_none() && self.stopping_since.is_none() {
+            self.resuming = self.world.resume_applications();
+        }
+        if self.resuming.is_none() {
+            self.report_ready();
         }
     }
 
-    /// This host stores no pending work: it stops cleanly, unless the user chooses to kill it.
-    fn start_applications(&mut self) {
-        if self.stopping_since.is_some() {
-            return;
-        }
-        self.world.start_loaded_applications();
-        if self.resources.needs_connect_worker {
+    fn report_ready(&mut self) {
+        let Some(ready) = self.on_ready.take() else { return };
+        if self.resources.needs_connect_worker && self.stopping_since.is_none() {
             self.world.ensure_connect_worker();
         }
+        ready();
+        self.resume_accepting_at = Some(Instant::now());
     }
 
     /// Sends responses.

@@ -9,7 +9,11 @@ use shore_client::{
     Admin, AnyCall, CallOptions, ClientConfig, ClientError, Input, Producer, ProducerConfig, ProducerEvent, Response,
     TopicPartition, calls,
 };
-use shore_wire::messages::OffsetFetchResponse;
+use shore_wire::message;
+use shore_wire::messages::leave_group_request::MemberIdentity;
+use shore_wire::messages::{
+    ConsumerGroupDescribeResponse, DescribeGroupsResponse, LeaveGroupRequest, OffsetFetchResponse, StrBytes,
+};
 
 const ADMIN: ClientId = ClientId::MAIN;
 const PRODUCER: ClientId = ClientId(1);
@@ -21,8 +25,8 @@ const TIMEOUT: Duration = Duration::from_secs(15);
 pub(super) struct Finisher {
     /// The applications take turns, each with its name and its remaining work.
     applications: VecDeque<(String, PendingWork)>,
-    /// The groups of the current application whose committed offsets are not known yet.
-    unchecked_groups: Vec<String>,
+    /// The calls that prepare the commits of the current application.
+    preparations: VecDeque<(AnyCall, Step)>,
     /// The offsets to commit for the current application, each with the committed one.
     uncommitted: Vec<(PendingOffset, i64)>,
     awaited: Option<Step>,
@@ -37,6 +41,9 @@ pub(super) struct Finisher {
 #[derive(Clone)]
 enum Step {
     FetchOffsets { group: String },
+    DescribeClassicGroup,
+    DescribeConsumerGroup,
+    RemoveMembers,
     SendBatch,
     Commit { group: String },
 }
@@ -46,7 +53,7 @@ impl Finisher {
         let client = ClientConfig { tracks_records: false, request_timeout: TIMEOUT, ..client };
         let mut finisher = Self {
             applications: applications.into(),
-            unchecked_groups: Vec::new(),
+            preparations: VecDeque::new(),
             uncommitted: Vec::new(),
             awaited: None,
             error: None,
@@ -66,15 +73,20 @@ impl Finisher {
 
     fn begin_application(&mut self) {
         let Some((_, work)) = self.applications.front() else { return };
-        self.unchecked_groups = work.offsets.iter().map(|pending| pending.group.clone()).collect();
-        self.unchecked_groups.dedup();
+        let mut groups: Vec<&String> = work.offsets.iter().map(|pending| &pending.group).collect();
+        groups.dedup();
+        for group in groups {
+            self.preparations
+                .push_back((calls::fetch_offsets(group, None).into(), Step::FetchOffsets { group: group.clone() }));
+        }
         self.error = work.is_too_large.then(|| "it had too much undelivered output".to_owned());
     }
 
-    fn begin_next_step(&mut self, now: Instant) {
+    fn begin_next_step(&mut self, context: &mut Context<'_>) {
+        let now = context.clock.now;
         let Some((_, work)) = self.applications.front_mut() else { return };
-        if let Some(group) = self.unchecked_groups.pop() {
-            self.call(now, calls::fetch_offsets(&group, None).into(), Step::FetchOffsets { group });
+        if let Some((call, step)) = self.preparations.pop_front() {
+            self.call(now, call, step);
         } else if self.error.is_some() {
             self.end_application();
         } else if !work.batches.is_empty() {
@@ -91,6 +103,8 @@ impl Finisher {
             }
         } else if !work.commit_records.is_empty() {
             work.records = std::mem::take(&mut work.commit_records);
+        } else if let Some((path, content)) = work.commit_file.take() {
+            self.error = context.external.files.write(&path, &content, false).err().map(|error| error.to_string());
         } else if let Some(group) = self.uncommitted.first().map(|(pending, _)| pending.group.clone()) {
             let of_group = self.uncommitted.iter().filter(|(pending, _)| pending.group == group);
             let offsets =
@@ -109,15 +123,41 @@ impl Finisher {
     fn handle_response(&mut self, result: Result<Response, ClientError>) -> Result<(), ClientError> {
         let step = self.awaited.take().expect("each response has a call");
         let response = result?;
-        if let Some(error) = response.first_error() {
+        // A group is unknown to one of the two APIs.
+        let is_description = matches!(step, Step::DescribeClassicGroup | Step::DescribeConsumerGroup);
+        if let Some(error) = response.first_error().filter(|_| !is_description) {
             return Err(ClientError::from_code(error.code));
         }
         match step {
-            Step::FetchOffsets { group } => self.find_uncommitted(&group, &response.into_message()),
-            Step::SendBatch => {}
+            Step::FetchOffsets { group } => {
+                self.find_uncommitted(&group, &response.into_message());
+                self.preparations.push_back((calls::describe_group(&group).into(), Step::DescribeClassicGroup));
+                self.preparations
+                    .push_back((calls::describe_consumer_group(&group).into(), Step::DescribeConsumerGroup));
+            }
+            Step::DescribeClassicGroup => {
+                for group in response.into_message::<DescribeGroupsResponse>().groups {
+                    self.remove_members(group.group_id, group.members.into_iter().map(|member| member.member_id));
+                }
+            }
+            Step::DescribeConsumerGroup => {
+                for group in response.into_message::<ConsumerGroupDescribeResponse>().groups {
+                    self.remove_members(group.group_id, group.members.into_iter().map(|member| member.member_id));
+                }
+            }
+            Step::RemoveMembers | Step::SendBatch => {}
             Step::Commit { group } => self.uncommitted.retain(|(pending, _)| pending.group != group),
         }
         Ok(())
+    }
+
+    /// A group with members refuses the commits of others.
+    fn remove_members(&mut self, group: StrBytes, ids: impl Iterator<Item = StrBytes>) {
+        let members: Vec<_> = ids.map(|member_id| message!(MemberIdentity { member_id })).collect();
+        if !members.is_empty() {
+            let request = message!(LeaveGroupRequest { group_id: group.clone(), members });
+            self.preparations.push_back((calls::to_coordinator(&group, request).into(), Step::RemoveMembers));
+        }
     }
 
     /// Offsets only move forward. A member that was cut off must not undo the commits of the partition's new owner.
@@ -186,7 +226,7 @@ impl Application for Finisher {
     fn run(&mut self, context: &mut Context<'_>) {
         self.poll_clients();
         while !self.is_done() && self.awaited.is_none() && self.producer.unfinished() == 0 {
-            self.begin_next_step(context.clock.now);
+            self.begin_next_step(context);
             self.poll_clients();
         }
     }

@@ -130,8 +130,8 @@ impl World {
         Some(self.track(vec![Condition::ClientGone(finisher)], |_| Ok(())))
     }
 
-    /// The first half of [`Self::resume_applications`]. The groups must have no members. Returns the actor that does the
-    /// work, unless it is done. That actor reports a problem for each application that will repeat records.
+    /// The first half of [`Self::resume_applications`]. Returns the actor that does the work, unless it is done.
+    /// That actor reports a problem for each application that will repeat records.
     pub fn finish_pending_work(&mut self) -> Option<ActorId> {
         let work = self.suspended_applications()?.pending_work.clone();
         self.add_finisher(HOST_CLIENT_ID, work)

@@ -1,5 +1,8 @@
 //! The paths of the HTTP port with which a test in any language controls the cluster.
 
+use serde_json::Value;
+use shore_app::external::HOME;
+use shore_app::external::database::{Datum, Outcome, Session, SqlError};
 use shore_app::{HttpRequest, HttpResponse};
 
 use super::catalogue::find_service;
@@ -21,7 +24,31 @@ impl World {
         self.engine.poll().or_else(|| self.take_control_response())
     }
 
-    /// Serves `POST /actions` and `GET /rules`. Returns false for other paths.
+    /// Runs a `SELECT` in the model database. Returns an object for each row.
+    pub fn query(&self, select: &str) -> Result<Value, SqlError> {
+        let mut copy = self.external().stores.database.clone();
+        let outcome = Session::default().execute(&mut copy, select.trim_end().trim_end_matches(';'), self.wall())?;
+        let Outcome::Rows(columns, rows) = outcome else {
+            return Err("a query must be a SELECT; the action `sql` changes the database".into());
+        };
+        let to_object = |row: &Vec<Datum>| Value::from_iter(columns.iter().zip(row.iter().map(to_json)));
+        Ok(rows.iter().map(to_object).collect())
+    }
+
+    /// The text of each model file by its path, and of each object by its URL.
+    pub fn external_files(&self) -> Value {
+        let home = format!("{HOME}/");
+        let mut texts = serde_json::Map::new();
+        for (path, bytes) in &self.external().files.by_path {
+            texts.insert(path.strip_prefix(&home).unwrap_or(path).to_owned(), String::from_utf8_lossy(bytes).into());
+        }
+        for (path, object) in self.external().stores.objects.list("") {
+            texts.insert(format!("s3://{path}"), String::from_utf8_lossy(&object.content).into());
+        }
+        texts.into()
+    }
+
+    /// Returns false for the paths of the REST proxy.
     fn serve_control_request(&mut self, number: u32, request: &HttpRequest) -> bool {
         let response = match (request.method.as_str(), request.path.as_str()) {
             ("POST", "/actions") => match parse_action(&request.body) {
@@ -33,7 +60,14 @@ impl World {
                 Err(error) => HttpResponse::error(400, &error),
             },
             ("GET", "/rules") => HttpResponse::json(&self.rules()),
-            (_, "/actions" | "/rules") => HttpResponse::error(405, "Use POST /actions, or GET /rules."),
+            ("POST", "/query") => match self.query(&String::from_utf8_lossy(&request.body)) {
+                Ok(rows) => HttpResponse::json(&rows),
+                Err(error) => HttpResponse::error(400, &error.to_string()),
+            },
+            ("GET", "/files") => HttpResponse::json(&self.external_files()),
+            (_, "/actions" | "/rules" | "/query" | "/files") => {
+                HttpResponse::error(405, "Use POST /actions, GET /rules, POST /query or GET /files.")
+            }
             _ => return false,
         };
         self.respond_http(number, response);
@@ -52,6 +86,16 @@ impl World {
             return Some(WorldOutput::Http { number, response });
         }
         None
+    }
+}
+
+fn to_json(datum: &Datum) -> Value {
+    match datum {
+        Datum::Null => Value::Null,
+        Datum::Boolean(value) => (*value).into(),
+        Datum::Integer(value) => (*value).into(),
+        Datum::Float(value) => (*value).into(),
+        Datum::Numeric(_) | Datum::Text(_) | Datum::Time(..) => datum.to_string().into(),
     }
 }
 

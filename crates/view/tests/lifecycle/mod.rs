@@ -39,6 +39,35 @@ fn a_clean_stop_changes_no_results() {
     check_outputs(world, 2);
 }
 
+/// Unlike the page, `shore serve` does not empty the groups first.
+#[test]
+fn a_saved_copy_changes_no_results() {
+    let mut world = start(3);
+    act_on_all(&mut world, "input", 1);
+    wait(&mut world, 1_000);
+    let mut world = boot_again(&world, 3);
+    world.start(&[], |_, _| {}).unwrap();
+    let ticket = world.resume_applications().unwrap();
+    wait_for(&mut world, ticket).unwrap();
+    act_on_all(&mut world, "input", 2);
+    wait(&mut world, 60_000);
+    check_outputs(world, 2);
+}
+
+#[test]
+fn a_reload_stores_the_offsets_of_a_standalone_worker() {
+    let mut world = boot_nodes(1, |_| Disk::Model(DiskModel::default()));
+    world.start(&[], |_, _| {}).unwrap();
+    act(&mut world, "append-line file=test.txt line=foo");
+    let files = ["standalone", "file-source", "file-sink"].map(|name| format!("config/connect-{name}.properties"));
+    for _ in 0..2 {
+        world.act(format!("type line=\"connect-standalone.sh {}\"", files.join(" ")).parse().unwrap()).unwrap();
+        wait(&mut world, 8_000);
+        assert_eq!(world.external_files()["test.sink.txt"], "foo\n");
+        assert_eq!(reload(&mut world, 1), [""; 0]);
+    }
+}
+
 #[test]
 fn a_shutdown_does_not_wait_for_an_application_that_is_cut_off() {
     let mut world = start(1);
