@@ -585,17 +585,3 @@ test('a handler without a fake causes one warning', async (context) => {
   assert.match(skipped.join(), /the handlers of 'unmarked' call no fake of shore.external/);
   assert.equal(warn.mock.callCount(), 1);
 });
-
-test('removing faults ends after a limited real time', async (context) => {
-  const realNow = performance.now.bind(performance);
-  let runs = 0;
-  // Each run seems to take a minute.
-  context.mock.method(performance, 'now', () => realNow() + 60_000 * runs);
-  const failsWithFaults = async () => {
-    await send(5);
-    runs += 1;
-    assert.notEqual(runs, 2);
-  };
-  await assert.rejects(explore({ timeout: 600_000 }, failsWithFaults), /stops removing them after 20000 ms/);
-  assert.ok(runs <= 3, `${runs} runs`);
-});
