@@ -63,6 +63,8 @@ export interface Observer {
   handling(handler: Handler): void;
   handled(handler: Handler): void;
   finishedExternalCall(point: ExternalPoint): void;
+  /** A method of a fake has returned no promise, so nothing could interrupt the program there. */
+  calledSynchronously(method: string): void;
   /** The program continues when the result resolves. */
   reached(point: ExternalPoint): Promise<unknown>;
   /** A consumer has emitted `CRASH`, and does not restart. */

@@ -8,6 +8,8 @@ import type { ServiceProcess } from './service.js';
 export interface Caller {
   readonly process?: ServiceProcess;
   readonly handler?: Handler;
+  /** Within a call of a fake of `shore.external`, such as the callback of a transaction. */
+  readonly isInExternalCall?: boolean;
 }
 
 export const TEST: Caller = {};

@@ -1,6 +1,6 @@
 // `shore.external`: wraps the fake of a database or another system, so that a service can crash or pause at its calls.
 
-import { TEST, currentCaller, type Caller } from './caller.js';
+import { TEST, currentCaller, runAs, type Caller } from './caller.js';
 import type { ClusterHost } from './host.js';
 
 /** The point just before a call of an external system, or just after it. */
@@ -37,22 +37,24 @@ export function wrapExternal<T extends object>(host: ClusterHost, name: string, 
 
 function callExternal(host: ClusterHost, name: string, method: Method, self: unknown, args: unknown[]): unknown {
   const caller = currentCaller();
-  const call = () =>
-    method.apply(
-      self,
-      args.map((arg) => fakes.get(arg as object) ?? arg),
-    );
+  const originalArgs = args.map((arg) => fakes.get(arg as object) ?? arg);
   // A result with calls of its own is a connection, a transaction or a collection.
   const wrap = (value: unknown) => (hasAsyncMethod(value) ? wrapExternal(host, `${name}()`, value as object) : value);
+  if (caller === TEST || caller.isInExternalCall) {
+    const result = method.apply(self, originalArgs);
+    return isPromise(result) ? result.then(wrap) : wrap(result);
+  }
+  const call = () => runAs({ ...caller, isInExternalCall: true }, () => method.apply(self, originalArgs));
   const reach = (side: ExternalPoint['side']) => reachPoint(host, { caller, side, method: name, args });
   // Whether another function is asynchronous is only known from its result.
-  const result = isAsync(method) && caller !== TEST ? reach('before').then(call) : call();
-  return isPromise(result) ? result.finally(() => reach('after')).then(wrap) : wrap(result);
+  const result = isAsync(method) ? reach('before').then(call) : call();
+  if (isPromise(result)) return result.finally(() => reach('after')).then(wrap);
+  if (!hasAsyncMethod(result)) host.activity?.observer?.calledSynchronously(name);
+  return wrap(result);
 }
 
 /** Never settles if the caller has crashed. */
 async function reachPoint(host: ClusterHost, point: ExternalPoint): Promise<void> {
-  if (point.caller === TEST) return;
   const observer = host.activity?.observer;
   // The service can crash as soon as the call is tracked, and the report must then have this call.
   if (point.side === 'after') observer?.finishedExternalCall(point);

@@ -213,8 +213,8 @@ export class ClusterHost implements ClusterCallbacks {
   }
 
   /** Starts the applications of the store. */
-  async resumeApplications(): Promise<void> {
-    const ticket = this.use((cluster) => cluster.resumeApplications());
+  async resumeApplications(abandonedGroups: string[]): Promise<void> {
+    const ticket = this.use((cluster) => cluster.resumeApplications(abandonedGroups));
     if (ticket !== undefined) await this.track(() => this.#waitForAction(ticket));
   }
 

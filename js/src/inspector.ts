@@ -98,14 +98,22 @@ export class Inspector {
     return byBroker.flat();
   }
 
-  describeGroup(group: string): Promise<GroupSummary> {
-    return describeAnyGroup(group, (call) => this.#call(`describe the group '${group}'`, call));
+  /** Each type of group has its own API, to which the other types are unknown. */
+  async describeGroup(group: string): Promise<GroupSummary> {
+    const operation = `describe the group '${group}'`;
+    const { state, members } = await this.#call<GroupDescription>(operation, { type: 'describeGroup', group });
+    const classic = { state, members: members.length, topics: members.flatMap(subscribedTopicsOf) };
+    if (state !== 'Dead') return classic;
+    const [consumerGroup] = await this.#call<Membership[]>(operation, { type: 'describeConsumerGroup', group });
+    if (consumerGroup) return consumerGroup;
+    const [shareGroup] = await this.#call<Membership[]>(operation, { type: 'describeShareGroup', group });
+    return shareGroup ? { ...shareGroup, isShared: true } : classic;
   }
 
   /** Includes the partitions that the members have subscribed to, but have not committed an offset for. */
   async groupProgress(group: string, description?: GroupSummary): Promise<GroupProgress> {
     const { state, members, topics: subscribed, isShared } = description ?? (await this.describeGroup(group));
-    if (isShared) return { state, members: members.length, partitions: await this.#shareProgress(group, subscribed) };
+    if (isShared) return { state, members, partitions: await this.#shareProgress(group, subscribed) };
     const committed = await this.#call<GroupOffset[]>(`describe the group '${group}'`, {
       type: 'fetchGroupOffsets',
       group,
@@ -130,7 +138,7 @@ export class Inspector {
         partitions.push({ topic, partition, offset: nextOffsetOf(topic, partition) });
       }
     }
-    return { state, members: members.length, partitions };
+    return { state, members, partitions };
   }
 
   async #shareProgress(group: string, subscribed: string[]): Promise<PartitionProgress[]> {
@@ -239,17 +247,4 @@ function toOwnError(operation: string, error: { code?: number | null; message: s
 function subscribedTopicsOf({ memberMetadata }: MemberDescription): string[] {
   if (memberMetadata.length === 0) return [];
   return AssignerProtocol.MemberMetadata.decode(toBuffer(memberMetadata))!.topics;
-}
-
-/** Each type of group has its own API, to which the other types are unknown. */
-export async function describeAnyGroup(group: string, call: <T>(call: AdminCall) => Promise<T>): Promise<GroupSummary> {
-  const { state, members, protocolType } = await call<GroupDescription>({ type: 'describeGroup', group });
-  const ids = members.map(({ memberId }) => memberId);
-  const topics = protocolType === 'consumer' ? members.flatMap(subscribedTopicsOf) : [];
-  const classic = { state, members: ids, topics };
-  if (state !== 'Dead') return classic;
-  const [consumerGroup] = await call<Membership[]>({ type: 'describeConsumerGroup', group });
-  if (consumerGroup) return consumerGroup;
-  const [shareGroup] = await call<Membership[]>({ type: 'describeShareGroup', group });
-  return shareGroup ? { ...shareGroup, isShared: true } : classic;
 }

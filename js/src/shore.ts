@@ -34,7 +34,7 @@ import { createFetch } from './fetch.js';
 import type { Actions, ApiName, ErrorName } from './generated/actions.js';
 import { ClusterHost } from './host.js';
 import { Inspector } from './inspector.js';
-import { removeAllMembers } from './kafka/admin.js';
+import { listGroups } from './kafka/admin.js';
 import { kafkaOf, provideCluster, sessionOf, type Kafka } from './kafka/kafka.js';
 import type { KafkaConfig } from './kafka/types/config.js';
 import { currentPlatform, loadCore, type HttpListener, type Platform } from './platform.js';
@@ -779,12 +779,14 @@ export class KafkaShore implements AsyncDisposable {
     const controllers = [...this.#layout.controllers];
     await this.#host.boot({ ...this.#options, addresses: this.#advertised, controllers }, wall);
     if (this.#options.isSealed) return;
-    if (removesMembers) {
-      const session = sessionOf(this.#host);
-      await this.#host.track(() => removeAllMembers(session).finally(() => session.disconnect()));
-    }
-    await this.#host.resumeApplications();
+    await this.#host.resumeApplications(removesMembers ? await this.#listGroups() : []);
     if (this.#httpPorts.has(CONNECT_SERVICE)) this.#host.use((cluster) => cluster.ensureConnectWorker());
+  }
+
+  async #listGroups(): Promise<string[]> {
+    const session = sessionOf(this.#host);
+    const groups = await this.#host.track(() => listGroups(session).finally(() => session.disconnect()));
+    return groups.map(({ groupId }) => groupId);
   }
 
   /** Runs work that starts or stops the broker, after all earlier work of this kind. */

@@ -27,6 +27,8 @@ interface PollOptions extends WaitOptions {
 const DEFAULT_TIMEOUT_MILLIS = 4_000;
 const REAL_CLOCK_HINT =
   "A session timeout or a commit interval can take 30 s. The option clock: 'auto' skips that time.";
+const SKIPPING_HINT =
+  'Skipped time fires no real timers. If the program needs one, use shore.sleep(), or give this wait a timeout.';
 /** One wait skips at most this much time. It is enough for several session and request timeouts in a row. */
 const MAX_SKIPPED_MILLIS = 300_000;
 /** A query gets this much time even after the deadline. */
@@ -57,6 +59,7 @@ class Poller<T> {
   readonly #host: ClusterHost;
   readonly #condition: Condition<T>;
   readonly #timeout: number;
+  readonly #hasOwnTimeout: boolean;
   readonly #timeoutAfterSkipping: number;
   /** On the cluster's clock. */
   readonly #startedAt: number;
@@ -70,6 +73,7 @@ class Poller<T> {
     this.#host = host;
     this.#condition = condition;
     this.#timeout = options.timeout ?? DEFAULT_TIMEOUT_MILLIS;
+    this.#hasOwnTimeout = options.timeout !== undefined;
     this.#timeoutAfterSkipping = options.timeoutAfterSkipping ?? Infinity;
     this.#startedAt = host.wall;
     this.#deadline = host.timeoutClock + this.#timeout;
@@ -100,9 +104,11 @@ class Poller<T> {
   #pollInRealTime(): Promise<CheckResult<T>> {
     const { activity } = this.#host;
     const realDeadline = performance.now() + this.#timeout;
+    // A wait with a timeout may need a real timer, so the time that it has skipped so far is no sign of a stall.
+    const stallsFrom = this.#hasOwnTimeout ? this.#host.wall : 0;
     return this.#poll(MAX_REAL_INTERVAL_MILLIS, () => {
       // Only `explore` knows whether the program makes progress.
-      const millisWithoutProgress = this.#host.wall - (activity?.progressAt ?? Infinity);
+      const millisWithoutProgress = this.#host.wall - Math.max(stallsFrom, activity?.progressAt ?? Infinity);
       const isStalled = Math.min(millisWithoutProgress, this.#millisWithoutFault()) >= MAX_SKIPPED_MILLIS;
       const isOverdue = !activity?.observer && performance.now() >= realDeadline;
       return isStalled || isOverdue;
@@ -163,8 +169,12 @@ class Poller<T> {
     const state = described ?? this.#lastError?.message ?? 'The brokers do not respond.';
     const elapsed = formatSeconds(this.#host.wall - this.#startedAt);
     const problem = `Timed out waiting for ${goal}, after ${elapsed} on the cluster's clock.`;
-    const hint = this.#host.activity ? '' : `\n${REAL_CLOCK_HINT}`;
-    return new WaitTimeoutError(`${problem} ${state}${describeProgram(this.#host)}${hint}`);
+    return new WaitTimeoutError(`${problem} ${state}${describeProgram(this.#host) || this.#describeClock()}`);
+  }
+
+  #describeClock(): string {
+    if (!this.#host.activity) return `\n${REAL_CLOCK_HINT}`;
+    return this.#hasOwnTimeout ? '' : `\n${SKIPPING_HINT}`;
   }
 }
 

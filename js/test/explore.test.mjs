@@ -544,6 +544,37 @@ test("the report has the last call of a pool's connection, whose methods are moc
   }
 });
 
+test('a transaction of a fake is atomic, and a warning names its synchronous methods', async (context) => {
+  context.mock.method(console, 'warn', () => {});
+  const { skipped } = await explore({ runs: 15, faults: ['crashes', 'pauses'] }, async (shore) => {
+    let sum = 0;
+    const add = async (amount) => {
+      sum += amount;
+    };
+    const db = shore.external('db', { add, transaction: async (work) => work(db), audit() {} });
+    const transfer = (tx) => tx.add(1).then(() => tx.add(-1));
+    await send(3);
+    await shore.service('billing', ({ kafka }) =>
+      runConsumer(kafka(QUIET), { eachMessage: () => db.transaction(transfer).then(db.audit) }),
+    );
+    await shore.waitUntilConsumed('billing');
+    assert.equal(sum, 0);
+  });
+  assert.match(skipped.join(), /they are not async: db.audit$/);
+});
+
+test('a wait with a timeout waits for a real timer', async () => {
+  await explore({ runs: 1, brokers: 1, faults: ['slowLinks'], timeout: 60_000 }, async (shore) => {
+    await send(1);
+    await assert.rejects(shore.waitForRecords('orders', { count: 2 }), /Skipped time fires no real timers/);
+  });
+  await explore({ runs: 1, brokers: 1, faults: ['slowLinks'], timeout: 60_000 }, async (shore) => {
+    await send(1);
+    setTimeout(() => send(1), 2_000);
+    await shore.waitForRecords('orders', { count: 2, timeout: 60_000 });
+  });
+});
+
 test('the report says what another instance did during a pause', async () => {
   const report = await reportOf('seed=1 long-pause@external:1', async (shore) => {
     const write = shore.external('write', async () => {});
@@ -582,6 +613,6 @@ test('a handler without a fake causes one warning', async (context) => {
   };
   await explore({ runs: 1, faults: ['pauses'] }, withoutFake);
   const { skipped } = await explore({ runs: 1, faults: ['pauses'] }, withoutFake);
-  assert.match(skipped.join(), /the handlers of 'unmarked' call no fake of shore.external/);
+  assert.match(skipped.join(), /the handlers of 'unmarked' call no async method of shore.external/);
   assert.equal(warn.mock.callCount(), 1);
 });

@@ -155,8 +155,8 @@ impl Cluster {
 
     /// Starts the stored applications, after `booted`. If that takes time, returns the number of an `actionDone`.
     #[wasm_bindgen(js_name = resumeApplications)]
-    pub fn resume_applications(&self) -> Result<Option<u32>, String> {
-        let ticket = self.with_world(World::resume_applications)?;
+    pub fn resume_applications(&self, abandoned_groups: Vec<String>) -> Result<Option<u32>, String> {
+        let ticket = self.with_world(|world| world.resume_applications(abandoned_groups))?;
         self.state.borrow_mut().tickets.extend(ticket);
         Ok(ticket.map(|ticket| ticket.0))
     }

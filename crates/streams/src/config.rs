@@ -138,7 +138,9 @@ impl Config {
             return Err("heartbeat.interval.ms must be less than session.timeout.ms");
         }
         if self.is_exactly_once && self.commit_interval >= self.transaction_timeout {
-            return Err("with exactly_once_v2, commit.interval.ms must be less than transaction.timeout.ms");
+            return Err(
+                "with exactly_once_v2, commit.interval.ms must be less than transaction.timeout.ms (default 10000)",
+            );
         }
         if self.is_exactly_once && self.properties.get("isolation.level").is_some_and(|level| level != "read_committed")
         {

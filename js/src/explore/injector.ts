@@ -44,6 +44,7 @@ export class Injector implements Observer {
   readonly #groupsWithoutService = new Set<string>();
   /** Whether the handlers of each group have called an external system. */
   readonly #usesExternal = new Map<string, boolean>();
+  readonly #synchronousMethods = new Set<string>();
   /** The errors with which calls have failed, and who has made those calls. */
   readonly #rejections = new Map<unknown, Caller>();
 
@@ -90,7 +91,11 @@ export class Injector implements Observer {
     const unmarked = [...this.#usesExternal].filter(([, uses]) => !uses).map(([group]) => `'${group}'`);
     if (kinds.includes('pauses') && unmarked.length > 0) {
       const what = 'crashes and pauses between two calls to a database';
-      skipped.push(`${what}, because the handlers of ${unmarked.join(', ')} call no fake of shore.external()`);
+      skipped.push(`${what}, because the handlers of ${unmarked.join(', ')} call no async method of shore.external()`);
+    }
+    if (kinds.includes('pauses') && this.#synchronousMethods.size > 0) {
+      const methods = [...this.#synchronousMethods].join(', ');
+      skipped.push(`crashes and pauses at these methods of a fake, because they are not async: ${methods}`);
     }
     return skipped;
   }
@@ -164,6 +169,10 @@ export class Injector implements Observer {
 
   finishedExternalCall(point: ExternalPoint): void {
     this.log.calls.addCall(point);
+  }
+
+  calledSynchronously(method: string): void {
+    this.#synchronousMethods.add(method);
   }
 
   reached(point: ExternalPoint): Promise<unknown> {

@@ -1,5 +1,4 @@
 import { ErrorCode } from '../error-codes.js';
-import { describeAnyGroup } from '../inspector.js';
 import type {
   AdminCall,
   CallOutcome,
@@ -366,22 +365,7 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
   }
 }
 
-/**
- * Empties all groups, for a cluster whose clients are gone. Otherwise new members would wait for the sessions to
- * expire.
- */
-export async function removeAllMembers(session: Session): Promise<void> {
-  for (const { groupId: group } of await listGroups(session)) {
-    const { members, isShared } = await describeAnyGroup(group, (call) => session.call(call));
-    if (isShared) {
-      for (const member of members) throwFirst(await session.call({ type: 'removeShareMember', group, member }));
-    } else if (members.length > 0) {
-      throwFirst(await session.call({ type: 'removeMembers', group, members }));
-    }
-  }
-}
-
-async function listGroups(session: Session): Promise<GroupOverview[]> {
+export async function listGroups(session: Session): Promise<GroupOverview[]> {
   const { brokers } = await session.call<ClusterDescription>({ type: 'describeCluster' });
   const calls = brokers.map(({ nodeId }) => session.call<GroupOverview[]>({ type: 'listGroups', broker: nodeId }));
   const groupsByBroker = await Promise.all(calls);

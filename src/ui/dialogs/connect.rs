@@ -38,24 +38,20 @@ pub fn NewConnector(props: &NewConnectorProps) -> Html {
         let topic = props.topics.last().map_or("orders", |topic| topic);
         (name, connector_form::fill_template(pairs, topic, props.tables.first().map_or("customers", |table| table)))
     });
-    let needs_sample_table = preset.is_none() && props.tables.is_empty() && TEMPLATES[*chosen].2.contains("TABLE");
-    let onsubmit = {
-        let ui = use_ui();
-        let template = config.clone();
-        OnSubmit::from(move |form: Form| {
-            if needs_sample_table && connector_form::parse(&form.text("config")).is_ok_and(|typed| typed == template) {
-                ui.command(Action::Connect(ConnectAction::Sql { text: SAMPLE_TABLE.to_owned() }));
-            }
-            on_put(None).emit(form)
-        })
-    };
+    let is_edited = use_state_eq(|| false);
+    let is_table_template = preset.is_none() && !*is_edited && TEMPLATES[*chosen].2.contains("TABLE");
+    let needs_sample_table = is_table_template && props.tables.is_empty();
+    let preparation = needs_sample_table
+        .then(|| Command::from(Action::Connect(ConnectAction::Sql { text: SAMPLE_TABLE.to_owned() })));
     let pasted_name = use_state_eq(|| None::<String>);
     let name = (*pasted_name).clone().unwrap_or(name);
     let oninput = {
         let pasted_name = pasted_name.setter();
+        let is_edited = is_edited.setter();
         move |event: InputEvent| {
             let config = event.target_dyn_into::<HtmlTextAreaElement>().map(|field| parse_json_config(&field.value()));
             if let Some(Ok(mut config)) = config {
+                is_edited.set(true);
                 pasted_name.set(config.remove("name"));
             }
         }
@@ -64,6 +60,7 @@ pub fn NewConnector(props: &NewConnectorProps) -> Html {
         let chosen = chosen.setter();
         move |event: Event| {
             pasted_name.set(None);
+            is_edited.set(false);
             chosen.set(event.target_unchecked_into::<HtmlSelectElement>().selected_index().max(0) as usize)
         }
     };
@@ -73,7 +70,7 @@ pub fn NewConnector(props: &NewConnectorProps) -> Html {
     // A new key replaces the fields, and with them their contents. The tables can arrive after the dialog has opened.
     let key = format!("{} {}", *chosen, props.tables.is_empty());
     html! {
-        <Frame title="Add a connector" action="Add" wide=true {onsubmit}>
+        <Frame title="Add a connector" action="Add" wide=true onsubmit={on_put(None)} {preparation}>
             if preset.is_none() {
                 <label class="field"><span>{ "Kind" }</span><select {onchange}>{ for options }</select></label>
             }
@@ -86,7 +83,7 @@ pub fn NewConnector(props: &NewConnectorProps) -> Html {
             <p class="small muted">
                 { "The database and the object store are small models in this page, and any address leads to them. \
                    A connector with the same name is replaced." }
-                if needs_sample_table { { " With this config, the database gets a sample table." } }
+                if needs_sample_table { { " The database is empty, so it gets a sample table." } }
             </p>
         </Frame>
     }

@@ -29,6 +29,9 @@ pub struct FrameProps {
     /// The dialog closes when the command succeeds. If it fails, the form keeps its content.
     #[prop_or_default]
     pub onsubmit: Option<OnSubmit>,
+    /// A command that precedes the one of `onsubmit`.
+    #[prop_or_default]
+    pub preparation: Option<Command>,
     /// The dialog that the submit button opens, instead of sending a command.
     #[prop_or_default]
     pub next: Option<Dialog>,
@@ -106,12 +109,16 @@ pub fn Frame(props: &FrameProps) -> Html {
     let onsubmit = {
         let ui = ui.clone();
         let onsubmit = props.onsubmit.clone();
+        let preparation = props.preparation.clone();
         let next = props.next.clone();
         let onconfirm = props.onconfirm.clone();
         Callback::from(move |event: SubmitEvent| {
             event.prevent_default();
             let command = onsubmit.as_ref().and_then(|onsubmit| onsubmit.emit(Form(event.target_unchecked_into())));
             if let Some(command) = command {
+                if let Some(preparation) = &preparation {
+                    ui.command(preparation.clone());
+                }
                 ui.submit_dialog(command);
             } else if let Some(next) = &next {
                 ui.open(next.clone());

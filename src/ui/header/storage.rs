@@ -88,7 +88,9 @@ pub fn StorageMenu(props: &StorageProps) -> Html {
                             </button>
                         </li>
                     }
-                    <li><button class="button plain" onclick={export}>{ "Save a copy" }</button></li>
+                    <li title="A tar archive of a directory for shore serve --data">
+                        <button class="button plain" onclick={export}>{ "Save a copy" }</button>
+                    </li>
                     <li><button class="button plain" onclick={examples}>{ "Start from an example" }</button></li>
                     <li><button class="button plain" onclick={reset}>{ "Reset cluster" }</button></li>
                 </ul>

@@ -67,7 +67,7 @@ pub(super) fn reload(world: &mut World) {
         // The registry may be down already.
         let _ = world.act(crash);
     }
-    world.add_finisher(&format!("{PREFIX}-reload"), work);
+    world.add_finisher(&format!("{PREFIX}-reload"), &[], work);
 }
 
 /// Starts whatever does not run. The new row helps to fill the last objects.

@@ -29,7 +29,7 @@ pub enum RecordingError {
     UsedDisk,
     #[error("{0}")]
     Compression(CompressError),
-    #[error("it is incomplete or damaged")]
+    #[error("it is not a recorded run, or it is incomplete or damaged")]
     Damaged,
     #[error("in its script, {0}")]
     Script(ScriptError),

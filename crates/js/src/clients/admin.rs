@@ -10,7 +10,6 @@ use shore_wire::message;
 use shore_wire::messages::alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use shore_wire::messages::create_acls_request::AclCreation;
 use shore_wire::messages::delete_acls_request::DeleteAclsFilter;
-use shore_wire::messages::leave_group_request::MemberIdentity;
 use shore_wire::messages::*;
 use tsify::{Ts, Tsify};
 use wasm_bindgen::prelude::*;
@@ -93,14 +92,6 @@ pub enum AdminCall {
     },
     DeleteAcls {
         acls: Vec<JsAcl>,
-    },
-    RemoveMembers {
-        group: String,
-        members: Vec<String>,
-    },
-    RemoveShareMember {
-        group: String,
-        member: String,
     },
     ListReassignments,
     /// Moves each partition to the listed brokers.
@@ -231,17 +222,6 @@ impl AdminCall {
             Self::DeleteAcls { acls } => {
                 let filters = acls.into_iter().map(JsAcl::into_filter).collect();
                 Call::new(Route::AnyBroker, message!(DeleteAclsRequest { filters })).into()
-            }
-            Self::RemoveMembers { group, members } => {
-                let members = members.into_iter().map(|id| message!(MemberIdentity { member_id: id.into() })).collect();
-                calls::to_coordinator(&group, message!(LeaveGroupRequest { group_id: group.as_str().into(), members }))
-                    .into()
-            }
-            Self::RemoveShareMember { group, member } => {
-                let group_id = group.as_str().into();
-                let member_id = member.into();
-                let last_heartbeat = message!(ShareGroupHeartbeatRequest { group_id, member_id, member_epoch: -1 });
-                calls::to_coordinator(&group, last_heartbeat).into()
             }
             Self::ListReassignments => with!(calls::list_reassignments(), timeout_ms),
             Self::Reassign { partitions } => {

@@ -211,7 +211,7 @@ pub struct ListedGroup {
 #[derive(Serialize, Tsify)]
 pub struct Membership {
     state: String,
-    members: Vec<String>,
+    members: usize,
     /// The topics that the members read, with duplicates.
     topics: Vec<String>,
 }
@@ -364,8 +364,7 @@ fn convert_consumer_groups(response: ConsumerGroupDescribeResponse) -> Vec<Membe
         // Only the assignment shows which topics a pattern has matched.
         let assigned = group.members.iter().flat_map(|member| &member.target_assignment.topic_partitions);
         let topics = subscribed.chain(assigned.map(|topic| &topic.topic_name)).map(ToString::to_string).collect();
-        let members = group.members.iter().map(|member| member.member_id.to_string()).collect();
-        Membership { state: group.group_state.to_string(), members, topics }
+        Membership { state: group.group_state.to_string(), members: group.members.len(), topics }
     });
     groups.collect()
 }
@@ -374,8 +373,7 @@ fn convert_share_groups(response: ShareGroupDescribeResponse) -> Vec<Membership>
     let groups = response.groups.iter().filter(|group| group.error_code == 0).map(|group| {
         let subscribed = group.members.iter().flat_map(|member| &member.subscribed_topic_names);
         let topics = subscribed.map(ToString::to_string).collect();
-        let members = group.members.iter().map(|member| member.member_id.to_string()).collect();
-        Membership { state: group.group_state.to_string(), members, topics }
+        Membership { state: group.group_state.to_string(), members: group.members.len(), topics }
     });
     groups.collect()
 }

@@ -142,7 +142,7 @@ pub struct Host<'a> {
     /// The topics of `--topic`, until the host begins to create them.
     topics: std::vec::IntoIter<NewTopic>,
     is_creating_topic: bool,
-    /// Only a copy that a page has saved has pending work, so only its applications take time to resume.
+    /// The ready line waits for the stored applications.
     resuming: Option<Ticket>,
     on_ready: Option<Box<dyn FnOnce()>>,
     stopping_since: Option<Instant>,
@@ -546,7 +546,7 @@ impl<'a> Host<'a> {
 
     fn resume_applications(&mut self) {
         if self.on_ready.is_some() && self.resuming.is_none() && self.stopping_since.is_none() {
-            self.resuming = self.world.resume_applications();
+            self.resuming = self.world.resume_applications(Vec::new());
         }
         if self.resuming.is_none() {
             self.report_ready();

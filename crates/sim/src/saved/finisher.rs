@@ -1,5 +1,5 @@
-//! Completes the clean stop of applications that have ended with their page: delivers their output, and then commits
-//! their offsets.
+//! Completes the clean stop of applications that have ended with their page: removes their group members, delivers
+//! their output, and then commits their offsets.
 
 use std::collections::VecDeque;
 
@@ -12,7 +12,8 @@ use shore_client::{
 use shore_wire::message;
 use shore_wire::messages::leave_group_request::MemberIdentity;
 use shore_wire::messages::{
-    ConsumerGroupDescribeResponse, DescribeGroupsResponse, LeaveGroupRequest, OffsetFetchResponse, StrBytes,
+    ConsumerGroupDescribeResponse, DescribeGroupsResponse, LeaveGroupRequest, OffsetFetchResponse,
+    ShareGroupDescribeResponse, ShareGroupHeartbeatRequest, StrBytes,
 };
 
 const ADMIN: ClientId = ClientId::MAIN;
@@ -25,7 +26,7 @@ const TIMEOUT: Duration = Duration::from_secs(15);
 pub(super) struct Finisher {
     /// The applications take turns, each with its name and its remaining work.
     applications: VecDeque<(String, PendingWork)>,
-    /// The calls that prepare the commits of the current application.
+    /// The calls that must precede the work of the current application.
     preparations: VecDeque<(AnyCall, Step)>,
     /// The offsets to commit for the current application, each with the committed one.
     uncommitted: Vec<(PendingOffset, i64)>,
@@ -43,13 +44,21 @@ enum Step {
     FetchOffsets { group: String },
     DescribeClassicGroup,
     DescribeConsumerGroup,
+    DescribeShareGroup,
     RemoveMembers,
     SendBatch,
     Commit { group: String },
 }
 
+impl Step {
+    /// Members that stay in a group only cause a delay, or else the error of a commit.
+    fn is_optional(&self) -> bool {
+        !matches!(self, Self::FetchOffsets { .. } | Self::SendBatch | Self::Commit { .. })
+    }
+}
+
 impl Finisher {
-    pub fn new(applications: Vec<(String, PendingWork)>, client: ClientConfig) -> Self {
+    pub fn new(abandoned_groups: &[String], applications: Vec<(String, PendingWork)>, client: ClientConfig) -> Self {
         let client = ClientConfig { tracks_records: false, request_timeout: TIMEOUT, ..client };
         let mut finisher = Self {
             applications: applications.into(),
@@ -67,6 +76,9 @@ impl Finisher {
             }),
             outputs: VecDeque::new(),
         };
+        for group in abandoned_groups {
+            finisher.empty_group(group);
+        }
         finisher.begin_application();
         finisher
     }
@@ -84,10 +96,11 @@ impl Finisher {
 
     fn begin_next_step(&mut self, context: &mut Context<'_>) {
         let now = context.clock.now;
-        let Some((_, work)) = self.applications.front_mut() else { return };
         if let Some((call, step)) = self.preparations.pop_front() {
-            self.call(now, call, step);
-        } else if self.error.is_some() {
+            return self.call(now, call, step);
+        }
+        let Some((_, work)) = self.applications.front_mut() else { return };
+        if self.error.is_some() {
             self.end_application();
         } else if !work.batches.is_empty() {
             let batch = work.batches.remove(0);
@@ -122,18 +135,19 @@ impl Finisher {
 
     fn handle_response(&mut self, result: Result<Response, ClientError>) -> Result<(), ClientError> {
         let step = self.awaited.take().expect("each response has a call");
+        if result.is_err() && step.is_optional() {
+            // In an outage, each further call would wait for its timeout.
+            self.preparations.retain(|(_, step)| !step.is_optional());
+            return Ok(());
+        }
         let response = result?;
-        // A group is unknown to one of the two APIs.
-        let is_description = matches!(step, Step::DescribeClassicGroup | Step::DescribeConsumerGroup);
-        if let Some(error) = response.first_error().filter(|_| !is_description) {
+        if let Some(error) = response.first_error().filter(|_| !step.is_optional()) {
             return Err(ClientError::from_code(error.code));
         }
         match step {
             Step::FetchOffsets { group } => {
                 self.find_uncommitted(&group, &response.into_message());
-                self.preparations.push_back((calls::describe_group(&group).into(), Step::DescribeClassicGroup));
-                self.preparations
-                    .push_back((calls::describe_consumer_group(&group).into(), Step::DescribeConsumerGroup));
+                self.empty_group(&group);
             }
             Step::DescribeClassicGroup => {
                 for group in response.into_message::<DescribeGroupsResponse>().groups {
@@ -145,13 +159,34 @@ impl Finisher {
                     self.remove_members(group.group_id, group.members.into_iter().map(|member| member.member_id));
                 }
             }
+            Step::DescribeShareGroup => self.remove_share_members(response.into_message()),
             Step::RemoveMembers | Step::SendBatch => {}
             Step::Commit { group } => self.uncommitted.retain(|(pending, _)| pending.group != group),
         }
         Ok(())
     }
 
-    /// A group with members refuses the commits of others.
+    /// Each type of group has its own API, to which the other types are unknown.
+    fn empty_group(&mut self, group: &str) {
+        self.preparations.extend([
+            (calls::describe_group(group).into(), Step::DescribeClassicGroup),
+            (calls::describe_consumer_group(group).into(), Step::DescribeConsumerGroup),
+            (calls::describe_share_group(group).into(), Step::DescribeShareGroup),
+        ]);
+    }
+
+    fn remove_share_members(&mut self, response: ShareGroupDescribeResponse) {
+        for group in response.groups {
+            for member in group.members {
+                let group_id = group.group_id.clone();
+                let request =
+                    message!(ShareGroupHeartbeatRequest { group_id, member_id: member.member_id, member_epoch: -1 });
+                self.preparations
+                    .push_back((calls::to_coordinator(&group.group_id, request).into(), Step::RemoveMembers));
+            }
+        }
+    }
+
     fn remove_members(&mut self, group: StrBytes, ids: impl Iterator<Item = StrBytes>) {
         let members: Vec<_> = ids.map(|member_id| message!(MemberIdentity { member_id })).collect();
         if !members.is_empty() {
@@ -240,7 +275,7 @@ impl Application for Finisher {
     }
 
     fn is_done(&self) -> bool {
-        self.applications.is_empty()
+        self.applications.is_empty() && self.preparations.is_empty() && self.awaited.is_none()
     }
 
     fn state(&self) -> ActorState {

@@ -121,8 +121,17 @@ impl World {
 
     /// Finishes the pending work of the loaded applications, and then starts them. The nodes must be ready. Returns
     /// `None` if that is done at once.
-    pub fn resume_applications(&mut self) -> Option<Ticket> {
-        let Some(finisher) = self.finish_pending_work() else {
+    ///
+    /// First it empties their groups and `abandoned_groups`, whose old members would block the new ones until their
+    /// sessions expire.
+    pub fn resume_applications(&mut self, mut abandoned_groups: Vec<String>) -> Option<Ticket> {
+        let loaded = self.suspended_applications().cloned().unwrap_or_default();
+        for line in loaded.script.lines() {
+            if let Ok(Action::Add(client)) = line.parse() {
+                abandoned_groups.extend(client.group().map(str::to_owned));
+            }
+        }
+        let Some(finisher) = self.add_finisher(HOST_CLIENT_ID, &abandoned_groups, loaded.pending_work) else {
             self.start_loaded_applications();
             return None;
         };
@@ -134,15 +143,20 @@ impl World {
     /// That actor reports a problem for each application that will repeat records.
     pub fn finish_pending_work(&mut self) -> Option<ActorId> {
         let work = self.suspended_applications()?.pending_work.clone();
-        self.add_finisher(HOST_CLIENT_ID, work)
+        self.add_finisher(HOST_CLIENT_ID, &[], work)
     }
 
     /// Like [`Self::finish_pending_work`], for any work and in an actor called `name`.
-    pub fn add_finisher(&mut self, name: &str, work: Vec<(String, PendingWork)>) -> Option<ActorId> {
-        if work.is_empty() {
+    pub fn add_finisher(
+        &mut self,
+        name: &str,
+        abandoned_groups: &[String],
+        work: Vec<(String, PendingWork)>,
+    ) -> Option<ActorId> {
+        if work.is_empty() && abandoned_groups.is_empty() {
             return None;
         }
-        let finisher = Finisher::new(work, self.client_config(name));
+        let finisher = Finisher::new(abandoned_groups, work, self.client_config(name));
         let id = self.add_app(name, finisher);
         self.actor(id).map(|_| id)
     }

@@ -103,7 +103,11 @@ impl Instance {
         }
         self.counts.skipped += output.skipped.len() as u64;
         match output.skipped.as_slice() {
-            [] => {}
+            [] => {
+                if let Some(reason) = output.drop_reason {
+                    self.print(&format!("WARN Dropped a record, because {reason}. Further ones are only counted."));
+                }
+            }
             [only] => self.warn(format!("skipped a record: {only}")),
             all @ [.., last] => self.warn(format!("skipped {} records. The last one: {last}", all.len())),
         }

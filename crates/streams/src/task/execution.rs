@@ -233,7 +233,9 @@ impl<'a> Execution<'a> {
     pub fn drop_record(&mut self, id: NodeId, reason: &'static str) -> Outcome {
         let state = self.state(id);
         state.dropped += 1;
-        state.drop_reason = reason;
+        if std::mem::replace(&mut state.drop_reason, reason) != reason {
+            self.output.drop_reason = Some(reason);
+        }
         Ok(self.machine.charge(NODE_COST)?)
     }
 

@@ -59,6 +59,8 @@ pub(crate) struct Output {
     pub printed: Vec<String>,
     /// The failures that an exception handler has skipped.
     pub skipped: Vec<Failure>,
+    /// Set when an operator drops its first record, or its first one for another reason.
+    pub drop_reason: Option<&'static str>,
     /// The work, in the units of [`Machine::spent`].
     pub spent: u64,
 }

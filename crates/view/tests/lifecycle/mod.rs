@@ -1,6 +1,6 @@
 //! Plays `tests/applications.txt` in the page's cluster.
 
-use shore_base::Duration;
+use shore_base::{Duration, NodeId};
 use shore_sim::saved::SavedApplications;
 use shore_sim::{ActionError, ActorEvent, Disk, DiskModel, EventKind, Ticket, World, WorldOutput};
 use shore_view::capture::restore;
@@ -33,24 +33,27 @@ fn a_clean_stop_changes_no_results() {
     assert!(std::iter::from_fn(|| world.poll()).any(|output| matches!(output, WorldOutput::ShutDown)));
     let mut world = boot_again(&world, 1);
     world.start(&[], |_, _| {}).unwrap();
-    assert!(world.resume_applications().is_none(), "no work is pending");
+    let ticket = world.resume_applications(Vec::new()).unwrap();
+    wait_for(&mut world, ticket).unwrap();
     act_on_all(&mut world, "input", 2);
     wait(&mut world, 9_000);
     check_outputs(world, 2);
 }
 
-/// Unlike the page, `shore serve` does not empty the groups first.
 #[test]
 fn a_saved_copy_changes_no_results() {
     let mut world = start(3);
+    act(&mut world, "add-consumer group=jobs topics=streams-in protocol=share");
     act_on_all(&mut world, "input", 1);
     wait(&mut world, 1_000);
     let mut world = boot_again(&world, 3);
     world.start(&[], |_, _| {}).unwrap();
-    let ticket = world.resume_applications().unwrap();
+    let ticket = world.resume_applications(Vec::new()).unwrap();
     wait_for(&mut world, ticket).unwrap();
+    let groups = (1..=3).flat_map(|node| world.node(NodeId(node)).unwrap().groups());
+    assert_eq!(groups.flat_map(|group| group.members).count(), 0, "old members would block the new ones");
     act_on_all(&mut world, "input", 2);
-    wait(&mut world, 60_000);
+    wait(&mut world, 9_000);
     check_outputs(world, 2);
 }
 
@@ -93,6 +96,17 @@ fn each_failure_is_reported_and_restarts_no_other_task() {
     }
     let mut started = log.iter().filter(|line| line.contains("Starting task"));
     assert!(started.all(|line| line.contains("-bad")), "{log:#?}");
+}
+
+#[test]
+fn the_first_dropped_record_is_logged() {
+    let mut world = start(1);
+    for _ in 0..2 {
+        act(&mut world, "send topic=streams-in value=v");
+        wait(&mut world, 1_000);
+    }
+    let log = log(&mut world).join("\n");
+    assert_eq!(log.matches("streams: WARN Dropped a record, because its key is null").count(), 1, "{log}");
 }
 
 #[test]
