@@ -46,7 +46,7 @@ export function oneOf(...choices: readonly string[]): Check {
 
 export function check<T>(what: string, value: T, { expected, isValid }: Check): T {
   if (isValid(value)) return value;
-  throw new InvalidOptionError(`${what} is ${expected}, not ${format(value)}`);
+  throw new InvalidOptionError(`${what} must be ${expected}, not ${format(value)}`);
 }
 
 /** Throws if an option is unknown or invalid. No option is required. */

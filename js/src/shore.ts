@@ -95,7 +95,7 @@ const NAMES = {
   isValid: (value: unknown) => Array.isArray(value) && value.every(NAME.isValid),
 };
 const FAKE = {
-  expected: 'an object that is not frozen, or a function',
+  expected: 'a function or a mutable object (without Object.freeze)',
   isValid: (value: unknown) => !Object.isFrozen(value),
 };
 const CONNECT_SERVICE = 'kafka-connect';

@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, test } from 'node:test';
+import { Kafka } from 'kafkajs';
 
 import { KafkaShore } from '../dist/node.js';
 import { HOSTS } from './serve.mjs';
@@ -33,6 +34,13 @@ for (const host of Object.keys(HOSTS)) {
     assert.deepEqual(await (await cluster.request('/query', 'SELECT count(*) FROM t')).json(), [{ count: 2 }]);
     assert.deepEqual(await (await cluster.request('/files')).json(), { 'f.txt': 'v1\nv2\n' });
     await checkFailures(cluster, cluster.log);
+
+    const oldMembers = await listMembers(cluster);
+    assert.match(oldMembers.join(), /files-sink/);
+    await cluster.kill();
+    const newMembers = await listMembers(await startProcess(context, host, options));
+    const survivors = newMembers.filter((member) => oldMembers.includes(member));
+    assert.deepEqual(survivors, [], 'the members of a killed process would block their groups');
   });
 
   test(`${host}: an application that reads its own output stops no other client`, async (context) => {
@@ -137,6 +145,15 @@ async function checkLoop(cluster) {
   for (let sent = 0; sent < 10; sent += 1) await act(cluster, 'send topic=other value=1');
 }
 
+async function listMembers({ broker }) {
+  const admin = new Kafka({ brokers: [broker] }).admin();
+  await admin.connect();
+  const ids = (await admin.listGroups()).groups.map(({ groupId }) => groupId);
+  const { groups } = await admin.describeGroups(ids);
+  await admin.disconnect();
+  return groups.flatMap(({ members }) => members.map(({ memberId }) => memberId));
+}
+
 async function act({ request }, action) {
   const response = await request('/actions', action);
   assert.equal(response.status, 200, `${action}: ${await response.text()}`);
@@ -159,7 +176,12 @@ async function startProcess(context, host, options) {
   return {
     log,
     urls,
+    broker: readyLine.match(/ready: (\S+)/)[1],
     request: (path, body) => fetch(urls.http + path, { method: body ? 'POST' : 'GET', headers, body }),
+    async kill() {
+      child.kill('SIGKILL');
+      await once(child, 'close');
+    },
     async stop() {
       child.kill('SIGTERM');
       assert.deepEqual(await once(child, 'close'), [0, null]);

@@ -219,8 +219,8 @@ test('an error suggests the name that was meant', async (context) => {
   const shore = await start(context);
   const cases = [
     [() => shore.createTopic('u', { numPartitions: 3 }), "Did you mean 'partitions'?"],
-    [() => shore.createTopic({ topic: 'u' }), 'a topic is a string of 1 to 10,000 characters, not an object'],
-    [() => shore.act(5), 'an action is a string, not 5'],
+    [() => shore.createTopic({ topic: 'u' }), 'a topic must be a string of 1 to 10,000 characters, not an object'],
+    [() => shore.act(5), 'an action must be a string, not 5'],
     [
       () => KafkaShore.create({ config: { 'num.partition': 3 } }),
       "there is no broker config 'num.partition'. Did you mean 'num.partitions'?",
@@ -229,9 +229,9 @@ test('an error suggests the name that was meant', async (context) => {
     [() => shore.fail({ api: 'produce', error: 'INVALID_RECORD' }), "Did you mean 'Produce'?"],
     [() => shore.fail({ api: 'Produce', error: 'NOT_LEADER' }), "Did you mean 'NOT_LEADER_OR_FOLLOWER'?"],
     [() => shore.dropRequest({ groupId: 'g' }), "Did you mean 'group'?"],
-    [() => shore.waitForRecords('t', { count: '3' }), "count is a whole number from 0 to 2147483647, not '3'"],
-    [() => shore.waitUntilConsumed('g', 1000), 'the argument with the options is an object, not 1000'],
-    [() => shore.listen({ port: '9092' }), "port is a whole number from 0 to 65535, not '9092'"],
+    [() => shore.waitForRecords('t', { count: '3' }), "count must be a whole number from 0 to 2147483647, not '3'"],
+    [() => shore.waitUntilConsumed('g', 1000), 'the argument with the options must be an object, not 1000'],
+    [() => shore.listen({ port: '9092' }), "port must be a whole number from 0 to 65535, not '9092'"],
   ];
   for (const [call, text] of cases) {
     await assert.rejects(

@@ -175,7 +175,7 @@ test('errors about invalid arguments name valid ones', async () => {
   const options = [
     [{ retention: 1 }, /no option 'retention'.*config/],
     [{ durability: 'always' }, /'memory' or 'written' or 'synced'/],
-    [{ memoryBytes: '1G' }, /memoryBytes is a whole number/],
+    [{ memoryBytes: '1G' }, /memoryBytes must be a whole number/],
     [{ config: { 'num.partitions': 0 } }, /num\.partitions/],
     [{ config: { 'log.dirs': '/data' } }, /log\.dirs/],
   ];

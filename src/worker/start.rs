@@ -87,7 +87,7 @@ pub async fn open_shared(brokers: i32, script: &str) -> Result<Opened, String> {
     }
     let reason = match EXAMPLES.iter().find(|example| example.script == script) {
         Some(example) => format!("This is the example \u{201c}{}\u{201d}. Your sandbox is unchanged.", example.title),
-        None => "This cluster was opened from a shared link. Your sandbox is unchanged.".to_owned(),
+        None => "This cluster was created from the setup in its URL. Your sandbox is unchanged.".to_owned(),
     };
     let script = parse_script(script).map_err(|error| format!("The link is invalid. In its script, {error}."))?;
     Ok(Opened { layout: Layout::new(brokers), script, ..open_in_memory(&reason).await })

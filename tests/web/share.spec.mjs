@@ -53,7 +53,7 @@ test('a link replays a run with the same leaders and records', { tag: '@long' },
   await waitForNewRecords(page);
   await page.getByRole('button', { name: 'Share' }).click();
   await dialog(page).getByRole('link', { name: 'Start a new run from a seed' }).click();
-  await page.getByText('This cluster was opened from a shared link.').waitFor();
+  await page.getByText('This cluster was created from the setup in its URL.').waitFor();
   await page.getByRole('button', { name: 'Share' }).click();
   await dialog(page).getByLabel('Link to this run').waitFor();
 });
@@ -77,7 +77,7 @@ test('a link starts a cluster with the same topics, clients and faults', { tag: 
 
   // It opens beside the visitor's own cluster.
   const other = await open(context, link);
-  await other.getByRole('status').filter({ hasText: 'This cluster was opened from a shared link.' }).waitFor();
+  await other.getByRole('status').filter({ hasText: 'This cluster was created from the setup in its URL.' }).waitFor();
   await topic(other, 'payments').waitFor();
   await broker(other, 3).getByRole('button', { name: 'Start' }).waitFor();
   await waitUntilCaughtUp(other);

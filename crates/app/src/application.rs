@@ -38,6 +38,11 @@ pub trait Application: DynClone + Any {
     /// Adds the writes that a clean shutdown would make now. An application with transactions needs none.
     fn collect_pending_work(&self, _work: &mut PendingWork) {}
 
+    /// The groups that the application has joined, apart from the one that its settings name.
+    fn additional_groups(&self) -> Vec<&str> {
+        Vec::new()
+    }
+
     /// Whether the application still checks its environment. The action that has started it waits for the result.
     fn is_starting(&self) -> bool {
         false

@@ -237,11 +237,13 @@ pub fn Input(props: &InputProps) -> Html {
     };
     let readonly = use_context().is_some_and(|LockedFields(names)| names.contains(&props.name));
     let title = readonly.then_some("This is a part of the problem, so it cannot be changed");
+    // Otherwise the dialog could open with the focus in this field.
+    let tabindex = readonly.then_some("-1");
     let value = if readonly { props.value.clone() } else { (*value).clone() };
     html! {
         <input type={props.kind} name={props.name} required={props.placeholder.is_none()} autocomplete="off"
             min={props.min} max={props.max.clone()} step={props.step} list={props.list} placeholder={props.placeholder}
-            {value} {readonly} {title} {oninput} />
+            {value} {readonly} {title} {tabindex} {oninput} />
     }
 }
 

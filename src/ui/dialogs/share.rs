@@ -43,7 +43,7 @@ pub fn ShareDialog(props: &ShareProps) -> Html {
                 <p>
                     { "It has the same topics, simulated clients, node faults and tables, \
                        the connectors of running workers, and the running Kafka Streams code. \
-                       It lacks your programs and commands, records, history, broker configs, quotas, \
+                       It lacks your programs and commands, records, schemas, history, broker configs, quotas, \
                        clock drift, and client or request faults. " }
                     { "Its replicas may be on other brokers, so a fault may have a different effect." }
                 </p>

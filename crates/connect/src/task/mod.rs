@@ -151,6 +151,14 @@ impl Task {
         BTreeMap::new()
     }
 
+    /// The consumer group of a sink.
+    pub fn group(&self) -> Option<&str> {
+        match &self.connector.direction {
+            Direction::Sink(_, config) => Some(&config.group),
+            Direction::Source(..) => None,
+        }
+    }
+
     pub fn owns(&self, client: ClientId) -> bool {
         self.common.writer.owns(client) || self.consumer() == Some(client)
     }

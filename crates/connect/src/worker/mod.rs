@@ -340,6 +340,10 @@ impl Application for Worker {
         }
     }
 
+    fn additional_groups(&self) -> Vec<&str> {
+        self.tasks.values().filter_map(Task::group).collect()
+    }
+
     fn collect_pending_work(&self, work: &mut PendingWork) {
         let topics = self.storage.topics();
         if let Some(AnyClient::Producer(producer)) = topics.and_then(|topics| self.clients.get(topics.producer)) {

@@ -10,8 +10,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-use shore_app::PendingWork;
 use shore_app::external::{External, SharedFiles};
+use shore_app::{Application, PendingWork};
 use shore_base::Collect;
 use shore_engine::action::{ActionError, Condition, Ticket};
 use shore_engine::{ActorId, AnyAction, Engine, HOST_CLIENT_ID};
@@ -22,8 +22,9 @@ use crate::world::Applications;
 use crate::{Action, ClientSpec, World};
 
 /// The names of all files. They are at the top of a store, where Apache Kafka ignores them.
-pub const FILES: [&str; 4] = [SCRIPT_FILE, SHARED_FILES_FILE, STORES_FILE, PENDING_WORK_FILE];
+pub const FILES: [&str; 5] = [SCRIPT_FILE, GROUPS_FILE, SHARED_FILES_FILE, STORES_FILE, PENDING_WORK_FILE];
 pub const SCRIPT_FILE: &str = "applications.txt";
+pub const GROUPS_FILE: &str = "application-groups.bin";
 pub const SHARED_FILES_FILE: &str = "external-files.bin";
 pub const STORES_FILE: &str = "external-stores.bin";
 pub const PENDING_WORK_FILE: &str = "pending-work.bin";
@@ -32,6 +33,8 @@ pub const PENDING_WORK_FILE: &str = "pending-work.bin";
 pub struct SavedApplications {
     /// The actions that add the applications, one per line.
     script: String,
+    /// The groups in which the applications leave members behind if the host crashes.
+    groups: Vec<String>,
     external: External,
     /// Each with the name of its application.
     pending_work: Vec<(String, PendingWork)>,
@@ -47,6 +50,7 @@ impl SavedApplications {
     pub fn read_file(&mut self, name: &str, bytes: &[u8]) -> Result<(), DamagedFile> {
         match name {
             SCRIPT_FILE => self.script = String::from_utf8_lossy(bytes).into_owned(),
+            GROUPS_FILE => self.groups = decode(name, bytes)?,
             SHARED_FILES_FILE => {
                 let files: Vec<(String, &[u8])> = decode(name, bytes)?;
                 let files = files.into_iter().map(|(path, bytes)| (path, Bytes::copy_from_slice(bytes)));
@@ -65,6 +69,9 @@ impl SavedApplications {
         let mut changed = Vec::new();
         if self.script != stored.script {
             changed.push((SCRIPT_FILE, self.script.clone().into()));
+        }
+        if self.groups != stored.groups {
+            changed.push((GROUPS_FILE, encode(&self.groups)));
         }
         if !identities(files).eq(identities(&stored.external.files)) {
             let files: Vec<_> = files.by_path.iter().map(|(path, bytes)| (path, &bytes[..])).collect();
@@ -88,13 +95,18 @@ impl World {
             return SavedApplications { external, ..suspended.clone() };
         }
         let mut script = String::new();
+        let applications = self.actors().filter_map(|(_, actor)| actor.application());
+        let mut groups = applications.flat_map(Application::additional_groups).map(str::to_owned).collect_set();
         for mut action in self.client_actions() {
+            if let Action::Add(client) = &action {
+                groups.extend(client.group().map(str::to_owned));
+            }
             if let Action::Add(ClientSpec::Producer(spec)) = &mut action {
                 spec.limit = spec.limit.map(|limit| limit.saturating_sub(self.sent_records(&spec.name)));
             }
             script += &format!("{action}\n");
         }
-        SavedApplications { script, external, pending_work: Vec::new() }
+        SavedApplications { script, groups: groups.into_iter().collect(), external, pending_work: Vec::new() }
     }
 
     /// Like [`Self::save_applications`], for a world that can end without [`Self::shut_down`].
@@ -126,11 +138,7 @@ impl World {
     /// sessions expire.
     pub fn resume_applications(&mut self, mut abandoned_groups: Vec<String>) -> Option<Ticket> {
         let loaded = self.suspended_applications().cloned().unwrap_or_default();
-        for line in loaded.script.lines() {
-            if let Ok(Action::Add(client)) = line.parse() {
-                abandoned_groups.extend(client.group().map(str::to_owned));
-            }
-        }
+        abandoned_groups.extend(loaded.groups);
         let Some(finisher) = self.add_finisher(HOST_CLIENT_ID, &abandoned_groups, loaded.pending_work) else {
             self.start_loaded_applications();
             return None;
