@@ -10,7 +10,9 @@ const EXAMPLES = "Use 'memory://', 'idb://name' (in a browser) or 'file://direct
 
 export function parseUri(uri: unknown): StoreUri {
   if (typeof uri !== 'string') {
-    throw new InvalidUriError(`The URI of a store must be a string, not ${uri === null ? 'null' : typeof uri}. ${EXAMPLES}`);
+    throw new InvalidUriError(
+      `The URI of a store must be a string, not ${uri === null ? 'null' : typeof uri}. ${EXAMPLES}`,
+    );
   }
   const [, scheme, rest] = /^([A-Za-z][A-Za-z0-9+.-]*):\/\/(.*)$/s.exec(uri) ?? [];
   switch (scheme) {
