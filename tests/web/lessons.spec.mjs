@@ -97,7 +97,7 @@ test('Start over resets the code of a lesson after a reload', { tag: '@long' }, 
   await play(page, 'repartitioning', () => {});
   await page.reload();
   await button(page, 'Start over').click();
-  await button(page.getByRole('dialog'), 'Start over').click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Start over' }).click();
   await page.getByLabel('Code of sales.java').getByText('by-customer').waitFor();
 });
 
@@ -130,7 +130,7 @@ test('a lesson leads from the index to its advice', { tag: '@long' }, async ({ p
   await lesson(page).getByText('Step 2 of 2').waitFor();
   await button(page, 'Next').click();
   await button(page, 'Start over').click();
-  await button(page.getByRole('dialog'), 'Start over').click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Start over' }).click();
   await lesson(page).getByText('Step 1 of 2').waitFor();
   await until(async () => (await records(page).count()) === 0);
 
