@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 
 const ALLOWED = [
   /^(package\.json|README\.md|LICENSE)$/,
+  /^docs\/[\w-]+\.md$/,
   /^dist\/(node|slim-node|core|browser|slim-browser|cli|register)\.js$/,
   /^dist\/(node|browser)-[A-Z0-9]+\.js$/,
   /^dist\/(node|slim-node|core|register)\.cjs$/,
