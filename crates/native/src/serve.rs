@@ -94,9 +94,8 @@ pub fn run(options: &ServeOptions) -> Result<(), Failure> {
         password: format!("{:016x}{:016x}", random_seed(), random_seed()),
     });
     let mut resources = open_resources(options, &cluster, listeners, limits, &credentials)?;
-    if let Some(public_address) =
-        options.listen.iter().chain([&options.http_listen]).find(|address| !address.is_loopback())
-    {
+    let mut listen_addresses = options.listen.iter().chain([&options.http_listen]);
+    if let Some(public_address) = listen_addresses.find(|address| !address.is_loopback()) {
         log_line(format_args!(
             "listening on {public_address} without authentication or encryption: \
              everybody who can connect can read and write"

@@ -19,9 +19,8 @@ pub fn maven_project(source: &str, config: &Config) -> Result<Vec<(&'static str,
         statements.trim().lines().map(|line| format!("        {line}").trim_end().to_owned()).collect();
     let (before, after) = include_str!("../export/Pipeline.java").split_once("{{statements}}").unwrap_or_default();
     let mut loggers = String::new();
-    for name in
-        LOGGERS.iter().filter(|name| source.split(|next: char| !next.is_alphanumeric()).any(|word| word == **name))
-    {
+    let is_used = |name: &&str| source.split(|next: char| !next.is_alphanumeric()).any(|word| word == *name);
+    for name in LOGGERS.into_iter().filter(is_used) {
         loggers += &format!("    private static final Logger {name} = LoggerFactory.getLogger(Pipeline.class);\n");
     }
     let pipeline = before.replace("{{imports}}", &imports).replace("{{loggers}}", &loggers)

@@ -164,15 +164,12 @@ impl<'a> Call<'a> {
     }
 
     fn check_import(&self, new: &Version) -> Outcome<()> {
+        let has_same_number = |existing: &Version| existing.version == new.version && !existing.deleted;
         let problem = if new.id == 0 {
             "In the mode IMPORT, a schema needs an id.".to_owned()
         } else if self.catalog.find_id(new.id).is_some_and(|existing| existing.guid != new.guid) {
             format!("The id {} belongs to another schema.", new.id)
-        } else if self
-            .catalog
-            .versions_of(&new.subject)
-            .any(|existing| existing.version == new.version && !existing.deleted)
-        {
+        } else if self.catalog.versions_of(&new.subject).any(has_same_number) {
             format!("Version {} exists already.", new.version)
         } else {
             return Ok(());
