@@ -153,6 +153,7 @@ test('a challenge is solved with dialogs, after a failed run was replayed', { ta
   await page.getByRole('link', { name: /^Challenge: Book every payment/ }).click();
   await openSettings(page, 'Producer shop');
   assert.ok(!(await dialog(page).getByLabel('Records per second').isEditable()));
+  assert.equal(await dialog(page).locator('[readonly]:focus').count(), 0);
   await dialog(page).getByLabel('Acknowledged by').selectOption('all');
   await dialog(page).getByLabel('Idempotence').selectOption('on');
   await fill(page, {}, 'Restart');

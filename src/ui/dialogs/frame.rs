@@ -142,7 +142,8 @@ pub fn Frame(props: &FrameProps) -> Html {
     let close = ui.on_send(Msg::SetDialog(None));
     let play = ui.on_command(Action::Clock(ClockAction::Resume));
     // Without a form, focus the title. Focusing the close button would scroll a long text to its end.
-    let autofocus = props.action.is_none();
+    // A locked field would look editable with the focus.
+    let autofocus = props.action.is_none() || !props.locked.is_empty();
     html! {
         <dialog ref={node} {onclose} aria-label={props.title.clone()} class={classes!(props.wide.then_some("wide"))}>
             <form {onsubmit} {oninvalid} oninput={update_equivalent.reform(drop)}>
@@ -237,13 +238,11 @@ pub fn Input(props: &InputProps) -> Html {
     };
     let readonly = use_context().is_some_and(|LockedFields(names)| names.contains(&props.name));
     let title = readonly.then_some("This is a part of the problem, so it cannot be changed");
-    // Otherwise the dialog could open with the focus in this field.
-    let tabindex = readonly.then_some("-1");
     let value = if readonly { props.value.clone() } else { (*value).clone() };
     html! {
         <input type={props.kind} name={props.name} required={props.placeholder.is_none()} autocomplete="off"
             min={props.min} max={props.max.clone()} step={props.step} list={props.list} placeholder={props.placeholder}
-            {value} {readonly} {title} {tabindex} {oninput} />
+            {value} {readonly} {title} {oninput} />
     }
 }
 
