@@ -31,8 +31,10 @@ pub const PENDING_WORK_FILE: &str = "pending-work.bin";
 
 #[derive(Clone, Default)]
 pub struct SavedApplications {
-    /// The actions that add the applications, one per line.
-    script: String,
+    /// The actions that add the applications. Hosts compare them in each iteration, and formatting them would be slow.
+    script: Vec<Action>,
+    /// The stored lines that are not actions, each with its error.
+    invalid_lines: Vec<(String, String)>,
     /// The groups in which the applications leave members behind if the host crashes.
     groups: Vec<String>,
     external: External,
@@ -49,7 +51,7 @@ impl SavedApplications {
     /// Decodes one of [`FILES`].
     pub fn read_file(&mut self, name: &str, bytes: &[u8]) -> Result<(), DamagedFile> {
         match name {
-            SCRIPT_FILE => self.script = String::from_utf8_lossy(bytes).into_owned(),
+            SCRIPT_FILE => self.read_script(&String::from_utf8_lossy(bytes)),
             GROUPS_FILE => self.groups = decode(name, bytes)?,
             SHARED_FILES_FILE => {
                 let files: Vec<(String, &[u8])> = decode(name, bytes)?;
@@ -67,8 +69,9 @@ impl SavedApplications {
     pub fn changed_files(&self, stored: &Self) -> Vec<(&'static str, Bytes)> {
         let External { files, stores } = &self.external;
         let mut changed = Vec::new();
-        if self.script != stored.script {
-            changed.push((SCRIPT_FILE, self.script.clone().into()));
+        if self.script != stored.script || self.invalid_lines != stored.invalid_lines {
+            let text: String = self.script.iter().map(|action| format!("{action}\n")).collect();
+            changed.push((SCRIPT_FILE, text.into()));
         }
         if self.groups != stored.groups {
             changed.push((GROUPS_FILE, encode(&self.groups)));
@@ -85,6 +88,15 @@ impl SavedApplications {
         }
         changed
     }
+
+    fn read_script(&mut self, text: &str) {
+        for line in text.lines().filter(|line| !line.trim().is_empty()) {
+            match line.parse::<Action>() {
+                Ok(action) => self.script.push(action),
+                Err(error) => self.invalid_lines.push((line.to_owned(), error.message)),
+            }
+        }
+    }
 }
 
 impl World {
@@ -94,19 +106,19 @@ impl World {
         if let Some(suspended) = self.suspended_applications() {
             return SavedApplications { external, ..suspended.clone() };
         }
-        let mut script = String::new();
+        let mut script = self.client_actions();
         let applications = self.actors().filter_map(|(_, actor)| actor.application());
         let mut groups = applications.flat_map(Application::additional_groups).map(str::to_owned).collect_set();
-        for mut action in self.client_actions() {
-            if let Action::Add(client) = &action {
+        for action in &mut script {
+            if let Action::Add(client) = action {
                 groups.extend(client.group().map(str::to_owned));
             }
-            if let Action::Add(ClientSpec::Producer(spec)) = &mut action {
+            if let Action::Add(ClientSpec::Producer(spec)) = action {
                 spec.limit = spec.limit.map(|limit| limit.saturating_sub(self.sent_records(&spec.name)));
             }
-            script += &format!("{action}\n");
         }
-        SavedApplications { script, groups: groups.into_iter().collect(), external, pending_work: Vec::new() }
+        let groups = groups.into_iter().collect();
+        SavedApplications { script, invalid_lines: Vec::new(), groups, external, pending_work: Vec::new() }
     }
 
     /// Like [`Self::save_applications`], for a world that can end without [`Self::shut_down`].
@@ -204,15 +216,18 @@ impl AnyAction for StartLoaded {
 
 fn start_loaded(engine: &mut Engine) {
     let Some(loaded) = Applications::of(engine).suspended.take() else { return };
-    for line in loaded.script.lines().filter(|line| !line.trim().is_empty()) {
-        if let Err(error) = restore_line(engine, line) {
-            engine.log_for_application(SCRIPT_FILE, &format!("dropped `{line}`: {error}"));
+    let mut dropped = loaded.invalid_lines;
+    for action in &loaded.script {
+        if let Err(error) = restore_action(engine, action) {
+            dropped.push((action.to_string(), error.to_string()));
         }
+    }
+    for (line, error) in dropped {
+        engine.log_for_application(SCRIPT_FILE, &format!("dropped `{line}`: {error}"));
     }
 }
 
-fn restore_line(engine: &mut Engine, line: &str) -> Result<(), String> {
-    let action = line.parse::<Action>().map_err(|error| error.message)?;
+fn restore_action(engine: &mut Engine, action: &Action) -> Result<(), ActionError> {
     action.carry_out(engine)?;
     if let Action::Add(client) = action {
         let actor = engine.find_actor(client.name());
