@@ -106,7 +106,7 @@ function evaluate(table) {
 }
 
 function fillTemplate(name, statements, imports) {
-  const fields = { statements, imports, builder: 'builder' };
+  const fields = { statements, imports, loggers: '', builder: 'builder' };
   return read(EXPORT, 'Pipeline.java')
     .replace('Pipeline', name)
     .replace(/{{(\w+)}}/g, (_, field) => fields[field]);
