@@ -25,9 +25,11 @@ pub enum Route {
     Learn,
     #[at("/glossary")]
     Glossary,
-    /// The first chapter is 1.
+    /// By the id of the chapter.
     #[at("/review/:chapter")]
-    Review { chapter: usize },
+    Review { chapter: u32 },
+    #[at("/practice")]
+    Practice,
     /// The editor for the visitor's own lesson.
     #[at("/write")]
     Write,
@@ -205,6 +207,7 @@ pub fn Site() -> Html {
             }
             Route::Glossary => return html! { <Learn view={LearnView::Glossary} /> },
             Route::Review { chapter } => return html! { <Learn view={LearnView::Review(chapter)} /> },
+            Route::Practice => return html! { <Learn view={LearnView::Practice} /> },
             Route::Write => return html! { <Learn view={LearnView::Editor} /> },
             _ => return html! { <Learn view={LearnView::Index} /> },
         };

@@ -10,6 +10,7 @@ use yew_router::hooks::use_navigator;
 use super::browser;
 use super::context::use_ui;
 use super::icons::{self, icon};
+use super::learn::saved;
 use super::site::Route;
 
 const SEEN_KEY: &str = "kafka-shore welcomed";
@@ -44,7 +45,10 @@ pub fn Welcome(props: &WelcomeProps) -> Html {
             then();
         })
     };
-    let learn = close_and(Box::new(move || navigator.push(&Route::Lesson { name: FIRST_LESSON.to_owned() })));
+    let learn = close_and(Box::new(move || {
+        saved::set_follows_path(true);
+        navigator.push(&Route::Lesson { name: FIRST_LESSON.to_owned() });
+    }));
     let kill = {
         let ui = ui.clone();
         close_and(Box::new(move || {

@@ -7,6 +7,7 @@ import {
   dialog,
   fill,
   panel,
+  practiceAfter,
   setSpeed,
   showTab,
   tabTo,
@@ -150,7 +151,9 @@ test('an incident hides its fault until it is named, and ends with a post-mortem
 
 test('a challenge is solved with dialogs, after a failed run was replayed', { tag: '@long' }, async ({ page }) => {
   await page.goto('#/learn');
-  await page.getByRole('link', { name: /^Challenge: Book every payment/ }).click();
+  const chapter = page.locator('.chapter', { hasText: 'Delivery guarantees' });
+  await chapter.getByText('2 challenges').click();
+  await chapter.getByRole('link', { name: /^Challenge: Book every payment/ }).click();
   await openSettings(page, 'Producer shop');
   assert.ok(!(await dialog(page).getByLabel('Records per second').isEditable()));
   assert.equal(await dialog(page).locator('[readonly]:focus').count(), 0);
@@ -217,6 +220,29 @@ test('a challenge is solved in the terminal, and a change can be undone', async 
   await button(page, 'Start over').click();
   await button(dialog(page), 'Cancel').click();
   await column(page).getByText('Challenge solved').waitFor();
+});
+
+test('a challenge that needed a hint comes back, and starts afresh', { tag: '@long' }, async ({ page }) => {
+  const solve = async () => {
+    await changes(page).getByText('None yet').waitFor();
+    await showTab(page, 'Terminal');
+    const alter = 'kafka-configs --bootstrap-server localhost:9092 --alter --topic addresses';
+    await page
+      .getByRole('tabpanel')
+      .getByRole('textbox')
+      .fill(`${alter} --add-config cleanup.policy=compact,segment.ms=10000`);
+    await page.keyboard.press('Enter');
+    await changes(page).getByRole('listitem').nth(1).waitFor();
+    await assertSolved(page);
+  };
+  await page.goto('#/learn/addresses-within-a-budget');
+  await button(page, 'Show a hint').click();
+  await solve();
+  assert.match(await practiceAfter(page, 7), /solved with a hint 7 days ago/);
+  await page.getByRole('link', { name: 'Solve it again' }).click();
+  await solve();
+  assert.equal(await practiceAfter(page, 36), '');
+  assert.match(await practiceAfter(page, 37), /last solved 30 days ago/);
 });
 
 test('a report names a failure once, and a deleted topic is listed', { tag: '@long' }, async ({ page }) => {

@@ -1,12 +1,12 @@
-// What surrounds the lessons: the search, the glossary, reviews, embedding, and a teacher's own lesson.
+// What surrounds the lessons: the path, the search, the glossary, reviews, practice, embedding, and a teacher's own lesson.
 import assert from 'node:assert/strict';
 import { assertAccessible } from './appearance.mjs';
 import { takePicture, test } from './fixtures.mjs';
-import { dialog, lesson, open, tape, until, untilEqual, waitForNewRecords } from './page.mjs';
+import { dialog, download, lesson, open, practiceAfter, tape, until, untilEqual, waitForNewRecords } from './page.mjs';
 
 test('the index searches titles, terms and configs', async ({ page }) => {
   await page.goto('#/learn');
-  await page.getByRole('link', { name: /^Log or queue\?.*\d min$/ }).waitFor();
+  await page.getByRole('link', { name: /^Log or queue\?.*\d\smin$/ }).waitFor();
   await assertAccessible(page, 'the index');
   await takePicture(page, 'index', { fullPage: true });
   const results = page.getByRole('region', { name: 'Results' });
@@ -56,14 +56,56 @@ test('a review explains each answer', async ({ page }) => {
   await page.getByRole('heading', { name: 'Review' }).waitFor();
   await untilEqual(() => page.evaluate(() => scrollY), 0);
   await page.setViewportSize({ width: 1280, height: 800 });
-  await page.getByRole('radio', { name: 'The broker deletes it' }).check();
+  await page.getByRole('button', { name: 'The broker deletes it' }).click();
   await page.getByText('Not correct. That is how a queue works.').waitFor();
   await assertAccessible(page, 'a review');
-  for (const name of ['It stays in the log', '42', 'Nothing']) await page.getByRole('radio', { name }).check();
+  for (const name of ['It stays in the log', '42', 'Nothing']) await page.getByRole('button', { name }).click();
   await page.getByText('3 of 3 correct').waitFor();
   await takePicture(page, 'review');
   await page.getByRole('link', { name: 'All lessons' }).click();
   await page.getByRole('link', { name: /^Review.*done$/ }).waitFor();
+});
+
+test('the path skips lessons that a chapter has, and a wrong prediction comes back', async ({ page }) => {
+  const link = (name, within = page) => within.getByRole('link', { name });
+  const press = (name) => lesson(page).getByRole('button', { name, exact: true }).click();
+  await page.goto('#/learn');
+  await link(/^Consumers/, page.getByRole('region', { name: 'Kafka in one hour' })).click();
+  await lesson(page).getByText('Kafka in one hour: 2 of 13').waitFor();
+  await press('Show me');
+  await press('Next');
+  await lesson(page).getByRole('radio', { name: 'None' }).check();
+  await press('Show me');
+  await press('Next');
+  assert.match(await link('Next lesson').getAttribute('href'), /committed-offsets$/);
+  await link('Learn').click();
+  await link(/^Consumers/, page.getByRole('region', { name: 'Basics' })).click();
+  assert.match(await link('Next lesson').getAttribute('href'), /asynchronous-services$/);
+
+  assert.equal(await practiceAfter(page, 0), '');
+  assert.match(await practiceAfter(page, 1), /1 question\s+From Consumers, 1 day ago/);
+  await link('Answer the questions').click();
+  await page.getByText('and its card lists them. The triangle').waitFor();
+  await page.getByRole('button', { name: 'All three' }).click();
+  await page.getByText('1 of 1 answered').waitFor();
+  await assertAccessible(page, 'practice');
+  assert.equal(await practiceAfter(page, 3), '');
+  assert.match(await practiceAfter(page, 4), /1 question/);
+});
+
+test('only the first answer of a review counts for practice, which a file keeps', { tag: '@long' }, async ({
+  page,
+}) => {
+  await page.goto('#/review/1');
+  for (const name of ['The broker deletes it', 'It stays in the log', '42'])
+    await page.getByRole('button', { name }).click();
+  assert.match(await practiceAfter(page, 1), /1 question/);
+  const file = await download(page, page.getByRole('button', { name: 'Save to a file' }));
+  await page.evaluate(() => localStorage.clear());
+  assert.equal(await practiceAfter(page, 3), '');
+  await page.getByLabel('Load from a file').setInputFiles(file);
+  await page.getByRole('region', { name: 'Practice' }).getByText('2 questions').waitFor();
+  await assertAccessible(page, 'the index with practice');
 });
 
 test('embedded pages wait for a click, run side by side, and store nothing', async ({ page, baseURL }) => {

@@ -285,6 +285,7 @@ test('the sandbox waits while a lesson is open', { tag: '@long' }, async ({ page
   await until(async () => (await clock(page)) > '00:30');
   await setSpeed(page, 0.5);
   await page.getByRole('button', { name: 'Take the first lesson' }).click();
+  await lesson(page).getByText('Kafka in one hour: 1 of').waitFor();
   await lesson(page).getByText('Step 1 of').waitFor();
   await page.getByRole('link', { name: 'Sandbox' }).click();
   await page.getByRole('button', { name: 'Start broker 2' }).waitFor();

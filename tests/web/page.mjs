@@ -310,3 +310,21 @@ export async function assertFocusVisible(page) {
   });
   assert.ok(outline >= 2, 'the focused control has an outline');
 }
+
+/** Opens the index as it is some days from now, and returns the text of its card "Practice". */
+export async function practiceAfter(page, days) {
+  await page.goto('#/glossary');
+  await page.getByRole('heading', { name: 'Glossary' }).waitFor();
+  // `page.clock` would also replace the timers, and outlast the test.
+  await page.evaluate(
+    (time) => {
+      globalThis.Date = new Proxy(Date, {
+        construct: (Original, args) => new Original(...(args.length > 0 ? args : [time])),
+      });
+    },
+    Date.now() + days * 86_400_000,
+  );
+  await page.goto('#/learn');
+  await page.getByRole('searchbox').waitFor();
+  return (await page.getByRole('region', { name: 'Practice' }).allInnerTexts()).join();
+}

@@ -3,7 +3,7 @@
 use shore_base::SmallSort;
 
 use crate::Kind;
-use crate::lesson::{ConfigNote, Header};
+use crate::lesson::{ConfigNote, Header, STEP_DIRECTIVES};
 use crate::syntax::{Choice, LessonError, Section, join, sections};
 
 /// The contents of `lessons/`.
@@ -11,6 +11,8 @@ use crate::syntax::{Choice, LessonError, Section, join, sections};
 pub struct Course {
     /// In the order of `course/chapters.md`.
     pub chapters: Vec<Chapter>,
+    /// The names of the entries of "Kafka in one hour".
+    path: Vec<String>,
     /// In the order of the glossary's file.
     pub terms: Vec<Term>,
     /// The lesson that the editor begins with.
@@ -24,6 +26,10 @@ pub struct Course {
 pub struct Chapter {
     /// Lessons refer to it with `chapter:`.
     pub title: String,
+    /// The heading above several chapters in the index.
+    pub part: String,
+    /// URLs and saved progress contain it, so it stays the same when the chapter moves.
+    pub id: u32,
     /// Sorted by their `order:`.
     pub lessons: Vec<Entry>,
     /// The challenges and incidents. They follow the review. Sorted by their `order:`.
@@ -49,12 +55,12 @@ pub struct Entry {
     pub file: String,
 }
 
-/// A question in the review of a chapter.
-#[derive(Debug, PartialEq)]
+/// A question in the review of a chapter, or a prediction in practice.
+#[derive(Clone, Debug, PartialEq)]
 pub struct Question {
     /// The question and its answers, without the explanations.
     pub choice: Choice,
-    /// One for each answer.
+    /// One for each answer. A prediction has none.
     pub explanations: Vec<String>,
 }
 
@@ -80,6 +86,8 @@ pub enum CourseError {
     File { path: String, error: LessonError },
     #[error("lessons/{path}: its chapter is not in lessons/course/chapters.md")]
     UnknownChapter { path: String },
+    #[error("lessons/course/chapters.md: the path has {name}, but there is no such lesson")]
+    UnknownLesson { name: String },
 }
 
 shore_base::into_string!(CourseError);
@@ -92,9 +100,7 @@ impl Course {
         for (path, file) in files {
             let sections = sections(file);
             let result = match path {
-                "course/chapters.md" => {
-                    sections[1..].iter().map(Chapter::read).collect::<Result<_, _>>().map(|all| course.chapters = all)
-                }
+                "course/chapters.md" => course.read_chapters(&sections),
                 "course/glossary.md" => {
                     sections[1..].iter().map(Term::read).collect::<Result<_, _>>().map(|all| course.terms = all)
                 }
@@ -118,7 +124,22 @@ impl Course {
             let list = if entry.kind == Kind::Lesson { &mut chapter.lessons } else { &mut chapter.challenges };
             list.push(entry);
         }
-        Ok(course)
+        match course.path.iter().find(|name| course.lesson(name).is_none()) {
+            Some(name) => Err(CourseError::UnknownLesson { name: name.clone() }),
+            None => Ok(course),
+        }
+    }
+
+    fn read_chapters(&mut self, sections: &[Section]) -> Result<(), LessonError> {
+        let (path, _) = sections[0].split(&["path"])?;
+        self.path = path.iter().map(|directive| directive.value.to_owned()).collect();
+        self.chapters = sections[1..].iter().map(Chapter::read).collect::<Result<_, _>>()?;
+        Ok(())
+    }
+
+    /// The entries of "Kafka in one hour". Each needs only those before it.
+    pub fn path(&self) -> impl Iterator<Item = &Entry> {
+        self.path.iter().filter_map(|name| self.lesson(name))
     }
 
     /// In the order in which they build on each other.
@@ -136,6 +157,19 @@ impl Course {
         self.lessons().chain(self.challenges()).find(|entry| entry.name == name)
     }
 
+    /// Finds a question by its text, in the review or the lesson with the name `source`. Also returns the source's title.
+    pub fn find_question(&self, source: &str, text: &str) -> Option<(&str, Question)> {
+        if let Some(entry) = self.lesson(source) {
+            return Some((
+                &entry.header.title,
+                Question { choice: entry.find_prediction(text)?, explanations: Vec::new() },
+            ));
+        }
+        let chapter = self.chapters.iter().find(|chapter| chapter.review_name() == source)?;
+        let question = chapter.review.iter().find(|question| question.choice.question == text)?;
+        Some((&chapter.title, question.clone()))
+    }
+
     /// Finds a term by its name or an alias, in any case, in the singular or the plural.
     pub fn term(&self, words: &str) -> Option<&Term> {
         self.terms.iter().find(|term| term.length_at(words) == Some(words.len()))
@@ -149,9 +183,21 @@ impl Course {
 }
 
 impl Chapter {
+    /// The name under which the progress of the review is saved.
+    pub fn review_name(&self) -> String {
+        format!("review-{}", self.id)
+    }
+
     fn read(section: &Section) -> Result<Self, LessonError> {
+        let (directives, _) = section.split(&["part", "id", "ask"])?;
+        let required = |name: &str| {
+            let found = directives.iter().find(|directive| directive.name == name);
+            found.ok_or_else(|| section.error(format!("a chapter needs \"{name}:\"")))
+        };
+        let part = required("part")?.value.to_owned();
+        let id = required("id")?.number(1, 999)?;
         let mut review = Vec::new();
-        for directive in section.split(&["ask"])?.0 {
+        for directive in directives.iter().filter(|directive| directive.name == "ask") {
             let mut choice = directive.choice()?;
             let split =
                 |answer: &String| answer.split_once(" | ").map(|(answer, why)| (answer.to_owned(), why.to_owned()));
@@ -161,7 +207,7 @@ impl Chapter {
             choice.answers = answers;
             review.push(Question { choice, explanations });
         }
-        Ok(Self { title: section.name.to_owned(), lessons: Vec::new(), challenges: Vec::new(), review })
+        Ok(Self { title: section.name.to_owned(), part, id, lessons: Vec::new(), challenges: Vec::new(), review })
     }
 }
 
@@ -181,6 +227,14 @@ impl Entry {
             configs,
             file: file.to_owned(),
         })
+    }
+
+    /// Does not use `Lesson::parse`, which would add the conditions and their facts to the download of the UI.
+    fn find_prediction(&self, question: &str) -> Option<Choice> {
+        let sections = sections(&self.file);
+        let steps = sections.iter().filter(|section| section.name == "Step");
+        let mut directives = steps.flat_map(|step| step.split(&STEP_DIRECTIVES).unwrap_or_default().0);
+        directives.find(|directive| directive.name == "predict" && directive.value == question)?.choice().ok()
     }
 }
 

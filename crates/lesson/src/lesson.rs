@@ -128,6 +128,22 @@ pub(crate) struct Failure {
 
 const HEADER_DIRECTIVES: [&str; 10] =
     ["question", "chapter", "order", "minutes", "brokers", "controls", "samples", "symptoms", "fails", "because"];
+pub(crate) const STEP_DIRECTIVES: [&str; 14] = [
+    "predict",
+    "task",
+    "until",
+    "do",
+    "status",
+    "fails",
+    "because",
+    "speed",
+    "highlight",
+    "dialog",
+    "hint",
+    "callout",
+    "tab",
+    "figure",
+];
 const SECTIONS: &str = "Start, one or more Steps, What happened, In production, and any Programs, in this order";
 /// The start of clusters that must be the same for every learner: the first of January 2026.
 pub(crate) const FIXED_WALL_TIME: WallTime = WallTime::from_millis(1_767_225_600_000);
@@ -167,23 +183,7 @@ impl Lesson {
     }
 
     fn read_step(&mut self, section: &Section) -> Result<(), LessonError> {
-        let known = [
-            "predict",
-            "task",
-            "until",
-            "do",
-            "status",
-            "fails",
-            "because",
-            "speed",
-            "highlight",
-            "dialog",
-            "hint",
-            "callout",
-            "tab",
-            "figure",
-        ];
-        let (directives, text) = section.split(&known)?;
+        let (directives, text) = section.split(&STEP_DIRECTIVES)?;
         self.read_page(section, &directives, &text)?;
         let mut step = StepText::default();
         let mut of_tasks = Vec::new();

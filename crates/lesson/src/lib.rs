@@ -25,6 +25,7 @@ mod kind;
 mod lesson;
 mod near_miss;
 mod play;
+pub mod practice;
 mod renamed;
 mod search;
 mod syntax;

@@ -70,8 +70,10 @@ pub struct BarProps {
 pub fn Bar(props: &BarProps) -> Html {
     let current = use_current_route();
     let view = current.view();
-    let is_learning =
-        matches!(current, Route::Learn | Route::Glossary | Route::Review { .. } | Route::Write | Route::Lesson { .. });
+    let is_learning = matches!(
+        current,
+        Route::Learn | Route::Glossary | Route::Review { .. } | Route::Practice | Route::Write | Route::Lesson { .. }
+    );
     let routes = [
         (Route::Sandbox, "Sandbox", !is_learning && view == PageView::Cluster),
         (Route::Learn, "Learn", is_learning),

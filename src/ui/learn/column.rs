@@ -17,7 +17,7 @@ use super::challenge::ChallengeColumn;
 use super::course::use_course;
 use super::incident::IncidentColumn;
 use super::markdown::{Markdown, inline};
-use super::saved;
+use super::{path, practice, saved};
 use crate::ui::browser;
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::drawer::code;
@@ -123,10 +123,20 @@ fn Column(props: &Props) -> Html {
     let earlier = index.checked_sub(1).and_then(|earlier| {
         Some((lesson.steps[earlier].prediction.as_ref()?, props.notes.predictions.get(&earlier).copied()))
     });
+    let wrong = earlier.filter(|(prediction, chosen)| chosen.is_some_and(|chosen| chosen != prediction.correct));
+    use_effect_with(wrong.map(|(prediction, _)| prediction.clone()), {
+        let name = props.name.clone();
+        let progress = props.progress.clone();
+        move |wrong| {
+            if let Some(prediction) = wrong.as_ref().filter(|_| !name.starts_with(super::SHARED_LESSON_PREFIX)) {
+                practice::record_wrong_prediction(&name, prediction, &progress.report.pages[index - 1].text);
+            }
+        }
+    });
     let class = classes!("lesson", props.is_pinned.then_some("pinned"), is_folded.then_some("folded"));
     html! {
         <section {class} aria-label="Lesson">
-            { header(props, &is_folded, heading) }
+            { header(props, course.as_deref(), &is_folded, heading) }
             <div key={index} class="lesson-body" tabindex="0" role="group" aria-label="Text">
                 { step.is_none().then(|| success_note("You have finished this lesson".to_owned())) }
                 { earlier.map(|(prediction, chosen)| prediction_result(prediction, chosen)) }
@@ -149,10 +159,11 @@ fn Column(props: &Props) -> Html {
     }
 }
 
-fn header(props: &Props, is_folded: &UseStateHandle<bool>, heading: NodeRef) -> Html {
+fn header(props: &Props, course: Option<&Course>, is_folded: &UseStateHandle<bool>, heading: NodeRef) -> Html {
     let lesson = &props.lesson;
     let is_shared = lesson.header.chapter.is_empty() || props.name.starts_with(super::SHARED_LESSON_PREFIX);
     let chapter = if is_shared { "A shared lesson" } else { &lesson.header.chapter };
+    let on_path = course.and_then(|course| path::caption(course, &props.name));
     let position = if props.index < lesson.steps.len() {
         format!("Step {} of {}", props.index + 1, lesson.steps.len())
     } else {
@@ -166,7 +177,7 @@ fn header(props: &Props, is_folded: &UseStateHandle<bool>, heading: NodeRef) -> 
 
     html! {
         <header>
-            <p class="chapter-name">{ chapter }</p>
+            <p class="chapter-name">{ on_path.as_deref().unwrap_or(chapter) }</p>
             <p class="small muted">{ position }</p>
             { sheet_toggle(is_folded) }
             <h2 tabindex="-1" ref={heading}>{ &lesson.header.title }</h2>
@@ -348,16 +359,17 @@ fn start_over(ui: &Ui, props: &Props) -> Callback<MouseEvent> {
     ui.on_confirmed(question, restart)
 }
 
-/// The next lesson of the chapter, or else the chapter's review.
+/// The next lesson of the path or of the chapter, or else the chapter's review.
 fn next_link(course: &Course, name: &str) -> Html {
-    let found = course.chapters.iter().enumerate().find_map(|(number, chapter)| {
+    let found = course.chapters.iter().find_map(|chapter| {
         let index = chapter.lessons.iter().position(|entry| entry.name == name)?;
-        Some((number, chapter.lessons.get(index + 1)))
+        Some((chapter.id, chapter.lessons.get(index + 1)))
     });
     let (to, label) = match found {
         _ if browser::is_embedded() => return Html::default(),
+        _ if let Some(link) = path::next_link(course, name) => link,
         Some((_, Some(next))) => (Route::Lesson { name: next.name.clone() }, "Next lesson"),
-        Some((number, None)) => (Route::Review { chapter: number + 1 }, "Chapter review"),
+        Some((chapter, None)) => (Route::Review { chapter }, "Chapter review"),
         None => (Route::Learn, "All lessons"),
     };
     html! { <Link<Route> {to} classes="button primary next">{ label }</Link<Route>> }

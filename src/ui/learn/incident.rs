@@ -276,7 +276,7 @@ pub fn ChooseSeed(props: &ChooseSeedProps) -> Html {
     Html::default()
 }
 
-/// Splits `troubleshooting.2291`.
+/// Splits `troubleshooting.2291`. After the name of a challenge, the number identifies a repetition in practice.
 pub fn split_seed(name: &str) -> (&str, Option<u32>) {
     name.split_once('.').map_or((name, None), |(name, seed)| (name, seed.parse().ok()))
 }

@@ -2,20 +2,19 @@
 
 use std::rc::Rc;
 
+use shore_lesson::practice::Schedule;
 use shore_lesson::{Chapter, Course, Entry, Kind};
 use shore_view::text;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
 use yew_router::components::Link;
 
-use super::chapter_icons::chapter_icon;
-use super::review::review_name;
-use super::{glossary, saved};
+use super::{glossary, path, practice, saved};
 use crate::ui::browser;
 use crate::ui::icons::{self, icon};
 use crate::ui::site::Route;
 
-/// The file lists the finished lessons and reviews, one per line.
+/// The file lists the finished lessons and reviews, one per line, and then the cards for practice.
 const PROGRESS_FILE_NAME: &str = "kafka-shore-lessons.txt";
 
 #[derive(PartialEq, Properties)]
@@ -27,60 +26,38 @@ pub struct IndexProps {
 pub fn Index(props: &IndexProps) -> Html {
     let course = &props.course;
     let search = use_state(String::new);
-    let import_status = use_state(String::new);
+    let import_status = use_state(|| "");
     let finished = saved::finished();
-    let save =
-        Callback::from(|_: MouseEvent| browser::download(PROGRESS_FILE_NAME, saved::finished().join("\n").as_bytes()));
     let load = browser::on_file_chosen({
         let course = course.clone();
         let import_status = import_status.setter();
-        move |bytes| {
-            let file = String::from_utf8_lossy(&bytes);
-            let is_review = |name: &str| (0..course.chapters.len()).any(|chapter| review_name(chapter) == name);
-            let names: Vec<&str> = file
-                .split_whitespace()
-                .map(shore_lesson::current_name)
-                .filter(|name| course.lesson(name).is_some() || is_review(name))
-                .collect();
-            saved::add_finished(&names);
-            import_status.set(match names.len() {
-                0 => "This file contains no lessons.".to_owned(),
-                _ => "Progress loaded.".to_owned(),
-            });
-        }
+        move |bytes| import_status.set(import_progress(&course, &String::from_utf8_lossy(&bytes)))
     });
     let oninput = {
         let search = search.setter();
         Callback::from(move |event: InputEvent| search.set(event.target_unchecked_into::<HtmlInputElement>().value()))
     };
-    let count = course.lessons().filter(|entry| finished.contains(&entry.name)).count();
-    let first_unfinished = course.lessons().find(|entry| !finished.contains(&entry.name));
+    let numbered: Vec<(usize, &Chapter)> = (1..).zip(&course.chapters).collect();
+    let parts = numbered.chunk_by(|(_, one), (_, other)| one.part == other.part);
     html! {
         <>
             <header>
-                <div>
-                    <h2>{ "Learn Kafka on a running cluster" }</h2>
-                    <p class="muted">
-                        { "Each lesson runs its own cluster and checks the result. Your sandbox stays as it is." }
-                    </p>
-                </div>
+                <div><h2>{ "Learn Kafka on a running cluster" }</h2></div>
                 <input type="search" aria-label="Search" placeholder="Search terms, symptoms, configs"
                     value={(*search).clone()} {oninput} />
                 <Link<Route> to={Route::Glossary} classes="more">{ "Glossary" }</Link<Route>>
             </header>
             if search.trim().is_empty() {
-                { first_unfinished.map(|entry| next_lesson(entry, count > 0)) }
+                <div class="up-next">{ path::card(course, &finished) }{ practice::card(course) }</div>
+                <>{ for parts.map(|chapters| part(chapters, &finished)) }</>
                 <div class="group progress small muted">
-                    <p>{ format!("{count} of {} lessons done, saved in this browser", course.lessons().count()) }</p>
-                    <span role="status">{ (*import_status).clone() }</span>
-                    <button class="button plain slim" onclick={save}>{ "Save to a file" }</button>
+                    <p>{ Tally::of(course.lessons(), &finished).text() }{ " lessons done, saved in this browser" }</p>
+                    <span role="status">{ *import_status }</span>
+                    <button class="button plain slim" onclick={|_| export_progress()}>{ "Save to a file" }</button>
                     <label class="button plain slim">
                         { "Load from a file" }<input class="sr-only" type="file" accept=".txt" onchange={load} />
                     </label>
                     <Link<Route> to={Route::Write} classes="button plain slim">{ "Write your own lesson" }</Link<Route>>
-                </div>
-                <div class="chapters">
-                    { for course.chapters.iter().enumerate().map(|(index, it)| chapter(index, it, &finished)) }
                 </div>
             } else {
                 { results(course, &search, &finished) }
@@ -89,66 +66,115 @@ pub fn Index(props: &IndexProps) -> Html {
     }
 }
 
-fn next_lesson(entry: &Entry, has_finished_any: bool) -> Html {
-    let has_begun = has_finished_any || saved::run(&entry.name).is_some();
+fn part(chapters: &[(usize, &Chapter)], finished: &[String]) -> Html {
+    let (_, first) = chapters[0];
+    let tally = Tally::of(chapters.iter().flat_map(|(_, chapter)| &chapter.lessons), finished);
     html! {
-        <section class="card next-lesson" aria-label="Next lesson">
-            <div>
-                <p class="small muted">{ &entry.header.chapter }</p>
-                <h3>{ &entry.header.title }</h3>
-                <p class="muted">{ &entry.header.question }</p>
-            </div>
-            <Link<Route> to={Route::Lesson { name: entry.name.clone() }} classes="button primary">
-                { if has_begun { "Continue" } else { "Start" } }
-            </Link<Route>>
+        <section class="course-part" aria-label={first.part.clone()}>
+            <header><h3>{ &first.part }</h3><p class="small muted">{ tally.text() }{ " done" }</p></header>
+            <div>{ for chapters.iter().map(|(number, it)| chapter(*number, it, finished)) }</div>
         </section>
     }
 }
 
-fn chapter(index: usize, chapter: &Chapter, finished: &[String]) -> Html {
-    let total = chapter.lessons.len();
-    let done = chapter.lessons.iter().filter(|it| finished.contains(&it.name)).count();
-    let questions = text::count(chapter.review.len(), "question");
-    let is_reviewed = finished.contains(&review_name(index));
+fn chapter(number: usize, chapter: &Chapter, finished: &[String]) -> Html {
+    let tally = Tally::of(chapter.lessons.iter(), finished);
+    let is_reviewed = finished.contains(&chapter.review_name());
     html! {
         <section class="chapter">
-            <header style={format!("--done:{}%", done * 100 / total.max(1))}>
-                { chapter_icon(&chapter.title) }
-                <h3>{ &chapter.title }</h3>
-                <span class="small muted">{ format!("{done} of {total}") }</span>
+            <header style={format!("--done:{}%", tally.done * 100 / tally.total.max(1))}>
+                <h4><span>{ number }</span>{ " " }{ &chapter.title }</h4>
+                if tally.done > 0 { <small>{ tally.text() }</small> }
             </header>
-            <ol>
-                <>{ for chapter.lessons.iter().map(|entry| lesson(entry, finished)) }</>
-                { item(Route::Review { chapter: index + 1 }, ["Review", "", &questions], is_reviewed) }
-            </ol>
-            <ul class="challenges">{ for chapter.challenges.iter().map(|entry| lesson(entry, finished)) }</ul>
+            <ol>{ for chapter.lessons.iter().map(|entry| lesson(entry, finished)) }</ol>
+            <footer>
+                <Link<Route> to={Route::Review { chapter: chapter.id }}>
+                    { is_reviewed.then(|| icon(icons::CHECK)) }{ "Review" }{ done_note(is_reviewed) }
+                </Link<Route>>
+                if !chapter.challenges.is_empty() { { challenges(&chapter.challenges, finished) } }
+            </footer>
         </section>
+    }
+}
+
+fn challenges(entries: &[Entry], finished: &[String]) -> Html {
+    let mut counts = Vec::new();
+    for (kind, noun) in [(Kind::Challenge, "challenge"), (Kind::Incident, "incident")] {
+        let count = entries.iter().filter(|entry| entry.kind == kind).count();
+        counts.extend((count > 0).then(|| text::count(count, noun)));
+    }
+    let is_done = entries.iter().all(|entry| finished.contains(&entry.name));
+    html! {
+        <details>
+            <summary>{ counts.join(", ") }{ is_done.then(|| icon(icons::CHECK)) }{ done_note(is_done) }</summary>
+            <ul>{ for entries.iter().map(|entry| lesson(entry, finished)) }</ul>
+        </details>
     }
 }
 
 fn lesson(entry: &Entry, finished: &[String]) -> Html {
-    let header = &entry.header;
-    let route = Route::Lesson { name: entry.name.clone() };
+    item(entry, full_title(entry), format!("{} {}\u{a0}min", entry.header.question, entry.header.minutes), finished)
+}
+
+fn item(entry: &Entry, title: String, subtitle: String, finished: &[String]) -> Html {
+    let is_done = finished.contains(&entry.name);
+    html! {
+        <li onclick={|_| saved::set_follows_path(false)}>
+            <Link<Route> to={Route::Lesson { name: entry.name.clone() }}>
+                if is_done { { icon(icons::CHECK) } } else { <i></i> }
+                <span><b>{ title }</b>{ " " }<small>{ subtitle }</small></span>
+                { done_note(is_done) }
+            </Link<Route>>
+        </li>
+    }
+}
+
+pub fn full_title(entry: &Entry) -> String {
     let kind = match entry.kind {
         Kind::Lesson => "",
         Kind::Challenge => "Challenge: ",
         Kind::Incident => "Incident: ",
     };
-    let title = format!("{kind}{}", header.title);
-    item(route, [&title, &header.question, &format!("{} min", header.minutes)], finished.contains(&entry.name))
+    format!("{kind}{}", entry.header.title)
 }
 
-fn item(route: Route, [title, subtitle, length]: [&str; 3], is_done: bool) -> Html {
-    html! {
-        <li>
-            <Link<Route> to={route}>
-                if is_done { { icon(icons::CHECK) } } else { <i></i> }
-                <span><b>{ title.to_owned() }</b>{ " " }<small>{ subtitle.to_owned() }</small></span>
-                <small>{ length.to_owned() }</small>
-                if is_done { <span class="sr-only">{ ", done" }</span> }
-            </Link<Route>>
-        </li>
+/// What a screen reader says instead of a check mark.
+pub fn done_note(is_done: bool) -> Html {
+    html! { if is_done { <span class="sr-only">{ ", done" }</span> } }
+}
+
+struct Tally {
+    done: usize,
+    total: usize,
+}
+
+impl Tally {
+    fn of<'a>(entries: impl Iterator<Item = &'a Entry> + Clone, finished: &[String]) -> Self {
+        Self { total: entries.clone().count(), done: entries.filter(|entry| finished.contains(&entry.name)).count() }
     }
+
+    fn text(&self) -> String {
+        format!("{} of {}", self.done, self.total)
+    }
+}
+
+fn export_progress() {
+    let file = format!("{}\n{}", saved::finished().join("\n"), saved::practice());
+    browser::download(PROGRESS_FILE_NAME, file.as_bytes());
+}
+
+/// Returns a message for the learner.
+fn import_progress(course: &Course, file: &str) -> &'static str {
+    let is_review = |name: &str| course.chapters.iter().any(|chapter| chapter.review_name() == name);
+    let names = file.lines().map(str::trim).map(shore_lesson::current_name);
+    let names: Vec<&str> = names.filter(|name| course.lesson(name).is_some() || is_review(name)).collect();
+    let cards = Schedule::parse(file);
+    if names.is_empty() && cards.is_empty() {
+        return "This file contains no lessons.";
+    }
+    saved::add_finished(&names);
+    saved::update_practice(|schedule| schedule.merge(cards));
+    "Progress loaded."
 }
 
 /// The lessons, terms and configs that contain all words of the search.
@@ -158,15 +184,10 @@ fn results(course: &Course, search: &str, finished: &[String]) -> Html {
     let terms = course.search_terms(&search);
     let lessons: Vec<Html> = course.search(&search).into_iter().map(|entry| lesson(entry, finished)).collect();
     let configs = course.lessons().flat_map(|entry| entry.configs.iter().map(move |config| (entry, config)));
-    let config = |(entry, name): (&Entry, &str)| {
-        item(
-            Route::Lesson { name: entry.name.clone() },
-            [name, &entry.header.title, ""],
-            finished.contains(&entry.name),
-        )
-    };
-    let configs: Vec<Html> =
-        configs.filter(|(_, it)| is_match(&it.name)).map(|(entry, it)| config((entry, &it.name))).collect();
+    let configs: Vec<Html> = configs
+        .filter(|(_, config)| is_match(&config.name))
+        .map(|(entry, config)| item(entry, config.name.clone(), entry.header.title.clone(), finished))
+        .collect();
     let section = |count: usize, noun: &str, content: Html| {
         html! { <section class="chapter"><header><h3>{ text::count(count, noun) }</h3></header>{ content }</section> }
     };

@@ -2,15 +2,15 @@
 
 mod callouts;
 pub mod challenge;
-mod chapter_icons;
 mod column;
 mod course;
 mod editor;
-
 mod glossary;
 mod incident;
 mod index;
 mod markdown;
+mod path;
+mod practice;
 mod review;
 pub mod saved;
 
@@ -33,8 +33,9 @@ pub enum LearnView {
     Index,
     Lesson(AttrValue, PageView),
     Glossary,
-    /// The first chapter is 1.
-    Review(usize),
+    /// By the id of the chapter.
+    Review(u32),
+    Practice,
     Editor,
 }
 
@@ -68,10 +69,12 @@ pub fn Learn(props: &LearnProps) -> Html {
                 </>
             },
         },
-        (Some(Ok(course)), LearnView::Review(number)) if (1..=course.chapters.len()).contains(number) => {
-            html! { <review::Review key={*number} {course} chapter={number - 1} /> }
-        }
-        (Some(Ok(course)), LearnView::Index | LearnView::Review(_)) => html! { <index::Index {course} /> },
+        (Some(Ok(course)), LearnView::Review(id)) => match course.chapters.iter().position(|it| it.id == *id) {
+            Some(chapter) => html! { <review::Review key={*id} {course} {chapter} /> },
+            None => html! { <index::Index {course} /> },
+        },
+        (Some(Ok(course)), LearnView::Index) => html! { <index::Index {course} /> },
+        (Some(Ok(course)), LearnView::Practice) => html! { <practice::Practice {course} /> },
         (Some(Ok(course)), LearnView::Glossary) => html! { <glossary::Glossary {course} /> },
         (Some(Ok(course)), LearnView::Editor) => html! { <editor::Editor {course} /> },
     };

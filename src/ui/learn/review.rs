@@ -7,7 +7,7 @@ use yew::prelude::*;
 use yew_router::components::Link;
 
 use super::markdown::inline;
-use super::saved;
+use super::{practice, saved};
 use crate::ui::site::Route;
 
 #[derive(PartialEq, Properties)]
@@ -17,20 +17,16 @@ pub struct ReviewProps {
     pub chapter: usize,
 }
 
-/// The name under which a chapter's review is saved as finished.
-pub fn review_name(chapter: usize) -> String {
-    format!("review-{}", chapter + 1)
-}
-
 #[component]
 pub fn Review(props: &ReviewProps) -> Html {
     let chapter = &props.course.chapters[props.chapter];
     let chosen = use_state(|| vec![None; chapter.review.len()]);
     let correct =
         chapter.review.iter().zip(&*chosen).filter(|(it, chosen)| **chosen == Some(it.choice.correct)).count();
-    use_effect_with((props.chapter, correct == chapter.review.len()), |&(chapter, is_finished)| {
-        if is_finished {
-            saved::add_finished(&[&review_name(chapter)]);
+    let name = chapter.review_name();
+    use_effect_with((name.clone(), correct == chapter.review.len()), |(name, is_finished)| {
+        if *is_finished {
+            saved::add_finished(&[name]);
         }
     });
     let next_chapter = props.course.chapters.get(props.chapter + 1);
@@ -41,7 +37,7 @@ pub fn Review(props: &ReviewProps) -> Html {
     html! {
         <div class="review">
             <header><div><p class="chapter-name">{ &chapter.title }</p><h2>{ "Review" }</h2></div></header>
-            <>{ for chapter.review.iter().enumerate().map(|(index, it)| question(index, it, &chosen)) }</>
+            <>{ for chapter.review.iter().enumerate().map(|(index, it)| question(index, &name, it, &chosen)) }</>
             <footer class="group">
                 <p role="status">{ format!("{correct} of {} correct", chapter.review.len()) }</p>
                 <Link<Route> to={Route::Learn} classes="button">{ "All lessons" }</Link<Route>>
@@ -55,17 +51,24 @@ pub fn Review(props: &ReviewProps) -> Html {
     }
 }
 
-fn question(index: usize, question: &Question, chosen: &UseStateHandle<Vec<Option<usize>>>) -> Html {
+/// The first answer counts for practice, under the name `source`.
+pub fn question(index: usize, source: &str, question: &Question, chosen: &UseStateHandle<Vec<Option<usize>>>) -> Html {
     let answer = |(number, text): (usize, &String)| {
-        let checked = chosen[index] == Some(number);
+        let is_chosen = chosen[index] == Some(number);
         let chosen = chosen.clone();
-        let onchange = Callback::from(move |_| {
+        let source = source.to_owned();
+        let asked = question.choice.question.clone();
+        let is_correct = number == question.choice.correct;
+        let onclick = Callback::from(move |_| {
+            if chosen[index].is_none() {
+                practice::record_answer(&source, &asked, is_correct);
+            }
             let mut all = (*chosen).clone();
             all[index] = Some(number);
             chosen.set(all);
         });
-        let name = format!("question-{index}");
-        html! { <label><input type="radio" {name} {checked} {onchange} /><span>{ inline(text) }</span></label> }
+        // With radio buttons, the arrow keys would choose each answer on the way.
+        html! { <button class="answer" aria-pressed={is_chosen.to_string()} {onclick}>{ inline(text) }</button> }
     };
     html! {
         <fieldset class="prediction">
@@ -83,5 +86,6 @@ fn question(index: usize, question: &Question, chosen: &UseStateHandle<Vec<Optio
 fn verdict(question: &Question, answer: usize) -> Html {
     let is_correct = answer == question.choice.correct;
     let (tone, verdict) = if is_correct { ("tone-safe", "Correct. ") } else { ("tone-warning", "Not correct. ") };
-    html! { <p class={classes!("verdict", tone)}><b>{ verdict }</b>{ inline(&question.explanations[answer]) }</p> }
+    let explanation = question.explanations.get(answer).map(|text| inline(text));
+    html! { <p class={classes!("verdict", tone)}><b>{ verdict }</b>{ explanation }</p> }
 }

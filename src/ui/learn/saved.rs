@@ -1,8 +1,9 @@
-//! What local storage keeps about lessons: which are finished, and the state of each one that was begun.
+//! What local storage keeps about lessons: which are finished, the state of each one that was begun, and the practice.
 
 use std::rc::Rc;
 
 use shore_base::SmallSort;
+use shore_lesson::practice::Schedule;
 use shore_lesson::{RENAMED_LESSONS, current_name};
 use shore_view::message::{decode, encode};
 use shore_view::state::{Notes, SavedTest};
@@ -10,6 +11,8 @@ use shore_view::state::{Notes, SavedTest};
 use crate::ui::browser::{self, from_base64, to_base64};
 
 const FINISHED_KEY: &str = "kafka-shore lessons";
+const PATH_KEY: &str = "kafka-shore follows path";
+const PRACTICE_KEY: &str = "kafka-shore practice";
 const TEST_KEY: &str = "kafka-shore test";
 const INCIDENT_KEY: &str = "kafka-shore incident";
 
@@ -23,6 +26,25 @@ pub fn add_finished(names: &[&str]) {
     all.small_sort();
     all.dedup();
     browser::store(FINISHED_KEY, Some(&all.join(" ")));
+}
+
+/// Whether the learner has last chosen a lesson from "Kafka in one hour", and not from a chapter.
+pub fn follows_path() -> bool {
+    browser::load(PATH_KEY).is_some()
+}
+
+pub fn set_follows_path(follows: bool) {
+    browser::store(PATH_KEY, follows.then_some("yes"));
+}
+
+pub fn practice() -> Schedule {
+    Schedule::parse(&browser::load(PRACTICE_KEY).unwrap_or_default())
+}
+
+pub fn update_practice(change: impl FnOnce(&mut Schedule)) {
+    let mut schedule = practice();
+    change(&mut schedule);
+    browser::store(PRACTICE_KEY, Some(&schedule.to_string()));
 }
 
 pub fn notes(lesson: &str) -> Notes {
@@ -45,17 +67,17 @@ pub fn set_run(lesson: &str, run: Option<&[u8]>) {
     browser::store(&format!("kafka-shore run {lesson}"), run.map(to_base64).as_deref());
 }
 
-/// The last test in this browser tab, if it has tested the challenge in `file`.
-pub fn test(file: &str) -> Option<SavedTest> {
+/// The last test in this browser tab, if it has tested this challenge with the same text.
+pub fn test(name: &str, file: &str) -> Option<SavedTest> {
     let bytes = from_base64(&browser::session_storage()?.get_item(TEST_KEY).ok()??);
-    let (tested_file, test): (&str, SavedTest) = decode(&bytes)?;
-    (tested_file == file).then_some(test)
+    let (tested, test): ((&str, &str), SavedTest) = decode(&bytes)?;
+    (tested == (name, file)).then_some(test)
 }
 
 /// Uses the session storage, because recordings are large, and must not take the space of the learner's code.
-pub fn set_test(file: &str, mut test: SavedTest) {
+pub fn set_test(name: &str, file: &str, mut test: SavedTest) {
     let Some(storage) = browser::session_storage() else { return };
-    let store = |test: &SavedTest| storage.set_item(TEST_KEY, &to_base64(&encode(&(file, test))));
+    let store = |test: &SavedTest| storage.set_item(TEST_KEY, &to_base64(&encode(&((name, file), test))));
     if store(&test).is_err() {
         for run in &mut test.runs {
             run.recording = Rc::default();

@@ -202,6 +202,49 @@ fn each_chapter_has_lessons_and_a_review() {
 }
 
 #[test]
+fn each_chapter_has_its_own_id() {
+    let chapters = course().chapters;
+    for (index, chapter) in chapters.iter().enumerate() {
+        assert!(chapters[..index].iter().all(|earlier| earlier.id != chapter.id), "{}", chapter.title);
+    }
+}
+
+#[test]
+fn the_path_takes_an_hour_and_uses_only_terms_that_it_has_introduced() {
+    // The path uses these words in their everyday sense.
+    let mut known = vec!["Event", "Fetch", "Instance", "Join", "Task"];
+    let course = course();
+    let mut problems = Vec::new();
+    for entry in course.path() {
+        let bold = entry.file.split("**").skip(1).step_by(2);
+        known.extend(bold.filter_map(|words| Some(course.term(words)?.name.as_str())));
+        // The advice may look ahead.
+        let text = prose(entry);
+        let advice = Lesson::parse(&entry.file).map(|lesson| lesson.text.advice).unwrap_or_default();
+        let text = text.replace(&advice, "");
+        let used = text.match_indices([' ', '\n']).filter_map(|(index, _)| course.term_at(&text[index + 1..]));
+        for (term, _) in used.filter(|(term, _)| !known.contains(&term.name.as_str())) {
+            problems.push(format!("{} uses {}", entry.name, term.name));
+        }
+    }
+    assert!(problems.is_empty(), "{problems:#?}");
+    assert!((55..=65).contains(&course.path().map(|entry| entry.header.minutes).sum::<u32>()));
+}
+
+#[test]
+fn practice_finds_each_prediction() {
+    let course = course();
+    check_all(|_, entry| {
+        let steps = Lesson::parse(&entry.file).map_err(|error| error.to_string())?.text.steps;
+        for prediction in steps.into_iter().filter_map(|step| step.prediction) {
+            let found = course.find_question(&entry.name, &prediction.question);
+            assert_eq!(found.map(|(_, question)| question.choice), Some(prediction));
+        }
+        Ok(())
+    });
+}
+
+#[test]
 fn each_lesson_has_a_unique_name_and_is_in_the_folder_of_its_chapter() {
     let course = course();
     for entry in course.lessons() {

@@ -3,4 +3,5 @@ mod course;
 mod format;
 mod incidents;
 mod player;
+mod practice;
 mod random_learner;

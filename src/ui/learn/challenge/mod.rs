@@ -21,8 +21,9 @@ pub use self::workers::use_test_workers;
 use super::callouts::reveal_all;
 use super::column::{on_note, sheet_toggle};
 use super::course::use_course;
+use super::incident::split_seed;
 use super::markdown::{Markdown, inline};
-use super::{SHARED_LESSON_PREFIX, saved};
+use super::{SHARED_LESSON_PREFIX, path, practice, saved};
 
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::icons::{self, icon};
@@ -59,9 +60,11 @@ pub fn ChallengeColumn(props: &Props) -> Html {
     });
     let was_solved = use_memo(props.name.clone(), |name| saved::finished().contains(&name.to_string()));
     let has_passed = state.test.as_ref().is_some_and(TestState::has_passed);
-    use_effect_with((has_passed && !is_shared).then(|| props.name.clone()), |solved| {
+    let has_used_hints = shown_hints(props) > 0;
+    use_effect_with((has_passed && !is_shared).then(|| props.name.clone()), move |solved| {
         if let Some(name) = solved {
-            saved::add_finished(&[name]);
+            saved::add_finished(&[split_seed(name).0]);
+            practice::record_solved_challenge(name, has_used_hints);
         }
     });
     let is_testing = state.test.as_ref().is_some_and(TestState::is_running);
@@ -77,6 +80,7 @@ pub fn ChallengeColumn(props: &Props) -> Html {
     let hints = &state.text.hints[..shown_hints(props)];
     use_effect_with(hints.len(), |_| reveal_all(".challenge:focus-within .hint:last-child"));
     let chapter = if is_shared { "A shared challenge" } else { &header.chapter };
+    let on_path = course.as_ref().and_then(|course| path::caption(course, &props.name));
     let class = classes!("lesson", "challenge", props.is_pinned.then_some("pinned"), is_folded.then_some("folded"));
     let status = match (state.is_solved(), *was_solved) {
         (true, _) => "Challenge solved",
@@ -87,7 +91,7 @@ pub fn ChallengeColumn(props: &Props) -> Html {
     html! {
         <section {class} aria-label="Challenge" inert={props.is_restarting} {onkeydown}>
             <header>
-                <p class="chapter-name">{ chapter }</p>
+                <p class="chapter-name">{ on_path.as_deref().unwrap_or(chapter) }</p>
                 <p class="small muted" role="status">{ status }</p>
                 { sheet_toggle(&is_folded) }
                 <h2>{ &header.title }</h2>
@@ -117,11 +121,12 @@ pub fn ChallengeColumn(props: &Props) -> Html {
 fn use_saved_test(props: &Props, is_testing: bool) {
     let ui = use_ui();
     let state = props.state.clone();
+    let name = props.name.clone();
     use_effect_with((props.file.clone(), is_testing), move |(file, _)| {
         if let Some(test) = state.test.as_ref().and_then(TestState::save) {
-            saved::set_test(file, test);
+            saved::set_test(&name, file, test);
         } else if state.test.is_none()
-            && let Some(test) = saved::test(file)
+            && let Some(test) = saved::test(&name, file)
         {
             ui.send(Msg::Challenge(ChallengeMsg::RestoreTest(test)));
         }

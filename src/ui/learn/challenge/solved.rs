@@ -11,6 +11,7 @@ use crate::ui::browser;
 use crate::ui::elements::table_head;
 use crate::ui::learn::column::success_note;
 use crate::ui::learn::markdown::{Markdown, inline};
+use crate::ui::learn::path;
 use crate::ui::site::Route;
 
 pub fn explanation(state: &ChallengeState) -> Html {
@@ -79,6 +80,7 @@ pub fn next_link(course: &Course, name: &str) -> Html {
     let mut rest = entries.skip_while(|entry| entry.name != name);
     let (to, label) = match (rest.next(), rest.next()) {
         _ if browser::is_embedded() => return Html::default(),
+        _ if let Some(link) = path::next_link(course, name) => link,
         (Some(this), Some(next)) => {
             let label = if next.header.chapter == this.header.chapter { "Next challenge" } else { "Next chapter" };
             (Route::Lesson { name: next.name.clone() }, label)
