@@ -78,9 +78,14 @@ test('the path skips lessons that a chapter has, and a wrong prediction comes ba
   await press('Show me');
   await press('Next');
   assert.match(await link('Next lesson').getAttribute('href'), /committed-offsets$/);
+  await lesson(page).getByLabel('Client library').selectOption('kafkajs');
   await link('Learn').click();
   await link(/^Consumers/, page.getByRole('region', { name: 'Basics' })).click();
   assert.match(await link('Next lesson').getAttribute('href'), /asynchronous-services$/);
+  // The choice of the library is kept too.
+  await lesson(page)
+    .getByRole('row', { name: /^fromBeginning for auto\.offset\.reset.*false$/ })
+    .waitFor();
 
   assert.equal(await practiceAfter(page, 0), '');
   assert.match(await practiceAfter(page, 1), /1 question\s+From Consumers, 1 day ago/);

@@ -3,6 +3,7 @@
 use shore_base::SmallSort;
 
 use crate::Kind;
+use crate::client_settings::ClientSettings;
 use crate::lesson::{ConfigNote, Header, STEP_DIRECTIVES};
 use crate::syntax::{Choice, LessonError, Section, join, sections};
 
@@ -15,6 +16,7 @@ pub struct Course {
     path: Vec<String>,
     /// In the order of the glossary's file.
     pub terms: Vec<Term>,
+    pub client_settings: ClientSettings,
     /// The lesson that the editor begins with.
     pub example: String,
     /// The challenge that the editor offers.
@@ -103,6 +105,9 @@ impl Course {
                 "course/chapters.md" => course.read_chapters(&sections),
                 "course/glossary.md" => {
                     sections[1..].iter().map(Term::read).collect::<Result<_, _>>().map(|all| course.terms = all)
+                }
+                "course/client-settings.md" => {
+                    ClientSettings::read(&sections[0]).map(|table| course.client_settings = table)
                 }
                 "course/example.md" => {
                     course.example = file.to_owned();

@@ -288,6 +288,10 @@ impl Header {
 }
 
 impl ConfigNote {
+    pub fn is_of_client(&self) -> bool {
+        matches!(self.owner.as_str(), "producer" | "consumer")
+    }
+
     pub(crate) fn read(directive: &Directive) -> Result<Self, LessonError> {
         let parts = directive.value.split_once(' ').and_then(|(owner, config)| Some((owner, config.split_once('=')?)));
         match parts {

@@ -17,6 +17,7 @@
 //! no storage.
 
 pub mod challenge;
+mod client_settings;
 mod course;
 mod figure;
 pub mod goal;
@@ -33,6 +34,7 @@ mod target;
 mod template;
 mod topologies;
 
+pub use client_settings::{ClientSettings, Library, Spelling};
 pub use course::{Chapter, Course, CourseError, Entry, Question, Term};
 pub use figure::{Figure, FlowFocus, SequenceFilter};
 pub use kind::Kind;

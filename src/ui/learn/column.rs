@@ -3,12 +3,10 @@
 use std::rc::Rc;
 
 use gloo::utils::document_element;
-use shore_lesson::{Choice, ConfigNote, Course, LessonText, StepText};
+use shore_lesson::{Choice, Course, LessonText, StepText};
 use shore_sim::{Action, ClockAction};
 use shore_view::message::{Command, LessonProgress, Start};
-use shore_view::state::summary::topics::format_period;
 use shore_view::state::{App, Msg, Notes, WorkerState};
-use shore_view::text;
 use yew::prelude::*;
 use yew_router::components::Link;
 
@@ -17,11 +15,12 @@ use super::challenge::ChallengeColumn;
 use super::course::use_course;
 use super::incident::IncidentColumn;
 use super::markdown::{Markdown, inline};
+use super::production::InProduction;
 use super::{path, practice, saved};
 use crate::ui::browser;
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::drawer::code;
-use crate::ui::elements::{on_toggle, table_head};
+use crate::ui::elements::on_toggle;
 use crate::ui::icons::{self, icon};
 use crate::ui::site::Route;
 
@@ -149,7 +148,11 @@ fn Column(props: &Props) -> Html {
                     <h3>{ "What happened" }</h3>
                 }
                 <div class="prose"><Markdown text={report.pages[index].text.clone()} /></div>
-                { step.map_or_else(|| in_production(lesson), |step| prediction_form(&ui, props, step)) }
+                if let Some(step) = step {
+                    { prediction_form(&ui, props, step) }
+                } else {
+                    <InProduction lesson={lesson.clone()} />
+                }
             </div>
             if let Some(step) = step.filter(|_| !props.awaits_prediction) {
                 { tasks(&ui, props, step) }
@@ -373,40 +376,6 @@ fn next_link(course: &Course, name: &str) -> Html {
         None => (Route::Learn, "All lessons"),
     };
     html! { <Link<Route> {to} classes="button primary next">{ label }</Link<Route>> }
-}
-
-fn in_production(lesson: &LessonText) -> Html {
-    html! {
-        <section class="production">
-            <h3>{ "In production" }</h3>
-            <div class="prose"><Markdown text={lesson.advice.clone()} /></div>
-            if !lesson.configs.is_empty() {
-                <table class="table">
-                    { table_head(&["Config", "Default (4.3)"]) }
-                    <tbody>{ for lesson.configs.iter().map(config_row) }</tbody>
-                </table>
-            }
-        </section>
-    }
-}
-
-fn config_row(config: &ConfigNote) -> Html {
-    let ConfigNote { owner, name, default } = config;
-    let url = format!("https://kafka.apache.org/43/configuration/{owner}-configs/#{owner}configs_{name}");
-    let readable = match default.parse::<u64>() {
-        Ok(millis @ 1_000..) if name.ends_with(".ms") => Some(format_period(millis)),
-        Ok(bytes @ 100_000..) if name.ends_with(".bytes") => Some(format!("about {}", text::size(bytes))),
-        _ => None,
-    };
-    let default = if default.is_empty() { "none".to_owned() } else { default.replace(',', ", ") };
-    html! {
-        <tr>
-            <td>
-                <a href={url} target="_blank" rel="noopener"><code>{ name }</code></a>{ " " }<small>{ owner }</small>
-            </td>
-            <td>{ default }{ " " }<small>{ readable }</small></td>
-        </tr>
-    }
 }
 
 /// Switches between the lesson's controls and all of them.

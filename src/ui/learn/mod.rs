@@ -11,6 +11,7 @@ mod index;
 mod markdown;
 mod path;
 mod practice;
+mod production;
 mod review;
 pub mod saved;
 

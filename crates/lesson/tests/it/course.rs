@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 use std::rc::Rc;
 
 use shore_base::Duration;
-use shore_lesson::{Entry, Kind, Lesson, RENAMED_LESSONS, current_name};
+use shore_lesson::{Entry, Kind, Lesson, Library, RENAMED_LESSONS, current_name};
 
 use crate::player::{course, solve, start};
 
@@ -177,6 +177,16 @@ fn configs_exist_and_have_the_stated_defaults() {
     for term in course().terms {
         check_config_names(&term.definition).unwrap_or_else(|error| panic!("{}: {error}", term.name));
     }
+}
+
+#[test]
+fn each_client_config_has_its_spellings() {
+    let table = course().client_settings;
+    check_all(|_, entry| {
+        let mut configs = entry.configs.iter().filter(|config| config.is_of_client());
+        let missing = configs.find(|config| table.spelling(config, Library::KafkaJs).is_none());
+        missing.map_or(Ok(()), |config| Err(format!("course/client-settings.md lacks {}", config.name)))
+    });
 }
 
 #[test]
