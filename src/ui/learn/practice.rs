@@ -50,7 +50,7 @@ pub fn Practice(props: &PracticeProps) -> Html {
             <header>
                 <div>
                     <h2>{ "Practice" }</h2>
-                    <p class="muted">{ "Your first answer counts. If it is wrong, the question comes back tomorrow." }</p>
+                    <p class="muted">{ "If your first answer is wrong, the question comes back tomorrow." }</p>
                 </div>
             </header>
             <>{ for set.iter().enumerate().map(item) }</>

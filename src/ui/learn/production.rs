@@ -48,7 +48,10 @@ pub fn InProduction(Props { lesson }: &Props) -> Html {
             <h3>{ "In production" }</h3>
             <div class="prose"><Markdown text={lesson.advice.clone()} /></div>
             if lesson.configs.iter().any(ConfigNote::is_of_client) {
-                <label class="field"><span>{ "Client library" }</span><select {onchange}>{ for options }</select></label>
+                <label class="field">
+                    <span>{ "Client library" }</span>
+                    <select {onchange}>{ for options }</select>
+                </label>
             }
             if !lesson.configs.is_empty() {
                 <table class="table">{ table_head(&["Config", "Default"]) }<tbody>{ for rows }</tbody></table>

@@ -1,5 +1,7 @@
 //! The challenges of the course, their file format, and how a set-up is captured and tested.
 
+use std::collections::BTreeSet;
+
 use shore_base::Duration;
 use shore_history::recording::Recording;
 use shore_history::timeline::Timeline;
@@ -238,4 +240,44 @@ fn describe(changes: &[Change]) -> String {
         change.differences().into_iter().map(|line| format!("{} {}{}", change.title(), line.lead, line.value))
     });
     lines.collect::<Vec<_>>().join("; ")
+}
+
+#[test]
+fn earlier_lessons_mention_the_methods_and_configs_of_each_reference() {
+    let course = course();
+    let mut taught = String::new();
+    let mut problems = BTreeSet::new();
+    for chapter in &course.chapters {
+        taught.extend(chapter.lessons.iter().map(|entry| entry.file.as_str()));
+        for entry in chapter.challenges.iter().filter(|entry| entry.kind == Kind::Challenge) {
+            let challenge = Challenge::parse(&entry.file).unwrap();
+            let mut reference = shore_sim::format_script(&challenge.reference);
+            reference.extend(challenge.text.program.map(|program| program.reference));
+            let is_given = |section: &&str| GIVEN_SECTIONS.iter().any(|name| section.starts_with(name));
+            let given = entry.file.split("\n## ").filter(is_given).flat_map(str::lines);
+            let given: Vec<&str> = given.filter(|line| !line.starts_with("hint: ")).collect();
+            let known = format!("{taught} {} {STANDARD_METHODS}", given.join(" "));
+            let unknown = methods_and_configs(&reference).filter(|name| !mentions_as_code(&known, name));
+            problems.extend(unknown.map(|name| format!("{}: {name}", entry.name)));
+        }
+    }
+    assert!(problems.is_empty(), "no earlier lesson mentions {problems:#?}");
+}
+
+/// What a learner sees of a challenge at its start.
+const GIVEN_SECTIONS: [&str; 5] = ["Start", "Guarantees", "Program", "System", "Topology start"];
+/// These belong to the programming language, and not to Kafka.
+const STANDARD_METHODS: &str = "Duration.ofSeconds Array.unshift";
+
+fn methods_and_configs(code: &str) -> impl Iterator<Item = &str> {
+    let calls = code.split('.').filter_map(|rest| Some(rest.split_once('(')?.0));
+    let configs = code.split(" config.").skip(1).filter_map(|rest| rest.split('=').next());
+    calls.filter(|name| name.chars().all(char::is_alphanumeric)).chain(configs)
+}
+
+/// An ordinary word in a sentence, such as "pair", does not count.
+fn mentions_as_code(text: &str, word: &str) -> bool {
+    text.match_indices(word).any(|(start, _)| {
+        text[..start].ends_with(['.', '`']) && !text[start + word.len()..].starts_with(char::is_alphanumeric)
+    })
 }
