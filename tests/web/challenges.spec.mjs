@@ -28,6 +28,13 @@ async function openSettings(page, client) {
   await button(panel(page), 'Settings').click();
 }
 
+async function configureAddresses(page, configs) {
+  await showTab(page, 'Terminal');
+  const command = `kafka-configs --bootstrap-server localhost:9092 --alter --topic addresses --add-config ${configs}`;
+  await page.getByRole('tabpanel').getByRole('textbox').fill(command);
+  await page.keyboard.press('Enter');
+}
+
 async function assertSolved(page) {
   await button(page, 'Test my solution').click();
   await column(page).getByText('All 20 runs kept all guarantees').waitFor(TEST_TIMEOUT);
@@ -203,13 +210,7 @@ test('a challenge is solved with dialogs, after a failed run was replayed', { ta
 test('a challenge is solved in the terminal, and a change can be undone', async ({ page }) => {
   await page.goto('#/learn/addresses-within-a-budget');
   await changes(page).waitFor();
-  await showTab(page, 'Terminal');
-  const configs = 'cleanup.policy=compact,segment.ms=10000,min.compaction.lag.ms=900000';
-  await page
-    .getByRole('tabpanel')
-    .getByRole('textbox')
-    .fill(`kafka-configs --bootstrap-server localhost:9092 --alter --topic addresses --add-config ${configs}`);
-  await page.keyboard.press('Enter');
+  await configureAddresses(page, 'cleanup.policy=compact,segment.ms=10000,min.compaction.lag.ms=900000');
   const undo = button(page, 'Undo: min.compaction.lag.ms of addresses');
   await undo.click();
   await undo.waitFor({ state: 'detached' });
@@ -225,13 +226,7 @@ test('a challenge is solved in the terminal, and a change can be undone', async 
 test('a challenge that needed a hint comes back, and starts afresh', { tag: '@long' }, async ({ page }) => {
   const solve = async () => {
     await changes(page).getByText('None yet').waitFor();
-    await showTab(page, 'Terminal');
-    const alter = 'kafka-configs --bootstrap-server localhost:9092 --alter --topic addresses';
-    await page
-      .getByRole('tabpanel')
-      .getByRole('textbox')
-      .fill(`${alter} --add-config cleanup.policy=compact,segment.ms=10000`);
-    await page.keyboard.press('Enter');
+    await configureAddresses(page, 'cleanup.policy=compact,segment.ms=10000');
     await changes(page).getByRole('listitem').nth(1).waitFor();
     await assertSolved(page);
   };

@@ -1,4 +1,4 @@
-// What surrounds the lessons: the path, the search, the glossary, reviews, practice, embedding, and a teacher's own lesson.
+// Tests the course index, search, glossary, reviews and practice, and embedded and shared lessons.
 import assert from 'node:assert/strict';
 import { assertAccessible } from './appearance.mjs';
 import { takePicture, test } from './fixtures.mjs';

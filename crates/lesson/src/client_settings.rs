@@ -3,6 +3,9 @@
 use crate::lesson::ConfigNote;
 use crate::syntax::{LessonError, Section};
 
+/// The column titles of a Markdown table, and the separator below them.
+const HEADER_LINES: usize = 2;
+
 /// The table in `lessons/course/client-settings.md`.
 #[derive(Debug, Default, PartialEq)]
 pub struct ClientSettings {
@@ -33,9 +36,9 @@ pub struct Spelling {
 }
 
 impl ClientSettings {
-    /// `None` for Java, for configs that are not of a client, and for those that the table lacks.
+    /// Returns `None` for Java, and for any config other than the client configs in the table.
     pub fn spelling(&self, config: &ConfigNote, library: Library) -> Option<&Spelling> {
-        let row = self.rows.iter().find(|row| config.is_of_client() && row.java == config.name)?;
+        let row = self.rows.iter().find(|row| config.is_client_config() && row.java == config.name)?;
         match library {
             Library::Java => None,
             Library::Librdkafka => Some(&row.librdkafka),
@@ -45,7 +48,8 @@ impl ClientSettings {
 
     pub(crate) fn read(section: &Section) -> Result<Self, LessonError> {
         let mut rows = Vec::new();
-        for line in section.lines.iter().filter(|line| line.text.starts_with('|')).skip(2) {
+        let table = section.lines.iter().filter(|line| line.text.starts_with('|'));
+        for line in table.skip(HEADER_LINES) {
             let malformed = || line.error("a row needs Java's name, and two cells with NAME=DEFAULT or none");
             rows.push(Row::parse(line.text).ok_or_else(malformed)?);
         }

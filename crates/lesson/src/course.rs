@@ -165,10 +165,8 @@ impl Course {
     /// Finds a question by its text, in the review or the lesson with the name `source`. Also returns the source's title.
     pub fn find_question(&self, source: &str, text: &str) -> Option<(&str, Question)> {
         if let Some(entry) = self.lesson(source) {
-            return Some((
-                &entry.header.title,
-                Question { choice: entry.find_prediction(text)?, explanations: Vec::new() },
-            ));
+            let choice = entry.find_prediction(text)?;
+            return Some((&entry.header.title, Question { choice, explanations: Vec::new() }));
         }
         let chapter = self.chapters.iter().find(|chapter| chapter.review_name() == source)?;
         let question = chapter.review.iter().find(|question| question.choice.question == text)?;

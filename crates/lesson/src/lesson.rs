@@ -288,7 +288,7 @@ impl Header {
 }
 
 impl ConfigNote {
-    pub fn is_of_client(&self) -> bool {
+    pub fn is_client_config(&self) -> bool {
         matches!(self.owner.as_str(), "producer" | "consumer")
     }
 

@@ -8,13 +8,13 @@ use shore_base::SmallSort;
 const QUESTION_INTERVALS: &[u32] = &[1, 3, 7, 21, 60];
 const CHALLENGE_INTERVALS: &[u32] = &[7, 30];
 
-/// What a learner repeats. Its text form has one card in each line.
+/// A learner's practice cards. The text format has one card per line, with tab-separated fields.
 #[derive(Debug, Default, PartialEq)]
 pub struct Schedule {
     cards: Vec<Card>,
 }
 
-/// A question of a review, a prediction or a challenge.
+/// An item to repeat: a review question, a prediction or a challenge.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Card {
     /// The name of the review, the lesson or the challenge.
@@ -29,7 +29,7 @@ pub struct Card {
 }
 
 impl Schedule {
-    /// Reads the text form. Skips other lines, because a file of progress also lists the finished lessons.
+    /// Skips lines that are not cards, because a progress file also lists the finished lessons.
     pub fn parse(text: &str) -> Self {
         Self { cards: text.lines().filter_map(Card::parse).collect() }
     }
@@ -45,7 +45,7 @@ impl Schedule {
         due
     }
 
-    /// Adds a card unless it is known. Returns the card of the schedule.
+    /// Adds the card if it is new. Returns the stored card.
     pub fn add(&mut self, card: Card) -> &mut Card {
         match self.position(&card) {
             Some(index) => &mut self.cards[index],

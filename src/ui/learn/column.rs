@@ -166,7 +166,7 @@ fn header(props: &Props, course: Option<&Course>, is_folded: &UseStateHandle<boo
     let lesson = &props.lesson;
     let is_shared = lesson.header.chapter.is_empty() || props.name.starts_with(super::SHARED_LESSON_PREFIX);
     let chapter = if is_shared { "A shared lesson" } else { &lesson.header.chapter };
-    let on_path = course.and_then(|course| path::caption(course, &props.name));
+    let path_caption = course.and_then(|course| path::caption(course, &props.name));
     let position = if props.index < lesson.steps.len() {
         format!("Step {} of {}", props.index + 1, lesson.steps.len())
     } else {
@@ -180,7 +180,7 @@ fn header(props: &Props, course: Option<&Course>, is_folded: &UseStateHandle<boo
 
     html! {
         <header>
-            <p class="chapter-name">{ on_path.as_deref().unwrap_or(chapter) }</p>
+            <p class="chapter-name">{ path_caption.as_deref().unwrap_or(chapter) }</p>
             <p class="small muted">{ position }</p>
             { sheet_toggle(is_folded) }
             <h2 tabindex="-1" ref={heading}>{ &lesson.header.title }</h2>

@@ -138,7 +138,7 @@ pub fn full_title(entry: &Entry) -> String {
     format!("{kind}{}", entry.header.title)
 }
 
-/// What a screen reader says instead of a check mark.
+/// The text alternative of a check mark, for screen readers.
 pub fn done_note(is_done: bool) -> Html {
     html! { if is_done { <span class="sr-only">{ ", done" }</span> } }
 }

@@ -25,9 +25,10 @@ pub fn card(course: &Course, finished: &[String]) -> Html {
     let next = open.first().copied().or_else(|| course.lessons().find(is_open));
     let has_begun = open.len() < total || next.is_some_and(|entry| saved::run(&entry.name).is_some());
     let is_unfinished = !open.is_empty();
-    let steps = (1..)
-        .zip(course.path())
-        .map(|(number, entry)| step(number, entry, !is_open(&entry), next.is_some_and(|next| next.name == entry.name)));
+    let steps = (1..).zip(course.path()).map(|(number, entry)| {
+        let is_next = next.is_some_and(|next| next.name == entry.name);
+        step(number, entry, !is_open(&entry), is_next)
+    });
     html! {
         <section class="card course-path" aria-label={TITLE} onclick={move |_| saved::set_follows_path(is_unfinished)}>
             <header>
@@ -63,7 +64,8 @@ pub fn caption(course: &Course, name: &str) -> Option<String> {
 
 /// The route and the label of the link at the end of a lesson, if the learner follows the path.
 pub fn next_link(course: &Course, name: &str) -> Option<(Route, &'static str)> {
-    let Some(next) = course.path().nth(position(course, name)? + 1) else { return Some((Route::Learn, "All lessons")) };
+    let index = position(course, name)?;
+    let Some(next) = course.path().nth(index + 1) else { return Some((Route::Learn, "All lessons")) };
     let label = if next.kind == Kind::Lesson { "Next lesson" } else { "Final challenge" };
     Some((Route::Lesson { name: next.name.clone() }, label))
 }

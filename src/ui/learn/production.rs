@@ -47,7 +47,7 @@ pub fn InProduction(Props { lesson }: &Props) -> Html {
         <section class="production">
             <h3>{ "In production" }</h3>
             <div class="prose"><Markdown text={lesson.advice.clone()} /></div>
-            if lesson.configs.iter().any(ConfigNote::is_of_client) {
+            if lesson.configs.iter().any(ConfigNote::is_client_config) {
                 <label class="field">
                     <span>{ "Client library" }</span>
                     <select {onchange}>{ for options }</select>
@@ -63,7 +63,7 @@ pub fn InProduction(Props { lesson }: &Props) -> Html {
 fn kafka_row(config: &ConfigNote) -> Html {
     let ConfigNote { owner, name, default } = config;
     let url = format!("https://kafka.apache.org/43/configuration/{owner}-configs/#{owner}configs_{name}");
-    let origin = if config.is_of_client() { "Java client 4.3" } else { "Kafka 4.3" };
+    let origin = if config.is_client_config() { "Java client 4.3" } else { "Kafka 4.3" };
     html! {
         <tr>
             <td>

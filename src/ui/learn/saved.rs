@@ -1,4 +1,4 @@
-//! What local storage keeps about lessons: which are finished, the state of each one that was begun, and the practice.
+//! Stores the learner's progress in the browser: finished lessons, lessons in progress, and the practice schedule.
 
 use std::rc::Rc;
 

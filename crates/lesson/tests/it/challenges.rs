@@ -264,7 +264,7 @@ fn earlier_lessons_mention_the_methods_and_configs_of_each_reference() {
     assert!(problems.is_empty(), "no earlier lesson mentions {problems:#?}");
 }
 
-/// What a learner sees of a challenge at its start.
+/// The sections that the learner can see before solving the challenge.
 const GIVEN_SECTIONS: [&str; 5] = ["Start", "Guarantees", "Program", "System", "Topology start"];
 /// These belong to the programming language, and not to Kafka.
 const STANDARD_METHODS: &str = "Duration.ofSeconds Array.unshift";

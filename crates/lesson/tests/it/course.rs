@@ -154,8 +154,7 @@ fn the_search_finds_titles_symptoms_and_texts() {
 fn each_bold_term_is_in_the_glossary() {
     let course = course();
     check_all(|_, entry| {
-        let unknown: Vec<&str> =
-            entry.file.split("**").skip(1).step_by(2).filter(|words| course.term(words).is_none()).collect();
+        let unknown: Vec<&str> = bold_terms(entry).filter(|words| course.term(words).is_none()).collect();
         if unknown.is_empty() { Ok(()) } else { Err(format!("the glossary lacks {unknown:?}")) }
     });
 }
@@ -183,7 +182,7 @@ fn configs_exist_and_have_the_stated_defaults() {
 fn each_client_config_has_its_spellings() {
     let table = course().client_settings;
     check_all(|_, entry| {
-        let mut configs = entry.configs.iter().filter(|config| config.is_of_client());
+        let mut configs = entry.configs.iter().filter(|config| config.is_client_config());
         let missing = configs.find(|config| table.spelling(config, Library::KafkaJs).is_none());
         missing.map_or(Ok(()), |config| Err(format!("course/client-settings.md lacks {}", config.name)))
     });
@@ -226,12 +225,10 @@ fn the_path_takes_an_hour_and_uses_only_terms_that_it_has_introduced() {
     let course = course();
     let mut problems = Vec::new();
     for entry in course.path() {
-        let bold = entry.file.split("**").skip(1).step_by(2);
-        known.extend(bold.filter_map(|words| Some(course.term(words)?.name.as_str())));
-        // The advice may look ahead.
-        let text = prose(entry);
+        known.extend(bold_terms(entry).filter_map(|words| Some(course.term(words)?.name.as_str())));
+        // The advice may use the terms of later lessons.
         let advice = Lesson::parse(&entry.file).map(|lesson| lesson.text.advice).unwrap_or_default();
-        let text = text.replace(&advice, "");
+        let text = prose(entry).replace(&advice, "");
         let used = text.match_indices([' ', '\n']).filter_map(|(index, _)| course.term_at(&text[index + 1..]));
         for (term, _) in used.filter(|(term, _)| !known.contains(&term.name.as_str())) {
             problems.push(format!("{} uses {}", entry.name, term.name));
@@ -288,6 +285,10 @@ pub fn check_all(check: impl Fn(usize, &Entry) -> Result<(), String>) {
     };
     let errors: Vec<String> = course.lessons().enumerate().filter(is_selected).filter_map(check).collect();
     assert!(errors.is_empty(), "\n{}", errors.join("\n"));
+}
+
+fn bold_terms(entry: &Entry) -> impl Iterator<Item = &str> {
+    entry.file.split("**").skip(1).step_by(2)
 }
 
 /// The lines that every learner reads.

@@ -80,7 +80,7 @@ pub fn ChallengeColumn(props: &Props) -> Html {
     let hints = &state.text.hints[..shown_hints(props)];
     use_effect_with(hints.len(), |_| reveal_all(".challenge:focus-within .hint:last-child"));
     let chapter = if is_shared { "A shared challenge" } else { &header.chapter };
-    let on_path = course.as_ref().and_then(|course| path::caption(course, &props.name));
+    let path_caption = course.as_ref().and_then(|course| path::caption(course, &props.name));
     let class = classes!("lesson", "challenge", props.is_pinned.then_some("pinned"), is_folded.then_some("folded"));
     let status = match (state.is_solved(), *was_solved) {
         (true, _) => "Challenge solved",
@@ -91,7 +91,7 @@ pub fn ChallengeColumn(props: &Props) -> Html {
     html! {
         <section {class} aria-label="Challenge" inert={props.is_restarting} {onkeydown}>
             <header>
-                <p class="chapter-name">{ on_path.as_deref().unwrap_or(chapter) }</p>
+                <p class="chapter-name">{ path_caption.as_deref().unwrap_or(chapter) }</p>
                 <p class="small muted" role="status">{ status }</p>
                 { sheet_toggle(&is_folded) }
                 <h2>{ &header.title }</h2>
