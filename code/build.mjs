@@ -1,4 +1,4 @@
-// Bundles the Code tab. Trunk's hook calls this (scripts/post-build.mjs).
+// Bundles the editor. Trunk's hook calls this (scripts/post-build.mjs).
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,8 +9,8 @@ import { installPackages } from '../scripts/install-packages.mjs';
 const here = fileURLToPath(new URL('.', import.meta.url));
 const read = (path) => readFileSync(join(here, path), 'utf8');
 
-/** Writes the Code tab into `code/` below `assets`, where Trunk has put the core and its bindings. */
-export async function buildCodeTab(assets) {
+/** Writes the editor into `code/` below `assets`, where Trunk has put the core and its bindings. */
+export async function buildEditor(assets) {
   const outdir = join(assets, 'code');
   installPackages(here);
   const { build } = await import('esbuild');
@@ -26,7 +26,7 @@ export async function buildCodeTab(assets) {
     });
 
   const samples = Object.fromEntries(readdirSync(join(here, 'samples')).map((name) => [name, read(`samples/${name}`)]));
-  await bundle('tab.ts', { format: 'esm', define: { SAMPLE_SOURCES: JSON.stringify(samples) } });
+  await bundle('pane.ts', { format: 'esm', define: { SAMPLE_SOURCES: JSON.stringify(samples) } });
 
   // js/src imports the bindings from js/src/wasm, which exists only after a build of the npm package.
   const bindings = join(assets, 'page-core.js');

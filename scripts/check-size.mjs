@@ -15,13 +15,13 @@ if (process.argv[2] === 'package') {
   check("The package's wasm", 3.75 * MIB, [join(root, 'js/dist/kafka-shore.wasm')]);
 } else {
   const files = filesBelow(join(root, 'dist'));
-  const isInCodeTab = (file) => file.includes(`${sep}code${sep}`, root.length);
+  const isInEditor = (file) => file.includes(`${sep}code${sep}`, root.length);
   check(
     'A first visit',
     5.5 * MIB,
-    files.filter((file) => !isInCodeTab(file)),
+    files.filter((file) => !isInEditor(file)),
   );
-  check('The Code tab', 0.63 * MIB, files.filter(isInCodeTab));
+  check('The editor', 0.63 * MIB, files.filter(isInEditor));
 }
 
 function check(what, budget, files) {

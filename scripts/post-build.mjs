@@ -4,7 +4,7 @@ import { readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { buildCodeTab } from '../code/build.mjs';
+import { buildEditor } from '../code/build.mjs';
 import { shrinkWasm } from './shrink-wasm.mjs';
 
 // On Windows, Trunk passes a verbatim path, whose prefix many tools do not understand.
@@ -16,7 +16,7 @@ if (process.env.TRUNK_PROFILE === 'release') {
   const modules = readdirSync(assets).filter((name) => name.endsWith('.wasm'));
   for (const name of modules) shrinkWasm(join(assets, name));
 }
-await buildCodeTab(assets);
+await buildEditor(assets);
 writeFileSync(join(assets, 'lessons.txt'), bundleLessons(fileURLToPath(new URL('../lessons', import.meta.url))));
 const html = extractReloadScript(removeBuildInstructions(readFileSync(index, 'utf8')));
 // Each build has its own URLs, so a cache cannot mix the files of two builds.

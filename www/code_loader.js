@@ -1,34 +1,34 @@
-// Loads the Code tab when it is first used, so that a first visit does not download it.
+// Loads the editor when it is first used, so that a first visit does not download it.
 {
   const NOT_LOADED = 'The editor cannot be loaded. Check the connection, and reload the page.';
-  let tab;
+  let bundle;
   let cluster;
   let lesson = ['', []];
   let applications = [];
   let current;
-  const pane = Object.assign(document.createElement('div'), { className: 'topology-pane', tabIndex: 0 });
+  const topologyPane = Object.assign(document.createElement('div'), { className: 'topology-pane', tabIndex: 0 });
   const load = async () => {
-    tab = await import('./code/tab.js');
-    tab.setCluster(cluster);
-    current = tab.tabOf(...lesson);
+    bundle = await import('./code/pane.js');
+    bundle.setCluster(cluster);
+    current = bundle.paneOf(...lesson);
     current.setApplications(applications);
     return current;
   };
   /** The programs that terminals have started, by process id. */
   const runs = new Map();
-  globalThis.codeTab = {
+  globalThis.editorPane = {
     setCluster(worker) {
       cluster = worker;
-      tab?.setCluster(worker);
+      bundle?.setCluster(worker);
     },
     setLesson(name, programs, system) {
       lesson = [name, programs, system];
       current = undefined;
       applications = [];
     },
-    discardTemporary: () => tab?.discardTemporary(),
-    keepTemporary: () => tab?.keepTemporary(),
-    topologyPane: () => pane,
+    discardTemporary: () => bundle?.discardTemporary(),
+    keepTemporary: () => bundle?.keepTemporary(),
+    topologyPane: () => topologyPane,
     setApplications(all) {
       applications = all;
       current?.setApplications(all);
@@ -45,14 +45,14 @@
     },
     /** Returns a function that stops the test. */
     startTest(challenge, source, numbers, onUpdate) {
-      const started = import('./code/tab.js').then(
+      const started = import('./code/pane.js').then(
         (loaded) => loaded.startTest(challenge, source, [...numbers], onUpdate),
         () => onUpdate('its code could not be loaded; check the connection'),
       );
       return async () => (await started)?.();
     },
     reset(name) {
-      // Saved programs must be reset even if their tab has not been opened since the last reload.
+      // Saved programs must be reset even if their editor has not been opened since the last reload.
       if (name === lesson[0] && lesson[1].length > 0) {
         load().then(
           (shown) => shown.reset(),
@@ -65,7 +65,7 @@
         container.replaceChildren(Object.assign(document.createElement('p'), { textContent }));
       showMessage('Loading the editor');
       const shown = await load().catch(() => showMessage(NOT_LOADED));
-      if (shown && container.isConnected) container.replaceChildren(shown.tools, shown.body);
+      if (shown && container.isConnected) container.replaceChildren(...shown.elements);
     },
     runFile(process, file, onOutput) {
       runs.set(

@@ -1,4 +1,4 @@
-/** What the Code tab tells the page. `CodeEvent` in src/ui/drawer/code.rs has the same variants. */
+/** What the editor tells the page. `CodeEvent` in src/ui/editor/mod.rs has the same variants. */
 export type CodeEvent =
   | 'Started'
   | { Edited: string }
@@ -10,5 +10,5 @@ export type CodeEvent =
   | { TestEnded: { file: string; passed: boolean } };
 
 export function tellPage(data: CodeEvent): void {
-  dispatchEvent(new MessageEvent('code-tab', { data }));
+  dispatchEvent(new MessageEvent('editor-pane', { data }));
 }

@@ -14,8 +14,6 @@ export class Program {
   readonly editor: Editor;
   readonly output: HTMLElement;
   hasFailed = false;
-  /** The newest entry of the output, for when another program is shown. */
-  readonly lastEntry = element('span', {});
   readonly #entries = element('div', {}, element('p', { className: 'note' }, 'Press Run, or Ctrl+Enter in the editor'));
   readonly #onState: () => void;
   readonly #system: SourceFile | undefined;
@@ -41,7 +39,6 @@ export class Program {
   run(): void {
     this.stop();
     this.#entries.replaceChildren();
-    this.lastEntry.textContent = 'no output yet';
     this.editor.clearError();
     this.hasFailed = false;
     const run: Run = this.startRun((entry) => {
@@ -79,8 +76,6 @@ export class Program {
       );
     this.#entries.append(row);
     if (this.#entries.childElementCount > MAX_ENTRIES) this.#entries.firstElementChild?.remove();
-    const isProgramOutput = !isEnd(entry) && kind !== 'note';
-    if (isProgramOutput || kind === 'failed') this.lastEntry.textContent = text;
     if (!isEnd(entry)) return;
     if (line) this.editor.markError(line);
     this.#run = undefined;

@@ -1,4 +1,4 @@
-// Runs a file of the Code tab for a terminal: `node consumer.ts` or `npm run consume`.
+// Runs a file of the editor for a terminal: `node consumer.ts` or `npm run consume`.
 import type { Program } from './program.js';
 import type { Run } from './run.js';
 import { isEnd } from './sandbox/messages.js';

@@ -1,24 +1,22 @@
-import { element } from './dom.js';
 import { Editor, type EditorEvents } from './editor.js';
 import { withoutMainClass } from './main-class.js';
 import { tellPage } from './page-events.js';
 
-/** What the page reports about an application. src/ui/drawer/topology.rs has the same fields. */
+/** What the page reports about an application. src/ui/editor/topology.rs has the same fields. */
 export interface ApplicationState {
   id: string;
   source: string;
   health: 'Down' | 'Idle' | 'Running' | 'Busy' | 'Failed';
 }
 
-declare const codeTab: { topologyPane(): HTMLElement };
+declare const editorPane: { topologyPane(): HTMLElement };
 
 /** A Java file. It runs in the cluster's worker as a Kafka Streams application, and the page draws its output. */
 export class Topology {
   readonly name: string;
   readonly id: string;
   readonly editor: Editor;
-  readonly output = codeTab.topologyPane();
-  readonly lastEntry = element('span', {});
+  readonly output = editorPane.topologyPane();
   #application: ApplicationState | undefined;
 
   constructor(name: string, source: string, on: EditorEvents) {

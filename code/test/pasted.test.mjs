@@ -1,4 +1,4 @@
-// How the Code tab reads pasted code.
+// How the editor reads pasted code.
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';

@@ -50,7 +50,7 @@ export function followsAwaits(): boolean {
 export const never = (): Promise<never> => new Promise(() => undefined);
 
 function context(): AsyncContext<Caller> {
-  // The sandbox of the Code tab provides no platform.
+  // The sandbox of the editor provides no platform.
   return currentPlatform()?.asyncContext?.<Caller>() ?? untilFirstAwait;
 }
 

@@ -6,7 +6,7 @@ use std::rc::{Rc, Weak};
 use gloo::timers::callback::Timeout;
 use gloo::timers::future::TimeoutFuture;
 use shore_view::message::{FromWorker, Start, ToWorker};
-use shore_view::state::{App, FlowState, Msg, Tab, WorkerState};
+use shore_view::state::{App, FlowState, Msg, WorkerState};
 use yew::prelude::*;
 use yew_router::prelude::*;
 
@@ -14,27 +14,20 @@ use super::browser;
 use super::clicks::defer_during_clicks;
 use super::context::{PageState, Ui};
 use super::dialogs::dialogs;
-use super::drawer::code::{discard_temporary_programs, keep_temporary_programs};
-use super::drawer::drawer;
-use super::drawer::topology::TopologyPane;
-use super::figure::{figure, figure_bar};
-use super::flow::{self, FlowView, use_flow_updates};
+use super::editor::topology::TopologyPane;
+use super::editor::{discard_temporary_programs, keep_temporary_programs};
+use super::flow::{self, use_flow_updates};
 use super::header::Header;
 use super::keys::listen_for_shortcuts;
-use super::learn::challenge::{Changes, replay_banner, replayed_output, system_card};
-use super::learn::{LessonColumn, saved};
+use super::learn::challenge::replay_banner;
+use super::learn::saved;
 use super::motion::Motion;
 use super::not_running::NotRunning;
 use super::notices::{Announcer, Banners, Toast, replay_progress};
-use super::panel::Panel;
-use super::schemas::schemas;
 use super::site::Route;
-use super::stage::Stage;
-use super::time::TimeBar;
-use super::topics::topics;
 use super::url_query::use_selection_in_url;
-use super::welcome::{self, Welcome};
 use super::worker_link::WorkerLink;
+use super::workspace::workspace;
 
 /// The name of the cluster's database. All tabs of this site use the same one.
 pub const STORE: &str = "kafka-shore";
@@ -133,7 +126,6 @@ pub fn Page(props: &PageProps) -> Html {
     let screen = &app.screen;
     let has_cluster = matches!(app.worker_state, WorkerState::Starting | WorkerState::Running);
     let is_temporary = props.start != Start::Stored;
-    let storage = props.lesson.is_none().then(|| screen.storage.clone());
     let replay = match &app.challenge {
         Some(challenge) => Some(replay_banner(&ui, challenge, screen)),
         None => props.lesson.is_none().then(|| replay_progress(&ui, screen)),
@@ -144,116 +136,20 @@ pub fn Page(props: &PageProps) -> Html {
         <ContextProvider<Ui> context={ui.clone()}>
             <div class={classes!("page", screen.clock.paused.then_some("paused"))}>
                 <Header clock={screen.clock} outage={screen.outage()} worker_state={app.worker_state.clone()}
-                    {is_temporary} {storage} />
+                    {is_temporary} />
                 <Banners running={is_running} storage={screen.storage.clone()} crash={app.crash.clone()} />
                 { replay }
-                if !is_temporary && has_cluster {
-                    <Welcome leader={welcome::leader(screen)} />
-                }
                 if has_cluster {
-                    { main_area(&ui, props, app, &motion) }
+                    { workspace(&ui, props, app, &motion) }
                 } else {
                     <NotRunning worker_state={app.worker_state.clone()} {is_temporary} />
                 }
             </div>
-            { dialogs(app) }
+            { dialogs(&ui, app) }
             <TopologyPane state={app.flow.clone()} is_paused={app.screen.clock.paused} />
             <Toast notice={app.notice.clone()} />
             <Announcer events={announced} />
         </ContextProvider<Ui>>
-    }
-}
-
-/// The current view, with the time bar and the drawer below it, and the lesson and the panel beside it.
-fn main_area(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
-    let screen = &app.screen;
-    let lesson = &props.lesson;
-    let is_running = app.worker_state == WorkerState::Running;
-    let hides_stage = props.view != PageView::Cluster;
-    let topic = match &props.view {
-        PageView::Topic(name) => Some(name),
-        PageView::Cluster | PageView::Topics | PageView::Schemas => None,
-    };
-    let layout_class = match app.tab {
-        _ if hides_stage => Some("with-topics"),
-        _ if app.is_drawer_closed => Some("without-drawer"),
-        Tab::Code if lesson.is_some() && !app.teaches_streams() => Some("with-editor"),
-        Tab::Metrics => Some("with-metrics"),
-        Tab::Terminal => Some("with-terminal"),
-        _ => None,
-    };
-
-    let class = classes!(
-        "work",
-        lesson.is_some().then_some("in-lesson"),
-        layout_class,
-        (app.flow.is_shown && !hides_stage).then_some("with-flow")
-    );
-    let shared_app = Rc::new(app.clone());
-    html! {
-        <main {class} tabindex="-1">
-            if props.view == PageView::Schemas {
-                <section key="schemas" class="topics-region" aria-label="Schemas">{ schemas(app, None) }</section>
-            } else if hides_stage {
-                <section key="topics" class="topics-region" aria-label="Topics">{ topics(app, topic) }</section>
-            } else {
-                <section key="cluster" class="stage-region" aria-label="Cluster">
-                    { stage(ui, props, app, motion) }
-                </section>
-            }
-            if is_running {
-                <TimeBar clock={screen.clock} history={screen.history.clone()}
-                    is_paused_by_lesson={app.progress.is_pausing} />
-            } else {
-                <div class="time"></div>
-            }
-            if !hides_stage {
-                { drawer(app, lesson.clone()) }
-                // Yew matches children from the last one. If their number changed, the editor would lose the focus.
-                { replayed_output(app).unwrap_or_default() }
-            }
-            <div class="side">
-                if let Some(name) = lesson {
-                    <LessonColumn {name} app={shared_app.clone()} start={props.start.clone()} />
-                }
-                <Panel app={shared_app} has_legend={lesson.is_none()} />
-            </div>
-        </main>
-    }
-}
-
-/// The brokers, the flow, or the figure of a lesson.
-fn stage(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
-    let screen = &app.screen;
-    let is_running = app.worker_state == WorkerState::Running;
-    let changes = match (&app.challenge, &props.start) {
-        (Some(challenge), Start::Lesson { file, .. })
-            if challenge.open_run.is_none() && challenge.text.program.is_none() =>
-        {
-            html! {
-                <Changes file={file.clone()} changes={challenge.changes.clone()} crashed={challenge.crashed.clone()}
-                    recreated_topics={challenge.recreated_topics.clone()}
-                    can_undo={is_running && screen.history.is_live} />
-            }
-        }
-        _ => Html::default(),
-    };
-    html! {
-        <>
-            { app.figure().map(|_| figure_bar(ui, app)) }
-            if let Some(shown) = app.figure().filter(|_| !app.hides_figure) {
-                { figure(ui, app, shown) }
-            } else if app.flow.is_shown {
-                <FlowView state={app.flow.clone()} is_running={is_running && screen.is_ready()} />
-                { changes }
-            } else {
-                <Stage screen={screen.clone()} selection={app.selection.clone()} show_internal={app.show_internal}
-                    tapes={app.tapes.clone()} jumps={app.jumps} motion={motion.clone()} below_producers={changes}
-                    running={is_running && screen.is_ready()} is_incident={app.incident.is_some()}
-                    has_view_switch={!ui.guide.is_limited || app.teaches_streams()} />
-            }
-            { system_card(ui, app, &props.start) }
-        </>
     }
 }
 

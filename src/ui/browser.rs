@@ -6,7 +6,9 @@ use gloo::utils::{document, document_element, window};
 use js_sys::{Array, Function, Object, Reflect};
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::JsFuture;
-use web_sys::{Element, HtmlAnchorElement, HtmlElement, HtmlInputElement, Storage};
+use web_sys::{
+    Element, HtmlAnchorElement, HtmlElement, HtmlInputElement, ScrollIntoViewOptions, ScrollLogicalPosition, Storage,
+};
 use yew::prelude::*;
 
 /// Monotonic time since the page began to load, not Unix time.
@@ -152,6 +154,19 @@ pub fn query_all(within: &Element, selector: &str) -> Vec<HtmlElement> {
     let found = within.query_selector_all(selector).ok();
     let element = |index| found.as_ref()?.item(index)?.dyn_into::<HtmlElement>().ok();
     (0..found.as_ref().map_or(0, |found| found.length())).filter_map(element).collect()
+}
+
+/// Scrolls as little as possible to make an element visible.
+pub fn reveal(element: &HtmlElement) {
+    let options = ScrollIntoViewOptions::new();
+    options.set_block(ScrollLogicalPosition::Nearest);
+    element.scroll_into_view_with_scroll_into_view_options(&options);
+}
+
+pub fn reveal_all(selector: &str) {
+    for element in &query_all(&document_element(), selector) {
+        reveal(element);
+    }
 }
 
 const THEME_KEY: &str = "kafka-shore theme";

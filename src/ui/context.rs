@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use shore_sim::{Action, AdminAction, ClientSpec};
 use shore_view::message::{Command, Query};
 use shore_view::state::{App, Dialog, Guide, Msg, Question, Selection};
 use yew::prelude::*;
@@ -44,6 +45,9 @@ impl Ui {
 
     /// Sends the command of the open dialog. The dialog closes when the command succeeds.
     pub fn submit_dialog(&self, command: Command) {
+        if let Some(topic) = topic_of_addition(&command) {
+            self.send(Msg::ShowTopic(topic.into()));
+        }
         let id = self.link.command(command);
         self.send(Msg::CommandSent(id));
     }
@@ -112,6 +116,17 @@ impl Ui {
     pub fn on_open(&self, dialog: Dialog) -> Callback<MouseEvent> {
         let ui = self.clone();
         Callback::from(move |_| ui.open(dialog.clone()))
+    }
+}
+
+/// The topic that the command creates, or whose client it adds.
+fn topic_of_addition(command: &Command) -> Option<String> {
+    let Command::Act(action) = command else { return None };
+    match action.parse().ok()? {
+        Action::Admin(AdminAction::CreateTopic { name, .. }) => Some(name),
+        Action::Add(ClientSpec::Producer(producer)) => Some(producer.topic),
+        Action::Add(ClientSpec::Consumer(consumer)) => consumer.topics.into_iter().next(),
+        _ => None,
     }
 }
 

@@ -3,28 +3,16 @@
 
 use std::rc::Rc;
 
-use shore_lesson::Control;
-use shore_view::state::{Dialog, Selection};
+use shore_view::state::{Msg, Selection};
 use shore_view::text;
 use yew::prelude::*;
 
 use super::context::Ui;
 
-/// A button that opens a dialog. A lesson hides it unless the lesson lists its `control`.
-pub fn hideable_button(
-    ui: &Ui,
-    control: Control,
-    dialog: Dialog,
-    label: &'static str,
-    aria_label: Option<&'static str>,
-) -> Html {
-    let hidden = !ui.guide.shows(control);
-    let anchor = format!("control:{}", control.name());
-    html! {
-        <button class="button slim" {hidden} data-anchor={anchor} onclick={ui.on_open(dialog)} aria-label={aria_label}>
-            { label }
-        </button>
-    }
+/// One of several buttons that choose a view.
+pub fn view_button(ui: &Ui, label: &str, is_pressed: bool, message: Msg) -> Html {
+    let onclick = ui.on_send(message);
+    html! { <button class="button slim" aria-pressed={is_pressed.to_string()} {onclick}>{ label }</button> }
 }
 
 /// A button that a lesson can highlight by its `anchor`.

@@ -26,7 +26,7 @@ pub fn listen_for_shortcuts(ui: Ui, paused: bool) -> EventListener {
         let target = event.target().and_then(|target| target.dyn_into::<Element>().ok());
         let is_in =
             |selector: &str| target.as_ref().is_some_and(|element| matches!(element.closest(selector), Ok(Some(_))));
-        let is_typing = is_in("input, textarea, select, dialog, .code-body");
+        let is_typing = is_in("input, textarea, select, dialog, .editor-pane, [role=menu]");
         match event.key().as_str() {
             // A dialog closes on its own.
             "Escape" if !is_in("dialog") => {
@@ -36,6 +36,11 @@ pub fn listen_for_shortcuts(ui: Ui, paused: bool) -> EventListener {
             "v" | "V" if !is_typing => {
                 click_if_found(|| query_all(&document_element(), ".view-switch [aria-pressed=false]").pop())
             }
+            key @ ("n" | "N" | "c" | "C" | "+" | "-" | "0") if !is_typing => {
+                let button = format!("[aria-keyshortcuts='{}']", key.to_uppercase());
+                click_if_found(|| query_all(&document_element(), &button).pop());
+            }
+            "p" | "P" => click_if_found(|| query_all(&document_element(), ".topic-list li:focus-within .pin").pop()),
             " " if !is_typing && !is_in("button, summary") => {
                 event.prevent_default();
                 ui.command(Action::Clock(if paused { ClockAction::Resume } else { ClockAction::Pause }));

@@ -6,6 +6,7 @@ mod clicks;
 mod context;
 mod dialogs;
 mod drawer;
+mod editor;
 mod elements;
 mod faults;
 mod figure;
@@ -25,10 +26,12 @@ mod schemas;
 mod site;
 mod stage;
 mod time;
+mod toolbar;
 mod topics;
 mod url_query;
 mod welcome;
 mod worker_link;
+mod workspace;
 
 /// Replaces the static content of index.html with the page.
 pub fn mount() {

@@ -10,6 +10,7 @@ use shore_view::text;
 use yew::prelude::*;
 
 use super::context::{Ui, use_ui};
+use super::elements::slim_button;
 
 #[derive(PartialEq, Properties)]
 pub struct BannersProps {
@@ -109,7 +110,8 @@ pub fn Toast(props: &ToastProps) -> Html {
     let ui = use_ui();
     {
         let ui = ui.clone();
-        use_effect_with(props.notice.as_ref().map(|notice| notice.number), move |number| {
+        let expiring = props.notice.as_ref().filter(|notice| !notice.offers_undo);
+        use_effect_with(expiring.map(|notice| notice.number), move |number| {
             let timeout = number.map(|_| Timeout::new(TOAST_MILLIS, move || ui.send(Msg::DismissNotice)));
             move || drop(timeout)
         });
@@ -120,6 +122,9 @@ pub fn Toast(props: &ToastProps) -> Html {
             if let Some(notice) = &props.notice {
                 <div class={classes!("toast", notice.is_error.then_some("toast-error"))}>
                     <span>{ notice.text.clone() }</span>
+                    if notice.offers_undo {
+                        { slim_button("Undo", ui.on_command(Command::UndoReplacement)) }
+                    }
                     <button class="button plain slim" onclick={dismiss}>{ "Close" }</button>
                 </div>
             }

@@ -1,4 +1,4 @@
-//! The banner that leads a first visit to the first lesson. It never takes the focus.
+//! The card that leads a first visit to the first lesson. It never takes the focus.
 
 use shore_base::NodeId;
 use shore_sim::{Action, NodeAction};
@@ -57,17 +57,17 @@ pub fn Welcome(props: &WelcomeProps) -> Html {
             ui.send(Msg::ShowTab(Tab::Events));
         }))
     };
-    let code = close_and(Box::new(move || ui.send(Msg::ShowTab(Tab::Code))));
+    let code = close_and(Box::new(move || ui.send(Msg::ShowEditor(true))));
     let dismiss = close_and(Box::new(|| {}));
     html! {
-        <section class="banner banner-info welcome" aria-label="Welcome">
+        <section class="welcome" aria-label="Welcome">
             <p><b>{ "New to Kafka? " }</b>{ "This cluster runs in your tab, and you can rewind any change." }</p>
             <button class="button primary" onclick={learn}>{ icon(icons::BOOK) }{ "Take the first lesson" }</button>
             <button class="button plain way" disabled={leader.is_none()} onclick={kill}>
                 { icon(icons::LIGHTNING) }{ "Break this cluster" }
             </button>
             <button class="button plain way" onclick={code}>{ icon(icons::CODE) }{ "Run your code" }</button>
-            <button class="button plain icon" aria-label="Hide the welcome banner" onclick={dismiss}>
+            <button class="button plain icon" aria-label="Hide the welcome card" onclick={dismiss}>
                 { icon(icons::CLOSE) }
             </button>
         </section>

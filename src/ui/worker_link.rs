@@ -12,7 +12,7 @@ use wasm_bindgen::prelude::*;
 use web_sys::{ErrorEvent, Event, MessageEvent, Worker};
 
 use super::browser;
-use super::drawer::code;
+use super::editor;
 use super::other_tabs::{OtherTabs, TabMessage};
 
 /// The maximum number of automatic restarts after crashes. Only the visitor can start the cluster after that.
@@ -123,7 +123,7 @@ impl WorkerLink {
         let is_sandbox =
             |running: &RunningWorker| running.is_open() && matches!(running.start, Start::Stored | Start::InMemory);
         if self.worker.borrow().as_ref().is_some_and(is_sandbox) {
-            code::set_cluster(None);
+            editor::set_cluster(None);
             self.send(&ToWorker::Suspend);
             SUSPENDED.set(self.weak_self.upgrade());
         } else {
@@ -173,8 +173,13 @@ impl WorkerLink {
             // Stop a stored Sandbox to release its lock. Keep one that is in memory, in case saving fails.
             stop_suspended_if(|start| *start == Start::Stored);
         }
+        let replaces_cluster = matches!(command, Command::Replace(_) | Command::UndoReplacement);
         let id = self.allocate_id();
         self.send(&ToWorker::Command { id, command });
+        if replaces_cluster && self.has_open_cluster() {
+            editor::set_cluster(None);
+            self.enter(Phase::StartingCluster);
+        }
         id
     }
 
@@ -239,7 +244,7 @@ impl WorkerLink {
         if let Some(running) = self.worker.borrow_mut().take() {
             // Workers that test a challenge have no cluster, and must leave the programs of the page running.
             if running.is_open() {
-                code::set_cluster(None);
+                editor::set_cluster(None);
             }
             running.worker.set_onmessage(None);
             running.worker.set_onerror(None);
@@ -272,7 +277,7 @@ impl WorkerLink {
             Some(FromWorker::Opened) => {
                 self.enter(Phase::ClusterOpen);
                 self.is_taking_over.set(false);
-                code::set_cluster(self.worker.borrow().as_ref().map(|running| &running.worker));
+                editor::set_cluster(self.worker.borrow().as_ref().map(|running| &running.worker));
                 self.deliver(Msg::FromWorker(FromWorker::Opened));
             }
             Some(FromWorker::SavedToSandbox) => {
@@ -283,7 +288,7 @@ impl WorkerLink {
             Some(FromWorker::Exported { name, bytes }) => browser::download(&name, &bytes),
             Some(FromWorker::Program { process, file }) => {
                 let link = self.weak_self.clone();
-                code::run_in_terminal(process, file.as_deref(), move |output| {
+                editor::run_in_terminal(process, file.as_deref(), move |output| {
                     if let Some(link) = link.upgrade().filter(|link| link.has_open_cluster()) {
                         link.command(Action::Terminal(output).into());
                     }

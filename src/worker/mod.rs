@@ -14,6 +14,7 @@ mod cluster;
 mod export;
 mod mirror;
 mod port;
+mod replace;
 mod start;
 mod test;
 
@@ -21,12 +22,14 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use shore_lesson::Kind;
+use shore_sim::ScriptLine;
 use shore_view::message::{Command, Details, ErrorText, FromWorker, Start, StartError, ToWorker};
 use shore_web::store::IndexedStore;
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen_futures::spawn_local;
 
 use cluster::Cluster;
+use replace::Replaced;
 
 const NO_CLUSTER: &str = "No cluster is running.";
 
@@ -58,6 +61,8 @@ struct Worker {
     cluster: RefCell<Option<Cluster>>,
     /// The cluster of a challenge, while `cluster` replays one of its test runs.
     waiting: RefCell<Option<Cluster>>,
+    /// The earlier clusters of the store, oldest first.
+    replaced: RefCell<Vec<Replaced>>,
 }
 
 impl Worker {
@@ -72,7 +77,7 @@ impl Worker {
                 ));
                 let worker = self.clone();
                 match start {
-                    Start::Stored => spawn_local(worker.open()),
+                    Start::Stored => spawn_local(worker.open(None)),
                     Start::InMemory => spawn_local(async move {
                         let opened = start::open_in_memory("You chose to run the cluster in memory.").await;
                         worker.run(Cluster::start(opened).await);
@@ -108,13 +113,21 @@ impl Worker {
             (ToWorker::Command { id, command: Command::SaveToSandbox }, Some(cluster)) => {
                 let name = self.store.borrow().clone();
                 spawn_local(async move {
-                    port::post(&match start::replace_stored_cluster(&name, &cluster.world()).await {
+                    port::post(&match start::replace_stored_cluster(&name, &cluster.world(), &[]).await {
                         Ok(()) => FromWorker::SavedToSandbox,
                         Err(reason) => FromWorker::CommandResult { id, result: Err(reason.into()) },
                     });
                 });
             }
             (ToWorker::Command { id, command: Command::Reset }, _) => spawn_local(self.clone().reset(id)),
+            (ToWorker::Command { command: Command::Replace(script), .. }, Some(cluster)) => {
+                self.cluster.take();
+                spawn_local(self.clone().replace(cluster, script));
+            }
+            (ToWorker::Command { command: Command::UndoReplacement, .. }, Some(cluster)) => {
+                self.cluster.take();
+                spawn_local(self.clone().undo_replacement(cluster));
+            }
             (ToWorker::Command { id, command }, Some(cluster)) => cluster.command(id, command),
             (ToWorker::Command { id, .. }, None) => {
                 port::post(&FromWorker::CommandResult { id, result: Err(NO_CLUSTER.into()) });
@@ -150,10 +163,12 @@ impl Worker {
         }
     }
 
-    async fn open(self: Rc<Self>) {
+    /// If the store is empty, `script` sets up the cluster instead of the usual one.
+    async fn open(self: Rc<Self>, script: Option<Vec<ScriptLine>>) {
         let store = self.store.borrow().clone();
         match start::open(&store).await {
-            Ok(opened) => {
+            Ok(mut opened) => {
+                opened.script = script.unwrap_or(opened.script);
                 let store = opened.mirror.store().clone();
                 let started = Cluster::start(opened).await;
                 if started.is_err() {
@@ -187,6 +202,7 @@ impl Worker {
         match started {
             Ok(cluster) => {
                 port::post(&FromWorker::Opened);
+                cluster.set_can_undo_replacement(!self.replaced.borrow().is_empty());
                 *self.cluster.borrow_mut() = Some(cluster.clone());
                 cluster.run_iteration();
             }

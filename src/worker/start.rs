@@ -14,7 +14,7 @@ use shore_sim::layout::{Layout, base_config, on_localhost};
 use shore_sim::{Action, Disk, DiskFault, DiskModel, Event, NodeAction, RACK_CONFIG, ScriptLine, World, parse_script};
 use shore_view::capture::{Observer, restore, share};
 use shore_view::demo;
-use shore_view::examples::EXAMPLES;
+use shore_view::examples::Example;
 use shore_view::message::StartError;
 use shore_web::browser::entropy;
 use shore_web::host::stored_layout;
@@ -23,6 +23,7 @@ use shore_web::store::{CLUSTER_ID, OpenError, Store};
 use super::cluster::PageWatcher;
 use super::mirror::Mirror;
 use super::port;
+use super::replace::START_SCRIPT;
 
 /// The number of brokers in a new cluster: enough to tolerate the loss of one.
 const BROKERS: i32 = 3;
@@ -85,8 +86,8 @@ pub async fn open_shared(brokers: i32, script: &str) -> Result<Opened, String> {
     if share::is_truncated(script) {
         return Err("The link is invalid: its end is missing. Copy the whole link.".into());
     }
-    let reason = match EXAMPLES.iter().find(|example| example.script == script) {
-        Some(example) => format!("This is the example \u{201c}{}\u{201d}. Your sandbox is unchanged.", example.title),
+    let reason = match Example::find(script) {
+        Some(example) => format!("{}: {} Your sandbox is unchanged.", example.title(), example.suggestion()),
         None => "This cluster was created from the setup in its URL. Your sandbox is unchanged.".to_owned(),
     };
     let script = parse_script(script).map_err(|error| format!("The link is invalid. In its script, {error}."))?;
@@ -94,7 +95,7 @@ pub async fn open_shared(brokers: i32, script: &str) -> Result<Opened, String> {
 }
 
 /// Replaces the cluster in the store `name` with the cluster of `world`.
-pub async fn replace_stored_cluster(name: &str, world: &World) -> Result<(), String> {
+pub async fn replace_stored_cluster(name: &str, world: &World, start_script: &[u8]) -> Result<(), String> {
     let cluster_id = world.cluster_id().ok_or("the cluster has no nodes")?;
     let Opened { mirror, memory_only, .. } = open(name).await.map_err(|error| match error {
         StartError::Locked { .. } => "Your sandbox is open in another tab. Close that tab first.".to_owned(),
@@ -108,6 +109,7 @@ pub async fn replace_stored_cluster(name: &str, world: &World) -> Result<(), Str
         let store = mirror.store();
         let Some(mut changes) = mirror.changes(world) else { return Ok(()) };
         changes.notes.push((CLUSTER_ID, cluster_id.to_string().into()));
+        changes.notes.push((START_SCRIPT, start_script.to_vec()));
         changes.write(store).await
     };
     let written = write().await.map_err(|error| error.to_string());

@@ -1,4 +1,4 @@
-// Runs the word count of the Code tab on `shore serve`: in our engine, or exported to Apache Kafka Streams.
+// Runs the word count of the editor on `shore serve`: in our engine, or exported to Apache Kafka Streams.
 import { execFileSync, spawn } from 'node:child_process';
 import { appendFileSync, mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -9,6 +9,7 @@ import {
   assertFocusVisible,
   assigned,
   batches,
+  chooseInAdd,
   clock,
   dialog,
   fill,
@@ -25,12 +26,15 @@ import {
   showTopic,
   tabTo,
   topic,
+  unfoldPanels,
   until,
   waitForDialogClose,
   waitForFocus,
   waitForNewRecords,
   waitUntilCaughtUp,
 } from './page.mjs';
+
+test.beforeEach(({ page }) => unfoldPanels(page));
 
 test('everything works by keyboard', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
@@ -39,7 +43,9 @@ test('everything works by keyboard', { tag: '@long' }, async ({ page }) => {
   await waitUntilCaughtUp(page);
 
   // A dialog takes the focus, keeps it, and returns it.
-  await tabTo(page, 'New topic');
+  await tabTo(page, 'Add');
+  await keyboard.press('Enter');
+  await waitForFocus(page, 'Topic');
   await keyboard.press('Enter');
   await dialog(page).waitFor();
   for (let stop = 0; stop < 12; stop += 1) {
@@ -53,7 +59,9 @@ test('everything works by keyboard', { tag: '@long' }, async ({ page }) => {
   }
   await keyboard.press('Escape');
   await waitForDialogClose(page);
-  await waitForFocus(page, 'New topic');
+  await waitForFocus(page, 'Add');
+  await keyboard.press('n');
+  await waitForFocus(page, 'Topic');
   await keyboard.press('Enter');
   await dialog(page).waitFor();
   await keyboard.type('letters');
@@ -62,7 +70,7 @@ test('everything works by keyboard', { tag: '@long' }, async ({ page }) => {
   await keyboard.type('1');
   await keyboard.press('Enter');
   await waitForDialogClose(page);
-  await waitForFocus(page, 'New topic');
+  await waitForFocus(page, 'Add');
   await partitions(page, 'letters').waitFor();
 
   await tabTo(page, 'letters', topic(page, 'letters'));
@@ -119,13 +127,14 @@ test('everything works by keyboard', { tag: '@long' }, async ({ page }) => {
   await waitForFocus(page, 'Edit configs');
   await panel(page).getByRole('heading', { name: 'orders' }).waitFor();
   await keyboard.press('Escape');
-  await tabTo(page, /^Storage/);
+  await tabTo(page, 'Cluster');
   await keyboard.press('Enter');
-  await page.getByRole('button', { name: 'Reset cluster' }).waitFor();
-  await keyboard.press('Tab');
+  await waitForFocus(page, 'New empty cluster');
+  await keyboard.press('ArrowDown');
+  await waitForFocus(page, 'Reset to the start');
   await keyboard.press('Escape');
-  await page.getByRole('button', { name: 'Reset cluster' }).waitFor({ state: 'detached' });
-  await waitForFocus(page, /^Storage/);
+  await page.getByRole('menuitem', { name: 'Reset to the start' }).waitFor({ state: 'detached' });
+  await waitForFocus(page, 'Cluster');
 
   // The arrow keys switch between tabs.
   await tabTo(page, 'Records');
@@ -161,7 +170,7 @@ test('every control has a name, and all text has enough contrast', { tag: '@long
     'Transactional id': 'bank',
     'Aborted transactions': '50',
   });
-  await page.getByRole('button', { name: 'Add processor' }).click();
+  await chooseInAdd(page, 'Processor');
   await dialog(page).getByLabel('Read from').selectOption('orders');
   await dialog(page).getByLabel('Write to').selectOption('transfers');
   await fill(page, {}, 'Add');
@@ -182,7 +191,7 @@ test('every control has a name, and all text has enough contrast', { tag: '@long
     () => showTab(page, 'Metrics'),
     () => page.getByRole('button', { name: 'Help' }).click(),
     () => page.keyboard.press('Escape'),
-    () => page.getByRole('button', { name: 'New topic' }).click(),
+    () => chooseInAdd(page, 'Topic'),
     async () => {
       await page.keyboard.press('Escape');
       await page.goto('#/topics');

@@ -7,6 +7,8 @@ import {
   assigned,
   batches,
   card,
+  chooseInAdd,
+  chooseInCluster,
   clock,
   deleteTopic,
   dialog,
@@ -110,7 +112,7 @@ test('the Sandbox runs, fits all screens, takes a new topic, and is reset', asyn
     assert.match(text, /trace: 42/);
 
     // A consumer in a new group reads the record.
-    await page.getByRole('button', { name: 'Add consumer' }).click();
+    await chooseInAdd(page, 'Consumer');
     await dialog(page)
       .getByLabel(/^Topic/)
       .selectOption('payments');
@@ -131,8 +133,8 @@ test('the Sandbox runs, fits all screens, takes a new topic, and is reset', asyn
   await test.step('a reset starts a new cluster', async () => {
     await addTopic(page, 'payments', 1);
     await topic(page, 'payments').waitFor();
-    await page.getByRole('button', { name: /^Storage/ }).click();
-    await reset(page);
+    await chooseInCluster(page, 'Reset to the start');
+    await page.getByText('The cluster is back at its start').waitFor();
     await waitForNewRecords(page);
     assert.equal(await topic(page, 'payments').count(), 0);
   });

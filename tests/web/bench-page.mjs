@@ -8,6 +8,7 @@ import { EXECUTABLE, FLAGS } from './chromium.mjs';
 import {
   addProducer,
   addTopic,
+  chooseInAdd,
   clock,
   open,
   pause,
@@ -84,7 +85,8 @@ try {
 }
 
 async function measureFlow(page) {
-  for (const name of ['Flow', 'Streams code', 'Run']) await page.getByRole('button', { name, exact: true }).click();
+  await chooseInAdd(page, 'Streams application');
+  await page.getByLabel('Code of sales.java').press('Control+Enter');
   await page.waitForTimeout(10_000);
   const frames = await page.evaluate(frameTimes, rounds * FRAMES);
   row('frames of the Flow view with that load and an application: 95th percentile', percentile(frames, 0.95), 18);
@@ -126,7 +128,7 @@ async function visitInNewProfile() {
   await page.waitForTimeout(2000);
   await page.goto(server.url, { waitUntil: 'commit' });
   const shownAt = await page.waitForFunction(
-    () => document.body?.textContent.includes('3 of 3 running') && performance.now(),
+    () => document.body?.textContent.includes('3 of 3 brokers up') && performance.now(),
   );
   const millis = await shownAt.jsonValue();
   await browser.close();
@@ -142,7 +144,7 @@ async function reload(page) {
   await page.reload({ waitUntil: 'commit' });
   // A locator would check only every 500 ms.
   await page.waitForFunction(() =>
-    ['3 of 3 running', '3 of 3 up'].every((text) => document.body?.textContent.includes(text)),
+    ['3 of 3 brokers up', '3 of 3 up'].every((text) => document.body?.textContent.includes(text)),
   );
   return performance.now() - start;
 }

@@ -5,6 +5,7 @@ import {
   addTopic,
   assigned,
   broker,
+  chooseInAdd,
   dialog,
   highWatermarks,
   panel,
@@ -19,6 +20,7 @@ import {
   showTopic,
   speedUpShop,
   topic,
+  unfoldPanels,
   until,
   waitForDialogClose,
   waitForNewRecords,
@@ -27,6 +29,8 @@ import {
 
 const kill = (page, id) => page.getByRole('button', { name: `Kill broker ${id}` }).click();
 const start = (page, id) => page.getByRole('button', { name: `Start broker ${id}` }).click();
+
+test.beforeEach(({ page }) => unfoldPanels(page));
 
 test('the cluster survives the loss of any broker', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
@@ -200,7 +204,7 @@ test('all nodes and all records come back after a reload', { tag: '@long' }, asy
   await pause(page);
   const before = await highWatermarks(page);
   await page.reload();
-  await page.getByText('3 of 3 running').waitFor();
+  await page.getByText('3 of 3 brokers up').waitFor();
   await page.getByRole('button', { name: 'Controllers 3 of 3 up' }).waitFor();
   for (const id of [1, 2, 3]) {
     await page.getByRole('group', { name: new RegExp(`^orders-\\d on broker ${id}: Leader`) }).waitFor();
@@ -256,12 +260,12 @@ test('disks and links fail and are repaired', { tag: '@long' }, async ({ page })
 test('a broker can be added, stays after a reload, and receives partitions', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
-  await page.getByRole('button', { name: 'Add broker' }).click();
-  await page.getByText('4 of 4 running').waitFor();
+  await chooseInAdd(page, 'Broker');
+  await page.getByText('4 of 4 brokers up').waitFor();
   await pause(page);
   const seen = await highWatermarks(page);
   await page.reload();
-  await page.getByText('4 of 4 running').waitFor();
+  await page.getByText('4 of 4 brokers up').waitFor();
   await waitForNewRecords(page, seen);
   // The new broker is empty until the partitions are spread.
   await page.getByRole('button', { name: 'Spread partitions over all brokers' }).click();

@@ -6,6 +6,7 @@ import {
   clock,
   dialog,
   fill,
+  openGroup,
   panel,
   practiceAfter,
   setSpeed,
@@ -145,6 +146,7 @@ test('an incident hides its fault until it is named, and ends with a post-mortem
   await incident.getByText('The disk of broker 2 becomes slow').waitFor(TEST_TIMEOUT);
   await page.getByRole('article', { name: 'Broker 2' }).getByText('slow disk').first().waitFor();
   await button(page, 'Broker 2').click();
+  await openGroup(page, 'Faults');
   await panel(page)
     .getByRole('radio', { name: /^Normal/i })
     .click();

@@ -1,10 +1,10 @@
-// The Code tab: programs, their sandbox, their samples and their lessons.
+// The editor: programs, their sandbox, their samples and their lessons.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import axe from 'axe-core';
 import { axeViolations, lowContrastText } from './appearance.mjs';
-import { add, editor, entries, openCode, output, press, run, tab, waitForOutput, write } from './code-tab.mjs';
+import { add, editor, entries, openCode, output, press, run, pane, waitForOutput, write } from './editor.mjs';
 import { takePicture, test } from './fixtures.mjs';
 import {
   addTopic,
@@ -22,6 +22,7 @@ import {
   resume,
   rows,
   SANDBOX,
+  showEditor,
   showTab,
   topic,
   until,
@@ -92,10 +93,10 @@ test('the editor is loaded when it is opened, and keeps its programs', { tag: '@
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   assert.deepEqual(loaded, []);
-  await page.getByRole('tab', { name: 'Records' }).press('ArrowLeft');
+  await showEditor(page);
   await editor(page).waitFor();
   await waitForFocus(page, 'Code');
-  assert.deepEqual(loaded, [`${assets}code/tab.js`]);
+  assert.deepEqual(loaded, [`${assets}code/pane.js`]);
 
   await add(page, 'Empty program');
   await press(page, 'Run');
@@ -139,13 +140,13 @@ test('the editor is loaded when it is opened, and keeps its programs', { tag: '@
       .getByTitle(/high watermark/)
       .getAttribute('title');
   await until(async () => Number((await end()).match(/high watermark (\d+)/)[1]) > offset);
-  await page.getByRole('tab', { name: 'Code' }).click();
+  await showEditor(page);
   await press(page, 'program.ts');
   assert.match(await editor(page).innerText(), /sent %d/);
   assert.equal(await card(page, 'Producer mine').count(), 0);
   await press(page, 'Delete');
   await fill(page, {}, 'Delete');
-  const programs = () => tab(page).getByRole('group').getByRole('button').allInnerTexts();
+  const programs = () => pane(page).getByRole('group').getByRole('button').allInnerTexts();
   await untilEqual(programs, ['producer.ts', 'consumer.ts']);
 });
 
@@ -213,7 +214,7 @@ test('a producer and two consumers run side by side on the stage', { tag: '@long
   await page.getByRole('button', { name: 'Empty fetches and heartbeats' }).click();
   await page.getByLabel('Find in requests').fill('my-app-3');
   await rows(page).filter({ hasText: 'Fetch' }).first().waitFor();
-  await page.getByRole('tab', { name: 'Code' }).click();
+  await showEditor(page);
 
   // The ledger has the records of programs.
   await showTab(page, 'Records');
@@ -222,7 +223,7 @@ test('a producer and two consumers run side by side on the stage', { tag: '@long
     .filter({ hasText: /my-app.*payment-done-0.*paid.*Acknowledged/ })
     .first()
     .waitFor();
-  await showTab(page, 'Code');
+  await showEditor(page);
 
   await pause(page);
   await page.evaluate(axe.source);
@@ -461,18 +462,19 @@ test('the lesson kafkajs-clients is solved with its programs', { tag: '@long' },
   await waitForOutput(page, 'Finished');
   await pressInLesson(page, 'Next');
   // The lesson sees the fetch before the program prints its record.
-  await tab(page).locator('.outputs').getByText('hi there').first().waitFor();
-  const withoutRecord = [];
-  for (const name of consumers) {
-    await press(page, name);
-    if (!(await output(page).innerText()).includes('hi there')) withoutRecord.push(name);
-  }
+  const withoutRecord = await until(async () => {
+    const names = [];
+    for (const name of consumers) {
+      await press(page, name);
+      if (!(await output(page).innerText()).includes('hi there')) names.push(name);
+    }
+    return names.length < consumers.length && names;
+  });
   assert.equal(withoutRecord.length, 1);
   await press(page, withoutRecord[0]);
   await runWithEdit(page, 'my-app3', 'my-app4');
   await waitForOutput(page, "{ partition: 0, offset: '0', value: 'hi there' }");
   await pressInLesson(page, 'Next');
-  await tab(page).locator('.outputs > p').getByText("value: 'hi there'").waitFor();
   await takePicture(page, 'code-lesson');
   await pressInLesson(page, 'Start over');
   await page.getByRole('dialog').getByRole('button', { name: 'Start over' }).click();

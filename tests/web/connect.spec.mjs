@@ -1,7 +1,7 @@
 // Kafka Connect and the models in the Flow view.
 import { assertAccessible } from './appearance.mjs';
 import { test } from './fixtures.mjs';
-import { dialog, SANDBOX, waitForDialogClose, waitForDialogError } from './page.mjs';
+import { chooseInAdd, dialog, SANDBOX, waitForDialogClose, waitForDialogError } from './page.mjs';
 
 const button = (within, name) => within.getByRole('button', { name, exact: true });
 const node = (page, id) => page.locator(`.flow [data-anchor="${id}"]`);
@@ -9,7 +9,7 @@ const node = (page, id) => page.locator(`.flow [data-anchor="${id}"]`);
 test('a connector captures the edits of a table, also after a reload', async ({ page }) => {
   await page.goto(SANDBOX);
   await button(page, 'Flow').click();
-  await button(page, 'Add connector').click();
+  await chooseInAdd(page, 'Connector');
   await dialog(page).getByLabel('Kind').selectOption({ label: 'Sink: a file' });
   await dialog(page)
     .getByText(/connectors\/file-sink.*FileStreamSink/)

@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from './fixtures.mjs';
 import {
+  chooseInAdd,
+  chooseInCluster,
   dialog,
   panel,
   setSpeed,
@@ -26,7 +28,8 @@ const CLUSTER = sharedRoute(3, [
 
 const press = (within, name) => within.getByRole('button', { name, exact: true }).first().click();
 const onStage = (name) => (page) => press(page, name);
-const inFlow = (name) => (page) => press(page, 'Flow').then(() => press(page, name));
+const inAdd = (name) => (page) => chooseInAdd(page, name);
+const inCluster = (name) => (page) => chooseInCluster(page, name);
 const inPanel = (show, name) => async (page) => {
   await show(page);
   await press(panel(page), name);
@@ -35,9 +38,9 @@ const ofTopic = (name) => inPanel((page) => showTopic(page, 'orders'), name);
 const ofPartition = (name) => inPanel((page) => showPartition(page, 'orders', 0), name);
 
 const DIALOGS = {
-  'Add a producer': onStage('Add producer'),
-  'Add a consumer': onStage('Add consumer'),
-  'Add a processor': onStage('Add processor'),
+  'Add a producer': inAdd('Producer'),
+  'Add a consumer': inAdd('Consumer'),
+  'Add a processor': inAdd('Processor'),
   'Settings of a producer': inPanel(onStage('Producer shop'), 'Settings'),
   'Settings of a consumer': inPanel(onStage('Consumer billing-1'), 'Settings'),
   'Settings of a share consumer': inPanel(onStage('Consumer jobs-1'), 'Settings'),
@@ -47,9 +50,9 @@ const DIALOGS = {
   'Add partitions': ofTopic('Add partitions'),
   'Configs of a topic': ofTopic(/configs/i),
   Reassign: ofPartition(/^Reassign/),
-  'Assign racks': onStage('Assign racks'),
-  'Rolling restart': onStage('Rolling restart'),
-  'Add a connector': inFlow('Add connector'),
+  'Assign racks': inCluster('Assign racks'),
+  'Rolling restart': inCluster('Rolling restart'),
+  'Add a connector': (page) => press(page, 'Flow').then(() => chooseInAdd(page, 'Connector')),
 };
 
 for (const [title, open] of Object.entries(DIALOGS)) {
@@ -79,8 +82,8 @@ for (const [title, open] of Object.entries(DIALOGS)) {
 test('an example does not claim to come from a shared link', { tag: '@long' }, async ({ page }) => {
   await page.goto(CLUSTER);
   await press(page, 'Examples');
-  await dialog(page).getByText('Job queue').click();
-  await page.getByText('This is the example “Job queue”').first().waitFor();
+  await dialog(page).getByText('Share group queue').click();
+  await page.getByText('Share group queue: Crash a printer').first().waitFor();
 });
 
 /** Each choice gets a new cluster, because choices can exclude each other, like two schema formats in a topic. */

@@ -10,6 +10,7 @@ import {
   broker,
   card,
   changeRate,
+  chooseInAdd,
   clock,
   clockSeconds,
   dialog,
@@ -28,6 +29,7 @@ import {
   showTab,
   tape,
   topic,
+  unfoldPanels,
   until,
   untilEqual,
   waitForClock,
@@ -36,6 +38,8 @@ import {
   waitForNewRecords,
   waitUntilCaughtUp,
 } from './page.mjs';
+
+test.beforeEach(({ page }) => unfoldPanels(page));
 
 test('an isolated leader loses the records that it has acknowledged with acks=1', { tag: '@long' }, async ({
   page,
@@ -117,7 +121,7 @@ test('a lost response duplicates a record without idempotence', { tag: '@long' }
 test('a compacted log has the same number of records everywhere', { tag: '@long' }, async ({ page }) => {
   await page.goto(EMPTY_CLUSTER);
   await topic(page, 'orders').waitFor();
-  await page.getByRole('button', { name: 'New topic' }).click();
+  await chooseInAdd(page, 'Topic');
   await dialog(page).getByLabel('Preset').selectOption('Fast compaction');
   await fill(page, { Name: 'latest', Partitions: '1' }, 'Create');
   await waitForDialogClose(page);
@@ -152,7 +156,7 @@ test('a record is sent from the stage, and a malformed header is refused', { tag
       .waitFor();
   }
   await form.getByText('hash % 1 = 0').waitFor();
-  await page.getByRole('button', { name: 'Send a record' }).click();
+  await chooseInAdd(page, 'Record');
   await fill(page, { Headers: 'trace 42' }, 'Send');
   await waitForDialogError(page, 'has no colon');
 });
@@ -247,10 +251,10 @@ test('brokers keep their racks after a reload, and a rack can be killed', { tag:
     await broker(page.getByRole('region', { name: 'Rack a' }), id).waitFor();
   }
   await page.reload();
-  await page.getByText('3 of 3 running').waitFor();
+  await page.getByText('3 of 3 brokers up').waitFor();
   await show(1);
   await panel(page).getByRole('button', { name: 'Kill rack a' }).click();
-  await page.getByText('1 of 3 running').waitFor();
+  await page.getByText('1 of 3 brokers up').waitFor();
 });
 
 test('big clusters fit without scrolling', { tag: '@long' }, async ({ page }) => {
@@ -270,7 +274,7 @@ test('big clusters fit without scrolling', { tag: '@long' }, async ({ page }) =>
   await untilEqual(overflow, [0, 0]);
   await page.setViewportSize({ width: 1440, height: 900 });
   await page.goto(sharedRoute(6, script));
-  await page.getByText('6 of 6 running').waitFor();
+  await page.getByText('6 of 6 brokers up').waitFor();
   await page.getByText('stable', { exact: true }).nth(2).waitFor();
   await page.getByRole('figure').first().waitFor({ state: 'detached' });
   await untilEqual(overflow, [0, 0]);

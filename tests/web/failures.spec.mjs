@@ -7,6 +7,9 @@ import { join } from 'node:path';
 import { serveExport } from './serve-export.mjs';
 import { test, WORKER_LOADER, WORKER_WASM } from './fixtures.mjs';
 import {
+  chooseInAdd,
+  chooseInCluster,
+  confirmReset,
   download,
   fill,
   highWatermarks,
@@ -145,7 +148,7 @@ test('commands wait until the cluster has started, and fail if it cannot start',
     await page.getByRole('textbox', { name: 'Command in terminal 1' }).fill('echo early');
     await page.keyboard.press('Enter');
     await page.getByRole('button', { name: 'Flow', exact: true }).click();
-    await page.getByRole('button', { name: 'Add connector' }).click();
+    await chooseInAdd(page, 'Connector');
     await fill(page, {}, 'Add');
     await (await request).continue();
     return page;
@@ -226,7 +229,7 @@ test('shore serve runs on a saved copy', async ({ page }) => {
   await waitForNewRecords(page, await highWatermarks(page));
   const seen = await highWatermarks(page);
 
-  await page.getByRole('button', { name: /^Storage/ }).click();
+  await chooseInCluster(page, 'Storage and files');
   const copy = await unpack(await download(page, saveCopy(page)));
   try {
     const log = readdirSync(join(copy, 'n1/d0/orders-0')).find((name) => name.endsWith('.log'));
@@ -251,15 +254,15 @@ test('without IndexedDB the cluster runs in memory', { tag: '@long' }, async ({ 
   const banner = page.getByRole('status').filter({ hasText: 'In memory only.' });
   await banner.waitFor();
   await waitUntilCaughtUp(page);
-  await page.getByRole('button', { name: /^Storage/ }).click();
+  await chooseInCluster(page, 'Storage and files');
   await page.getByText('Stored in memory').waitFor();
   const copy = await unpack(await download(page, saveCopy(page)));
   assert.ok(existsSync(join(copy, 'cluster.id')) && existsSync(join(copy, 'n1/d0/orders-0')));
   rmSync(copy, { recursive: true });
   await banner.getByRole('button', { name: 'Dismiss' }).click();
   await banner.waitFor({ state: 'detached' });
-  await page.getByRole('button', { name: /^Storage/ }).click();
-  await reset(page);
+  await chooseInCluster(page, 'Reset to the start');
+  await confirmReset(page);
   await waitForNewRecords(page);
 });
 

@@ -7,6 +7,7 @@ import {
   addTopic,
   assigned,
   batches,
+  chooseInAdd,
   clock,
   dialog,
   fact,
@@ -24,6 +25,7 @@ import {
   showPartition,
   showTopic,
   topic,
+  unfoldPanels,
   until,
   waitForDialogClose,
   waitForDialogError,
@@ -34,12 +36,14 @@ import {
 /** The transaction states in the labels of batches. */
 const TRANSACTION_STATES = ['in an open transaction', 'aborted', 'committed', 'commit marker', 'abort marker'];
 
+test.beforeEach(({ page }) => unfoldPanels(page));
+
 test('topics can be created, configured, extended and truncated', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
 
   // A dialog shows the broker's error and keeps what was filled in.
-  await page.getByRole('button', { name: 'New topic' }).click();
+  await chooseInAdd(page, 'Topic');
   await dialog(page).getByRole('button', { name: 'Add a config' }).click();
   await dialog(page).getByLabel('Config', { exact: true }).selectOption('retention.ms');
   assert.equal(
@@ -275,7 +279,7 @@ test('compaction and retention can be watched at high speed', { tag: '@long' }, 
     ['latest', 'Fast compaction'],
     ['recent', 'Short retention'],
   ]) {
-    await page.getByRole('button', { name: 'New topic' }).click();
+    await chooseInAdd(page, 'Topic');
     await dialog(page).getByLabel('Preset').selectOption(preset);
     await fill(page, { Name: name, Partitions: '1' }, 'Create');
     await waitForDialogClose(page);
@@ -379,7 +383,7 @@ test('a processor reads and writes in one transaction', { tag: '@long' }, async 
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await addTopic(page, 'invoices', 1);
-  await page.getByRole('button', { name: 'Add processor' }).click();
+  await chooseInAdd(page, 'Processor');
   await dialog(page).getByLabel('Read from').selectOption('orders');
   await dialog(page).getByLabel('Write to').selectOption('orders');
   await fill(page, {}, 'Add');

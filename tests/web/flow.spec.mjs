@@ -1,10 +1,11 @@
-// The Flow view, and Kafka Streams in the Code tab.
+// The Flow view, and Kafka Streams in the editor.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { assertAccessible } from './appearance.mjs';
 import { takePicture, test } from './fixtures.mjs';
 import {
+  chooseInAdd,
   dialog,
   download,
   fill,
@@ -13,6 +14,7 @@ import {
   SANDBOX,
   setSpeed,
   sharedRoute,
+  showEditor,
   showTab,
   untilEqual,
   waitForClock,
@@ -100,7 +102,7 @@ test('pasted code gets a file of its language, and a reload changes no totals', 
 }) => {
   await context.grantPermissions(['clipboard-write']);
   await page.goto(SANDBOX);
-  await showTab(page, 'Code');
+  await showEditor(page);
   const paste = async (text) => {
     await page.getByRole('textbox', { name: /^Code of / }).selectText();
     await page.evaluate((text) => navigator.clipboard.writeText(text), text);
@@ -145,8 +147,8 @@ test('a link and another browser tab leave the saved code alone', { tag: '@long'
   assert.deepEqual(await saved(), { 'words.java': '// mine' });
 
   await page.goto('#/');
-  await page.getByText('3 of 3 running').waitFor();
-  await showTab(page, 'Code');
+  await page.getByText('3 of 3 brokers up').waitFor();
+  await showEditor(page);
   await editor.getByText('// mine').waitFor();
   await save({ 'words.java': '// mine', 'other.ts': '// from another tab' });
   await editor.press('End');
@@ -163,7 +165,7 @@ test('Open in the sandbox keeps the code of both clusters', { tag: '@long' }, as
   await button(page, 'Open in the sandbox').click();
   await fill(page, {}, 'Replace');
   await button(page, 'Open in the sandbox').waitFor({ state: 'detached' });
-  await showTab(page, 'Code');
+  await showEditor(page);
   await page.getByLabel('Code of words.java').getByText('// not applied').waitFor();
   await button(page, 'words-2.java').click();
   await page.getByLabel('Code of words-2.java').getByText('// mine').waitFor();
@@ -187,7 +189,7 @@ test('Open in the sandbox keeps the code while localStorage is full', { tag: '@l
   await button(page, 'Open in the sandbox').click();
   await fill(page, {}, 'Replace');
   await button(page, 'Open in the sandbox').waitFor({ state: 'detached' });
-  await showTab(page, 'Code');
+  await showEditor(page);
   const warning = page.getByText('This browser does not save your programs');
   await warning.waitFor();
   await button(page, 'words.java').click();
@@ -266,7 +268,9 @@ test('a lesson shows its application again after another lesson', { tag: '@long'
 
 test('a reload keeps the configs of a stopped application, and ends a demo', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
-  for (const name of ['Flow', 'Streams code', 'Configs']) await button(page, name).click();
+  await button(page, 'Flow').click();
+  await chooseInAdd(page, 'Streams application');
+  await button(page, 'Configs').click();
   await fill(page, { 'commit.interval.ms': '1234' }, 'Save and run');
   await node(page, 'topic:items-sold').locator('.lane-record').first().waitFor();
   await button(page, 'Stop').click();
@@ -282,13 +286,16 @@ test('a reload keeps the configs of a stopped application, and ends a demo', { t
   await node(page, 'topic:streams-plaintext-input').waitFor();
   await node(page, 'client:shop').waitFor();
   assert.equal(await page.locator('.flow .application').count(), 0);
-  for (const name of ['Streams code', 'Configs']) await button(page, name).click();
+  await chooseInAdd(page, 'Streams application');
+  await button(page, 'Configs').click();
   assert.equal(await dialog(page).getByLabel('commit.interval.ms').inputValue(), '1234');
 });
 
 test('windows accept new records after a fast run and a reload', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
-  for (const name of ['Flow', 'Streams code']) await button(page, name).click();
+  await button(page, 'Flow').click();
+  await chooseInAdd(page, 'Streams application');
+
   await setSpeed(page, 100);
   await waitForClock(page, 180);
   await setSpeed(page, 1);
@@ -345,7 +352,7 @@ test('a phone begins with the flow of the Sandbox', { tag: '@long' }, async ({ p
   await button(page, 'shop').press('ArrowDown');
   await node(page, 'topic:orders').locator(':focus').waitFor();
   await page.keyboard.press('v');
-  await page.getByText('3 of 3 running').waitFor();
+  await page.getByText('3 of 3 brokers up').waitFor();
 });
 
 /** Runs in the page. */

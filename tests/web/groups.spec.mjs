@@ -11,6 +11,7 @@ import {
   SANDBOX,
   sharedRoute,
   showGroup,
+  unfoldPanels,
   waitForDialogError,
   waitForNewRecords,
 } from './page.mjs';
@@ -21,6 +22,8 @@ const QUEUE = sharedRoute(1, [
   'add-producer name=shop topic=jobs rate=5 limit=4 generator=goods keys=4',
   'add-consumer name=worker group=workers topics=jobs protocol=share manual=true renew=true',
 ]);
+
+test.beforeEach(({ page }) => unfoldPanels(page));
 
 test('records of a share group are released, rejected and accepted by hand', async ({ page }) => {
   await page.goto(QUEUE);

@@ -4,7 +4,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { assertAccessible } from './appearance.mjs';
 import { takePicture, test } from './fixtures.mjs';
+import { assertInSight, assertLayoutOnLaptops } from './layout.mjs';
 import {
+  chooseInAdd,
   clock,
   dialog,
   download,
@@ -46,11 +48,12 @@ const visibleCallouts = (page) =>
       .flatMap((element) => element.dataset.callout.split(' ')),
   );
 
-/** The control that a task highlights must work by keyboard. */
+/** The control that a task highlights must be in sight, and work by keyboard. */
 async function assertHighlightTakesFocus(page) {
   const highlight = page.locator('[data-highlight]');
   const control = ':is(button, input, select, a, [tabindex="0"]):not(:disabled)';
   await highlight.and(page.locator(`${control}, :has(${control})`)).waitFor();
+  await assertInSight(highlight.or(page.locator('.tasks .current')), 'a task');
 }
 
 /**
@@ -88,6 +91,7 @@ for (const name of NAMES) {
     await page.setViewportSize({ width: 1280, height: 720 });
     await play(page, name, async (step) => {
       await takePicture(page, `lesson-${name}-${step}`);
+      await assertLayoutOnLaptops(page, `page ${step}`, page.locator('[data-callout], .lesson > footer'));
       if (step === '1' || step === 'end') await assertAccessible(page, `${name}, ${step}`);
     });
   });
@@ -214,10 +218,10 @@ test('a lesson pauses at its evidence, and its figures are those of the stage', 
 test('a lesson offers to rewind when a task can no longer be done', { tag: '@long' }, async ({ page }) => {
   await page.goto('#/learn/transactions');
   await lesson(page).getByRole('radio').first().check();
-  assert.equal(await page.getByRole('button', { name: 'New topic' }).count(), 0);
+  assert.equal(await page.getByRole('button', { name: 'Add', exact: true }).count(), 0);
   await page.getByRole('button', { name: 'Show all controls' }).click();
-  await page.getByRole('button', { name: 'New topic' }).waitFor();
-  await page.getByRole('button', { name: 'Add consumer' }).click();
+
+  await chooseInAdd(page, 'Consumer');
   await dialog(page).getByText('More settings').click();
   await dialog(page).getByLabel('Isolation level').selectOption('read_committed');
   await fill(page, {}, 'Add');
@@ -225,7 +229,7 @@ test('a lesson offers to rewind when a task can no longer be done', { tag: '@lon
   await button(page, 'Rewind to the start of this step').click();
   await lesson(page).getByRole('alert').waitFor({ state: 'detached' });
   // The dialog has the values that the task needs.
-  await page.getByRole('button', { name: 'Add consumer' }).click();
+  await chooseInAdd(page, 'Consumer');
   await fill(page, {}, 'Add');
   await button(page, 'Next').click();
 });

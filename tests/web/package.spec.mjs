@@ -5,7 +5,16 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { takePicture, test } from './fixtures.mjs';
-import { batches, highWatermarks, panel, SANDBOX, sendRecord, until, waitForNewRecords } from './page.mjs';
+import {
+  batches,
+  chooseInCluster,
+  highWatermarks,
+  panel,
+  SANDBOX,
+  sendRecord,
+  until,
+  waitForNewRecords,
+} from './page.mjs';
 
 const inRepository = (path) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 
@@ -18,7 +27,7 @@ test('a failed run of explore opens on the page', { tag: '@long' }, async ({ pag
   assert.equal(error.code, 'RUN_FAILED', error.stack);
 
   await page.goto(SANDBOX);
-  await page.getByRole('button', { name: 'Share' }).click();
+  await chooseInCluster(page, 'Storage and files');
   await page.getByLabel('Open a run from a file').setInputFiles(error.file);
   await page.getByText(/^Replayed the shared run/).waitFor();
   rmSync(error.file);

@@ -124,7 +124,7 @@ export const waitUntilCaughtUp = (page) =>
 /** Waits until the group `billing` has committed an offset above 0. Returns the greatest. */
 export async function maxCommittedOffset(page) {
   await showGroup(page, 'billing');
-  const section = panel(page).locator('section', { has: page.getByRole('heading', { name: 'Committed offsets' }) });
+  const section = await openGroup(page, 'Committed offsets');
   const offsets = section.locator('tbody td:nth-child(2)');
   await offsets.filter({ hasText: /[1-9]/ }).first().waitFor();
   const numbers = (await offsets.allInnerTexts()).map((offset) => Number(offset.replaceAll(',', '')));
@@ -155,6 +155,36 @@ export const showGroup = (page, name) => group(page, name).getByRole('button', {
 export const showTab = (page, name) => page.getByRole('tab', { name, exact: true }).click();
 export const setSpeed = (page, speed) => page.getByLabel('Speed').selectOption(`${speed}\u00d7`);
 
+export const toolbar = (page) => page.getByRole('region', { name: 'Toolbar' });
+export const chooseInAdd = (page, item) => choose(page, 'Add', item);
+export const chooseInCluster = (page, item) => choose(page, 'Cluster', item);
+
+async function choose(page, menu, item) {
+  await toolbar(page).getByRole('button', { name: menu, exact: true }).click();
+  await page.getByRole('menuitem', { name: item, exact: true }).click();
+}
+
+export async function showEditor(page) {
+  const toggle = toolbar(page).getByRole('button', { name: 'Code' });
+  if ((await toggle.getAttribute('aria-pressed')) === 'false') await toggle.click();
+}
+
+/** For tests that read details: the page starts as if the visitor had opened all groups of the panels. */
+export const unfoldPanels = (page) =>
+  page.addInitScript(() => {
+    const { getItem } = Storage.prototype;
+    Storage.prototype.getItem = function (key) {
+      return key.startsWith('kafka-shore group ') ? 'open' : getItem.call(this, key);
+    };
+  });
+
+/** Unfolds a group of the panel, and returns it. It stays open in later panels. */
+export async function openGroup(page, name) {
+  const group = panel(page).locator('details', { has: page.getByRole('heading', { name, exact: true }) });
+  if ((await group.getAttribute('open')) === null) await group.locator('> summary').click();
+  return group;
+}
+
 export async function pause(page) {
   await page.getByRole('button', { name: 'Pause', exact: true }).click();
   await page.getByRole('button', { name: 'Play', exact: true }).waitFor();
@@ -183,13 +213,13 @@ export const waitForDialogClose = (page) => dialog(page).waitFor({ state: 'detac
 export const waitForDialogError = (page, error) => dialog(page).getByRole('alert').getByText(error).waitFor();
 
 export async function addTopic(page, name, partitions) {
-  await page.getByRole('button', { name: 'New topic' }).click();
+  await chooseInAdd(page, 'Topic');
   await fill(page, { Name: name, Partitions: `${partitions}` }, 'Create');
   await waitForDialogClose(page);
 }
 
 export async function addProducer(page, name, fields = {}, choices = {}) {
-  await page.getByRole('button', { name: 'Add producer' }).click();
+  await chooseInAdd(page, 'Producer');
   await unfold(page);
   await dialog(page)
     .getByLabel(/^Topic/)
@@ -203,7 +233,7 @@ export async function addProducer(page, name, fields = {}, choices = {}) {
 
 /** Adds a consumer. `choices` are values of selects, by label. */
 export async function addConsumer(page, fields, choices = {}) {
-  await page.getByRole('button', { name: 'Add consumer' }).click();
+  await chooseInAdd(page, 'Consumer');
   await unfold(page);
   for (const [label, choice] of Object.entries(choices)) {
     await dialog(page).getByLabel(label).first().selectOption(choice);
@@ -229,7 +259,7 @@ export async function deleteTopic(page, name) {
 
 /** Sends a record to a partition of `orders`. */
 export async function sendRecord(page, partition, value) {
-  await page.getByRole('button', { name: 'Send a record' }).click();
+  await chooseInAdd(page, 'Record');
   await fill(page, { Partition: `${partition}`, Value: value }, 'Send');
   await page.getByText('Sent to orders').waitFor();
 }
@@ -265,6 +295,10 @@ export async function download(page, button) {
 /** Resets the cluster with the visible button, and waits for the new cluster. */
 export async function reset(page) {
   await page.getByRole('button', { name: 'Reset cluster' }).first().click();
+  await confirmReset(page);
+}
+
+export async function confirmReset(page) {
   const confirm = dialog(page).getByRole('button', { name: 'Reset', exact: true });
   await Promise.all([page.waitForEvent('worker'), confirm.click()]);
   await waitForDialogClose(page);

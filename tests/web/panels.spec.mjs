@@ -6,6 +6,7 @@ import {
   addProducer,
   addTopic,
   assigned,
+  chooseInAdd,
   deleteTopic,
   dialog,
   fact,
@@ -21,12 +22,15 @@ import {
   showPartition,
   showTab,
   showTopic,
+  unfoldPanels,
   untilEqual,
   waitForDialogClose,
   waitForFrames,
   waitForNewRecords,
   waitUntilCaughtUp,
 } from './page.mjs';
+
+test.beforeEach(({ page }) => unfoldPanels(page));
 
 test('a consumer stays selected while it joins its group', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
@@ -121,7 +125,7 @@ test('a click hits the row under the pointer while the list moves', { tag: '@lon
 test('forms keep their content', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
-  await page.getByRole('button', { name: 'New topic' }).click();
+  await chooseInAdd(page, 'Topic');
   const configs = dialog(page).getByLabel('Config', { exact: true });
   const names = ['retention.ms', 'segment.ms', 'cleanup.policy'];
   for (const [index, name] of names.entries()) {
@@ -139,7 +143,7 @@ test('forms keep their content', { tag: '@long' }, async ({ page }) => {
 
   // The highest partition depends on the chosen topic.
   await addTopic(page, 'wide', 9);
-  await page.getByRole('button', { name: 'Send a record' }).click();
+  await chooseInAdd(page, 'Record');
   await dialog(page)
     .getByLabel(/^Topic/)
     .selectOption('wide');
@@ -202,7 +206,7 @@ test('an empty cluster says what to do next', { tag: '@long' }, async ({ page })
   }
   await deleteTopic(page, 'orders');
   await page.getByText('No topics yet. Create one').waitFor();
-  await page.getByRole('button', { name: 'Add producer' }).click();
+  await chooseInAdd(page, 'Producer');
   await dialog(page).getByRole('heading', { name: 'No topics yet' }).waitFor();
   await fill(page, {}, 'New topic');
   await fill(page, { Name: 'letters' }, 'Create');

@@ -4,6 +4,7 @@ import { test } from './fixtures.mjs';
 import {
   addTopic,
   broker,
+  chooseInAdd,
   clock,
   dialog,
   fill,
@@ -28,7 +29,7 @@ test('a link replays a run with the same leaders and records', { tag: '@long' },
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await page.getByRole('button', { name: 'Kill broker 2' }).click();
-  await page.getByRole('button', { name: 'Add broker' }).click();
+  await chooseInAdd(page, 'Broker');
   await setSpeed(page, 20);
   await until(async () => (await clock(page)) > '00:40');
   await pause(page);

@@ -2,9 +2,11 @@
 import assert from 'node:assert/strict';
 import { assertAccessible } from './appearance.mjs';
 import { takePicture, test } from './fixtures.mjs';
+import { assertLayout } from './layout.mjs';
 import {
   batches,
   broker,
+  chooseInCluster,
   fill,
   group,
   panel,
@@ -58,10 +60,11 @@ for (let seed = 2; seed <= 16; seed += 1) {
     await pause(page);
     const check = async (width, name) => {
       await page.setViewportSize({ width, height: 900 });
-      await untilEqual(() => page.evaluate(findLayoutDefects), [], `at ${name} px`);
+      await assertLayout(page, `at ${name} px`);
       await takePicture(page, `layout-${seed}-${name}`);
     };
     for (const width of [390, 1100, 1600]) await check(width, width);
+    if (names.length >= 4) await page.getByRole('button', { name: `Show ${names.at(-1)}`, exact: true }).click();
     await showTopic(page, names.at(-1));
     await check(1440, 'selected-1440');
   });
@@ -70,8 +73,8 @@ for (let seed = 2; seed <= 16; seed += 1) {
 test('racks are assigned in one step, killed and started', { tag: '@long' }, async ({ page }) => {
   const script = ['create-topic name=orders partitions=3', 'add-producer topic=orders rate=2 keys=6'];
   await page.goto(sharedRoute(6, script));
-  await page.getByText('6 of 6 running').waitFor();
-  await page.getByRole('button', { name: 'Assign racks' }).click();
+  await page.getByText('6 of 6 brokers up').waitFor();
+  await chooseInCluster(page, 'Assign racks');
   await fill(page, { 'Rack names': 'north, north' }, 'Assign');
   await waitForDialogError(page, 'the rack north is listed twice');
   await fill(page, { 'Rack names': 'north, east, south' }, 'Assign');
@@ -87,18 +90,18 @@ test('racks are assigned in one step, killed and started', { tag: '@long' }, asy
     .locator('header')
     .getByText(/^down for/)
     .waitFor();
-  await page.getByText('4 of 6 running').waitFor();
+  await page.getByText('4 of 6 brokers up').waitFor();
   await takePicture(page, 'racks');
   await assertAccessible(page, 'racks');
 
   // A rolling restart stops no broker while others are down.
-  await page.getByRole('button', { name: 'Rolling restart' }).click();
+  await chooseInCluster(page, 'Rolling restart');
   await fill(page, {}, 'Restart');
   await page.getByText('0 of 6, waiting for broker 5, which is down').waitFor();
   await page.getByRole('button', { name: 'Cancel' }).click();
   await page.getByText('Rolling restart:').waitFor({ state: 'detached' });
   await page.getByRole('button', { name: 'Start rack south' }).click();
-  await page.getByText('6 of 6 running').waitFor();
+  await page.getByText('6 of 6 brokers up').waitFor();
 });
 
 test('a record has the colour of its key in flight, on each replica and at its consumer', async ({ page }) => {
@@ -174,58 +177,4 @@ function generateCluster(seed) {
     if (choose([true, false, false])) script.push(`add-consumer group=${name}-readers topics=${name}`);
   }
   return { brokers, names, script };
-}
-
-/** Runs in the page. A text of the stage must be whole, hidden, or readable up to an ellipsis, and cover no other. */
-function findLayoutDefects() {
-  const MIN_READABLE_WIDTH = 50;
-  const stage = document.querySelector('.stage');
-  const defects = [];
-  const shown = [];
-  const walker = document.createTreeWalker(stage, NodeFilter.SHOW_TEXT);
-  while (walker.nextNode()) {
-    const { parentElement, textContent } = walker.currentNode;
-    // Old batches slide out of their tape on purpose, and a consumer shows only the beginning of a value.
-    const isExempt = parentElement.closest('.sr-only, .track, .last-handled');
-    if (!textContent.trim() || !parentElement.checkVisibility() || isExempt) continue;
-    const range = document.createRange();
-    range.selectNodeContents(walker.currentNode);
-    for (const line of range.getClientRects()) {
-      const { box, hasEllipsis, scrolls } = clip(line, parentElement);
-      const width = box.right - box.left;
-      // A font's box is higher than its letters.
-      if (width < 1 || box.bottom - box.top < line.height / 3) continue;
-      const isCut = width < line.width - 1 && !(hasEllipsis && width >= MIN_READABLE_WIDTH);
-      if (isCut && !scrolls) defects.push(`clipped to ${Math.round(width)} px: ${textContent}`);
-      shown.push({ ...box, textContent, parentElement });
-    }
-  }
-  for (const [index, one] of shown.entries()) {
-    for (const other of shown.slice(0, index)) {
-      const width = Math.min(one.right, other.right) - Math.max(one.left, other.left);
-      const height = Math.min(one.bottom, other.bottom) - Math.max(one.top, other.top);
-      const isSameText = one.parentElement === other.parentElement;
-      if (width > 1 && height > 4 && !isSameText) defects.push(`${one.textContent} overlaps ${other.textContent}`);
-    }
-  }
-  const region = stage.parentElement;
-  if (region.scrollWidth > region.clientWidth) defects.push('the stage is too wide');
-  return [...new Set(defects)];
-
-  function clip({ left, right, top, bottom }, element) {
-    const result = { box: { left, right, top, bottom }, hasEllipsis: false, scrolls: false };
-    for (let parent = element; parent !== stage; parent = parent.parentElement) {
-      const style = getComputedStyle(parent);
-      if (style.overflowX === 'visible' || ['contents', 'inline'].includes(style.display)) continue;
-      const bounds = parent.getBoundingClientRect();
-      const { box } = result;
-      result.hasEllipsis ||= style.textOverflow === 'ellipsis';
-      result.scrolls ||= style.overflowX === 'auto' && (box.right > bounds.right || box.left < bounds.left);
-      box.left = Math.max(box.left, bounds.left);
-      box.right = Math.min(box.right, bounds.right);
-      box.top = Math.max(box.top, bounds.top);
-      box.bottom = Math.min(box.bottom, bounds.bottom);
-    }
-    return result;
-  }
 }

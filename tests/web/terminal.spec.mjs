@@ -2,11 +2,12 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { assertAccessible } from './appearance.mjs';
-import { add, entries, openCode, run, waitForOutput, write } from './code-tab.mjs';
+import { add, entries, openCode, run, waitForOutput, write } from './editor.mjs';
 import { takePicture, test } from './fixtures.mjs';
 import {
   broker,
   card,
+  chooseInAdd,
   dialog,
   fill,
   group,
@@ -16,6 +17,7 @@ import {
   recordTexts,
   SANDBOX,
   sharedRoute,
+  showEditor,
   showTab,
   topic,
   until,
@@ -137,7 +139,7 @@ test('a tutorial with Docker and kafkajs works in the terminal', { tag: '@long' 
     ['npm install kafkajs', /^Nothing to install/],
     ['npm run produce', /^$/],
     ['npm run produce:user', /^Error: for user1\n +at producer-user.ts:2$/],
-    ['node nothing.js', /^The Code tab has no file for "nothing.js"/],
+    ['node nothing.js', /^The editor has no file for "nothing.js"/],
   ]);
   await type(page, 'npm run consume');
   await waitFor(page, "{ offset: '0', value: 'hi there' }");
@@ -198,7 +200,7 @@ test('a tutorial with ZooKeeper and kafka-node works in the terminal', { tag: '@
       /^broker-list is not a recognized option\nHint: .*--bootstrap-server/m,
     ],
   ]);
-  await showTab(page, 'Code');
+  await showEditor(page);
   await add(page, 'kafka-node');
   await showTab(page, 'Terminal');
   await type(page, 'node kafka-node.ts');
@@ -206,7 +208,7 @@ test('a tutorial with ZooKeeper and kafka-node works in the terminal', { tag: '@
   await waitFor(page, "{ test: { '0': 0 } }");
 });
 
-test('kafka-node in the Code tab prints what the real package prints', { tag: '@long' }, async ({ page }) => {
+test('kafka-node in the editor prints what the real package prints', { tag: '@long' }, async ({ page }) => {
   const read = (name) => readFileSync(new URL(`../clients/kafka-node/${name}`, import.meta.url), 'utf8');
   await openCode(page, sharedRoute(1, ['create-topic name=one partitions=1', 'create-topic name=three partitions=3']));
   await topic(page, 'three').waitFor();
@@ -290,11 +292,11 @@ test('a reload keeps files and killed brokers, and shows each consumer once', { 
   await page.getByText('Restored the cluster, but not its history').waitFor();
   await waitUntilCaughtUp(page);
   assert.deepEqual(await recordedTexts(page), []);
-  await page.getByText('2 of 3 running').waitFor();
+  await page.getByText('2 of 3 brokers up').waitFor();
   await showTab(page, 'Terminal');
   assert.equal(await output(page, 'cat notes.txt'), 'tea');
   await page.getByRole('button', { name: 'Start broker 2' }).click();
-  await page.getByText('3 of 3 running').waitFor();
+  await page.getByText('3 of 3 brokers up').waitFor();
 });
 
 test('a click on a command in a lesson or a dialog types it', { tag: '@long' }, async ({ page, context }) => {
@@ -308,7 +310,7 @@ test('a click on a command in a lesson or a dialog types it', { tag: '@long' }, 
 
   const sandbox = await context.newPage();
   await openTerminal(sandbox);
-  await sandbox.getByRole('button', { name: 'New topic' }).first().click();
+  await chooseInAdd(sandbox, 'Topic');
   await dialog(sandbox).getByLabel('Name', { exact: true }).fill('typed');
   await dialog(sandbox)
     .getByRole('button', { name: /--create --topic typed/ })

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from './fixtures.mjs';
 import {
   broker,
+  chooseInAdd,
   clock,
   fill,
   highWatermarks,
@@ -80,8 +81,8 @@ test('a change in the history begins a new branch, which a reload keeps', { tag:
   const early = await highWatermarks(page);
   await broker(page, 1).getByRole('button', { name: 'Kill' }).click();
   await bar(page).getByRole('button', { name: 'Broker 1 killed' }).waitFor();
-  await page.getByRole('button', { name: 'Add broker' }).click();
-  await page.getByText('3 of 4 running').waitFor();
+  await chooseInAdd(page, 'Broker');
+  await page.getByText('3 of 4 brokers up').waitFor();
   await until(async () => total(await highWatermarks(page)) > total(early) + 12);
   const late = total(await highWatermarks(page));
 
@@ -89,7 +90,7 @@ test('a change in the history begins a new branch, which a reload keeps', { tag:
   await toEnd(page).waitFor();
   await knob(page).press('ArrowLeft');
   await broker(page, 1).getByRole('button', { name: 'Kill' }).waitFor();
-  await page.getByRole('button', { name: 'New topic' }).click();
+  await chooseInAdd(page, 'Topic');
   await page.getByRole('dialog').getByLabel('Name').first().fill('second-thoughts');
   await page.getByRole('dialog').getByRole('button', { name: 'Create', exact: true }).click();
   await page.getByText(/Run 2 started at 00:/).waitFor();

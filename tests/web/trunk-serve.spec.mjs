@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { test } from '@playwright/test';
 import { freePort } from '../oracle/brokers.mjs';
 import { WORKER_LOADER } from './fixtures.mjs';
-import { until, waitForNewRecords } from './page.mjs';
+import { showEditor, until, waitForNewRecords } from './page.mjs';
 
 const BUILD_TIMEOUT = 900_000;
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
@@ -42,7 +42,7 @@ test('trunk serve shows the page, and builds it once after a change', async ({ p
     assert.equal(await (await fetch(`${newAssets}written-by-a-test.txt`)).text(), 'a change');
     assert.equal((await fetch(oldAssets + WORKER_LOADER)).status, 404);
     await waitForNewRecords(page);
-    await page.getByRole('tab', { name: 'Code' }).click();
+    await showEditor(page);
     await page.locator('.cm-editor').waitFor();
     assert.equal(count('starting build'), 2, 'one build at the start, and one for the change');
     assert.deepEqual(errors, []);

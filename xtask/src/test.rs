@@ -90,12 +90,12 @@ pub const CHECKS: &[Part] = &[
     },
     Part {
         name: "packaging",
-        about: "The package's tarball in projects that install it, and its types in the Code tab",
+        about: "The package's tarball in projects that install it, and its types in the editor",
         needs: &[setup::node, setup::wasm_target, setup::wasm_bindgen],
         run: || {
             build_dev_package()?;
             setup::npm_packages("code")?;
-            // The Code tab's bundler does not check types.
+            // The editor's bundler does not check types.
             Run::line("node code/node_modules/typescript/bin/tsc --project code").go()?;
             Run::line("node js/packaging/run.mjs").go()
         },

@@ -23,7 +23,7 @@ export function kafkaModule(host: ClusterHost) {
   }
   const create = () => {
     throw new api.UnsupportedError(
-      'A program in the Code tab uses the cluster on the stage. Connect to it with new Kafka(). ' +
+      'A program in the editor uses the cluster on the stage. Connect to it with new Kafka(). ' +
         'Only a file whose name ends in .test.ts can start clusters of its own.',
     );
   };

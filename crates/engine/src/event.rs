@@ -91,7 +91,7 @@ pub enum EventKind {
     Arrived { program: ProgramId, client: u32, arrival: Arrival },
     /// An action has killed a client of a program, and the program with it.
     ProgramCrashed { program: ProgramId },
-    /// A terminal wants the page to run a file of the Code tab. Without a file, it wants that run to stop.
+    /// A terminal wants the page to run a file of the editor. Without a file, it wants that run to stop.
     TerminalProgram { process: ProcessId, file: Option<String> },
 }
 

@@ -1,6 +1,6 @@
 //! A sealed cluster with one program in the same thread, for the npm package's `explore`.
 //!
-//! As in the Code tab, the program's clients live in a world without nodes, and their reports are inputs of the
+//! As in the editor, the program's clients live in a world without nodes, and their reports are inputs of the
 //! cluster's timeline. So the page can replay the run without the program.
 
 use shore_base::Instant;

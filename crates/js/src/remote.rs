@@ -1,4 +1,4 @@
-//! Clients of a cluster that runs in another worker. The page's Code tab runs them in its sandbox.
+//! Clients of a cluster that runs in another worker. The page's editor runs them in its sandbox.
 
 use std::rc::Rc;
 

@@ -26,7 +26,7 @@ pub(crate) fn expand(file: &str) -> Result<String, LessonError> {
     Ok(lines.join("\n"))
 }
 
-/// The files with which the Code tab begins: one for each application of a start script.
+/// The files with which the editor begins: one for each application of a start script.
 pub(crate) fn files(start: &[ScriptLine]) -> Vec<(String, String)> {
     let files = start.iter().filter_map(|line| match &line.action {
         Action::Add(ClientSpec::Streams(spec)) => {

@@ -150,7 +150,7 @@ impl Config {
     }
 }
 
-/// Adds the configs of the lines `// config: KEY=VALUE`. The Code tab turns the properties of a program into these.
+/// Adds the configs of the lines `// config: KEY=VALUE`. The editor turns the properties of a program into these.
 pub(crate) fn with_configs_of_source(
     overrides: &BTreeMap<String, String>,
     source: &str,

@@ -154,10 +154,10 @@ fn each_example_fills_its_topics_and_can_be_shared() {
                 }
                 _ => true,
             };
-            assert!(works, "{}: {node:#?}", example.title);
+            assert!(works, "{}: {node:#?}", example.title());
         }
         let copy = run(&share::script(cluster.0.world(), &cluster.screen()));
-        assert_eq!(paths(&copy), paths(&cluster), "{}", example.title);
+        assert_eq!(paths(&copy), paths(&cluster), "{}", example.title());
     }
 }
 

@@ -340,7 +340,7 @@ class Search {
     const instructions = [
       'To rewind and inspect it:',
       '  1. Run `cargo xtask serve` in the clone of the kafka-shore repository that has built this package.',
-      '  2. Open http://localhost:8080, and press Share.',
+      '  2. Open http://localhost:8080, and choose "Storage and files" in the Cluster menu.',
       `  3. Under "Open a run from a file", choose ${file ?? 'a file with the bytes of error.recording'}`,
       problem,
     ];

@@ -148,7 +148,7 @@ export interface Actions {
   closeTerminal(fields?: { terminal?: number }): Promise<void>;
   /** The page reports a line or the exit of a program that a terminal has started with `node`. */
   programOutput(fields: { process: number; line?: string; error?: boolean; status?: number }): Promise<void>;
-  /** The page reports the result of a test of the Code tab. Only the tasks of lessons read it. */
+  /** The page reports the result of a test of the editor. Only the tasks of lessons read it. */
   testResult(fields: { file: string; passed: boolean }): Promise<void>;
   /** Creates a connector, or replaces its config. Adds a worker if none is running. */
   putConnector(fields: { name: string; config?: Readonly<Record<string, string | number | boolean>> }): Promise<void>;

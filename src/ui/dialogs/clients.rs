@@ -282,6 +282,7 @@ pub fn AddProcessor(props: &TopicsProps) -> Html {
 pub struct ConsumerProps {
     pub topics: Vec<Rc<str>>,
     pub groups: Vec<ExistingGroup>,
+    pub protocol: Option<GroupProtocol>,
 }
 
 /// What a new member has to know about a group.
@@ -358,10 +359,11 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
         Action::Add(ClientSpec::Consumer(spec)) => Some(spec.clone()),
         _ => None,
     });
-    let chosen_protocol = use_state_eq(|| None);
+    let chosen_protocol = use_state_eq(|| props.protocol);
     let typed_group = use_state_eq(|| None::<String>);
     let suggested = || demo::consumer("", &suggest_group(&props.groups, *chosen_protocol), "");
     let mut defaults = (*preset).clone().unwrap_or_else(suggested);
+    defaults.protocol = props.protocol.unwrap_or(defaults.protocol);
     let group = (*typed_group).clone().unwrap_or_else(|| defaults.group.clone());
     let follows_lesson = preset.is_some() && group == defaults.group;
     let existing = props.groups.iter().find(|existing| *existing.id == *group.trim());

@@ -1,28 +1,62 @@
-//! The starting points of the Sandbox.
+//! The gallery of examples.
 
-use shore_view::examples::{EXAMPLES, Example};
+use gloo::utils::window;
+use shore_view::examples::{EMPTY_CLUSTER, EXAMPLES, Example};
+use shore_view::message::Command;
 use shore_view::state::Msg;
 use yew::prelude::*;
+use yew_router::Routable;
 
 use super::frame::Frame;
-use crate::ui::context::use_ui;
+use crate::ui::context::Ui;
+use crate::ui::icons::{self, icon};
 use crate::ui::site::Route;
 
-#[component]
-pub fn Examples() -> Html {
-    let ui = use_ui();
-    let link = |example: &Example| {
-        let href = Route::shared(3, example.script).url();
+pub fn gallery(ui: &Ui, is_stored: bool) -> Html {
+    let card = |example: &Example| {
         html! {
-            <a class="card example" {href} onclick={ui.on_send(Msg::SetDialog(None))}>
-                <b>{ example.title }</b><span class="muted">{ example.about }</span>
-            </a>
+            <button type="button" class="example" onclick={on_open_example(ui, example.script, is_stored)}>
+                { Html::from_html_unchecked(example.picture.into()) }
+                <b>{ example.title() }</b>
+                <span>{ example.suggestion() }</span>
+            </button>
         }
     };
+    let consequence = if is_stored {
+        "An example replaces your cluster. You can undo that until you reload the page, and your files stay."
+    } else {
+        "An example replaces this cluster. Your sandbox stays as it is."
+    };
     html! {
-        <Frame title="Start from an example">
-            <p>{ "Each one opens a new cluster. Your sandbox stays as it is, until you replace it from there." }</p>
-            { for EXAMPLES.iter().map(link) }
+        <Frame title="Examples">
+            <p class="muted">{ consequence }</p>
+            <div class="examples">
+                <>{ for EXAMPLES.iter().map(card) }</>
+                <button type="button" class="example empty" onclick={on_open_example(ui, EMPTY_CLUSTER, is_stored)}>
+                    { icon(icons::PLUS) }
+                    <b>{ "Empty cluster" }</b>
+                    <span>{ "Three brokers, no topics and no clients" }</span>
+                </button>
+            </div>
         </Frame>
     }
+}
+
+/// Replaces the cluster with one that starts with this script. A cluster in memory is replaced by following a link.
+pub fn on_open_example(ui: &Ui, script: &'static str, is_stored: bool) -> Callback<MouseEvent> {
+    let ui = ui.clone();
+    Callback::from(move |_| {
+        ui.send(Msg::SetDialog(None));
+        if is_stored {
+            return ui.command(Command::Replace(Some(script.into())));
+        }
+        let location = window().location();
+        let hash = format!("#{}", Route::shared(3, script).to_path());
+        let is_open_already = location.hash().is_ok_and(|current| current.split('?').next() == Some(&hash));
+        if is_open_already {
+            ui.command(Command::Reset);
+        } else {
+            let _ = location.set_hash(&hash);
+        }
+    })
 }

@@ -16,9 +16,13 @@ pub fn Help() -> Html {
         ("←  →  ↑  ↓", "Move between partitions, brokers and their replicas; Enter opens one"),
         ("←  →", "In a leader's log: previous or next batch; Home and End for the first and last"),
         ("V", "Switch between Brokers and Flow"),
+        ("N", "Open the Add menu"),
+        ("C", "Show or hide the editor"),
+        ("P", "Pin the focused topic of the list"),
+        ("+  -  0", "In Flow: zoom in, zoom out, or fit"),
         ("K", "Kill or start the focused broker"),
         ("A  R  X", "Accept, release or reject the record that a manual share consumer holds"),
-        ("Esc", "Close the panel or dialog"),
+        ("Esc", "Close the menu, panel or dialog"),
         ("?", "Help"),
     ];
     html! {

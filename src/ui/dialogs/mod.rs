@@ -11,6 +11,7 @@ mod records;
 mod schemas;
 mod share;
 mod share_group;
+mod storage;
 mod streams;
 mod topics;
 mod until;
@@ -33,7 +34,9 @@ use self::share::ShareDialog;
 use self::share_group::ShareGroupConfigs;
 use self::topics::{AddPartitions, EditConfigs, NewTopic, Reassign};
 use self::until::RunUntil;
+use super::context::Ui;
 
+pub use self::examples::on_open_example;
 pub use self::share::CopyField;
 
 /// The command that the open dialog has sent, and whether the cluster is paused. A paused cluster does not respond.
@@ -46,22 +49,26 @@ struct Pending {
 /// The configs of a topic, once the worker has sent them.
 type LoadedConfigs = Option<Rc<Vec<Config>>>;
 
-pub fn dialogs(app: &App) -> Html {
+pub fn dialogs(ui: &Ui, app: &App) -> Html {
     let Some(dialog) = &app.dialog else { return Html::default() };
     let presets: Rc<[Action]> = app.presets().map(|action| without_taken_name(action, app)).collect();
     let pending = Pending { command: app.command.clone(), paused: app.screen.clock.paused };
     html! {
         <ContextProvider<Pending> context={pending}>
-            <ContextProvider<Rc<[Action]>> context={presets}>{ content(dialog, app) }</ContextProvider<Rc<[Action]>>>
+            <ContextProvider<Rc<[Action]>> context={presets}>
+                { content(ui, dialog, app) }
+            </ContextProvider<Rc<[Action]>>>
         </ContextProvider<Pending>>
     }
 }
 
-fn content(dialog: &Dialog, app: &App) -> Html {
+fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
     let topics: Vec<Rc<str>> =
         app.screen.topics.iter().filter(|topic| !topic.internal).map(|topic| topic.name.clone()).collect();
     match dialog {
-        Dialog::NewProducer | Dialog::NewConsumer | Dialog::NewProcessor | Dialog::Send { .. } if topics.is_empty() => {
+        Dialog::NewProducer | Dialog::NewConsumer(_) | Dialog::NewProcessor | Dialog::Send { .. }
+            if topics.is_empty() =>
+        {
             html! { <TopicNeeded title="No topics yet" text="Create a topic first." /> }
         }
         Dialog::NewProcessor if topics.len() == 1 => {
@@ -104,9 +111,9 @@ fn content(dialog: &Dialog, app: &App) -> Html {
         Dialog::Sql => html! { <connect::RunSql has_tables={!app.flow.node_names("table:").is_empty()} /> },
         Dialog::InsertRow(table) => connect::insert_row(table),
         Dialog::NewProducer => html! { <AddProducer {topics} /> },
-        Dialog::NewConsumer => {
+        Dialog::NewConsumer(protocol) => {
             let groups: Vec<_> = app.screen.groups.iter().map(|group| ExistingGroup::of(group, app)).collect();
-            html! { <AddConsumer {topics} {groups} /> }
+            html! { <AddConsumer {topics} {groups} protocol={*protocol} /> }
         }
         Dialog::NewProcessor => html! { <AddProcessor {topics} /> },
         Dialog::ClientSettings { name } => match app.screen.client(name) {
@@ -153,7 +160,8 @@ fn content(dialog: &Dialog, app: &App) -> Html {
                 action="Replace" command={Command::SaveToSandbox} />
         },
         Dialog::Share => html! { <ShareDialog share={app.share.clone()} /> },
-        Dialog::Examples => html! { <examples::Examples /> },
+        Dialog::Examples => examples::gallery(ui, app.is_stored()),
+        Dialog::Storage => html! { <storage::StorageDialog storage={app.screen.storage.clone()} /> },
         Dialog::Help => html! { <Help /> },
     }
 }

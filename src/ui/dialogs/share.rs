@@ -6,7 +6,6 @@ use shore_view::message::Share;
 use shore_view::text;
 use yew::prelude::*;
 use yew_router::components::Link;
-use yew_router::hooks::use_navigator;
 
 use super::frame::Frame;
 use crate::ui::browser;
@@ -23,8 +22,6 @@ pub struct ShareProps {
 
 #[component]
 pub fn ShareDialog(props: &ShareProps) -> Html {
-    let navigator = use_navigator().expect("the site has a router");
-    let open_file = browser::on_file_chosen(move |bytes| navigator.push(&Route::run_from_file(bytes)));
     let lesson = Some(use_current_route().cluster()).filter(|route| matches!(route, Route::Lesson { .. }));
     html! {
         <Frame title="Share" wide=true>
@@ -48,10 +45,6 @@ pub fn ShareDialog(props: &ShareProps) -> Html {
                     { "Its replicas may be on other brokers, so a fault may have a different effect." }
                 </p>
                 { link("Link to a new cluster", &Route::shared(share.brokers, &share.script)) }
-                <label class="field">
-                    <span>{ "Open a run from a file" }</span>
-                    <input type="file" accept=".shore-run" onchange={open_file} />
-                </label>
             }
         </Frame>
     }
@@ -74,7 +67,9 @@ fn recorded_run(recording: &Rc<[u8]>) -> Html {
             } else {
                 <div class="group">
                     <button type="button" class="button primary" onclick={save}>{ "Save as a file" }</button>
-                    <span class="muted">{ format!("This run is too large for a link ({size}).") }</span>
+                    <span class="muted">
+                        { format!("This run is too large for a link ({size}). The Cluster menu opens the file.") }
+                    </span>
                 </div>
             }
         </>

@@ -9,7 +9,7 @@ use shore_view::state::FlowState;
 use yew::prelude::*;
 
 use super::frame::{Form, Frame, Input, OnSubmit, more_settings};
-use crate::ui::drawer::topology::saved_configs;
+use crate::ui::editor::topology::saved_configs;
 use crate::ui::elements::name_option;
 
 const MAIN_CONFIGS: [&str; 5] = [

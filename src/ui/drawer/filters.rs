@@ -3,14 +3,14 @@
 use std::rc::Rc;
 
 use shore_view::message::{OutcomeFilter, Query};
-use shore_view::state::{EventCategory, Filter, Msg, RANGES, RequestKind, Tab};
+use shore_view::state::{Dialog, EventCategory, Filter, Msg, RANGES, RequestKind, Tab};
 use shore_view::text;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 
 use super::HeadProps;
 use crate::ui::context::Ui;
-use crate::ui::elements::name_option;
+use crate::ui::elements::{name_option, slim_button};
 
 pub(super) fn of_tab(ui: &Ui, props: &HeadProps) -> Html {
     match props.tab {
@@ -22,7 +22,7 @@ pub(super) fn of_tab(ui: &Ui, props: &HeadProps) -> Html {
         Tab::Events => event_filters(ui, &props.filter),
         Tab::Metrics => metric_filters(ui, props),
         Tab::Requests => html! { <>{ view_choice(ui, props) }{ request_filters(ui, &props.filter) }</> },
-        Tab::Terminal | Tab::Code => Html::default(),
+        Tab::Terminal => Html::default(),
     }
 }
 
@@ -42,6 +42,9 @@ fn record_filters(ui: &Ui, props: &HeadProps) -> Html {
             <div class="group choices">{ for OutcomeFilter::ALL.into_iter().filter(is_shown).map(outcome_chip) }</div>
             { search(ui, filter, "Key or value", "Find a key or value") }
             { freeze_chip(ui, filter) }
+            if !ui.guide.is_limited {
+                { slim_button("Send a record", ui.on_open(Dialog::Send { topic: filter.topic.clone() })) }
+            }
         </>
     }
 }

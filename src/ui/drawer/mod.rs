@@ -1,13 +1,11 @@
 //! The drawer below the stage, with its tabs.
 
-pub mod code;
 mod events;
 mod filters;
 mod metrics;
 mod records;
 mod requests;
 pub mod terminal;
-pub mod topology;
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -20,7 +18,6 @@ use wasm_bindgen::JsCast;
 use web_sys::{Element, HtmlElement};
 use yew::prelude::*;
 
-use self::code::{CodeOwner, use_code_tab};
 use self::events::EventList;
 use self::metrics::MetricCharts;
 use self::records::SentList;
@@ -38,32 +35,21 @@ const RECORDS_REFRESH_MILLIS: u64 = 250;
 const METRICS_REFRESH_MILLIS: u64 = 1_000;
 
 /// In the order of [`Tab`].
-const TABS: [(Tab, &str); 6] = [
+const TABS: [(Tab, &str); 5] = [
     (Tab::Records, "Records"),
     (Tab::Events, "Events"),
     (Tab::Metrics, "Metrics"),
     (Tab::Requests, "Requests"),
     (Tab::Terminal, "Terminal"),
-    (Tab::Code, "Code"),
 ];
 
-pub fn drawer(app: &App, lesson: Option<AttrValue>) -> Html {
+pub fn drawer(app: &App) -> Html {
     let topics: Vec<_> =
         app.screen.topics.iter().filter(|topic| !topic.internal).map(|topic| topic.name.clone()).collect();
     let counts = app.sent.as_ref().filter(|_| app.tab == Tab::Records).map(|page| page.counts).unwrap_or_default();
-    let code_owner = match (lesson, &app.lesson, &app.challenge) {
-        (Some(name), Some(text), _) => CodeOwner::Lesson(name, text.clone()),
-        (Some(name), _, Some(challenge)) if challenge.text.program.is_some() || app.teaches_streams() => {
-            CodeOwner::Challenge(name, challenge.text.clone())
-        }
-        _ if app.flow.is_stored => CodeOwner::Sandbox,
-        _ => CodeOwner::Temporary,
-    };
-    let shows_code = app.tab == Tab::Code && !app.is_drawer_closed;
-    let class = classes!("drawer", shows_code.then_some("with-code"));
     html! {
-        <section {class} aria-label="Records, events, metrics, requests, terminal and code">
-            <DrawerHead filter={app.filter.clone()} tab={app.tab} {code_owner} clients={diagram_clients(app)} {topics}
+        <section class="drawer" aria-label="Records, events, metrics, requests and terminal">
+            <DrawerHead filter={app.filter.clone()} tab={app.tab} clients={diagram_clients(app)} {topics}
                 {counts} is_closed={app.is_drawer_closed} />
             { tab_content(app) }
         </section>
@@ -117,7 +103,6 @@ fn tab_content(app: &App) -> Html {
             <TerminalPanes terminals={app.terminals.clone()} views={app.screen.terminals.clone()}
                 is_paused={app.screen.clock.paused} />
         },
-        Tab::Code => Html::default(),
     }
 }
 
@@ -126,7 +111,6 @@ struct HeadProps {
     filter: Filter,
     tab: Tab,
     is_closed: bool,
-    code_owner: CodeOwner,
     /// The choices for the sequence diagram of the Requests tab.
     clients: BTreeSet<Rc<str>>,
     topics: Vec<Rc<str>>,
@@ -134,14 +118,11 @@ struct HeadProps {
     counts: Counts,
 }
 
-/// The tabs, and the filters of the current one. The Code tab is here too, because its buttons are in one row with the
-/// tabs.
+/// The tabs, and the filters of the current one.
 #[component]
 fn DrawerHead(props: &HeadProps) -> Html {
     let ui = use_ui();
     let is_open = !props.is_closed;
-    let shows_code = is_open && props.tab == Tab::Code;
-    let code = use_code_tab(shows_code, props.code_owner.clone());
     // As usual for tabs: the Tab key focuses the current tab, and the arrow keys switch.
     let on_arrow = {
         let ui = ui.clone();
@@ -168,17 +149,13 @@ fn DrawerHead(props: &HeadProps) -> Html {
             <div class="tabs" role="tablist" aria-label="Drawer" onkeydown={on_arrow}>
                 { for TABS.map(|(tab, label)| tab_button(&ui, props, tab, label)) }
             </div>
-            if shows_code {
-                <div class="code" id="drawer-list" role="tabpanel" aria-label="Code" ref={code}></div>
-            } else {
-                if is_open {
-                    { filters::of_tab(&ui, props) }
-                }
-                <button class="button plain slim icon toggle" aria-label="Drawer" aria-expanded={is_open.to_string()}
-                    onclick={toggle}>
-                    { icon(if is_open { icons::CHEVRON_DOWN } else { icons::CHEVRON_UP }) }
-                </button>
+            if is_open {
+                { filters::of_tab(&ui, props) }
             }
+            <button class="button plain slim icon toggle" aria-label="Drawer" aria-expanded={is_open.to_string()}
+                onclick={toggle}>
+                { icon(if is_open { icons::CHEVRON_DOWN } else { icons::CHEVRON_UP }) }
+            </button>
         </div>
     }
 }

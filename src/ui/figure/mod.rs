@@ -6,41 +6,17 @@ mod segments;
 mod sequence;
 
 use shore_lesson::{Control, Figure};
-use shore_view::state::{App, Dialog, Msg, Selection};
+use shore_view::state::{App, Selection};
 use yew::prelude::*;
 
 pub use self::assignment::assignment_table;
 use self::segments::Segments;
 pub use self::sequence::sequence_diagram;
 use super::context::Ui;
-use super::elements::hideable_button;
-use super::learn::ControlsSwitch;
 use super::schemas::bytes::Formats;
 use super::schemas::schemas;
 
 const REFRESH_MILLIS: u64 = 200;
-
-/// The switch between the figure and the brokers. Beside a figure, it also has buttons for what the stage would show.
-pub fn figure_bar(ui: &Ui, app: &App) -> Html {
-    let choice = |label: &'static str, shows_figure: bool| {
-        let is_pressed = shows_figure != app.hides_figure;
-        let onclick = ui.on_send(Msg::ShowFigure(shows_figure));
-        html! { <button class="button slim" aria-pressed={is_pressed.to_string()} {onclick}>{ label }</button> }
-    };
-    html! {
-        <div class="figure-bar">
-            <div class="tabs" role="group" aria-label="View">
-                { choice("Figure", true) }{ choice("Brokers", false) }
-            </div>
-            if !app.hides_figure {
-                <>{ for item_buttons(ui, app) }</>
-                { hideable_button(ui, Control::AddConsumer, Dialog::NewConsumer, "Add consumer", None) }
-                { hideable_button(ui, Control::NewTopic, Dialog::NewTopic, "New topic", None) }
-                <ControlsSwitch />
-            }
-        </div>
-    }
-}
 
 pub fn figure(ui: &Ui, app: &App, figure: &Figure) -> Html {
     let drawing = match figure {
@@ -60,7 +36,12 @@ pub fn figure(ui: &Ui, app: &App, figure: &Figure) -> Html {
         let text = format!("{}: {}", producer.name, producer.last_error.as_ref()?);
         Some(html! { <p class="error">{ text }</p> })
     });
-    html! { <div class="large-figure">{ drawing }<>{ for errors }</></div> }
+    html! {
+        <>
+            <div class="figure-bar">{ for item_buttons(ui, app) }</div>
+            <div class="large-figure">{ drawing }<>{ for errors }</></div>
+        </>
+    }
 }
 
 /// Each button opens a panel, and has the anchor that its item has on the stage.

@@ -1,57 +1,30 @@
-//! The controls above the graph.
+//! The views of an open application, and the lineage of a traced record.
 
-use shore_lesson::Control;
 use shore_view::message::{Application, Flow, FlowFocus, TracedRecord};
-use shore_view::state::{Dialog, FlowMsg, FlowState, Msg, Selection};
+use shore_view::state::{FlowMsg, FlowState, Msg, Selection};
 use shore_view::text;
 use yew::prelude::*;
 
 use crate::ui::context::Ui;
-use crate::ui::elements::{hideable_button, slim_button};
+use crate::ui::elements::{slim_button, view_button};
 
 const HINT: &str = "Each lane is a partition, newest on the right. Click a record to follow it.";
 
-pub fn bar(ui: &Ui, state: &FlowState, flow: &Flow) -> Html {
+pub fn bar(ui: &Ui, state: &FlowState, flow: &Flow, zoom_buttons: Html) -> Html {
     let application = flow.focus.application().and_then(|id| state.application(id));
-    let show_code = ui.on_send(Msg::Flow(FlowMsg::ShowCode(first_application(state), None)));
     html! {
-        <div class="figure-bar flow-bar">
-            { view_switch(ui, true) }
-            { application.map(|application| focus_switch(ui, application, &flow.focus)) }
+        <div class="flow-bar">
+            { zoom_buttons }
+            if let Some(application) = application {
+                { focus_switch(ui, application, &flow.focus) }
+            }
             if let Some(record) = &state.query.traced {
                 { lineage(ui, record, flow) }
-            } else {
-                <p class="small muted">
-                    { application.is_none().then_some(HINT) }
-                </p>
-                { hideable_button(ui, Control::SendDialog, Dialog::Send { topic: None }, "Send a record", None) }
-                if application.is_none() {
-                    { hideable_button(ui, Control::NewTopic, Dialog::NewTopic, "New topic", None) }
-                    { hideable_button(ui, Control::AddProducer, Dialog::NewProducer, "Add producer", None) }
-                    { hideable_button(ui, Control::AddConsumer, Dialog::NewConsumer, "Add consumer", None) }
-                    { hideable_button(ui, Control::AddConnector, Dialog::Connector(None), "Add connector", None) }
-                }
-                if application.is_none() && !ui.guide.is_lesson {
-                    { slim_button("Streams code", show_code) }
-                    { slim_button("Examples", ui.on_open(Dialog::Examples)) }
-                }
+            } else if application.is_none() {
+                <p class="small muted">{ HINT }</p>
             }
         </div>
     }
-}
-
-pub fn view_switch(ui: &Ui, shows_flow: bool) -> Html {
-    html! {
-        <div class="tabs view-switch" role="group" aria-label="View" title="Switch with V">
-            { choice(ui, "Brokers", !shows_flow, FlowMsg::Show(false)) }
-            { choice(ui, "Flow", shows_flow, FlowMsg::Show(true)) }
-        </div>
-    }
-}
-
-/// Without an application, the Code tab opens the sample `sales.java`.
-fn first_application(state: &FlowState) -> std::rc::Rc<str> {
-    state.applications.first().map_or("sales".into(), |application| application.id.clone())
 }
 
 fn focus_switch(ui: &Ui, application: &Application, current: &FlowFocus) -> Html {
@@ -65,16 +38,10 @@ fn focus_switch(ui: &Ui, application: &Application, current: &FlowFocus) -> Html
         all.push((label, FlowFocus::Time(id(), number)));
     }
     all.push(("Instances".to_owned(), FlowFocus::Tasks(id())));
-    html! {
-        <div class="tabs" role="group" aria-label={id()}>
-            { for all.into_iter().map(|(label, focus)| choice(ui, &label, focus == *current, FlowMsg::Focus(focus))) }
-        </div>
-    }
-}
-
-fn choice(ui: &Ui, label: &str, is_pressed: bool, message: FlowMsg) -> Html {
-    let onclick = ui.on_send(Msg::Flow(message));
-    html! { <button class="button slim" aria-pressed={is_pressed.to_string()} {onclick}>{ label }</button> }
+    let button = |(label, focus): (String, FlowFocus)| {
+        view_button(ui, &label, focus == *current, Msg::Flow(FlowMsg::Focus(focus)))
+    };
+    html! { <div class="tabs" role="group" aria-label={id()}>{ for all.into_iter().map(button) }</div> }
 }
 
 fn lineage(ui: &Ui, record: &TracedRecord, flow: &Flow) -> Html {

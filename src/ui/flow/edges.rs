@@ -13,6 +13,7 @@ use web_sys::Element;
 use yew::prelude::*;
 
 use super::topic::mark_full_lanes;
+use super::viewport::Arrangement;
 use crate::ui::browser::{self, query_all};
 use crate::ui::measure::use_size;
 
@@ -20,25 +21,25 @@ use crate::ui::measure::use_size;
 const TRAVEL_MILLIS: u32 = 520;
 
 #[hook]
-pub fn use_edges(board: &NodeRef, state: &Rc<FlowState>) -> Html {
+pub fn use_edges(board: &NodeRef, state: &Rc<FlowState>, arrangement: Arrangement) -> Html {
     let size = use_size(board);
     let paths = use_state_eq(Vec::<String>::new);
     let previous = use_mut_ref(Vec::<Edge>::new);
     let dots = use_node_ref();
-    use_effect_with((state.clone(), size), {
+    use_effect_with((state.clone(), size, arrangement), {
         let elements = [board.clone(), dots.clone()];
         let paths = paths.setter();
-        move |(state, _)| {
+        move |(state, ..)| {
             let ([Some(board), Some(dots)], Some(flow)) = (elements.map(|it| it.cast::<Element>()), &state.graph)
             else {
                 return;
             };
-            let measured = measure(&board, &flow.edges);
+            let measured = measure(&board, &flow.edges, arrangement);
             mark_full_lanes(&board);
             let previous = previous.replace(flow.edges.clone());
             let is_animated = !flow.is_busy && !browser::prefers_reduced_motion();
             for (edge, path) in flow.edges.iter().zip(&measured).filter(|_| is_animated) {
-                if previous.iter().any(|old| old.path == edge.path && old.count < edge.count) {
+                if previous.iter().any(|old| old.path == edge.path && old.count < edge.count) && !path.is_empty() {
                     send_dot(&dots, path);
                 }
             }
@@ -59,12 +60,12 @@ pub fn use_edges(board: &NodeRef, state: &Rc<FlowState>) -> Html {
     }
 }
 
-fn measure(board: &Element, edges: &[Edge]) -> Vec<String> {
+fn measure(board: &Element, edges: &[Edge], arrangement: Arrangement) -> Vec<String> {
     let origin = board.get_bounding_client_rect();
     let anchors = query_all(board, "[data-anchor]:not(button.lane-record)");
     let nodes: BTreeMap<_, _> =
         anchors.iter().filter_map(|it| Some((it.get_attribute("data-anchor")?, it))).collect_map();
-    let axis = usize::from(browser::is_narrow());
+    let axis = usize::from(arrangement.runs_down);
     let bounds = |node: &Element| -> Area {
         let rect = node.get_bounding_client_rect();
         [[rect.left(), rect.right()].map(|x| x - origin.left()), [rect.top(), rect.bottom()].map(|y| y - origin.top())]
@@ -74,7 +75,13 @@ fn measure(board: &Element, edges: &[Edge]) -> Vec<String> {
     let area = |id: &str, kind| -> Option<Area> {
         let node: &Element = nodes.get(id)?;
         // From above, an edge to an operator would cross the others.
-        let owner = node.closest(".application").ok()?.filter(|_| axis == 1 && kind != EdgeKind::Inner);
+        let is_from_above = axis == 1 && kind != EdgeKind::Inner;
+        // The small zoom levels hide the operators.
+        let is_hidden = node.client_width() == 0;
+        if is_hidden && kind == EdgeKind::Inner {
+            return None;
+        }
+        let owner = node.closest(".application").ok()?.filter(|_| is_from_above || is_hidden);
         Some(bounds(owner.as_ref().unwrap_or(node)))
     };
     let outside = [origin.height(), origin.width()][axis] - 6.0;

@@ -8,16 +8,17 @@ mod nodes;
 pub mod tasks;
 mod time;
 mod topic;
+mod viewport;
 
 use std::rc::Rc;
 
 use shore_view::message::{FlowFocus, Query, Screen, Start};
-use shore_view::state::{App, FlowMsg, FlowState, Msg, Tab};
+use shore_view::state::{App, FlowMsg, FlowState, Msg};
 use shore_view::text;
 use yew::prelude::*;
 
-pub use self::bar::view_switch;
 use self::time::TimeChart;
+use self::viewport::{on_pan, on_pan_start, use_arrangement};
 use super::browser;
 use super::context::{Ui, use_ui};
 
@@ -37,7 +38,9 @@ pub fn FlowView(props: &FlowViewProps) -> Html {
     let state = &props.state;
     let flow = state.graph.clone().unwrap_or_default();
     let board = use_node_ref();
-    let edges = edges::use_edges(&board, state);
+    let viewport = use_node_ref();
+    let (arrangement, zoom_buttons) = use_arrangement(&viewport, &board, &flow);
+    let edges = edges::use_edges(&board, state, arrangement);
     let application = flow.focus.application().and_then(|id| state.application(id));
     let has_figure = matches!(flow.focus, FlowFocus::Time(..) | FlowFocus::Tasks(_));
     let class = classes!(
@@ -47,28 +50,31 @@ pub fn FlowView(props: &FlowViewProps) -> Html {
         flow.lineage.map(|_| "tracing"),
     );
     let empty_text =
-        if props.is_running { "There are no topics yet. Create one with New topic." } else { "No broker is ready." };
+        if props.is_running { "There are no topics yet. Create one with Add." } else { "No broker is ready." };
     html! {
         <>
-            { bar::bar(&ui, state, &flow) }
-            <div {class} ref={board} onkeydown={keys::move_focus}>
-                if let Some(figure) = flow.time.clone() {
-                    <TimeChart {figure} />
-                } else if let Some(application) = application.filter(|_| has_figure) {
-                    { tasks::table(&ui, application) }
-                }
-                { application.filter(|_| has_figure).map(|application| nodes::failure(&ui, application)) }
-                { nodes::layers(&ui, state, &flow.layers) }
-                { flow.workers.as_ref().map(|workers| connect::workers(&ui, workers)) }
-                if flow.omitted_topics > 0 {
-                    <p class="muted">
-                        { format!("The Topics screen has {}.", text::count(flow.omitted_topics, "more topic")) }
-                    </p>
-                } else if flow.layers.is_empty() && state.graph.is_some() {
-                    <p class="muted">{ empty_text }</p>
-                }
-                { edges }
+            <div class="flow-viewport" ref={&viewport} onpointerdown={on_pan_start(&viewport)}
+                onpointermove={on_pan(&viewport)}>
+                <div {class} ref={board} onkeydown={keys::move_focus}>
+                    if let Some(figure) = flow.time.clone() {
+                        <TimeChart {figure} />
+                    } else if let Some(application) = application.filter(|_| has_figure) {
+                        { tasks::table(&ui, application) }
+                    }
+                    { application.filter(|_| has_figure).map(|application| nodes::failure(&ui, application)) }
+                    { nodes::layers(&ui, state, &flow.layers) }
+                    { flow.workers.as_ref().map(|workers| connect::workers(&ui, workers)) }
+                    if flow.omitted_topics > 0 {
+                        <p class="muted">
+                            { format!("The Topics screen has {}.", text::count(flow.omitted_topics, "more topic")) }
+                        </p>
+                    } else if flow.layers.is_empty() && state.graph.is_some() {
+                        <p class="muted">{ empty_text }</p>
+                    }
+                    { edges }
+                </div>
             </div>
+            { bar::bar(&ui, state, &flow, zoom_buttons) }
         </>
     }
 }
@@ -78,7 +84,7 @@ pub fn is_preferred() -> bool {
     browser::load(VIEW_KEY).map_or_else(browser::is_narrow, |view| view == "flow")
 }
 
-/// Keeps [`App::flow`] up to date while the Flow view or the Code tab needs it.
+/// Keeps [`App::flow`] up to date while the Flow view or the editor needs it.
 #[hook]
 pub fn use_flow_updates(ui: &Ui, app: &App, start: &Start) {
     let flow = &app.flow;
@@ -99,7 +105,7 @@ pub fn use_flow_updates(ui: &Ui, app: &App, start: &Start) {
             browser::store(VIEW_KEY, Some(if is_shown { "flow" } else { "brokers" }));
         }
     });
-    let shows_code = app.tab == Tab::Code && (flow.edited.is_some() || has_application(&app.screen));
+    let shows_code = app.is_editor_open && (flow.edited.is_some() || has_application(&app.screen));
     let is_needed = !app.screen.nodes.is_empty() && (flow.is_shown || shows_code);
     let query = is_needed.then(|| Query::Flow(flow.is_shown.then(|| flow.query.clone())));
     let is_busy = flow.graph.as_ref().is_some_and(|graph| graph.is_busy);

@@ -48,6 +48,9 @@ pub fn TopicCard(props: &TopicProps) -> Html {
                 <small>{ kind }</small>
             </header>
             <ol>{ for topic.lanes.iter().enumerate().map(lane) }</ol>
+            if topic.partitions > 0 {
+                <p class="record-count">{ text::count(topic.records, "record") }</p>
+            }
             if topic.partitions == 0 {
                 <p>
                     { "Does not exist yet " }

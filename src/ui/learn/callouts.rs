@@ -3,10 +3,10 @@
 
 use gloo::timers::callback::Interval;
 use gloo::utils::document_element;
-use web_sys::{HtmlElement, ScrollIntoViewOptions, ScrollLogicalPosition};
+use web_sys::HtmlElement;
 use yew::prelude::*;
 
-use crate::ui::browser::query_all;
+use crate::ui::browser::{query_all, reveal, reveal_all};
 
 const CALLOUT: &str = "data-callout";
 const HIGHLIGHT: &str = "data-highlight";
@@ -63,16 +63,4 @@ fn mark(attribute: &str, elements: &[(&HtmlElement, char)]) {
 
 pub fn reveal_callout(letter: char) {
     reveal_all(&format!("[{CALLOUT}~='{letter}']"));
-}
-
-fn reveal(element: &HtmlElement) {
-    let options = ScrollIntoViewOptions::new();
-    options.set_block(ScrollLogicalPosition::Nearest);
-    element.scroll_into_view_with_scroll_into_view_options(&options);
-}
-
-pub fn reveal_all(selector: &str) {
-    for element in &query_all(&document_element(), selector) {
-        reveal(element);
-    }
 }

@@ -10,16 +10,16 @@ use shore_view::state::{App, Msg, Notes, WorkerState};
 use yew::prelude::*;
 use yew_router::components::Link;
 
-use super::callouts::{reveal_all, use_callouts};
-use super::challenge::ChallengeColumn;
+use super::callouts::use_callouts;
+use super::challenge::{ChallengeColumn, cluster_summary};
 use super::course::use_course;
 use super::incident::IncidentColumn;
 use super::markdown::{Markdown, inline};
 use super::production::InProduction;
 use super::{path, practice, saved};
-use crate::ui::browser;
+use crate::ui::browser::{self, reveal_all};
 use crate::ui::context::{Ui, use_ui};
-use crate::ui::drawer::code;
+use crate::ui::editor;
 use crate::ui::elements::on_toggle;
 use crate::ui::icons::{self, icon};
 use crate::ui::site::Route;
@@ -51,14 +51,15 @@ pub fn LessonColumn(props: &ColumnProps) -> Html {
     if let (Some(state), Start::Lesson { file, .. }) = (app.challenge.clone(), &props.start) {
         return html! {
             <ChallengeColumn name={props.name.clone()} file={file.clone()} {state} notes={app.notes.clone()}
-                has_unapplied_code={app.flow.has_unapplied_code()}
-                is_pinned={app.selection.is_some()} is_restarting={app.worker_state != WorkerState::Running} />
+                has_unapplied_code={app.flow.has_unapplied_code()} is_live={app.screen.history.is_live}
+                cluster_summary={cluster_summary(&app.screen)}
+                is_restarting={app.worker_state != WorkerState::Running} />
         };
     }
     if let Some(state) = app.incident.clone().filter(|state| state.report.is_some()) {
         return html! {
             <IncidentColumn name={props.name.clone()} start={props.start.clone()} {state} notes={app.notes.clone()}
-                is_pinned={app.selection.is_some()} is_paused={app.screen.clock.paused} />
+                is_paused={app.screen.clock.paused} />
         };
     }
     let (Some(lesson), Some(index)) = (app.lesson.clone(), app.page_index()) else {
@@ -70,7 +71,7 @@ pub fn LessonColumn(props: &ColumnProps) -> Html {
     };
     html! {
         <Column name={props.name.clone()} start={props.start.clone()} {lesson} {index} progress={app.progress.clone()}
-            notes={app.notes.clone()} awaits_prediction={app.awaits_prediction()} is_pinned={app.selection.is_some()} />
+            notes={app.notes.clone()} awaits_prediction={app.awaits_prediction()} />
     }
 }
 
@@ -84,8 +85,6 @@ struct Props {
     progress: Rc<LessonProgress>,
     notes: Rc<Notes>,
     awaits_prediction: bool,
-    /// A panel is open below the column.
-    is_pinned: bool,
 }
 
 #[component]
@@ -132,10 +131,10 @@ fn Column(props: &Props) -> Html {
             }
         }
     });
-    let class = classes!("lesson", props.is_pinned.then_some("pinned"), is_folded.then_some("folded"));
+    let class = classes!("lesson", is_folded.then_some("folded"));
     html! {
         <section {class} aria-label="Lesson">
-            { header(props, course.as_deref(), &is_folded, heading) }
+            { header(&ui, props, course.as_deref(), &is_folded, heading) }
             <div key={index} class="lesson-body" tabindex="0" role="group" aria-label="Text">
                 { step.is_none().then(|| success_note("You have finished this lesson".to_owned())) }
                 { earlier.map(|(prediction, chosen)| prediction_result(prediction, chosen)) }
@@ -162,7 +161,7 @@ fn Column(props: &Props) -> Html {
     }
 }
 
-fn header(props: &Props, course: Option<&Course>, is_folded: &UseStateHandle<bool>, heading: NodeRef) -> Html {
+fn header(ui: &Ui, props: &Props, course: Option<&Course>, is_folded: &UseStateHandle<bool>, heading: NodeRef) -> Html {
     let lesson = &props.lesson;
     let is_shared = lesson.header.chapter.is_empty() || props.name.starts_with(super::SHARED_LESSON_PREFIX);
     let chapter = if is_shared { "A shared lesson" } else { &lesson.header.chapter };
@@ -182,12 +181,17 @@ fn header(props: &Props, course: Option<&Course>, is_folded: &UseStateHandle<boo
         <header>
             <p class="chapter-name">{ path_caption.as_deref().unwrap_or(chapter) }</p>
             <p class="small muted">{ position }</p>
+            { start_over_button(start_over(ui, props)) }
             { sheet_toggle(is_folded) }
             <h2 tabindex="-1" ref={heading}>{ &lesson.header.title }</h2>
             <p class="question muted">{ &lesson.header.question }</p>
             <div class="steps" aria-hidden="true">{ for (0..lesson.steps.len()).map(step_mark) }</div>
         </header>
     }
+}
+
+pub(super) fn start_over_button(onclick: Callback<MouseEvent>) -> Html {
+    html! { <button class="button plain slim start-over" {onclick}>{ "Start over" }</button> }
 }
 
 /// On a phone, this button folds and unfolds the column.
@@ -305,7 +309,6 @@ fn buttons(ui: &Ui, props: &Props, course: Option<&Course>) -> Html {
         return html! {
             <>
                 { back }
-                <button class="button plain" onclick={start_over(ui, props)}>{ "Start over" }</button>
                 { course.map(|course| next_link(course, &props.name)) }
             </>
         };
@@ -354,7 +357,7 @@ fn start_over(ui: &Ui, props: &Props) -> Callback<MouseEvent> {
         move |()| {
             let Start::Lesson { file, .. } = &start else { return };
             saved::set_run(&name, None);
-            code::reset_programs(&name);
+            editor::reset_programs(&name);
             ui.send(Msg::SetNotes(Notes::default()));
             ui.link.restart(Start::Lesson { file: file.clone(), saved: None });
         }
@@ -376,12 +379,4 @@ fn next_link(course: &Course, name: &str) -> Html {
         None => (Route::Learn, "All lessons"),
     };
     html! { <Link<Route> {to} classes="button primary next">{ label }</Link<Route>> }
-}
-
-/// Switches between the lesson's controls and all of them.
-#[component]
-pub fn ControlsSwitch() -> Html {
-    let ui = use_ui();
-    let label = if ui.guide.is_limited { "Show all controls" } else { "Show fewer controls" };
-    html! { <button class="button plain slim" onclick={ui.on_send(Msg::ToggleControls)}>{ label }</button> }
 }

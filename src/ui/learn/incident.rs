@@ -10,12 +10,12 @@ use shore_view::text;
 use yew::prelude::*;
 use yew_router::prelude::*;
 
-use super::callouts::reveal_all;
 use super::challenge::{Verdict, step, verdict_row, with_unit};
 use super::column::{on_note, sheet_toggle, success_note};
 use super::course::use_course;
 use super::markdown::{Markdown, inline};
 use super::{SHARED_LESSON_PREFIX, saved};
+use crate::ui::browser::reveal_all;
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::site::Route;
 
@@ -26,8 +26,6 @@ pub struct Props {
     pub start: Start,
     pub state: Rc<IncidentState>,
     pub notes: Rc<Notes>,
-    /// A panel is open below the column.
-    pub is_pinned: bool,
     pub is_paused: bool,
 }
 
@@ -82,7 +80,7 @@ pub fn IncidentColumn(props: &Props) -> Html {
         Phase::PostMortem => "Incident resolved".to_owned(),
         _ => format!("Incident, seed {}", text.seed),
     };
-    let class = classes!("lesson", "challenge", "incident", props.is_pinned.then_some("pinned"));
+    let class = classes!("lesson", "challenge", "incident");
     html! {
         <section class={classes!(class, is_folded.then_some("folded"))} aria-label="Incident">
             <header>

@@ -22,7 +22,7 @@ use shore_lesson::{Course, Kind};
 use shore_view::message::Start;
 use yew::prelude::*;
 
-pub use self::column::{ControlsSwitch, LessonColumn};
+pub use self::column::LessonColumn;
 use self::course::use_course;
 pub use self::glossary::TermButton;
 use super::app::{Page, PageView};

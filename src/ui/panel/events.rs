@@ -7,6 +7,8 @@ use shore_view::state::App;
 use shore_view::text;
 use yew::prelude::*;
 
+use super::summary::folded;
+
 const MAX_EVENTS: usize = 40;
 
 /// The latest events of one subject, newest first.
@@ -18,19 +20,17 @@ pub fn list(events: &[Rc<EventEntry>]) -> Html {
     if events.is_empty() {
         return Html::default();
     }
-    html! {
-        <section>
-            <h3>{ "Events" }</h3>
-            <ol class="event-list" tabindex="0" aria-label="Events">
-                { for events.iter().map(|event| html! {
-                    <li key={event.id}>
-                        <time class="mono small muted">{ text::clock(event.at_micros) }</time>
-                        <p>{ event_text(event) }</p>
-                    </li>
-                }) }
-            </ol>
-        </section>
-    }
+    let content = html! {
+        <ol class="event-list" tabindex="0" aria-label="Events">
+            { for events.iter().map(|event| html! {
+                <li key={event.id}>
+                    <time class="mono small muted">{ text::clock(event.at_micros) }</time>
+                    <p>{ event_text(event) }</p>
+                </li>
+            }) }
+        </ol>
+    };
+    folded("Events", &format!("last at {}", text::clock_in_seconds(events[0].at_micros)), content)
 }
 
 pub fn event_text(event: &EventEntry) -> Html {

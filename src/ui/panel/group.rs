@@ -10,6 +10,7 @@ use shore_view::state::{App, Dialog};
 use shore_view::text;
 use yew::prelude::*;
 
+use super::summary::{KeyFigure, folded, key_figures, unfolded};
 use super::{Sheet, events, facts, state_diagram};
 use crate::ui::context::use_ui;
 use crate::ui::elements::{anchored_button, table_head};
@@ -19,7 +20,13 @@ use crate::ui::stage::rebalance;
 pub fn group(app: &App, id: &Rc<str>) -> Html {
     let Some(group) = app.screen.groups.iter().find(|group| group.id == *id) else { return Html::default() };
     let events = events::latest(app, &Subject::Group(id.clone()));
-    let mut rows = vec![("State", group.state.to_string())];
+    let (figures, mut rows) = key_figures(vec![
+        KeyFigure::new("State", group.state.to_string()).warn_if(!has_coordinator(group)),
+        KeyFigure::new("Members", group.members.len().to_string()),
+        KeyFigure::new("Lag", text::format_number(app.screen.lag(group))),
+        KeyFigure::new("Handled twice", text::format_number(group.handled_twice as i64))
+            .warn_if(group.handled_twice > 0),
+    ]);
     if group.kind != GroupType::Classic && has_coordinator(group) {
         rows.extend([
             ("Group epoch", group.generation.to_string()),
@@ -33,16 +40,16 @@ pub fn group(app: &App, id: &Rc<str>) -> Html {
             ("Rebalances", if group.cooperative { "cooperative" } else { "eager" }.into()),
         ]);
     }
-    rows.push(("Records handled twice", text::format_number(group.handled_twice as i64)));
     if let Some(since) = group.since_millis {
         rows.push(("In this state since", text::timestamp(since)));
     }
     if group.kind == GroupType::Share {
         return html! {
             <Sheet title={group.id.to_string()} subtitle="Share group">
+                { figures }
                 <StartOffsets group={group.clone()} />
                 { members(group) }
-                { facts(&rows) }
+                { folded("Details", "", facts(&rows)) }
                 { events::list(&events) }
             </Sheet>
         };
@@ -50,11 +57,14 @@ pub fn group(app: &App, id: &Rc<str>) -> Html {
     let diagram = if group.kind == GroupType::Classic { &GROUP } else { &CONSUMER_GROUP };
     html! {
         <Sheet title={group.id.to_string()} subtitle="Consumer group">
+            { figures }
             { committed_offsets(app, group) }
             { members(group) }
-            { state_diagram::state_diagram(diagram, &group.state, &events) }
-            { facts(&rows) }
-            { rebalance::comparison(&app.screen, group) }
+            { folded("States", "", state_diagram::state_diagram(diagram, &group.state, &events)) }
+            { folded("Details", "", facts(&rows)) }
+            if let Some(comparison) = rebalance::comparison(&app.screen, group) {
+                { folded("Rebalances", "", comparison) }
+            }
             { events::list(&events) }
         </Sheet>
     }
@@ -66,21 +76,19 @@ fn has_coordinator(group: &Group) -> bool {
 }
 
 fn members(group: &Group) -> Html {
-    html! {
-        <section>
-            <h3>{ "Members" }</h3>
-            if group.members.is_empty() {
-                <p class="muted">{ "None" }</p>
-            } else if group.kind == GroupType::Consumer {
-                { assignment_table(group) }
-            } else {
-                <table class="table members">
-                    { table_head(&["Member", "State", "Partitions"]) }
-                    <tbody>{ for group.members.iter().map(|member| member_row(member)) }</tbody>
-                </table>
-            }
-        </section>
-    }
+    let content = html! {
+        if group.members.is_empty() {
+            <p class="muted">{ "None" }</p>
+        } else if group.kind == GroupType::Consumer {
+            { assignment_table(group) }
+        } else {
+            <table class="table members">
+                { table_head(&["Member", "State", "Partitions"]) }
+                <tbody>{ for group.members.iter().map(|member| member_row(member)) }</tbody>
+            </table>
+        }
+    };
+    folded("Members", &group.members.len().to_string(), content)
 }
 
 fn member_row(member: &Member) -> Html {
@@ -159,26 +167,24 @@ fn StartOffsets(StartOffsetsProps { group }: &StartOffsetsProps) -> Html {
 }
 
 fn committed_offsets(app: &App, group: &Group) -> Html {
-    html! {
-        <section>
-            <h3>{ "Committed offsets" }</h3>
-            if !has_coordinator(group) {
-                <p class="muted">{ "Unknown until the group's partition of __consumer_offsets has a leader" }</p>
-            } else if group.committed.is_empty() {
-                <p class="muted">{ "None yet" }</p>
-            } else {
-                <table class="table">
-                    { table_head(&["Partition", "Committed", "Position", "End", "Lag"]) }
-                    <tbody>{ for group.committed.iter().map(|committed| offset_row(app, group, committed)) }</tbody>
-                </table>
-                <ResetButton group={group.id.clone()} />
-                <p class="small muted">
-                    { "The lag counts from the consumer's position, or from the committed offset if there is no \
-                       consumer. kafka-consumer-groups always counts from the committed offset." }
-                </p>
-            }
-        </section>
-    }
+    let content = html! {
+        if !has_coordinator(group) {
+            <p class="muted">{ "Unknown until the group's partition of __consumer_offsets has a leader" }</p>
+        } else if group.committed.is_empty() {
+            <p class="muted">{ "None yet" }</p>
+        } else {
+            <table class="table">
+                { table_head(&["Partition", "Committed", "Position", "End", "Lag"]) }
+                <tbody>{ for group.committed.iter().map(|committed| offset_row(app, group, committed)) }</tbody>
+            </table>
+            <ResetButton group={group.id.clone()} />
+            <p class="small muted">
+                { "The lag counts from the consumer's position, or from the committed offset if there is no \
+                   consumer. kafka-consumer-groups always counts from the committed offset." }
+            </p>
+        }
+    };
+    unfolded("Committed offsets", "", content)
 }
 
 fn offset_row(app: &App, group: &Group, committed: &CommittedOffset) -> Html {

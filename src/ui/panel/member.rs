@@ -8,6 +8,7 @@ use shore_view::state::{App, Dialog, FlowMsg, Msg};
 use shore_view::text;
 use yew::prelude::*;
 
+use super::summary::{KeyFigure, folded, key_figures, unfolded};
 use super::{Sheet, facts, partition_button};
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::elements::{anchored_button, slim_button, table_head};
@@ -38,40 +39,53 @@ fn MemberPanel(props: &MemberProps) -> Html {
         None if member.connect_tasks.is_some() => "Worker of Kafka Connect",
         None => "Consumer",
     };
+    let progress = match &member.processing {
+        Some(processing) => KeyFigure::new("Records processed", text::format_number(processing.processed as i64)),
+        None => KeyFigure::new("Records read", text::format_number(member.read as i64)),
+    };
+    let (figures, _) = key_figures(vec![KeyFigure::new("State", member.state.to_string()), progress]);
     let open_application = ui.on_send(Msg::Flow(FlowMsg::Focus(FlowFocus::Operators(props.group.to_string()))));
     html! {
         <Sheet title={member.client_id.to_string()} {subtitle}>
+            { figures }
+            if let Some(error) = &member.last_error { <p class="form-error">{ error.clone() }</p> }
             if let Some(actor) = &member.actor {
                 { actions(&ui, actor, member) }
             }
             if member.is_streams_instance() {
                 <div class="actions">{ slim_button("Show in the Flow view", open_application) }</div>
             }
-            { facts(&fact_rows(props)) }
-            <section>
-                <h3>{ "Assigned partitions" }</h3>
-                if member.assignment.is_empty() {
-                    <p class="muted">{ "None" }</p>
-                } else if props.kind == GroupType::Share {
-                    <div class="actions">
-                        { for member.assignment.iter().map(|it| partition_button(&ui, &it.topic, it.partition)) }
-                    </div>
-                } else {
-                    <table class="table">
-                        { table_head(&["Partition", "Next offset", "Lag"]) }
-                        <tbody>
-                            { for member.assignment.iter().map(|assigned| html! {
-                                <tr key={text::partition(&assigned.topic, assigned.partition)}>
-                                    <td>{ partition_button(&ui, &assigned.topic, assigned.partition) }</td>
-                                    <td>{ assigned.position.map_or("–".into(), text::format_number) }</td>
-                                    <td>{ assigned.lag.map_or("–".into(), text::format_number) }</td>
-                                </tr>
-                            }) }
-                        </tbody>
-                    </table>
-                }
-            </section>
+            { unfolded("Assigned partitions", "", assignment(&ui, props)) }
+            { folded("Details", "", facts(&fact_rows(props))) }
+            if let Some(ClientSpec::Consumer(spec)) = props.client.as_deref() {
+                { folded("Current settings", "", facts(&settings(spec))) }
+            }
         </Sheet>
+    }
+}
+
+fn assignment(ui: &Ui, MemberProps { member, kind, .. }: &MemberProps) -> Html {
+    html! {
+        if member.assignment.is_empty() {
+            <p class="muted">{ "None" }</p>
+        } else if *kind == GroupType::Share {
+            <div class="actions">
+                { for member.assignment.iter().map(|it| partition_button(ui, &it.topic, it.partition)) }
+            </div>
+        } else {
+            <table class="table">
+                { table_head(&["Partition", "Next offset", "Lag"]) }
+                <tbody>
+                    { for member.assignment.iter().map(|assigned| html! {
+                        <tr key={text::partition(&assigned.topic, assigned.partition)}>
+                            <td>{ partition_button(ui, &assigned.topic, assigned.partition) }</td>
+                            <td>{ assigned.position.map_or("–".into(), text::format_number) }</td>
+                            <td>{ assigned.lag.map_or("–".into(), text::format_number) }</td>
+                        </tr>
+                    }) }
+                </tbody>
+            </table>
+        }
     }
 }
 
@@ -127,7 +141,7 @@ fn seek_to_start(ui: &Ui, actor: &str, member: &Member) -> Callback<MouseEvent> 
 fn fact_rows(props: &MemberProps) -> Vec<(&'static str, String)> {
     let member = &props.member;
     let member_id = if member.member_id.is_empty() { "none until it joins" } else { &*member.member_id };
-    let mut rows = vec![("Group", props.group.to_string()), ("State", member.state.to_string())];
+    let mut rows = vec![("Group", props.group.to_string())];
     if props.kind == GroupType::Classic {
         rows.push(("Group leader", if member.leader { "yes" } else { "no" }.to_owned()));
     }
@@ -139,20 +153,11 @@ fn fact_rows(props: &MemberProps) -> Vec<(&'static str, String)> {
         let transactions = &processing.transactions;
         rows.push(("Reads from", processing.from.to_string()));
         rows.push(("Writes to", processing.to.to_string()));
-        rows.push(("Records processed", text::format_number(processing.processed as i64)));
         rows.push(("Transactional id", transactions.id.to_string()));
         rows.push(("Open transaction", if processing.is_open { "yes" } else { "no" }.to_owned()));
         rows.push(("Records in last transaction", text::format_number(transactions.records as i64)));
         rows.push(("Transactions committed", text::format_number(transactions.committed as i64)));
         rows.push(("Transactions aborted", text::format_number(transactions.aborted as i64)));
-    } else {
-        rows.push(("Records read", text::format_number(member.read as i64)));
-    }
-    if let Some(ClientSpec::Consumer(spec)) = props.client.as_deref() {
-        rows.extend(settings(spec));
-    }
-    if let Some(error) = &member.last_error {
-        rows.push(("Current error", error.to_string()));
     }
     rows
 }

@@ -14,6 +14,7 @@ mod quorum;
 mod record;
 mod request;
 mod state_diagram;
+mod summary;
 mod topic;
 mod transaction;
 

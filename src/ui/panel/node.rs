@@ -13,6 +13,7 @@ use shore_view::text;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 
+use super::summary::{KeyFigure, folded, key_figures};
 use super::{Sheet, events, facts};
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::elements::anchored_button;
@@ -22,7 +23,7 @@ use crate::ui::stage::rack::on_all;
 pub fn node(app: &App, id: i32) -> Html {
     let Some(node) = app.screen.node(id) else { return Html::default() };
     let partitions = app.screen.topics.iter().flat_map(|topic| &topic.partitions);
-    let replicas = partitions.clone().filter(|partition| partition.replicas.iter().any(|replica| replica.broker == id));
+    let replicas = partitions.clone().flat_map(|partition| &partition.replicas).filter(|replica| replica.broker == id);
     let leads = partitions.filter(|partition| partition.leader == id).count();
     let now = app.screen.clock.now_micros;
     let state = match node.state {
@@ -32,15 +33,20 @@ pub fn node(app: &App, id: i32) -> Html {
         NodeState::Stopping => "stopping".to_owned(),
         NodeState::Down => format!("down for {} s", node.down_seconds(now)),
     };
-    let mut rows = vec![("State", state)];
+    let mut figures = vec![KeyFigure::new("State", state).warn_if(node.state != NodeState::Running || node.is_fenced)];
     if node.state != NodeState::Down {
-        rows.extend(machine_rows(&node.machine));
+        figures.extend(machine_figures(&node.machine));
     }
+    if node.is_broker {
+        let in_sync = replicas.clone().filter(|replica| replica.is_in_sync).count();
+        let total = replicas.count();
+        figures.push(KeyFigure::new("Replicas in sync", format!("{in_sync} of {total}")).warn_if(in_sync < total));
+        figures.push(KeyFigure::new("Leads", text::count(leads, "partition")));
+    }
+    let (figures, mut rows) = key_figures(figures);
     rows.push(("Cluster id", app.screen.cluster_id.to_string()));
     if node.is_broker {
         rows.extend([
-            ("Leads", text::count(leads, "partition")),
-            ("Replicas", text::format_number(replicas.count() as i64)),
             ("Client connections", text::format_number(i64::from(node.connections))),
             ("Client requests", text::format_number(node.requests as i64)),
         ]);
@@ -54,24 +60,26 @@ pub fn node(app: &App, id: i32) -> Html {
     let events = events::latest(app, &Subject::Node(id, node.name().into()));
     let racks = racks::of(&app.screen);
     let faults = FaultProps::new(node, &app.screen, false);
-    html! { <NodePanel node={node.clone()} {rows} {events} {faults} {racks} /> }
+    html! { <NodePanel node={node.clone()} {figures} {rows} {events} {faults} {racks} /> }
 }
 
-fn machine_rows(machine: &MachineMetrics) -> Vec<(&'static str, String)> {
-    let mut rows = vec![("Disk write", machine.write_micros.map_or("fails".to_owned(), text::duration))];
+fn machine_figures(machine: &MachineMetrics) -> Vec<KeyFigure> {
+    let disk_write = machine.write_micros.map_or("fails".to_owned(), text::duration);
+    let mut figures = vec![KeyFigure::new("Disk write", disk_write).warn_if(machine.write_micros.is_none())];
     // The only node of a cluster has no links.
     if machine.ping_micros > 0 {
-        rows.push(("Fastest ping", text::duration(machine.ping_micros)));
+        figures.push(KeyFigure::new("Fastest ping", text::duration(machine.ping_micros)));
     }
     if !machine.unreachable.is_empty() {
-        rows.push(("No response from node", text::list(&machine.unreachable)));
+        figures.push(KeyFigure::new("No response from node", text::list(&machine.unreachable)).warn_if(true));
     }
-    rows
+    figures
 }
 
 #[derive(PartialEq, Properties)]
 struct NodeProps {
     node: Rc<Node>,
+    figures: Html,
     rows: Vec<(&'static str, String)>,
     events: Vec<Rc<EventEntry>>,
     faults: FaultProps,
@@ -90,6 +98,7 @@ fn NodePanel(props: &NodeProps) -> Html {
     };
     html! {
         <Sheet title={node.name()} {subtitle}>
+            { props.figures.clone() }
             <div class="actions">
                 if node.state == NodeState::Down {
                     { anchored_button("control:start", "Start", act(NodeAction::Start)) }
@@ -104,13 +113,13 @@ fn NodePanel(props: &NodeProps) -> Html {
             if node.is_broker && ui.guide.shows(Control::Address) {
                 <AdvertisedAddress key={node.id} id={node.id} address={node.advertised_address.clone()} />
             }
-            { facts(&props.rows) }
-            if node.is_broker {
-                { rack_controls(&ui, props) }
-            }
             if !ui.guide.hides_faults {
-                <FaultMenus ..props.faults.clone() />
+                { folded("Faults", &node.faults.text(), html! { <FaultMenus ..props.faults.clone() /> }) }
             }
+            if node.is_broker {
+                { folded("Rack", node.rack.as_deref().unwrap_or("none"), rack_controls(&ui, props)) }
+            }
+            { folded("Details", "", facts(&props.rows)) }
             { events::list(&props.events) }
         </Sheet>
     }

@@ -11,6 +11,7 @@ use shore_view::state::{App, Dialog};
 use shore_view::text;
 use yew::prelude::*;
 
+use super::summary::{KeyFigure, folded, key_figures};
 use super::{Sheet, events, facts, placeholder};
 use crate::ui::context::{Ui, use_query, use_ui};
 use crate::ui::elements::table_head;
@@ -47,36 +48,42 @@ fn PartitionPanel(props: &PartitionProps) -> Html {
     let partition = &props.partition;
     let index = partition.index;
     use_query(Query::Partition { topic: topic.clone(), partition: index }, partition.clone());
-    let rows = [
-        ("Log start offset", text::format_number(partition.log_start)),
+    let in_sync = partition.replicas.iter().filter(|replica| replica.is_in_sync).count();
+    let replicas = partition.replicas.len();
+    let (figures, mut rows) = key_figures(vec![
+        KeyFigure::new("Replicas in sync", format!("{in_sync} of {replicas}")).warn_if(in_sync < replicas),
+        KeyFigure::new("Log start offset", text::format_number(partition.log_start)),
+        KeyFigure::new("High watermark", text::format_number(partition.high_watermark)),
+        KeyFigure::new("Log end offset", text::format_number(partition.log_end)),
+    ]);
+    rows.extend([
         ("Last stable offset", text::format_number(partition.last_stable)),
-        ("High watermark", text::format_number(partition.high_watermark)),
         ("Stored up to", text::format_number(partition.durable_end)),
-        ("Log end offset", text::format_number(partition.log_end)),
         ("Leader epoch", partition.leader_epoch.to_string()),
         ("Records", text::format_number(partition.records)),
         ("Size", text::size(partition.bytes)),
-    ];
+    ]);
     let log_details = match props.details.as_deref() {
         Some(Details::Partition(log_details)) => Some(log_details),
         _ => None,
     };
     html! {
         <Sheet title={text::partition(topic, index)} subtitle="Partition">
+            { figures }
             if let Some(log_details) = log_details {
                 { log(partition, log_details) }
             }
             if !props.internal {
                 { actions(&ui, props) }
             }
-            { facts(&rows) }
+            { folded("Details", "", facts(&rows)) }
             if let Some(cleaning) = &partition.cleaning {
                 { compaction(cleaning) }
             }
             if let Some(log_details) = log_details {
                 { producers(&log_details.producers) }
                 { events::list(&props.events) }
-                <section><h3>{ "Segments and files" }</h3>{ segments(log_details) }</section>
+                { folded("Segments and files", &text::size(partition.bytes), segments(log_details)) }
             } else {
                 { placeholder(props.details.as_deref()) }
             }
@@ -183,32 +190,30 @@ fn compaction(cleaning: &Cleaning) -> Html {
         ("First dirty offset", text::format_number(cleaning.first_dirty)),
         ("Can be cleaned up to", text::format_number(cleaning.first_uncleanable)),
     ];
-    html! { <section><h3>{ "Compaction" }</h3>{ facts(&rows) }</section> }
+    folded("Compaction", &format!("{} % dirty", cleaning.dirty_percent()), facts(&rows))
 }
 
 fn producers(producers: &[ProducerState]) -> Html {
     if producers.is_empty() {
         return Html::default();
     }
-    html! {
-        <section>
-            <h3>{ "Last batch of each producer" }</h3>
-            <table class="table">
-                { table_head(&["Producer", "Epoch", "Sequence", "Offset", "Open since"]) }
-                <tbody>
-                    { for producers.iter().map(|producer| html! {
-                        <tr key={producer.id}>
-                            <td>{ producer.id }</td>
-                            <td>{ producer.epoch }</td>
-                            <td>{ format_optional(i64::from(producer.last_sequence)) }</td>
-                            <td>{ format_optional(producer.last_offset) }</td>
-                            <td>{ producer.transaction_start.map_or("none".into(), text::format_number) }</td>
-                        </tr>
-                    }) }
-                </tbody>
-            </table>
-        </section>
-    }
+    let content = html! {
+        <table class="table">
+            { table_head(&["Producer", "Epoch", "Sequence", "Offset", "Open since"]) }
+            <tbody>
+                { for producers.iter().map(|producer| html! {
+                    <tr key={producer.id}>
+                        <td>{ producer.id }</td>
+                        <td>{ producer.epoch }</td>
+                        <td>{ format_optional(i64::from(producer.last_sequence)) }</td>
+                        <td>{ format_optional(producer.last_offset) }</td>
+                        <td>{ producer.transaction_start.map_or("none".into(), text::format_number) }</td>
+                    </tr>
+                }) }
+            </tbody>
+        </table>
+    };
+    folded("Last batch of each producer", "", content)
 }
 
 /// Formats a number, with a dash for Kafka's -1 (none).

@@ -8,6 +8,7 @@ use shore_view::state::{App, Dialog};
 use shore_view::text;
 use yew::prelude::*;
 
+use super::summary::{KeyFigure, folded, key_figures};
 use super::{Sheet, facts};
 use crate::ui::context::use_ui;
 use crate::ui::elements::anchored_button;
@@ -32,32 +33,30 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
     let producer = &props.producer;
     let counts = &producer.counts;
     let number = text::format_number;
-    let mut rows = vec![
+    let acknowledged = if producer.expects_acks() { number(counts.acknowledged) } else { "not requested".to_owned() };
+    let (figures, mut rows) = key_figures(vec![
+        KeyFigure::new("Records sent", number(counts.sent)),
+        KeyFigure::new("Acknowledged", acknowledged),
+        KeyFigure::new("In flight", number(counts.pending)).warn_if(producer.is_stalled()),
+        KeyFigure::new("Lost", number(counts.lost())).warn_if(counts.lost() > 0),
+        KeyFigure::new("Failed", number(counts.failed)).warn_if(counts.failed > 0),
+        KeyFigure::new("Duplicated", number(counts.duplicated)).warn_if(counts.duplicated > 0),
+    ]);
+    rows.extend([
         ("Topic", producer.topic.to_string()),
-        ("Records sent", number(counts.sent)),
-        (
-            "Acknowledged",
-            if producer.expects_acks() { number(counts.acknowledged) } else { "not requested".to_owned() },
-        ),
-        ("In flight", number(counts.pending)),
-        ("Failed", number(counts.failed)),
         ("In the leader's log", number(counts.in_log)),
         ("Deleted or compacted", number(counts.removed)),
-        ("Lost", number(counts.lost())),
-        ("Duplicated", number(counts.duplicated)),
         ("Retried", number(counts.retried)),
         (
             "Records per batch",
             if producer.batching.0 == 0 { "no recent batch".into() } else { number(producer.batching.0.into()) },
         ),
-        ("Current error", producer.last_error.as_deref().unwrap_or("none").to_owned()),
-    ];
+    ]);
     let spec = match props.client.as_deref() {
         // The producer that sends the visitor's own records has no topic, and no settings to show.
         Some(ClientSpec::Producer(spec)) if !spec.topic.is_empty() => Some(spec),
         _ => None,
     };
-    rows.extend(spec.into_iter().flat_map(settings));
     if let Some(transactions) = &producer.transactions {
         rows.push(("Transactional id", transactions.id.to_string()));
         rows.push(("Records in last transaction", text::format_number(transactions.records as i64)));
@@ -72,6 +71,8 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
     let can_crash = spec.is_some() && (!ui.guide.is_lesson || producer.rate_milli == 0);
     html! {
         <Sheet title={producer.name.to_string()} subtitle="Producer">
+            { figures }
+            if let Some(error) = &producer.last_error { <p class="form-error">{ error.clone() }</p> }
             <RateControl producer={producer.clone()} />
             <div class="actions">
                 if spec.is_some() {
@@ -88,7 +89,10 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
                 }
                 if can_crash { { anchored_button("control:crash", "Crash", crash) } }
             </div>
-            { facts(&rows) }
+            { folded("Details", "", facts(&rows)) }
+            if let Some(spec) = spec {
+                { folded("Current settings", &format!("acks={}", spec.acks), facts(&settings(spec))) }
+            }
         </Sheet>
     }
 }

@@ -3,11 +3,13 @@
 use std::rc::Rc;
 
 use shore_view::message::{Config, EventEntry, Partition, Query, Subject, Topic};
-use shore_view::state::summary::topics::listed_partitions;
+use shore_view::state::summary::replica::health_summary;
+use shore_view::state::summary::topics::{listed_partitions, record_count};
 use shore_view::state::{App, Dialog};
 use shore_view::text;
 use yew::prelude::*;
 
+use super::summary::{KeyFigure, folded, key_figures, unfolded};
 use super::{Sheet, events, facts, partition_button};
 use crate::ui::context::{Ui, use_query, use_ui};
 use crate::ui::elements::{anchored_button, on_toggle, table_head};
@@ -32,30 +34,28 @@ fn TopicPanel(props: &TopicProps) -> Html {
     let topic = &props.topic;
     use_query(Query::Configs { topic: Some(topic.name.clone()) }, topic.configs.clone());
     let bytes = topic.partitions.iter().map(|partition| partition.bytes).sum();
-    let rows = [
-        ("Topic id", topic.id.to_string()),
-        ("Partitions", topic.partitions.len().to_string()),
-        ("Size", text::size(bytes)),
-    ];
+    let replicas = topic.partitions.first().map_or(0, |partition| partition.replicas.len());
+    let (figures, _) = key_figures(vec![
+        KeyFigure::new("Partitions", topic.partitions.len().to_string()),
+        KeyFigure::new("Replicas", replicas.to_string()),
+        KeyFigure::new("Records", text::format_number(record_count(&topic.partitions))),
+        KeyFigure::new("Size", text::size(bytes)),
+    ]);
+    let partitions = html! {
+        <table class="table">
+            { table_head(&["Partition", "Leader", "ISR", "End", "Size"]) }
+            <tbody>{ for listed_partitions(topic).map(|partition| partition_row(&ui, topic, partition)) }</tbody>
+        </table>
+    };
     html! {
         <Sheet title={topic.name.to_string()} subtitle={if topic.internal { "Internal topic" } else { "Topic" }}>
-            { facts(&rows) }
+            { figures }
             if !topic.internal {
                 { actions(&ui, &topic.name) }
             }
-            <section>
-                <h3>{ "Configs" }</h3>
-                <Configs topic={topic.clone()} configs={props.configs.clone()} />
-            </section>
-            <section>
-                <h3>{ "Partitions" }</h3>
-                <table class="table">
-                    { table_head(&["Partition", "Leader", "ISR", "End", "Size"]) }
-                    <tbody>
-                        { for listed_partitions(topic).map(|partition| partition_row(&ui, topic, partition)) }
-                    </tbody>
-                </table>
-            </section>
+            { unfolded("Configs", "", html! { <Configs topic={topic.clone()} configs={props.configs.clone()} /> }) }
+            { folded("Partitions", &health_summary([topic]).1, partitions) }
+            { folded("Details", "", facts(&[("Topic id", topic.id.to_string())])) }
             { events::list(&props.events) }
         </Sheet>
     }

@@ -11,24 +11,24 @@ mod registry;
 mod replica;
 pub mod send_form;
 pub mod share_group;
+mod topic_list;
 
 use std::rc::Rc;
 
 use shore_lesson::Control;
 use shore_view::message::{Group, Producer, Screen, Transaction};
-use shore_view::state::{Dialog, Selection, Tapes};
+use shore_view::state::{Selection, Tapes, TopicChoice};
 use yew::prelude::*;
 
-use super::flow::view_switch;
-
+pub use self::cluster::rolling_restart;
 use self::cluster::{ClusterMatrix, has_partition_rows};
 use self::groups::GroupCard;
 pub use self::producers::RateControl;
 use self::producers::{ProducerCard, TransactionCard};
 use self::registry::Registry;
 use self::send_form::SendForm;
+use self::topic_list::{other_groups, other_producers, topic_list};
 use super::context::{Ui, use_ui};
-use super::elements::hideable_button;
 use super::learn::TermButton;
 use super::motion::Motion;
 
@@ -41,8 +41,7 @@ pub struct StageProps {
     pub running: bool,
     pub tapes: Tapes,
     pub jumps: u32,
-    pub has_view_switch: bool,
-    pub below_producers: Html,
+    pub topic_choice: TopicChoice,
     pub is_incident: bool,
 }
 
@@ -60,7 +59,9 @@ pub fn Stage(props: &StageProps) -> Html {
         let canvas = canvas.clone();
         use_effect_with((), move |()| motion.attach(stage, canvas));
     }
-    let screen = &props.screen;
+    // The texts of a lesson point at all its topics.
+    let excerpt = props.topic_choice.excerpt(&props.screen).filter(|_| !ui.guide.is_limited);
+    let screen = excerpt.as_ref().map_or(&props.screen, |excerpt| &excerpt.screen);
     let has_rows = has_partition_rows(screen);
     let has_send_form = has_rows && ui.guide.shows(Control::SendForm);
     let topics = screen.topics.iter().filter(|topic| has_send_form && !topic.internal);
@@ -78,11 +79,12 @@ pub fn Stage(props: &StageProps) -> Html {
     let is_crowded = producers.len() >= 4 || has_many_consumers || screen.brokers().count() >= 5;
     let are_groups_foldable = is_crowded && member_count > MAX_UNFOLDED_MEMBERS;
     let has_other_cards = shows_transactions || !form_topics.is_empty() || screen.registry.is_some();
-    let has_no_producers = props.running && producers.is_empty() && !has_other_cards;
+    let has_no_producers = props.running && !props.screen.producers.iter().any(|it| has_card(it)) && !has_other_cards;
     let expects_consumers = ui.guide.is_limited && ui.guide.shows(Control::AddConsumer);
-    let has_no_consumers = props.running && screen.groups.is_empty() && !expects_consumers;
+    let has_no_consumers = props.running && props.screen.groups.is_empty() && !expects_consumers;
     let class = classes!(
         "stage",
+        excerpt.is_some().then_some("with-list"),
         has_rows.then_some("with-rows"),
         is_crowded.then_some("crowded"),
         has_no_producers.then_some("no-producers"),
@@ -90,12 +92,11 @@ pub fn Stage(props: &StageProps) -> Html {
     );
     html! {
         <div {class} ref={stage}>
+            if let Some(excerpt) = &excerpt {
+                { topic_list(&props.screen, &excerpt.selected, &props.topic_choice.pinned) }
+            }
             <div class="column clients producers">
-                if props.has_view_switch { { view_switch(&ui, false) } }
-                <header>
-                    <h2><TermButton term="Producer" label="Producers" /></h2>
-                    { add_button(&ui, Control::AddProducer, Dialog::NewProducer, "Add producer", has_no_producers) }
-                </header>
+                <header><h2><TermButton term="Producer" label="Producers" /></h2></header>
                 <div class="cards">
                     <>{ for producers.iter().map(|producer| producer_card(props, producer)) }</>
                     if !form_topics.is_empty() {
@@ -109,34 +110,21 @@ pub fn Stage(props: &StageProps) -> Html {
                     </div>
                 }
                 if let Some(card) = screen.registry.clone() { <Registry {card} /> }
-                { props.below_producers.clone() }
+                if let Some(excerpt) = &excerpt { { other_producers(&ui, &excerpt.other_producers) } }
             </div>
             <ClusterMatrix screen={screen.clone()} selection={props.selection.clone()}
                 show_internal={props.show_internal} running={props.running} tapes={props.tapes.clone()}
-                jumps={props.jumps} />
+                jumps={props.jumps} listed_topic={excerpt.as_ref().map(|excerpt| excerpt.selected.clone())} />
             <div class="column clients consumers">
-                <header>
-                    <h2><TermButton term="Consumer" label="Consumers" /></h2>
-                    { add_button(&ui, Control::AddConsumer, Dialog::NewConsumer, "Add consumer", has_no_consumers) }
-                </header>
+                <header><h2><TermButton term="Consumer" label="Consumers" /></h2></header>
                 <div class="cards">
                     <>{ for screen.groups.iter().map(|group| group_card(&ui, props, group, are_groups_foldable)) }</>
                 </div>
-                <button class="button plain slim" hidden={!ui.guide.shows(Control::AddProcessor)}
-                    data-anchor="control:add-processor" onclick={ui.on_open(Dialog::NewProcessor)}
-                    title="A processor reads one topic and writes to another, in transactions">
-                    { "Add processor" }
-                </button>
+                if let Some(excerpt) = &excerpt { { other_groups(&ui, &props.screen, &excerpt.other_groups) } }
             </div>
             <canvas class="motion" ref={canvas} aria-hidden="true"></canvas>
         </div>
     }
-}
-
-/// Only the button of an empty column shows its whole `label`.
-fn add_button(ui: &Ui, control: Control, dialog: Dialog, label: &'static str, is_column_empty: bool) -> Html {
-    let text = if is_column_empty { label } else { "Add" };
-    hideable_button(ui, control, dialog, text, Some(label))
 }
 
 fn producer_card(props: &StageProps, producer: &Rc<Producer>) -> Html {

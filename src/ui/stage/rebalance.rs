@@ -66,8 +66,8 @@ fn small_figure(rebalance: &Rebalance, group: &Group, now: u64) -> Html {
 
 /// The large version in the panel of a group: its last rebalance, and for comparison the last one of the other kind
 /// that any group had.
-pub fn comparison(screen: &Screen, group: &Group) -> Html {
-    let Some(latest) = last(screen, |rebalance| *rebalance.group == *group.id) else { return Html::default() };
+pub fn comparison(screen: &Screen, group: &Group) -> Option<Html> {
+    let latest = last(screen, |rebalance| *rebalance.group == *group.id)?;
     let other = last(screen, |rebalance| rebalance.is_cooperative() != latest.is_cooperative());
     let group_of = |rebalance: &Rebalance| screen.groups.iter().find(|group| group.id == rebalance.group);
     let (missing, assignor) =
@@ -75,7 +75,7 @@ pub fn comparison(screen: &Screen, group: &Group) -> Html {
     let suggestion = format!(
         "To compare it with {missing} rebalance, add two consumers with the assignor {assignor} to another group."
     );
-    html! {
+    Some(html! {
         <section class="rebalances">
             <h3>{ if latest.end_micros.is_none() { "Rebalance in progress" } else { "Last rebalance" } }</h3>
             { figure(latest, group, screen.clock.now_micros) }
@@ -86,7 +86,7 @@ pub fn comparison(screen: &Screen, group: &Group) -> Html {
                 <p class="small muted">{ suggestion }</p>
             }
         </section>
-    }
+    })
 }
 
 fn figure(rebalance: &Rebalance, group: &Group, now: u64) -> Html {

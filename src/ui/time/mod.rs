@@ -106,7 +106,7 @@ pub fn TimeBar(props: &TimeProps) -> Html {
                         { format!("runs at {speed:.0}\u{d7}") }
                     </span>
                 }
-                <button class="button slim fork" hidden={is_basic} disabled={history.is_live}
+                <button class="button slim fork" hidden={is_basic || history.is_live}
                     onclick={ui.on_command(Command::Fork)}
                     title="Start a new run at this point in time. The current run is kept." aria-label="Fork from here">
                     { icon(icons::FORK) }<span>{ "Fork from here" }</span>

@@ -49,9 +49,11 @@ impl Inner {
             }),
             Command::AddBroker if self.has_fixed_brokers() => Err("this cluster has a fixed number of brokers".into()),
             Command::AddBroker => self.add_broker(),
-            Command::SaveToSandbox | Command::Export | Command::Reset => {
-                Err("this command is handled by the worker, not by the cluster".into())
-            }
+            Command::SaveToSandbox
+            | Command::Export
+            | Command::Reset
+            | Command::Replace(_)
+            | Command::UndoReplacement => Err("this command is handled by the worker, not by the cluster".into()),
         };
         self.handle_branch_change();
         match result {

@@ -331,6 +331,10 @@ impl Cluster {
         self.schedule_iteration(inner, Duration::ZERO);
     }
 
+    pub fn set_can_undo_replacement(&self, can_undo: bool) {
+        self.0.borrow_mut().screen.storage.can_undo_replacement = can_undo;
+    }
+
     /// Takes the browser's estimate of this site's storage, unless the cluster is in memory only.
     pub fn set_storage_estimate(&self, used: u64, quota: u64, persisted: bool) {
         let storage = &mut self.0.borrow_mut().screen.storage;

@@ -1,4 +1,4 @@
-//! The programs of the Code tab. Each has a port to its sandbox.
+//! The programs of the editor. Each has a port to its sandbox.
 //!
 //! A program gets a tick at the end of an iteration, and its response is applied to the world at the start of a later
 //! one. It gets no other tick in between, and none while the history is shown. In either direction, a message that is

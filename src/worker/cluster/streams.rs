@@ -6,7 +6,7 @@ use shore_view::message::{ErrorText, FromWorker, StreamsCommand};
 use super::Inner;
 
 impl Inner {
-    /// Returns a text for the Code tab.
+    /// Returns a text for the editor.
     pub(super) fn execute_for_application(&mut self, id: &str, command: &StreamsCommand) -> Result<String, ErrorText> {
         let applications = &self.timeline.watcher().observer.applications;
         let settings = applications.settings(id, command, self.timeline.world());

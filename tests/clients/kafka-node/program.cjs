@@ -1,4 +1,4 @@
-// Runs with the real kafka-node (program.mjs) and in the Code tab (tests/web/terminal.spec.mjs). Both must print
+// Runs with the real kafka-node (program.mjs) and in the editor (tests/web/terminal.spec.mjs). Both must print
 // program.txt. The topics `one` and `three` have that many partitions.
 const { KafkaClient, Producer, HighLevelProducer, KeyedMessage, Consumer } = require('kafka-node');
 

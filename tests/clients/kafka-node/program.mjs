@@ -1,4 +1,4 @@
-// Checks that the real kafka-node prints what the adapter of the Code tab must print.
+// Checks that the real kafka-node prints what the adapter of the editor must print.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';

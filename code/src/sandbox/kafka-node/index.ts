@@ -17,7 +17,7 @@ function missing(name: string) {
   const available = 'KafkaClient, Producer, HighLevelProducer and Consumer';
   // Programs call it with `new`, so it cannot be an arrow function.
   return function MissingClass() {
-    throw new Error(`kafka-node in the Code tab has no ${name}, only ${available}. Use kafkajs.`);
+    throw new Error(`kafka-node in the editor has no ${name}, only ${available}. Use kafkajs.`);
   };
 }
 

@@ -2,7 +2,7 @@
 export { format } from 'node-inspect-extracted';
 
 export function readFileSync(path: string): never {
-  throw new Error(`A program in the Code tab cannot read ${path}. Put the schema into the code.`);
+  throw new Error(`A program in the editor cannot read ${path}. Put the schema into the code.`);
 }
 
 export const readFile = readFileSync;

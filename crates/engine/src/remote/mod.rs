@@ -1,4 +1,4 @@
-//! Programs that run outside their cluster's thread, like those of the page's Code tab.
+//! Programs that run outside their cluster's thread, like those of the page's editor.
 //!
 //! The clients of such a program live in a world without nodes (`uplink`). In the cluster's world, each client has a
 //! proxy: an actor that replays what the client reports (`proxy`). The two worlds alternate: the cluster sends a

@@ -765,7 +765,7 @@ pub const FACTS: &[Fact] = &[
         name: "test",
         argument: Argument::Other,
         options: &[],
-        doc: "`test(retry.test.ts)`: the last result of a test in the Code tab: `passed`, `failed` or `none`",
+        doc: "`test(retry.test.ts)`: the last result of a test in the editor: `passed`, `failed` or `none`",
         evaluate: |cluster, query| {
             let result = cluster.history.test_results.get(&query.argument);
             Value::parse(result.map(|&has_passed| if has_passed { "passed" } else { "failed" }))

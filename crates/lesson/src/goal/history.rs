@@ -31,7 +31,7 @@ pub(crate) struct History {
     pub revocations: SmallMap<String, u64>,
     /// The number of problems that each client has reported.
     pub errors: SmallMap<String, u64>,
-    /// Whether each test of the Code tab has passed when it last ran.
+    /// Whether each test of the editor has passed when it last ran.
     pub test_results: SmallMap<String, bool>,
     /// How long the last finished task has taken.
     pub waited: Duration,

@@ -53,7 +53,7 @@ impl ClientAction {
         };
         if let Some(program) = engine.actor(id).and_then(Actor::program) {
             if self != Self::Vanish {
-                return Err(format!("{name} belongs to a program; change or stop it in the Code tab").into());
+                return Err(format!("{name} belongs to a program; change or stop it in the editor").into());
             }
             engine.crash_program(program);
             return Ok(());

@@ -19,7 +19,7 @@ actions! {
         "close-terminal" => Close { terminal: u32 = 1 },
         /// The page reports a line or the exit of a program that a terminal has started with `node`.
         "program-output" => ProgramOutput { process: u32, line: Option<String> = None, error: bool = false, status: Option<u32> = None },
-        /// The page reports the result of a test of the Code tab. Only the tasks of lessons read it.
+        /// The page reports the result of a test of the editor. Only the tasks of lessons read it.
         "test-result" => TestResult { file: String, passed: bool },
     }
 }

@@ -29,8 +29,8 @@ pub(super) enum Launch {
 /// The commands that `help` and the completion list, besides the tools.
 pub(super) const COMMANDS: [(&str, &str); 24] = [
     ("kcat", "Produce, consume and list topics. kcat -h shows its options."),
-    ("node", "Run a file of the Code tab."),
-    ("npm", "With run consume or run produce: run that file of the Code tab."),
+    ("node", "Run a file of the editor."),
+    ("npm", "With run consume or run produce: run that file of the editor."),
     ("curl", "Send a request to the schema registry (port 8081), the REST proxy (8082) or Kafka Connect (8083)."),
     ("psql", "Run SQL in the model of a database."),
     ("aws", "With s3 ls, s3 cp or s3 rm: use the model of an object store."),

@@ -24,7 +24,7 @@ pub(super) fn launch(class: &str, arguments: &[&str], files: &dyn Files) -> Resu
         "pipe.PipeDemo" => ("streams-pipe", PIPE),
         _ => {
             return Err(
-                "only wordcount.WordCountDemo and pipe.PipeDemo are here; the Code tab has more samples".to_owned()
+                "only wordcount.WordCountDemo and pipe.PipeDemo are here; the editor has more samples".to_owned()
             );
         }
     };

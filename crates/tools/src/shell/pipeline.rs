@@ -26,7 +26,7 @@ pub(super) struct Stage {
 #[derive(Clone)]
 pub(super) enum Work {
     Process(Box<Process>),
-    /// A file of the Code tab.
+    /// A file of the editor.
     Program,
     /// An application of the host. It ends only when it has left its group.
     Application,

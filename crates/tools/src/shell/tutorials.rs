@@ -59,13 +59,13 @@ pub(super) fn reply(name: &str, arguments: &[&str], random: &mut Random) -> Opti
             Launch::Program(file.rsplit('/').next().unwrap_or_default().to_owned())
         }
         ("npm" | "yarn" | "pnpm", ["run", "build", ..]) | ("tsc", _) | ("npx", ["tsc", ..]) => {
-            note("Nothing to compile: the Code tab runs TypeScript as it is.")
+            note("Nothing to compile: the editor runs TypeScript as it is.")
         }
         ("npm" | "yarn" | "pnpm", ["run", script, ..] | [script @ "start"]) => Launch::Program((*script).to_owned()),
         ("npm" | "yarn" | "pnpm", _) => {
-            note("Nothing to install: the files of the Code tab can import kafkajs, kafka-node and @upstash/kafka.")
+            note("Nothing to install: the files of the editor can import kafkajs, kafka-node and @upstash/kafka.")
         }
-        ("node", _) => refuse("Name a file of the Code tab, as in: node consumer.ts"),
+        ("node", _) => refuse("Name a file of the editor, as in: node consumer.ts"),
         ("docker" | "podman", ["ps", ..]) => {
             note(&format!("No containers are needed: {RUNNING} Use any name with docker exec."))
         }
@@ -86,7 +86,7 @@ pub(super) fn reply(name: &str, arguments: &[&str], random: &mut Random) -> Opti
             "python" | "python3" | "pip" | "pip3" | "java" | "javac" | "mvn" | "mvnw" | "gradle" | "gradlew" | "go",
             _,
         ) => refuse(&format!(
-            "There is no {name} in this tab. The Code tab runs JavaScript with kafkajs, and topologies of Kafka \
+            "There is no {name} in this tab. The editor runs JavaScript with kafkajs, and topologies of Kafka \
                  Streams. Its menu New has a producer and a consumer.\n\
                  To run your own program, start a cluster on your machine with npx kafka-shore or shore serve, and \
                  connect to localhost:9092."

@@ -1,32 +1,61 @@
-//! The systems that the Sandbox offers as starting points. Each opens like a shared link.
+//! The gallery of examples. Each is a script whose comments describe it, and a picture with the same name.
 
-/// A script for a new cluster.
-pub struct Example {
-    pub title: &'static str,
-    pub about: &'static str,
-    pub script: &'static str,
+macro_rules! examples {
+    ($($name:literal,)*) => {
+        &[$(Example {
+            script: include_str!(concat!($name, ".txt")),
+            picture: include_str!(concat!($name, ".svg")),
+        }),*]
+    };
 }
 
-/// All starting points.
-pub const EXAMPLES: [Example; 4] = [
-    Example {
-        title: "Data pipeline",
-        about: "Edit the orders in a table. Kafka Streams adds them up, and their totals end in a bucket.",
-        script: include_str!("data-pipeline.txt"),
-    },
-    Example {
-        title: "Word count",
-        about: "Append lines to a file. A connector reads them, and Kafka Streams counts their words.",
-        script: include_str!("word-count.txt"),
-    },
-    Example {
-        title: "Orders in Avro",
-        about: "A producer uses the schema registry, and a sink keeps each customer's last order in a table.",
-        script: include_str!("avro-orders.txt"),
-    },
-    Example {
-        title: "Job queue",
-        about: "Three consumers of a share group work on one partition, and retry the jobs that fail.",
-        script: include_str!("job-queue.txt"),
-    },
+/// In the order of the gallery.
+pub const EXAMPLES: &[Example] = examples![
+    "leader-failover",
+    "lost-writes",
+    "consumer-lag",
+    "rebalances",
+    "job-queue",
+    "log-compaction",
+    "exactly-once",
+    "word-count",
+    "windowed-join",
+    "data-pipeline",
+    "avro-orders",
 ];
+
+/// The script of a cluster without topics and clients.
+pub const EMPTY_CLUSTER: &str = "shore-script 1\n";
+
+/// A cluster of three brokers with its topics and clients.
+pub struct Example {
+    pub script: &'static str,
+    /// An SVG element. `www/styles/toolbar.css` has its classes.
+    pub picture: &'static str,
+}
+
+impl Example {
+    /// The example with this script.
+    pub fn find(script: &str) -> Option<&'static Self> {
+        EXAMPLES.iter().find(|example| example.script == script)
+    }
+
+    /// Its name in the gallery.
+    pub fn title(&self) -> &'static str {
+        self.comment("# Title: ")
+    }
+
+    /// One sentence on what to try.
+    pub fn suggestion(&self) -> &'static str {
+        self.comment("# Try: ")
+    }
+
+    /// Whether it opens in the Flow view.
+    pub fn shows_flow(&self) -> bool {
+        self.comment("# View: ") == "Flow"
+    }
+
+    fn comment(&self, prefix: &str) -> &'static str {
+        self.script.lines().find_map(|line| line.strip_prefix(prefix)).unwrap_or_default()
+    }
+}

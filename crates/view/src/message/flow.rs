@@ -104,6 +104,7 @@ pub struct TopicNode {
     pub kind: Rc<str>,
     /// 0 if the topic does not exist.
     pub partitions: usize,
+    pub records: i64,
     /// The newest records, oldest first: a lane for each partition, or one for all.
     pub lanes: Vec<Vec<LaneRecord>>,
     /// No application writes to it.

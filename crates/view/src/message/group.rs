@@ -3,6 +3,7 @@
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
+use shore_base::Collect;
 
 use super::share_group::{HeldRecord, SharePartition};
 use super::{RecordText, TransactionStats};
@@ -34,6 +35,14 @@ pub struct Group {
 }
 
 impl Group {
+    /// The topics that its members are assigned, or in which it has offsets.
+    pub fn topics(&self) -> Vec<Rc<str>> {
+        let assigned = self.members.iter().flat_map(|member| &member.assignment).map(|assigned| &assigned.topic);
+        let committed = self.committed.iter().map(|committed| &committed.topic);
+        let shared = self.share_partitions.iter().map(|shared| &shared.topic);
+        assigned.chain(committed).chain(shared).cloned().collect_set().into_iter().collect()
+    }
+
     /// Whether it has running members that are not Kafka Streams instances.
     pub fn has_plain_consumers(&self) -> bool {
         self.members.iter().any(|member| member.running && !member.is_streams)

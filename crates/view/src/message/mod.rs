@@ -164,7 +164,7 @@ pub enum FromWorker {
         id: u32,
         details: Box<Details>,
     },
-    /// A terminal starts a file of the Code tab. Without a file, it stops that process.
+    /// A terminal starts a file of the editor. Without a file, it stops that process.
     Program {
         process: u32,
         file: Option<String>,
@@ -176,6 +176,11 @@ pub enum FromWorker {
     },
     /// The store was deleted. The page starts a new worker.
     StoreDeleted,
+    /// The response to [`Command::Replace`]. Only an example chooses the view.
+    Replaced {
+        notice: Rc<str>,
+        shows_flow: Option<bool>,
+    },
     /// The worker panicked and has stopped.
     Crashed {
         trace: Rc<str>,
@@ -274,6 +279,10 @@ pub enum Command {
     Export,
     /// Deletes the store and starts a new cluster.
     Reset,
+    /// Replaces the stored cluster with one that starts with this script, or else as the current one has started.
+    Replace(Option<Rc<str>>),
+    /// Brings back the cluster from before the last [`Command::Replace`].
+    UndoReplacement,
 }
 
 impl From<Action> for Command {

@@ -95,6 +95,15 @@ impl Screen {
         group.committed.iter().filter_map(lag).sum()
     }
 
+    /// The lag of a group's consumers, or else of its committed offsets.
+    pub fn lag(&self, group: &Group) -> i64 {
+        if !group.share_partitions.is_empty() {
+            return group.share_partitions.iter().map(|shared| shared.lag).sum();
+        }
+        let lags = group.members.iter().flat_map(|member| &member.assignment).filter_map(|assigned| assigned.lag);
+        lags.reduce(|sum, lag| sum + lag).unwrap_or_else(|| self.committed_lag(group))
+    }
+
     /// The settings of a simulated client.
     pub fn client(&self, name: &str) -> Option<Rc<ClientSpec>> {
         let producers = self.producers.iter().filter(|producer| &*producer.name == name);
@@ -172,6 +181,8 @@ pub struct Storage {
     pub persisted: bool,
     /// Why the last write failed. `None` after a successful one.
     pub full: Option<Rc<str>>,
+    /// The worker still has a cluster that this one has replaced.
+    pub can_undo_replacement: bool,
 }
 
 #[cfg(test)]

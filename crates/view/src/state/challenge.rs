@@ -36,6 +36,27 @@ pub struct ChallengeState {
     pub open_run: Option<u32>,
     /// The column shows the explanation of a solved challenge.
     pub shows_explanation: bool,
+    pub pane: ChallengePane,
+}
+
+/// The part of a challenge that a phone shows.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum ChallengePane {
+    #[default]
+    Task,
+    Cluster,
+    Code,
+}
+
+impl ChallengePane {
+    /// The label of its tab. The style sheets use it too.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Task => "Task",
+            Self::Cluster => "Cluster",
+            Self::Code => "Code",
+        }
+    }
 }
 
 /// A test that is running or has ended.
@@ -71,6 +92,7 @@ pub enum ChallengeMsg {
     SelectRun(u32),
     SetOpenRun(Option<u32>),
     ShowExplanation(bool),
+    ShowPane(ChallengePane),
     SetSource(Rc<str>),
     AddLiveRow(ProgramLine),
     ClearLiveRows,
@@ -124,6 +146,12 @@ impl ChallengeState {
 
     pub(super) fn update(&mut self, message: ChallengeMsg) {
         match message {
+            ChallengeMsg::StartTest | ChallengeMsg::ShowExplanation(_) => self.pane = ChallengePane::Task,
+            ChallengeMsg::SetOpenRun(Some(_)) => self.pane = ChallengePane::Cluster,
+            _ => {}
+        }
+        match message {
+            ChallengeMsg::ShowPane(pane) => self.pane = pane,
             ChallengeMsg::StartTest => {
                 self.test = Some(TestState {
                     changes: self.changes.clone(),

@@ -3,6 +3,8 @@
 use std::fmt;
 use std::rc::Rc;
 
+use shore_sim::GroupProtocol;
+
 use crate::message::{ConnectorNode, SchemaDraft, TableRows};
 
 /// Which dialog is open, and for what. The dialog's component keeps the content of its form.
@@ -35,7 +37,8 @@ pub enum Dialog {
     Sql,
     InsertRow(Rc<TableRows>),
     NewProducer,
-    NewConsumer,
+    /// With the initial protocol, unless the group decides it.
+    NewConsumer(Option<GroupProtocol>),
     NewProcessor,
     /// Changes the settings of a client.
     ClientSettings {
@@ -58,6 +61,7 @@ pub enum Dialog {
     RunUntil,
     Share,
     Examples,
+    Storage,
     SaveToSandbox,
     Reset,
     Confirm(Question),

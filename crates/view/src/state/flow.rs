@@ -1,4 +1,4 @@
-//! The state of the Flow view, and of the topology in the Code tab.
+//! The state of the Flow view, and of the topology in the editor.
 use std::rc::Rc;
 
 use crate::message::{Application, ErrorText, Flow, FlowFocus, FlowQuery, Health, NodeContent, TracedRecord};
@@ -18,7 +18,7 @@ pub struct FlowState {
     pub revealed: (Rc<str>, u32),
     /// The application id and the index of the selected operator.
     pub operator: Option<(Rc<str>, usize)>,
-    /// The id of the Code tab's last command.
+    /// The id of the editor's last command.
     pub command: Option<u32>,
     pub result: Option<Result<Rc<str>, ErrorText>>,
     pub is_edited_since_command: bool,
@@ -33,7 +33,7 @@ pub enum FlowMsg {
     Trace(Option<TracedRecord>),
     Search(Rc<str>),
     Choose(Rc<str>),
-    /// Opens the Code tab with an application, and selects an operator.
+    /// Opens the editor with an application, and selects an operator.
     ShowCode(Rc<str>, Option<usize>),
     SetEdited(Option<(Rc<str>, Rc<str>)>),
     /// The caret has moved to this line.
@@ -44,6 +44,12 @@ pub enum FlowMsg {
 impl FlowState {
     pub fn application(&self, id: &str) -> Option<&Application> {
         self.applications.iter().find(|application| *application.id == *id)
+    }
+
+    /// The id of the next application that the visitor adds. The first one is that of a sample file.
+    pub fn unused_application_id(&self) -> Rc<str> {
+        let mut ids = ["sales".to_owned()].into_iter().chain((1..).map(|number| format!("topology-{number}")));
+        ids.find(|id| self.application(id).is_none()).unwrap_or_default().into()
     }
 
     /// The ids of the nodes that begin with a prefix such as `table:`, without it.

@@ -97,6 +97,13 @@ impl App {
             || self.challenge.as_ref().is_some_and(|challenge| !challenge.text.topologies.is_empty())
     }
 
+    /// Whether the lesson or the challenge has files for the editor.
+    pub fn has_code(&self) -> bool {
+        let of_lesson = self.lesson.as_ref().is_some_and(|it| !it.programs.is_empty() || !it.header.samples.is_empty());
+        let challenge = self.challenge.as_ref().map(|challenge| &challenge.text);
+        of_lesson || challenge.is_some_and(|it| it.program.is_some() || !it.topologies.is_empty())
+    }
+
     /// The tasks could reveal the answer, so they are hidden until the learner has predicted it.
     pub fn awaits_prediction(&self) -> bool {
         let is_answered = self.page_index().is_some_and(|index| self.notes.predictions.contains_key(&index));
@@ -209,6 +216,7 @@ impl App {
             _ => FlowMsg::Show(false),
         });
         self.filter.outcome = if *drawer == Drawer::LostRecords { OutcomeFilter::Lost } else { OutcomeFilter::All };
+        self.is_editor_open = false;
         match drawer {
             Drawer::Closed => self.is_drawer_closed = true,
             Drawer::Records | Drawer::LostRecords => self.show_tab(Tab::Records),
@@ -216,7 +224,7 @@ impl App {
             Drawer::Metrics(_) => self.show_tab(Tab::Metrics),
             Drawer::Requests => self.show_tab(Tab::Requests),
             Drawer::Terminal => self.show_tab(Tab::Terminal),
-            Drawer::Code => self.show_tab(Tab::Code),
+            Drawer::Code => self.open_editor(),
         }
     }
 }

@@ -18,6 +18,7 @@ mod request_kind;
 mod selection;
 pub mod summary;
 mod terminals;
+mod topic_choice;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
@@ -25,7 +26,7 @@ use std::rc::Rc;
 use shore_base::SmallMap;
 use shore_lesson::{LessonText, SequenceFilter};
 
-pub use self::challenge::{ChallengeMsg, ChallengeState, SavedTest, TestState};
+pub use self::challenge::{ChallengeMsg, ChallengePane, ChallengeState, SavedTest, TestState};
 pub use self::dialog::{Dialog, Question, SentCommand};
 pub use self::filter::{EventCategory, Filter, RANGES};
 pub use self::flow::{FlowMsg, FlowState};
@@ -35,9 +36,10 @@ pub use self::record_list::RecordList;
 pub use self::request_kind::RequestKind;
 pub use self::selection::Selection;
 pub use self::terminals::{Menu, TerminalMsg, Terminals};
+pub use self::topic_choice::{Excerpt, TopicChoice, shared_prefix};
 use crate::message::format::Format;
 use crate::message::{
-    Charts, Config, Details, EventEntry, Exchange, FromWorker, LOG_LENGTH, LessonProgress, OutcomeFilter,
+    Charts, Config, Details, EventEntry, Exchange, FlowQuery, FromWorker, LOG_LENGTH, LessonProgress, OutcomeFilter,
     RecordHistory, RecordPage, RecordRef, RecordTape, Samples, SchemaPage, Screen, SegmentFiles, SentPage, Sequence,
     Share, StartError, Subject,
 };
@@ -54,6 +56,8 @@ pub struct App {
     pub tab: Tab,
     /// Only the tabs of the drawer are shown.
     pub is_drawer_closed: bool,
+    pub is_editor_open: bool,
+    pub topic_choice: TopicChoice,
     pub filter: Filter,
     pub terminals: Rc<Terminals>,
     pub flow: Rc<FlowState>,
@@ -134,7 +138,6 @@ pub enum Tab {
     Metrics,
     Requests,
     Terminal,
-    Code,
 }
 
 /// The state of the worker.
@@ -157,6 +160,8 @@ pub enum WorkerState {
 pub struct Notice {
     pub text: Rc<str>,
     pub is_error: bool,
+    /// The cluster was replaced. Such a notice stays until it is closed.
+    pub offers_undo: bool,
     /// Increases with every notice, so that the same text can be shown again.
     pub number: u32,
 }
@@ -173,13 +178,17 @@ pub enum Msg {
     CommandSent(u32),
     ShowTab(Tab),
     CloseDrawer,
+    ShowEditor(bool),
+    /// Selects a topic in the list of the stage.
+    ShowTopic(Rc<str>),
+    TogglePin(Rc<str>),
     Terminal(TerminalMsg),
     Flow(FlowMsg),
     SetNotes(Notes),
     Challenge(ChallengeMsg),
     /// Switches between the controls of the lesson and all of them.
     ToggleControls,
-    ShowFigure(bool),
+    ShowFigure,
     SetFilter(Filter),
     /// Opens the Records tab with these filters.
     ShowRecords {
@@ -216,6 +225,9 @@ impl App {
                     next.details = None;
                     next.exchange = next.selected_exchange(&selection);
                 }
+                if let Some(topic) = selection.as_ref().and_then(|selection| self.topic_to_show(selection)) {
+                    next.topic_choice.selected = Some(topic);
+                }
                 next.selection = selection;
             }
             Msg::SetDialog(dialog) => {
@@ -226,6 +238,13 @@ impl App {
             Msg::CommandSent(id) => next.command = Some(SentCommand { id, error: None }),
             Msg::ShowTab(tab) => next.show_tab(tab),
             Msg::CloseDrawer => next.is_drawer_closed = true,
+            Msg::ShowEditor(true) => next.open_editor(),
+            Msg::ShowEditor(false) => next.is_editor_open = false,
+            Msg::ShowTopic(name) => next.topic_choice.selected = Some(name),
+            Msg::TogglePin(name) => {
+                next.topic_choice.pinned.retain(|pinned| self.screen.topic(pinned).is_some());
+                next.topic_choice.toggle_pin(name);
+            }
             Msg::Terminal(message) => {
                 if matches!(message, TerminalMsg::Type(_)) {
                     next.show_tab(Tab::Terminal);
@@ -235,18 +254,25 @@ impl App {
             }
             Msg::Flow(message) => {
                 if matches!(message, FlowMsg::ShowCode(..)) {
-                    next.show_tab(Tab::Code);
+                    next.open_editor();
+                    next.show_challenge_pane(ChallengePane::Code);
                 }
+                next.hides_figure |= matches!(message, FlowMsg::Show(_));
                 Rc::make_mut(&mut next.flow).update(message);
             }
-            Msg::SetNotes(notes) => next.notes = Rc::new(notes),
+            Msg::SetNotes(notes) => {
+                next.notes = Rc::new(notes);
+                // The notes of a challenge are its hints.
+                next.show_challenge_pane(ChallengePane::Task);
+            }
             Msg::Challenge(message) => {
-                // A panel would cover the results.
-                next.selection = next.selection.filter(|_| !matches!(message, ChallengeMsg::StartTest));
+                // On a phone, a panel would cover the other pane.
+                next.selection.take_if(|_| matches!(message, ChallengeMsg::StartTest | ChallengeMsg::ShowPane(_)));
+                next.is_editor_open |= matches!(message, ChallengeMsg::ShowPane(ChallengePane::Code));
                 Rc::make_mut(next.challenge.get_or_insert_default()).update(message);
             }
             Msg::ToggleControls => Rc::make_mut(&mut next.notes).shows_all_controls ^= true,
-            Msg::ShowFigure(is_shown) => next.hides_figure = !is_shown,
+            Msg::ShowFigure => next.hides_figure = false,
             Msg::SetFilter(filter) => next.filter = filter,
             Msg::ShowRecords { outcome, topic } => {
                 next.show_tab(Tab::Records);
@@ -267,6 +293,36 @@ impl App {
             next.turn_page();
         }
         next
+    }
+
+    /// Whether the cluster is the one in the browser's storage.
+    pub fn is_stored(&self) -> bool {
+        self.flow.is_stored && self.screen.storage.memory_only.is_none()
+    }
+
+    /// The narrow stage beside the editor needs the height of the drawer.
+    fn open_editor(&mut self) {
+        self.is_drawer_closed |= !self.is_editor_open;
+        self.is_editor_open = true;
+    }
+
+    fn show_challenge_pane(&mut self, pane: ChallengePane) {
+        if let Some(challenge) = &mut self.challenge {
+            Rc::make_mut(challenge).pane = pane;
+        }
+    }
+
+    /// The topic that a stage with many topics must draw, so that the selected item is on it.
+    fn topic_to_show(&self, selection: &Selection) -> Option<Rc<str>> {
+        let name = match selection {
+            Selection::Producer { name } => self.screen.producers.iter().find(|it| it.name == *name)?.topic.clone(),
+            Selection::Group { id } | Selection::Member { group: id, .. } => {
+                let hidden = self.topic_choice.excerpt(&self.screen)?.other_groups;
+                hidden.iter().find(|group| group.id == *id)?.topics().first()?.clone()
+            }
+            _ => selection.topic()?.clone(),
+        };
+        self.screen.topic(&name).is_some_and(|topic| !topic.internal).then_some(name)
     }
 
     fn show_tab(&mut self, tab: Tab) {
@@ -300,6 +356,15 @@ impl App {
                 self.events.clear();
                 self.jumps += 1;
             }
+            FromWorker::Replaced { notice, shows_flow } => {
+                self.notify(notice, false);
+                self.notice = self.notice.take().map(|notice| Notice { offers_undo: true, ..notice });
+                self.selection = None;
+                self.filter = Filter::default();
+                let flow = Rc::make_mut(&mut self.flow);
+                flow.query = FlowQuery::default();
+                flow.is_shown = shows_flow.unwrap_or(flow.is_shown);
+            }
             FromWorker::StartFailed(error) => self.worker_state = WorkerState::StartFailed(error),
             FromWorker::Delta(mut delta) => {
                 if delta.has_jumped {
@@ -322,14 +387,11 @@ impl App {
                 self.progress = Rc::default();
             }
             FromWorker::Challenge(update) => {
-                let is_first = self.challenge.as_ref().is_none_or(|challenge| challenge.text.topologies.is_empty());
-                let challenge = Rc::make_mut(self.challenge.get_or_insert_default());
-                challenge.apply(update);
-                if challenge.text.program.is_some() {
-                    self.show_tab(Tab::Code);
-                } else if is_first && !challenge.text.topologies.is_empty() {
-                    self.show_tab(Tab::Code);
-                    Rc::make_mut(&mut self.flow).is_shown = true;
+                let had_code = self.has_code();
+                Rc::make_mut(self.challenge.get_or_insert_default()).apply(update);
+                if !had_code && self.has_code() {
+                    self.open_editor();
+                    Rc::make_mut(&mut self.flow).is_shown = self.teaches_streams();
                 }
             }
             FromWorker::Incident(text) => {
@@ -471,7 +533,7 @@ impl App {
 
     fn notify(&mut self, text: Rc<str>, is_error: bool) {
         let number = self.notice.as_ref().map_or(0, |notice| notice.number) + 1;
-        self.notice = Some(Notice { text, is_error, number });
+        self.notice = Some(Notice { text, is_error, offers_undo: false, number });
     }
 
     /// Whether the selected item exists in the cluster.

@@ -1,42 +1,21 @@
-//! The list of the learner's changes, on the stage.
-
-use std::rc::Rc;
+//! The list of the learner's changes.
 
 use shore_lesson::challenge::{Change, CrashedClient, Difference, Setting};
 use shore_view::message::{Command, Start, encode};
 use yew::prelude::*;
 
-use crate::ui::context::use_ui;
+use super::Props;
+use crate::ui::context::Ui;
 use crate::ui::icons::{self, icon};
 use crate::ui::learn::markdown::inline;
 
-#[derive(PartialEq, Properties)]
-pub struct ChangesProps {
-    pub file: Rc<str>,
-    pub changes: Rc<[Change]>,
-    pub crashed: Vec<CrashedClient>,
-    pub recreated_topics: Vec<String>,
-    /// False after a rewind and during a restart, when `changes` may not be the latest ones.
-    pub can_undo: bool,
-}
-
-#[component]
-pub fn Changes(props: &ChangesProps) -> Html {
-    let ui = use_ui();
-    // Kafka cannot undo every change, such as more partitions. So the cluster starts again with the remaining ones.
-    let restart_without = |removed: &[Change]| {
-        let link = ui.link.clone();
-        let file = props.file.clone();
-        let all = props.changes.clone();
-        let removed = removed.to_vec();
-        Callback::from(move |()| {
-            let remaining: Vec<&Change> = all.iter().filter(|change| !removed.contains(change)).collect();
-            link.restart(Start::Lesson { file: file.clone(), saved: Some(encode(&remaining).into()) });
-        })
-    };
+pub fn list(ui: &Ui, props: &Props) -> Html {
+    let state = &props.state;
+    // After a rewind and during a restart, the changes may not be the latest ones.
+    let can_undo = props.is_live && !props.is_restarting;
     let item = |change: &Change| {
         let label = format!("Undo: {}", change.title().replace('`', ""));
-        let undo = restart_without(std::slice::from_ref(change));
+        let undo = restart_without(ui, props, std::slice::from_ref(change));
         let has_typed_text = change.listing().is_some() || matches!(change.setting, Setting::Connector { .. });
         let question =
             ["Undo this change?", "This discards the code or the config that you have written for it.", "Undo"];
@@ -44,7 +23,7 @@ pub fn Changes(props: &ChangesProps) -> Html {
         html! {
             <li>
                 { describe(change) }
-                <button class="button plain slim icon" aria-label={label} disabled={!props.can_undo}
+                <button class="button plain slim icon" aria-label={label} disabled={!can_undo}
                     title="Starts the cluster again without this change" {onclick}>
                     { icon(icons::UNDO) }
                 </button>
@@ -66,25 +45,41 @@ pub fn Changes(props: &ChangesProps) -> Html {
         let text = " was deleted here, and exists again. That does not count: each test run has its original records.";
         html! { <li><p><code>{ topic }</code>{ text }</p></li> }
     };
-    let notes = props.crashed.iter().map(crashed_item).chain(props.recreated_topics.iter().map(recreated_item));
-    let question = ["Start over?", "This discards all your changes, including code and connectors.", "Start over"];
-    let start_over = ui.on_confirmed(question, restart_without(&props.changes));
+    let notes = state.crashed.iter().map(crashed_item).chain(state.recreated_topics.iter().map(recreated_item));
+    let rerun = restart_without(ui, props, &[]).reform(drop);
     html! {
         <section class="changes" aria-label="Your changes">
-            <h2>{ "Your changes" }</h2>
-            if props.changes.is_empty() {
+            <h3>{ "Your changes " }<small>{ state.changes.len() }</small></h3>
+            if state.changes.is_empty() {
                 <p class="muted">
                     { "None yet. Click the name of a client, a group, a topic or a partition, or use the terminal." }
                 </p>
+            } else {
+                <button class="button slim" title="Starts the cluster again with your changes" disabled={!can_undo}
+                    onclick={rerun}>
+                    { "Rerun" }
+                </button>
             }
-            <ul>{ for props.changes.iter().map(item).chain(notes) }</ul>
-            if !props.changes.is_empty() {
-                <button class="button slim" title="Starts the cluster again with your changes"
-                    disabled={!props.can_undo} onclick={restart_without(&[]).reform(drop)}>{ "Rerun" }</button>
-            }
-            <button class="button plain slim" onclick={start_over}>{ "Start over" }</button>
+            <ul>{ for notes.chain(state.changes.iter().map(item)) }</ul>
         </section>
     }
+}
+
+pub fn on_start_over(ui: &Ui, props: &Props) -> Callback<MouseEvent> {
+    let question = ["Start over?", "This discards all your changes, including code and connectors.", "Start over"];
+    ui.on_confirmed(question, restart_without(ui, props, &props.state.changes))
+}
+
+/// Kafka cannot undo every change, such as more partitions. So the cluster starts again with the remaining ones.
+fn restart_without(ui: &Ui, props: &Props, removed: &[Change]) -> Callback<()> {
+    let link = ui.link.clone();
+    let file = props.file.clone();
+    let all = props.state.changes.clone();
+    let removed = removed.to_vec();
+    Callback::from(move |()| {
+        let remaining: Vec<&Change> = all.iter().filter(|change| !removed.contains(change)).collect();
+        link.restart(Start::Lesson { file: file.clone(), saved: Some(encode(&remaining).into()) });
+    })
 }
 
 pub fn describe(change: &Change) -> Html {

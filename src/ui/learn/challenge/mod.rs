@@ -1,6 +1,7 @@
 //! The column of a challenge: its guarantees, the results of its test, and the explanation once it is solved.
 
 mod changes;
+mod phone;
 mod runs;
 mod solved;
 mod system;
@@ -14,16 +15,16 @@ use shore_view::state::{ChallengeMsg, ChallengeState, Msg, Notes, TestState};
 use shore_view::text;
 use yew::prelude::*;
 
-pub use self::changes::Changes;
+pub use self::phone::{cluster_summary, pane_tabs};
 pub use self::runs::{replay_banner, step};
 pub use self::system::{replayed_output, system_card};
 pub use self::workers::use_test_workers;
-use super::callouts::reveal_all;
-use super::column::{on_note, sheet_toggle};
+use super::column::{on_note, start_over_button};
 use super::course::use_course;
 use super::incident::split_seed;
 use super::markdown::{Markdown, inline};
 use super::{SHARED_LESSON_PREFIX, path, practice, saved};
+use crate::ui::browser::reveal_all;
 
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::icons::{self, icon};
@@ -34,11 +35,12 @@ pub struct Props {
     pub file: Rc<str>,
     pub state: Rc<ChallengeState>,
     pub notes: Rc<Notes>,
-    /// A panel is open below the column.
-    pub is_pinned: bool,
     /// Disables testing while the cluster restarts.
     pub is_restarting: bool,
     pub has_unapplied_code: bool,
+    /// False after a rewind.
+    pub is_live: bool,
+    pub cluster_summary: Html,
 }
 
 #[component]
@@ -47,7 +49,6 @@ pub fn ChallengeColumn(props: &Props) -> Html {
     let course = use_course(true).and_then(Result::ok);
     let state = &props.state;
     let header = &state.text.header;
-    let is_folded = use_state_eq(|| false);
     let is_shared = props.name.starts_with(SHARED_LESSON_PREFIX);
     use_test_workers(props.file.clone(), state.text.clone(), state.solution_under_test(), {
         let ui = ui.clone();
@@ -68,32 +69,30 @@ pub fn ChallengeColumn(props: &Props) -> Html {
         }
     });
     let is_testing = state.test.as_ref().is_some_and(TestState::is_running);
-    use_effect_with(is_testing, {
-        let is_folded = is_folded.setter();
-        move |_| {
-            is_folded.set(false);
-            reveal_all(".challenge .run-report > .button");
-            reveal_all(".challenge .runs");
-        }
+    use_effect_with(is_testing, |_| {
+        reveal_all(".challenge .run-report > .button");
+        reveal_all(".challenge .runs");
     });
     use_saved_test(props, is_testing);
     let hints = &state.text.hints[..shown_hints(props)];
     use_effect_with(hints.len(), |_| reveal_all(".challenge:focus-within .hint:last-child"));
     let chapter = if is_shared { "A shared challenge" } else { &header.chapter };
     let path_caption = course.as_ref().and_then(|course| path::caption(course, &props.name));
-    let class = classes!("lesson", "challenge", props.is_pinned.then_some("pinned"), is_folded.then_some("folded"));
     let status = match (state.is_solved(), *was_solved) {
         (true, _) => "Challenge solved",
         (false, true) => "Solved earlier",
         (false, false) => "Challenge",
     };
+    let has_changes = state.open_run.is_none() && state.text.program.is_none();
     let onkeydown = runs::close_on_escape(&ui, state);
     html! {
-        <section {class} aria-label="Challenge" inert={props.is_restarting} {onkeydown}>
+        <section class="lesson challenge" aria-label="Challenge" inert={props.is_restarting} {onkeydown}>
             <header>
                 <p class="chapter-name">{ path_caption.as_deref().unwrap_or(chapter) }</p>
                 <p class="small muted" role="status">{ status }</p>
-                { sheet_toggle(&is_folded) }
+                if has_changes {
+                    { start_over_button(changes::on_start_over(&ui, props)) }
+                }
                 <h2>{ &header.title }</h2>
                 <p class="question muted">{ &header.question }</p>
             </header>
@@ -102,6 +101,7 @@ pub fn ChallengeColumn(props: &Props) -> Html {
                 if state.shows_explanation {
                     { solved::explanation(state) }
                 } else {
+                    { props.cluster_summary.clone() }
                     { problem(&ui, state) }
                     if props.has_unapplied_code {
                         <p class="hint">{ "Your last edit is not applied yet. A test takes the running code." }</p>
@@ -111,6 +111,9 @@ pub fn ChallengeColumn(props: &Props) -> Html {
                     </div>
                 }
             </div>
+            if has_changes && !state.shows_explanation {
+                { changes::list(&ui, props) }
+            }
             <footer>{ buttons(&ui, props, course.as_deref()) }</footer>
         </section>
     }

@@ -10,7 +10,7 @@ use wasm_bindgen::prelude::*;
 use yew::prelude::*;
 
 use crate::ui::app::STORE;
-use crate::ui::drawer::code;
+use crate::ui::editor;
 use crate::ui::worker_link::WorkerLink;
 
 /// Each worker prepares the test again, so more of them would gain little.
@@ -83,6 +83,6 @@ fn test_program(text: &ChallengeText, source: &str, runs: Vec<u32>, on_update: C
             None => TestUpdate::Failed(reason.trim_end_matches('.').into()),
         });
     });
-    let stop = code::start_test(code::to_js(&text.program), source, runs, receive.into_js_value());
+    let stop = editor::start_test(editor::to_js(&text.program), source, runs, receive.into_js_value());
     Box::new(move || drop(stop.call0(&JsValue::UNDEFINED)))
 }

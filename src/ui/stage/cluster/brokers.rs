@@ -36,7 +36,8 @@ pub fn rack_rows(ui: &Ui, props: &ClusterProps, rack: &Rack, layouts: &[TopicLay
 
 /// A broker with its replicas.
 fn broker(ui: &Ui, props: &ClusterProps, node: &Rc<Node>, layouts: &[TopicLayout<'_>], is_busy: bool) -> Html {
-    let is_unused = node.state == NodeState::Running && !has_replicas(&props.screen, node.id);
+    let has_all_topics = props.listed_topic.is_none();
+    let is_unused = node.state == NodeState::Running && has_all_topics && !has_replicas(&props.screen, node.id);
     let offers_spreading = is_unused && !layouts.is_empty() && !ui.guide.is_limited;
     let content = html! {
         if offers_spreading {

@@ -10,8 +10,8 @@ use shore_view::state::summary::replica::{health, replication};
 use shore_view::text;
 use yew::prelude::*;
 
-use super::ClusterProps;
 use super::layout::TopicLayout;
+use super::{ClusterProps, heading};
 use crate::ui::context::{Ui, use_ui};
 
 pub fn heads(ui: &Ui, props: &ClusterProps, layouts: &[TopicLayout<'_>]) -> Html {
@@ -42,13 +42,14 @@ fn controllers(ui: &Ui, screen: &Screen) -> Html {
     let has_quorum = up * 2 > all.len();
     let status = if has_quorum { format!("{up} of {} up", all.len()) } else { "no quorum".to_owned() };
     html! {
-        <p class="quorum">
+        <div class="quorum">
+            { heading() }
             <button class="button plain slim" hidden={!ui.guide.shows(Control::Controllers)}
                 data-anchor="control:controllers" onclick={ui.on_select(Selection::Quorum)}
                 title="Controllers keep the metadata and elect leaders">
                 { "Controllers" }<span {class}>{ status }</span>
             </button>
-        </p>
+        </div>
     }
 }
 

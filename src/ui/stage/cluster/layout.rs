@@ -8,12 +8,15 @@ use shore_view::state::layout::columns::{self, Columns, Demand, Detail, Priority
 use shore_view::state::layout::tape::{self, Tape};
 
 use super::ClusterProps;
+use crate::ui::browser;
 use crate::ui::context::Ui;
 use crate::ui::stage::replica::{ConsumerPosition, TAPE_EDGE};
 
 /// The width of the first column, which has each broker's name and button.
 const NAME_WIDTH: f64 = 144.0;
 const DENSE_NAME_WIDTH: f64 = 142.0;
+const NARROW_NAME_WIDTH: f64 = 108.0;
+const NARROW_BELOW_WIDTH: f64 = 480.0;
 const MAX_SPACIOUS_BROKERS: usize = 4;
 
 /// The space before each topic, and after each partition.
@@ -22,13 +25,14 @@ const PARTITION_GAP: f64 = 16.0;
 const NARROW_PARTITION_GAP: f64 = 7.0;
 
 /// Below this stage width, a broker's partitions are stacked vertically, each between its name and its status.
-const STACK_BELOW_WIDTH: f64 = 440.0;
+const STACK_BELOW_WIDTH: f64 = 320.0;
 const STACKED_TEXT_WIDTH: f64 = 196.0;
 
 pub struct MatrixLayout<'a> {
     pub topics: Vec<TopicLayout<'a>>,
     /// The partitions are below each other, because the stage is too narrow for columns.
     pub is_stacked: bool,
+    pub is_narrow: bool,
     pub has_many_brokers: bool,
     /// The width of the first column, which has the names of the brokers.
     name_width: f64,
@@ -46,9 +50,17 @@ pub struct TopicLayout<'a> {
 
 impl<'a> MatrixLayout<'a> {
     pub fn new(ui: &Ui, props: &ClusterProps, topics: &'a [Rc<Topic>], width: f64) -> Self {
-        let is_stacked = width < STACK_BELOW_WIDTH;
+        let is_narrow = width < NARROW_BELOW_WIDTH;
+        // A phone scrolls anyway, but a narrow pane must keep all brokers in sight.
+        let is_stacked = width < STACK_BELOW_WIDTH || (is_narrow && browser::is_narrow());
         let has_many_brokers = props.screen.brokers().count() > MAX_SPACIOUS_BROKERS;
-        let name_width = if has_many_brokers { DENSE_NAME_WIDTH } else { NAME_WIDTH };
+        let name_width = if has_many_brokers {
+            DENSE_NAME_WIDTH
+        } else if is_narrow {
+            NARROW_NAME_WIDTH
+        } else {
+            NAME_WIDTH
+        };
         let demands = demands(ui, topics, props);
         let columns = if is_stacked {
             columns::stack(&demands, (width - STACKED_TEXT_WIDTH).max(40.0))
@@ -56,17 +68,18 @@ impl<'a> MatrixLayout<'a> {
             let available = width - name_width - TOPIC_GAP * topics.len() as f64;
             columns::lay_out(&demands, available, has_many_brokers)
         };
-        Self { topics: lay_out_topics(props, topics, columns, is_stacked), is_stacked, has_many_brokers, name_width }
+        Self {
+            topics: lay_out_topics(props, topics, columns, is_stacked),
+            is_narrow,
+            is_stacked,
+            has_many_brokers,
+            name_width,
+        }
     }
 
     pub fn width(&self) -> f64 {
         let widths = self.topics.iter().map(|topic| TOPIC_GAP + topic.columns.width * topic.columns.count as f64);
         self.name_width + widths.sum::<f64>()
-    }
-
-    /// Whether each partition shows its own health.
-    pub fn has_room_for_health(&self) -> bool {
-        !self.has_many_brokers && self.topics.iter().all(|topic| topic.columns.detail == Detail::Full)
     }
 
     pub fn grid_style(&self) -> String {
@@ -79,7 +92,7 @@ impl<'a> MatrixLayout<'a> {
 }
 
 fn demands(ui: &Ui, topics: &[Rc<Topic>], props: &ClusterProps) -> Vec<Demand> {
-    let selected = props.selection.as_ref().and_then(Selection::topic);
+    let selected = props.listed_topic.as_ref().or(props.selection.as_ref().and_then(Selection::topic));
     let demand = |topic: &Rc<Topic>| Demand {
         partitions: topic.partitions.len(),
         name_chars: topic.name.len(),

@@ -11,11 +11,10 @@ mod records;
 use std::rc::Rc;
 
 use shore_lesson::Control;
-use shore_sim::{Action, AdminAction, RestartAction};
-use shore_view::message::{Command, NodeState, Outage, Screen, Topic};
+use shore_sim::{Action, RestartAction};
+use shore_view::message::{Outage, Screen};
 use shore_view::state::summary::racks;
-use shore_view::state::summary::replica::health_summary;
-use shore_view::state::{Dialog, Selection, Tapes};
+use shore_view::state::{Selection, Tapes};
 use yew::prelude::*;
 
 use self::brokers::rack_rows;
@@ -27,8 +26,7 @@ pub use self::records::has_partition_rows;
 use self::records::{partition_row, single_broker};
 use crate::ui::browser;
 use crate::ui::context::{Ui, use_ui};
-use crate::ui::elements::hideable_button;
-use crate::ui::learn::{ControlsSwitch, TermButton};
+use crate::ui::learn::TermButton;
 use crate::ui::measure::use_size;
 
 #[derive(PartialEq, Properties)]
@@ -38,6 +36,8 @@ pub struct ClusterProps {
     pub show_internal: bool,
     pub running: bool,
     pub tapes: Tapes,
+    /// The choice in the list of topics, if there is one. `screen` then lacks most other topics.
+    pub listed_topic: Option<Rc<str>>,
     /// Changes when the clock jumps.
     pub jumps: u32,
 }
@@ -55,13 +55,9 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
     let selected = props.selection.as_ref().and_then(Selection::partition).or_else(|| first_shared(screen));
     let selected = selected.and_then(|(topic, index)| Some((screen.topic(topic)?, screen.partition(topic, index)?)));
     let is_too_wide = !has_rows && !layout.is_stacked && layout.width() > width;
-    let has_health_summary = !has_rows && !layout.has_room_for_health();
     html! {
         <section class="cluster" aria-label="Brokers">
-            { header(&ui, props, &topics, has_health_summary) }
-            if let Some(status) = &screen.tasks.rolling_restart {
-                { rolling_restart(&ui, status) }
-            }
+            if has_rows { <header>{ heading() }</header> }
             <div ref={container} class={classes!(is_too_wide.then_some("scrolls"))}>
                 if has_rows {
                     <>{ for screen.brokers().map(|node| single_broker(&ui, props, node, &topics, width)) }</>
@@ -77,10 +73,7 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
             if !props.running {
                 <p class="empty-state" role="status">{ not_running_message(screen) }</p>
             } else if topics.is_empty() {
-                <p class="empty-state">{ "No topics yet. Create one to see its partitions here." }</p>
-            }
-            if !ui.guide.is_lesson && screen.brokers().count() > 1 {
-                { actions_for_all_brokers(&ui) }
+                <p class="empty-state">{ "No topics yet. Add one to see its partitions here." }</p>
             }
             if !internal.is_empty() && ui.guide.shows(Control::InternalTopics) {
                 <InternalTopics topics={internal} shown={props.show_internal} />
@@ -89,44 +82,17 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
     }
 }
 
+fn heading() -> Html {
+    html! { <h2><TermButton term="Broker" label="Brokers" /></h2> }
+}
+
 /// The first partition of a share group. The matrix cannot show record states, so this row is open by default.
 fn first_shared(screen: &Screen) -> Option<(&Rc<str>, i32)> {
     let shared = screen.groups.iter().find_map(|group| group.share_partitions.first())?;
     Some((&shared.topic, shared.partition))
 }
 
-fn header(ui: &Ui, props: &ClusterProps, topics: &[Rc<Topic>], has_health_summary: bool) -> Html {
-    let brokers = props.screen.brokers().count();
-    let running = props.screen.brokers().filter(|node| node.state == NodeState::Running).count();
-    let (worst, problems) = health_summary(topics);
-    html! {
-        <header>
-            <h2><TermButton term="Broker" label="Brokers" /></h2>
-            if props.running {
-                <span class="small muted">{ format!("{running} of {brokers} running") }</span>
-            }
-            if has_health_summary && !problems.is_empty() {
-                <span class={classes!("small", "problems", worst.slug())}
-                    title="Internal topics are not counted">
-                    { problems }
-                </span>
-            }
-            <div class="group push">
-                <button class="button slim" hidden={ui.guide.is_lesson} onclick={ui.on_command(Command::AddBroker)}
-                    aria-label="Add broker">
-                    { "Add" }
-                </button>
-                { hideable_button(ui, Control::NewTopic, Dialog::NewTopic, "New topic", None) }
-                { hideable_button(ui, Control::SendDialog, Dialog::Send { topic: None }, "Send a record", None) }
-                if ui.guide.is_lesson {
-                    <ControlsSwitch />
-                }
-            </div>
-        </header>
-    }
-}
-
-fn rolling_restart(ui: &Ui, status: &Rc<str>) -> Html {
+pub fn rolling_restart(ui: &Ui, status: &Rc<str>) -> Html {
     html! {
         <p class="rolling-restart small" role="status">
             <span><b>{ "Rolling restart: " }</b>{ status.clone() }</span>
@@ -137,21 +103,6 @@ fn rolling_restart(ui: &Ui, status: &Rc<str>) -> Html {
     }
 }
 
-fn actions_for_all_brokers(ui: &Ui) -> Html {
-    html! {
-        <div class="group all-brokers">
-            <button class="button slim" onclick={ui.on_open(Dialog::AssignRacks)}>{ "Assign racks" }</button>
-            <button class="button slim" title="Moves replicas until the racks and the brokers have even shares"
-                onclick={ui.on_command(Action::Admin(AdminAction::SpreadPartitions))}>
-                { "Spread replicas" }
-            </button>
-            <button class="button slim" onclick={ui.on_open(Dialog::RollingRestart)}>
-                { "Rolling restart" }
-            </button>
-        </div>
-    }
-}
-
 /// The grid of brokers and partitions. While the cluster `is_busy`, batches do not slide.
 fn matrix(ui: &Ui, props: &ClusterProps, layout: &MatrixLayout<'_>, is_busy: bool) -> Html {
     let MatrixLayout { is_stacked, has_many_brokers, .. } = *layout;
@@ -159,7 +110,8 @@ fn matrix(ui: &Ui, props: &ClusterProps, layout: &MatrixLayout<'_>, is_busy: boo
         "matrix",
         is_stacked.then_some("stacked"),
         is_busy.then_some("busy"),
-        has_many_brokers.then_some("dense")
+        has_many_brokers.then_some("dense"),
+        layout.is_narrow.then_some("narrow")
     );
     let racks = racks::of(&props.screen);
     html! {

@@ -32,6 +32,7 @@ impl Capture<'_> {
             name: name.into(),
             kind: special_kind.unwrap_or("Topic").into(),
             partitions,
+            records: self.screen.topic(name).map_or(0, |topic| topic.partitions.iter().map(|it| it.records).sum()),
             lanes: lanes.into_iter().map(|partition| self.lane(name, partition, user)).collect(),
             is_input: special_kind.is_none() && !user.iter().any(is_written) && !self.has_source(name),
         }))

@@ -1,15 +1,10 @@
-//! The bar at the top: the cluster's state, storage, theme and help.
+//! The bar at the top: the cluster's state, sharing, theme and help.
 
-mod storage;
-
-use std::rc::Rc;
-
-use shore_view::message::{Clock, Outage, Storage};
+use shore_view::message::{Clock, Outage};
 use shore_view::state::{Dialog, WorkerState};
 use yew::prelude::*;
 use yew_router::components::Link;
 
-use self::storage::StorageMenu;
 use super::app::PageView;
 use super::browser;
 use super::context::use_ui;
@@ -22,8 +17,6 @@ pub struct HeaderProps {
     pub outage: Option<Outage>,
     /// The cluster belongs to a lesson or a shared link, not to the sandbox.
     pub is_temporary: bool,
-    /// `None` in a lesson, which has no storage menu.
-    pub storage: Option<Rc<Storage>>,
     pub worker_state: WorkerState,
 }
 
@@ -37,7 +30,6 @@ pub fn Header(props: &HeaderProps) -> Html {
         _ => ("off", "Not running"),
     };
     let is_running = props.worker_state == WorkerState::Running;
-    let storage = props.storage.clone().filter(|_| is_running && !browser::is_embedded());
     html! {
         <Bar>
             <p class="cluster-state group" role="status"><i class={classes!("dot", dot)}></i>{ state }</p>
@@ -49,9 +41,6 @@ pub fn Header(props: &HeaderProps) -> Html {
                         <SaveToSandboxButton />
                     }
                     <ShareButton />
-                }
-                if let Some(storage) = storage {
-                    <StorageMenu {storage} />
                 }
                 <ThemeButton />
                 <HelpButton />

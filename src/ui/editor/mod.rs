@@ -1,4 +1,6 @@
-//! The container of the Code tab. Its content is in `code/`, and `www/code_loader.js` loads it on first use.
+//! The container of the editor. Its content is in `code/`, and `www/code_loader.js` loads it on first use.
+
+pub mod topology;
 
 use std::rc::Rc;
 
@@ -10,54 +12,70 @@ use shore_lesson::LessonText;
 use shore_lesson::challenge::{ChallengeText, ProgramLine, ProgramLineKind};
 use shore_sim::{Action, TerminalAction};
 use shore_view::message::StreamsCommand;
-use shore_view::state::{ChallengeMsg, FlowMsg, Msg};
+use shore_view::state::{App, ChallengeMsg, FlowMsg, Msg};
 use wasm_bindgen::prelude::*;
 use web_sys::{Element, MessageEvent, Worker};
 use yew::prelude::*;
 
-use super::topology::{saved_configs, send_command};
+use self::topology::{saved_configs, send_command};
+use super::context::{Ui, use_ui};
+use super::learn::challenge::replayed_output;
 
-use crate::ui::context::{Ui, use_ui};
+/// The pane exists while it is hidden, because terminals run its files.
+pub fn editor(app: &App, lesson: Option<AttrValue>) -> Html {
+    let owner = match (lesson, &app.lesson, &app.challenge) {
+        (Some(name), Some(text), _) => CodeOwner::Lesson(name, text.clone()),
+        (Some(name), _, Some(challenge)) if app.has_code() => CodeOwner::Challenge(name, challenge.text.clone()),
+        _ if app.flow.is_stored => CodeOwner::Sandbox,
+        _ => CodeOwner::Temporary,
+    };
+    html! {
+        <section class="editor-pane" aria-label="Code" hidden={!app.is_editor_open}>
+            <Container {owner} is_shown={app.is_editor_open} />
+            { replayed_output(app).unwrap_or_default() }
+        </section>
+    }
+}
 
 #[wasm_bindgen]
 extern "C" {
-    #[wasm_bindgen(js_namespace = codeTab)]
+    #[wasm_bindgen(js_namespace = editorPane)]
     fn show(container: Option<Element>);
 
-    #[wasm_bindgen(js_namespace = codeTab, js_name = setLesson)]
+    #[wasm_bindgen(js_namespace = editorPane, js_name = setLesson)]
     fn set_lesson(lesson: Option<&str>, programs: JsValue, system: JsValue);
 
-    #[wasm_bindgen(js_namespace = codeTab, js_name = discardTemporary)]
+    #[wasm_bindgen(js_namespace = editorPane, js_name = discardTemporary)]
     pub fn discard_temporary_programs();
 
     /// Adds the temporary programs to those of the Sandbox.
-    #[wasm_bindgen(js_namespace = codeTab, js_name = keepTemporary)]
+    #[wasm_bindgen(js_namespace = editorPane, js_name = keepTemporary)]
     pub fn keep_temporary_programs();
 
     /// `on_update` gets the report of each run, or a string with the reason why the test has ended. Returns a function
     /// that stops the test.
-    #[wasm_bindgen(js_namespace = codeTab, js_name = startTest)]
+    #[wasm_bindgen(js_namespace = editorPane, js_name = startTest)]
     pub fn start_test(challenge: JsValue, source: &str, runs: Vec<u32>, on_update: JsValue) -> Function;
 
     /// `on_output` gets a line, whether it is an error, and the exit status at the end.
-    #[wasm_bindgen(js_namespace = codeTab, js_name = runFile)]
+    #[wasm_bindgen(js_namespace = editorPane, js_name = runFile)]
     fn run_file(process: u32, file: &str, on_output: JsValue);
 
-    #[wasm_bindgen(js_namespace = codeTab, js_name = stopFile)]
+    #[wasm_bindgen(js_namespace = editorPane, js_name = stopFile)]
     fn stop_file(process: u32);
 
     /// Gives a lesson its original programs again.
-    #[wasm_bindgen(js_namespace = codeTab, js_name = reset)]
+    #[wasm_bindgen(js_namespace = editorPane, js_name = reset)]
     pub fn reset_programs(lesson: &str);
 
     /// Sets the worker whose cluster the programs connect to. Programs connected to the previous worker stop.
-    #[wasm_bindgen(js_namespace = codeTab, js_name = setCluster)]
+    #[wasm_bindgen(js_namespace = editorPane, js_name = setCluster)]
     pub fn set_cluster(worker: Option<&Worker>);
 }
 
-/// Whose programs the Code tab shows. A lesson or a challenge has its own, under its name.
+/// Whose programs the editor shows. A lesson or a challenge has its own, under its name.
 #[derive(Clone, PartialEq)]
-pub enum CodeOwner {
+enum CodeOwner {
     Sandbox,
     /// A cluster in memory, such as that of a link. Its programs are not saved.
     Temporary,
@@ -65,7 +83,7 @@ pub enum CodeOwner {
     Challenge(AttrValue, Rc<ChallengeText>),
 }
 
-/// What the Code tab reports. `code/src/page-events.ts` has the same variants.
+/// What the editor reports. `code/src/page-events.ts` has the same variants.
 #[derive(Deserialize)]
 enum CodeEvent {
     Started,
@@ -78,27 +96,32 @@ enum CodeEvent {
     TestEnded { file: String, passed: bool },
 }
 
-/// Fills the element with the Code tab while `is_shown`.
-#[hook]
-pub fn use_code_tab(is_shown: bool, owner: CodeOwner) -> NodeRef {
+#[derive(PartialEq, Properties)]
+struct ContainerProps {
+    owner: CodeOwner,
+    is_shown: bool,
+}
+
+#[component]
+fn Container(ContainerProps { owner, is_shown }: &ContainerProps) -> Html {
     let ui = use_ui();
     let container = use_node_ref();
     use_effect_with(owner.clone(), move |owner| {
         set_programs(owner);
         let owner = owner.clone();
-        let listener = EventListener::new(&window(), "code-tab", move |event| {
+        let listener = EventListener::new(&window(), "editor-pane", move |event| {
             if let Ok(event) = serde_wasm_bindgen::from_value(event.unchecked_ref::<MessageEvent>().data()) {
                 handle_event(&ui, &owner, event);
             }
         });
         move || drop(listener)
     });
-    use_effect_with((is_shown, container.clone(), owner), |(is_shown, container, _)| {
+    use_effect_with((*is_shown, container.clone(), owner.clone()), |(is_shown, container, _)| {
         if *is_shown {
             show(container.cast());
         }
     });
-    container
+    html! { <div class="code" ref={container}></div> }
 }
 
 fn set_programs(owner: &CodeOwner) {

@@ -1,4 +1,4 @@
-//! What the Code tab shows beside a Java file: the instances, the selected operator, errors and printed lines.
+//! What the editor shows beside a Java file: the instances, the selected operator, errors and printed lines.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -11,7 +11,7 @@ use wasm_bindgen::prelude::*;
 use web_sys::Element;
 use yew::prelude::*;
 
-use super::code::to_js;
+use super::to_js;
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::elements::slim_button;
 use crate::ui::flow::tasks::{application_buttons, instance};
@@ -19,19 +19,19 @@ use crate::ui::{browser, record_text};
 
 #[wasm_bindgen]
 extern "C" {
-    /// The element that the Code tab puts beside a Java file.
-    #[wasm_bindgen(js_namespace = codeTab, js_name = topologyPane)]
+    /// The element that the editor puts beside a Java file.
+    #[wasm_bindgen(js_namespace = editorPane, js_name = topologyPane)]
     fn topology_pane() -> Element;
 
-    #[wasm_bindgen(js_namespace = codeTab, js_name = setApplications)]
+    #[wasm_bindgen(js_namespace = editorPane, js_name = setApplications)]
     fn set_applications(applications: JsValue);
 
     /// Shows the file of an application. The running code fills a new file, or overwrites it if `replaces` is set.
-    #[wasm_bindgen(js_namespace = codeTab, js_name = showTopology)]
+    #[wasm_bindgen(js_namespace = editorPane, js_name = showTopology)]
     fn show_topology(id: &str, replaces: bool);
 
     /// Marks the selected line and that of an error in the editor.
-    #[wasm_bindgen(js_namespace = codeTab, js_name = markLines)]
+    #[wasm_bindgen(js_namespace = editorPane, js_name = markLines)]
     fn mark_lines(selected: Option<u32>, error: Option<u32>);
 }
 

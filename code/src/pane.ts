@@ -1,4 +1,4 @@
-// The contents of the Code tab. www/code_loader.js calls the exported functions.
+// The contents of the editor. www/code_loader.js calls the exported functions.
 import type { SourceFile } from './challenge/types.js';
 import { askForText, askToConfirm, offer } from './dialog.js';
 import { element, icon } from './dom.js';
@@ -45,19 +45,20 @@ const FIRST_PROGRAMS: InitialProgram[] = [['producer.ts'], ['consumer.ts']];
 const SANDBOX = '';
 const TEMPORARY = undefined;
 
-const tabs = new Map<string | undefined, Tab>();
+const panes = new Map<string | undefined, Pane>();
 const sandboxFiles = new SavedFiles(SANDBOX);
 
 /**
  * Each lesson has its own programs, initially `programs`. Both arguments are empty in the Sandbox. A temporary
  * cluster, such as that of a link, has no `lesson`. Only a challenge has an outside `system`.
  */
-export function tabOf(lesson: string | undefined, programs: InitialProgram[], system?: SourceFile): Tab {
+export function paneOf(lesson: string | undefined, programs: InitialProgram[], system?: SourceFile): Pane {
   const isLesson = programs.length > 0;
-  const tab = tabs.get(lesson) ?? new Tab(savedFilesOf(lesson), isLesson ? programs : FIRST_PROGRAMS, isLesson, system);
-  tabs.set(lesson, tab);
-  tab.activate();
-  return tab;
+  const pane =
+    panes.get(lesson) ?? new Pane(savedFilesOf(lesson), isLesson ? programs : FIRST_PROGRAMS, isLesson, system);
+  panes.set(lesson, pane);
+  pane.activate();
+  return pane;
 }
 
 function savedFilesOf(lesson: string | undefined): SavedFiles | undefined {
@@ -66,12 +67,12 @@ function savedFilesOf(lesson: string | undefined): SavedFiles | undefined {
 }
 
 export function discardTemporary(): void {
-  tabs.delete(TEMPORARY);
+  panes.delete(TEMPORARY);
 }
 
 /** Adds the temporary files to those of the Sandbox. */
 export function keepTemporary(): void {
-  const temporary = tabs.get(TEMPORARY);
+  const temporary = panes.get(TEMPORARY);
   if (!temporary) return;
   const files = sandboxFiles.load();
   sandboxFiles.markUnchanged(new Map(files));
@@ -82,12 +83,14 @@ export function keepTemporary(): void {
     files.set(name, source);
   }
   sandboxFiles.save(files);
-  tabs.delete(SANDBOX);
+  panes.delete(SANDBOX);
 }
 
-class Tab {
-  readonly tools: HTMLElement;
-  readonly body = element('div', { className: 'code-body' });
+class Pane {
+  readonly elements: HTMLElement[];
+  readonly #title = element('h2', {});
+  readonly #source = element('div', { className: 'source' });
+  readonly #output = element('div', { className: 'outputs' });
   readonly #saved: SavedFiles | undefined;
   readonly #initial: InitialProgram[];
   /** The programs, and the buttons that show them. */
@@ -96,9 +99,9 @@ class Tab {
   #applications: ApplicationState[] = [];
   readonly #isLesson: boolean;
   readonly #system: SourceFile | undefined;
-  readonly #systemChip = element('button', { className: 'chip system' });
+  readonly #systemButton = element('button', { className: 'system' });
 
-  readonly #chips = element('div', { className: 'programs', role: 'group', ariaLabel: 'Programs' });
+  readonly #fileList = element('div', { className: 'programs', role: 'group', ariaLabel: 'Programs' });
   readonly #unsaved = element(
     'span',
     { className: 'small error', role: 'alert', hidden: true },
@@ -132,7 +135,8 @@ class Tab {
     const restore = plainButton('Restore', () => this.#restore());
     const files = isLesson ? [restore] : [this.#menu(), rename, remove];
     const actions = element('div', { className: 'program-actions' }, ...files, this.#stop, this.#run);
-    this.tools = element('div', { className: 'code-tools' }, this.#chips, this.#unsaved, actions);
+    const tools = element('div', { className: 'code-tools' }, this.#title, this.#unsaved, actions);
+    this.elements = [this.#fileList, tools, this.#source, outputSplitter(), this.#output];
     for (const [name, source] of saved?.load() ?? sandboxPrograms()) this.#add(name, source);
     this.#showFirst();
     saved?.markUnchanged(this.sources());
@@ -141,9 +145,9 @@ class Tab {
     if (system) this.#addSystem(system);
   }
 
-  /** All Java files share one output element, so the tab of another lesson may have taken it. */
+  /** All Java files share one output element, so the pane of another lesson may have taken it. */
   activate(): void {
-    if (this.body.contains(this.#shown.output)) this.#reportSource();
+    if (this.#output.contains(this.#shown.output)) this.#reportSource();
     else this.#show(this.#shown);
   }
 
@@ -196,7 +200,7 @@ class Tab {
     const program = findFile(programs, file);
     if (program) return runInTerminal(program, onOutput);
     const names = programs.map(({ name }) => name).join(', ');
-    onOutput(`The Code tab has no file for "${file}". It has ${names}. Add a file there with New and Rename.`, true, 1);
+    onOutput(`The editor has no file for "${file}". It has ${names}. Add a file there with New and Rename.`, true, 1);
     return undefined;
   }
 
@@ -208,12 +212,12 @@ class Tab {
 
   #addSystem([name, source]: SourceFile): void {
     const editor = new Editor(name, source);
-    this.#systemChip.textContent = `${name} (read-only)`;
-    this.#systemChip.onclick = () => {
-      this.body.firstElementChild!.replaceWith(editor.element);
+    this.#systemButton.textContent = `${name} (read-only)`;
+    this.#systemButton.onclick = () => {
+      this.#source.replaceChildren(editor.element);
       this.#update();
     };
-    this.#chips.append(this.#systemChip);
+    this.#fileList.append(this.#systemButton);
   }
 
   #menu(): HTMLElement {
@@ -233,7 +237,7 @@ class Tab {
     return menu;
   }
 
-  #add(baseName: string, source = SAMPLE_SOURCES[baseName] ?? ''): CodeFile {
+  #add(baseName: string, source = SAMPLE_SOURCES[baseName.replace(/-\d+\./, '.')] ?? ''): CodeFile {
     const name = unusedName(baseName, [...this.sources().keys()]);
     const on = {
       change: () => this.#save(),
@@ -245,9 +249,9 @@ class Tab {
       ? new Topology(name, source, on)
       : new Program(name, source, on, this.#system);
     if (program instanceof Topology) program.update(this.#applications, false);
-    const chip = element('button', { className: 'chip', onclick: () => this.#show(program) }, element('i', {}), name);
-    this.#programs.set(program, chip);
-    this.#chips.append(chip);
+    const button = element('button', { onclick: () => this.#show(program) }, element('i', {}), name);
+    this.#programs.set(program, button);
+    this.#fileList.append(button);
     return program;
   }
 
@@ -328,22 +332,22 @@ class Tab {
 
   #show(program: CodeFile): void {
     this.#shown = program;
-    const others = [...this.#programs.keys()].filter((other) => other !== program);
-    const lastEntries = others.map(({ name, lastEntry }) => element('p', {}, element('b', {}, name), ' ', lastEntry));
-    const outputs = element('div', { className: 'outputs' }, program.output, ...lastEntries);
-    this.body.replaceChildren(program.editor.element, outputs);
+    this.#source.replaceChildren(program.editor.element);
+    this.#output.replaceChildren(element('h3', {}, `Output of ${program.name}`), program.output);
+    this.#programs.get(program)?.scrollIntoView({ block: 'nearest' });
     this.#update();
     this.#reportSource();
   }
 
   #update(): void {
-    const showsProgram = this.body.contains(this.#shown.editor.element);
-    this.#systemChip.ariaPressed = String(!showsProgram);
-    for (const [program, chip] of this.#programs) {
+    const showsProgram = this.#source.contains(this.#shown.editor.element);
+    this.#title.textContent = showsProgram ? this.#shown.name : this.#systemButton.textContent;
+    this.#systemButton.ariaPressed = String(!showsProgram);
+    for (const [program, button] of this.#programs) {
       const { dot, title } = statusOf(program);
-      chip.firstElementChild!.className = `dot ${dot}`;
-      chip.title = title;
-      chip.ariaPressed = String(showsProgram && program === this.#shown);
+      button.firstElementChild!.className = `dot ${dot}`;
+      button.title = title;
+      button.ariaPressed = String(showsProgram && program === this.#shown);
       program.output.classList.toggle('running', program.isRunning);
     }
     // A disabled button would lose the focus.
@@ -375,6 +379,14 @@ function unusedName(baseName: string, usedNames: string[]): string {
   for (let number = 2; usedNames.includes(name); number += 1)
     name = baseName.replace(/(\.test\.ts|\.ts|\.java)?$/, (suffix) => `-${number}${suffix || '.ts'}`);
   return name;
+}
+
+/** www/splitter.js defines the element. */
+function outputSplitter(): HTMLElement {
+  const splitter = document.createElement('pane-splitter');
+  splitter.dataset.pane = 'output';
+  splitter.ariaOrientation = 'horizontal';
+  return splitter;
 }
 
 function plainButton(label: string, onclick: () => void): HTMLButtonElement {

@@ -1,0 +1,184 @@
+//! The toolbar above the stage. It is the same in all views, and a lesson shows only what it allows.
+
+mod menu;
+
+use std::rc::Rc;
+
+use shore_lesson::Control;
+use shore_sim::{Action, AdminAction, GroupProtocol};
+use shore_view::examples::EMPTY_CLUSTER;
+use shore_view::message::{Command, NodeState, Screen};
+use shore_view::state::summary::replica::health_summary;
+use shore_view::state::{App, Dialog, FlowMsg, Msg};
+use yew::prelude::*;
+
+use self::menu::{Menu, MenuItem};
+use super::browser;
+use super::context::{Ui, use_ui};
+use super::dialogs::on_open_example;
+use super::elements::view_button;
+use super::icons::{self, icon};
+
+pub fn toolbar(ui: &Ui, app: &App) -> Html {
+    let screen = &app.screen;
+    html! {
+        <section class="toolbar" aria-label="Toolbar">
+            { view_switch(ui, app) }
+            { status(screen) }
+            <Actions has_tasks={app.lesson.is_some()} has_code={app.has_code()} is_editor_open={app.is_editor_open}
+                is_stored={app.is_stored()} has_several_brokers={screen.brokers().count() > 1}
+                can_undo_replacement={screen.storage.can_undo_replacement}
+                new_application={app.flow.unused_application_id()} />
+        </section>
+    }
+}
+
+fn view_switch(ui: &Ui, app: &App) -> Html {
+    let has_figure = app.figure().is_some();
+    let shows_figure = has_figure && !app.hides_figure;
+    let has_flow = !ui.guide.is_limited || app.teaches_streams() || app.flow.is_shown;
+    let choice = |label, is_flow: bool| {
+        view_button(ui, label, !shows_figure && app.flow.is_shown == is_flow, Msg::Flow(FlowMsg::Show(is_flow)))
+    };
+    html! {
+        if has_figure || has_flow {
+            <div class="tabs view-switch" role="group" aria-label="View" title="Switch with V">
+                { has_figure.then(|| view_button(ui, "Figure", shows_figure, Msg::ShowFigure)) }
+                { choice("Brokers", false) }
+                { has_flow.then(|| choice("Flow", true)) }
+            </div>
+        }
+    }
+}
+
+fn status(screen: &Screen) -> Html {
+    let brokers = screen.brokers().count();
+    let running = screen.brokers().filter(|node| node.state == NodeState::Running).count();
+    let (worst, problems) = health_summary(screen.topics.iter().filter(|topic| !topic.internal));
+    html! {
+        <p class="cluster-health small">
+            if brokers > 1 {
+                <span class="muted">{ format!("{running} of {brokers} brokers up") }</span>
+            }
+            if !problems.is_empty() {
+                <span class={classes!("problems", worst.slug())} title="Internal topics are not counted">
+                    { "Partitions: " }{ problems }
+                </span>
+            }
+        </p>
+    }
+}
+
+#[derive(PartialEq, Properties)]
+struct ActionsProps {
+    has_tasks: bool,
+    /// The lesson or the challenge comes with files.
+    has_code: bool,
+    is_editor_open: bool,
+    is_stored: bool,
+    has_several_brokers: bool,
+    can_undo_replacement: bool,
+    new_application: Rc<str>,
+}
+
+#[component]
+fn Actions(props: &ActionsProps) -> Html {
+    let ui = use_ui();
+    let guide = &ui.guide;
+    let additions = add_menu(&ui, props);
+    let controls_label = if guide.is_limited { "Show all controls" } else { "Show fewer controls" };
+    html! {
+        <div class="group">
+            if props.has_tasks && guide.is_limited {
+                { task_buttons(&ui) }
+            } else if additions.iter().any(|items| !items.is_empty()) {
+                <Menu label="Add" icon={icons::PLUS} shortcut="N" groups={additions} />
+            }
+            if guide.is_lesson {
+                <button class="button plain with-label" aria-label={controls_label} title={controls_label}
+                    onclick={ui.on_send(Msg::ToggleControls)}>
+                    { icon(icons::SLIDERS) }<span>{ controls_label }</span>
+                </button>
+            } else {
+                <button class="button plain" onclick={ui.on_open(Dialog::Examples)}>{ "Examples" }</button>
+                <Menu label="Cluster" groups={cluster_menu(&ui, props)} />
+            }
+            if props.has_code || props.is_editor_open || !guide.is_limited {
+                <button class="button plain editor-toggle" data-anchor="tab:code" aria-keyshortcuts="C"
+                    aria-pressed={props.is_editor_open.to_string()}
+                    onclick={ui.on_send(Msg::ShowEditor(!props.is_editor_open))}>
+                    { icon(icons::CODE) }{ "Code" }
+                </button>
+            }
+        </div>
+    }
+}
+
+/// The few entries of the Add menu that a lesson needs. They are buttons, so that a task can highlight them.
+fn task_buttons(ui: &Ui) -> Html {
+    let all = [
+        (Control::NewTopic, "New topic", Dialog::NewTopic),
+        (Control::AddProducer, "Add producer", Dialog::NewProducer),
+        (Control::AddConsumer, "Add consumer", Dialog::NewConsumer(None)),
+        (Control::AddProcessor, "Add processor", Dialog::NewProcessor),
+        (Control::AddConnector, "Add connector", Dialog::Connector(None)),
+        (Control::SendDialog, "Send a record", Dialog::Send { topic: None }),
+    ];
+    let button = |(control, label, dialog): (Control, &'static str, Dialog)| {
+        let anchor = format!("control:{}", control.name());
+        html! { <button class="button" data-anchor={anchor} onclick={ui.on_open(dialog)}>{ label }</button> }
+    };
+    html! { { for all.into_iter().filter(|(control, ..)| ui.guide.shows(*control)).map(button) } }
+}
+
+fn add_menu(ui: &Ui, props: &ActionsProps) -> Vec<Vec<MenuItem>> {
+    let dialog_item =
+        |control, label, icon, dialog| ui.guide.shows(control).then(|| MenuItem::new(label, icon, ui.on_open(dialog)));
+    let sandbox_item = |label, icon, onclick| (!ui.guide.is_lesson).then(|| MenuItem::new(label, icon, onclick));
+    let add_share_group = ui.on_open(Dialog::NewConsumer(Some(GroupProtocol::Share)));
+    let add_application = ui.on_send(Msg::Flow(FlowMsg::ShowCode(props.new_application.clone(), None)));
+    let groups = [
+        vec![
+            dialog_item(Control::NewTopic, "Topic", icons::TOPIC, Dialog::NewTopic),
+            dialog_item(Control::SendDialog, "Record", icons::RECORD, Dialog::Send { topic: None }),
+        ],
+        vec![
+            dialog_item(Control::AddProducer, "Producer", icons::PRODUCER, Dialog::NewProducer),
+            dialog_item(Control::AddConsumer, "Consumer", icons::CONSUMER, Dialog::NewConsumer(None)),
+            sandbox_item("Share group", icons::SPREAD, add_share_group),
+        ],
+        vec![
+            dialog_item(Control::AddProcessor, "Processor", icons::PROCESSOR, Dialog::NewProcessor),
+            sandbox_item("Streams application", icons::CODE, add_application),
+            dialog_item(Control::AddConnector, "Connector", icons::LINKS, Dialog::Connector(None)),
+        ],
+        vec![sandbox_item("Broker", icons::BROKER, ui.on_command(Command::AddBroker))],
+    ];
+    groups.into_iter().map(|items| items.into_iter().flatten().collect()).collect()
+}
+
+fn cluster_menu(ui: &Ui, props: &ActionsProps) -> Vec<Vec<MenuItem>> {
+    // The reset of a cluster in memory cannot be undone, so it asks first.
+    let reset = if props.is_stored { ui.on_command(Command::Replace(None)) } else { ui.on_open(Dialog::Reset) };
+    let mut replacements = vec![
+        MenuItem::new("New empty cluster", icons::PLUS, on_open_example(ui, EMPTY_CLUSTER, props.is_stored)),
+        MenuItem::new("Reset to the start", icons::STEP_BACK, reset),
+    ];
+    if props.can_undo_replacement {
+        let undo = ui.on_command(Command::UndoReplacement);
+        replacements.push(MenuItem::new("Back to the previous cluster", icons::UNDO, undo));
+    }
+    let mut groups = vec![replacements];
+    if props.has_several_brokers {
+        let spread = ui.on_command(Action::Admin(AdminAction::SpreadPartitions));
+        groups.push(vec![
+            MenuItem::new("Assign racks", icons::SPLIT, ui.on_open(Dialog::AssignRacks)),
+            MenuItem::new("Spread replicas", icons::SPREAD, spread),
+            MenuItem::new("Rolling restart", icons::BROKER, ui.on_open(Dialog::RollingRestart)),
+        ]);
+    }
+    if !browser::is_embedded() {
+        groups.push(vec![MenuItem::new("Storage and files", icons::STORAGE, ui.on_open(Dialog::Storage))]);
+    }
+    groups
+}

@@ -1,0 +1,119 @@
+//! The panes of the page: the stage above the drawer, and beside them the editor, the panel and the lesson.
+//! `www/styles/workspace.css` arranges them.
+
+use std::rc::Rc;
+
+use shore_view::message::Start;
+use shore_view::state::{App, Tab, WorkerState};
+use yew::prelude::*;
+
+use super::app::{PageProps, PageView};
+use super::context::Ui;
+use super::drawer::drawer;
+use super::editor::editor;
+use super::figure::figure;
+use super::flow::FlowView;
+use super::learn::LessonColumn;
+use super::learn::challenge::{pane_tabs, system_card};
+use super::motion::Motion;
+use super::panel::Panel;
+use super::schemas::schemas;
+use super::stage::{Stage, rolling_restart};
+use super::time::TimeBar;
+use super::toolbar::toolbar;
+use super::topics::topics;
+use super::welcome::{self, Welcome};
+
+pub fn workspace(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
+    let screen = &app.screen;
+    let lesson = &props.lesson;
+    let shows_stage = props.view == PageView::Cluster;
+    let shows_editor = shows_stage && app.is_editor_open;
+    let drawer_class = match app.tab {
+        _ if !shows_stage => Some("with-topics"),
+        _ if app.is_drawer_closed => Some("without-drawer"),
+        Tab::Metrics => Some("with-metrics"),
+        Tab::Terminal => Some("with-terminal"),
+        _ => None,
+    };
+    let class = classes!(
+        "work",
+        drawer_class,
+        lesson.is_some().then_some("in-lesson"),
+        shows_editor.then_some("with-editor"),
+        app.selection.is_some().then_some("with-panel"),
+        (app.flow.is_shown && shows_stage).then_some("with-flow")
+    );
+    let shared_app = Rc::new(app.clone());
+    // Yew matches children from the last one. If their number changed, the editor would lose the focus.
+    html! {
+        <main {class} tabindex="-1" data-challenge-pane={app.challenge.as_ref().map(|it| it.pane.name())}>
+            { pane_tabs(ui, app) }
+            if shows_stage && props.start == Start::Stored {
+                <Welcome leader={welcome::leader(screen)} />
+            }
+            if shows_stage {
+                { toolbar(ui, app) }
+            }
+            { main_region(ui, props, app, motion) }
+            if app.worker_state == WorkerState::Running {
+                <TimeBar clock={screen.clock} history={screen.history.clone()}
+                    is_paused_by_lesson={app.progress.is_pausing} />
+            } else {
+                <div class="time"></div>
+            }
+            if shows_stage {
+                { splitter("drawer", "horizontal", !app.is_drawer_closed) }
+                { drawer(app) }
+                { splitter("editor", "vertical", shows_editor) }
+                { editor(app, lesson.clone()) }
+            }
+            <div class="side">
+                if let Some(name) = lesson {
+                    { splitter("lesson", "vertical", true) }
+                    <LessonColumn {name} app={shared_app.clone()} start={props.start.clone()} />
+                }
+                { splitter("panel", "vertical", app.selection.is_some()) }
+                <Panel app={shared_app} has_legend={lesson.is_none() && shows_stage && !shows_editor} />
+            </div>
+        </main>
+    }
+}
+
+/// Resizes the element that follows it. `www/splitter.js` defines the element.
+fn splitter(pane: &'static str, orientation: &'static str, is_shown: bool) -> Html {
+    html! { <pane-splitter data-pane={pane} aria-orientation={orientation} hidden={!is_shown}></pane-splitter> }
+}
+
+fn main_region(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
+    let (label, class, content) = match &props.view {
+        PageView::Cluster => ("Cluster", "stage-region", stage(ui, props, app, motion)),
+        PageView::Topics => ("Topics", "topics-region", topics(app, None)),
+        PageView::Topic(name) => ("Topics", "topics-region", topics(app, Some(name))),
+        PageView::Schemas => ("Schemas", "topics-region", schemas(app, None)),
+    };
+    html! { <section key={label} {class} aria-label={label}>{ content }</section> }
+}
+
+/// The brokers, the flow, or the figure of a lesson.
+fn stage(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
+    let screen = &app.screen;
+    let is_running = app.worker_state == WorkerState::Running && screen.is_ready();
+    html! {
+        <>
+            if let Some(status) = &screen.tasks.rolling_restart {
+                { rolling_restart(ui, status) }
+            }
+            if let Some(shown) = app.figure().filter(|_| !app.hides_figure) {
+                { figure(ui, app, shown) }
+            } else if app.flow.is_shown {
+                <FlowView state={app.flow.clone()} {is_running} />
+            } else {
+                <Stage screen={screen.clone()} selection={app.selection.clone()} show_internal={app.show_internal}
+                    tapes={app.tapes.clone()} jumps={app.jumps} motion={motion.clone()} running={is_running}
+                    is_incident={app.incident.is_some()} topic_choice={app.topic_choice.clone()} />
+            }
+            { system_card(ui, app, &props.start).unwrap_or_default() }
+        </>
+    }
+}
