@@ -9,11 +9,16 @@ import { installPackages } from '../scripts/install-packages.mjs';
 const here = fileURLToPath(new URL('.', import.meta.url));
 const read = (path) => readFileSync(join(here, path), 'utf8');
 
+/** The npm packages of this folder also build the rest of the page. */
+export function importTool(name) {
+  installPackages(here);
+  return import(name);
+}
+
 /** Writes the editor into `code/` below `assets`, where Trunk has put the core and its bindings. */
 export async function buildEditor(assets) {
   const outdir = join(assets, 'code');
-  installPackages(here);
-  const { build } = await import('esbuild');
+  const { build } = await importTool('esbuild');
   const bundle = (entry, options) =>
     build({
       entryPoints: [join(here, 'src', entry)],

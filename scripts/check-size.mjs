@@ -14,7 +14,7 @@ const root = fileURLToPath(new URL('..', import.meta.url));
 if (process.argv[2] === 'package') {
   check("The package's wasm", 3.75 * MIB, [join(root, 'js/dist/kafka-shore.wasm')]);
 } else {
-  const files = filesBelow(join(root, 'dist'));
+  const files = [join(root, 'dist/index.html'), ...filesBelow(join(root, 'dist/assets'))];
   const isInEditor = (file) => file.includes(`${sep}code${sep}`, root.length);
   check(
     'A first visit',

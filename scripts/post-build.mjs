@@ -1,35 +1,107 @@
 // Trunk's post_build hook. Completes the page in Trunk's staging folder, which then becomes dist/.
 import { createHash } from 'node:crypto';
-import { readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { buildEditor } from '../code/build.mjs';
+import { buildEditor, importTool } from '../code/build.mjs';
 import { shrinkWasm } from './shrink-wasm.mjs';
+import { sitemap, staticPages } from './static-pages.mjs';
 
 // On Windows, Trunk passes a verbatim path, whose prefix many tools do not understand.
 const staging = process.env.TRUNK_STAGING_DIR.replace(/^\\\\\?\\(?=[A-Z]:)/i, '');
 const assets = join(staging, 'assets');
-const index = join(staging, 'index.html');
+const source = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
+const isRelease = process.env.TRUNK_PROFILE === 'release';
+/** Where the site will be published. Only the sitemap and the canonical links need it. */
+const siteUrl = process.env.SHORE_SITE_URL?.replace(/\/*$/, '/');
+const { build } = await importTool('esbuild');
 
-if (process.env.TRUNK_PROFILE === 'release') {
-  const modules = readdirSync(assets).filter((name) => name.endsWith('.wasm'));
-  for (const name of modules) shrinkWasm(join(assets, name));
+/** The path in the site and the size of each asset, by its name without the hash. */
+const hashedAssets = {};
+
+const lessons = readLessons();
+const template = extractReloadScript(removeBuildInstructions(readFileSync(join(staging, 'index.html'), 'utf8')));
+await writeAssets();
+writePages();
+await writeServiceWorker();
+
+async function writeAssets() {
+  if (isRelease) {
+    const modules = readdirSync(assets).filter((name) => name.endsWith('.wasm'));
+    for (const name of modules) shrinkWasm(join(assets, name));
+  }
+  await buildEditor(assets);
+  const bindings = join(assets, 'page-core.js');
+  await bundle('worker_loader.js', { format: 'esm', alias: { 'page-core': bindings } });
+  rmSync(bindings);
+  await bundle('styles/index.css');
+  copyFileSync(source('www/icons/shore.svg'), join(assets, 'shore.svg'));
+  // src/ui/learn/course.rs splits this file again.
+  writeFileSync(join(assets, 'lessons.txt'), [...lessons].map(([path, text]) => `\f${path}\n${text}`).join(''));
+  for (const name of filesBelow(assets)) addHash(name);
+
+  // This is the only asset that knows the hashes of others.
+  await bundle('page.js', { define: { ASSETS: JSON.stringify(hashedAssets) } });
+  addHash('page.js');
 }
-await buildEditor(assets);
-writeFileSync(join(assets, 'lessons.txt'), bundleLessons(fileURLToPath(new URL('../lessons', import.meta.url))));
-const html = extractReloadScript(removeBuildInstructions(readFileSync(index, 'utf8')));
-// Each build has its own URLs, so a cache cannot mix the files of two builds.
-const folder = `assets-${hashFolder(assets, createHash('sha256')).digest('hex').slice(0, 16)}`;
-renameSync(assets, join(staging, folder));
-writeFileSync(index, html.replaceAll('"./assets/', `"./${folder}/`));
 
-/** Joins all lessons into one download. src/ui/learn/course.rs splits it again. */
-function bundleLessons(folder) {
-  const paths = readdirSync(folder, { recursive: true })
-    .filter((path) => path.endsWith('.md'))
-    .sort();
-  return paths.map((path) => `\f${path.replaceAll('\\', '/')}\n${readFileSync(join(folder, path), 'utf8')}`).join('');
+function writePages() {
+  const isServedByTrunk = 'reload.js' in hashedAssets;
+  const worksOffline = isRelease && !isServedByTrunk;
+  const html = withHashes(template).replace('<html', worksOffline ? '<html data-offline' : '<html');
+  const pages = staticPages(html, lessons, siteUrl);
+  for (const [folder, page] of pages) {
+    mkdirSync(join(staging, folder), { recursive: true });
+    writeFileSync(join(staging, folder, 'index.html'), page);
+  }
+  writeFileSync(join(staging, 'manifest.json'), withHashes(readFileSync(source('www/manifest.json'), 'utf8')));
+  if (siteUrl) writeFileSync(join(staging, 'sitemap.xml'), sitemap([...pages.keys()], siteUrl));
+  else if (isRelease) console.log('For a sitemap, set SHORE_SITE_URL to the address at which you publish the site.');
+}
+
+async function writeServiceWorker() {
+  const entry = (url) => ({ url, revision: url.startsWith('assets/') ? null : hashOf(join(staging, url)) });
+  const FILES = JSON.stringify(filesBelow(staging).map(entry));
+  await bundle('service_worker.js', { outdir: staging, minify: true, define: { FILES } });
+}
+
+function bundle(entry, options) {
+  return build({
+    entryPoints: [source(`www/${entry}`)],
+    outdir: assets,
+    nodePaths: [source('code/node_modules')],
+    bundle: true,
+    minify: isRelease,
+    logLevel: 'warning',
+    ...options,
+  });
+}
+
+/** No URL is ever used for other content, so a cache cannot mix two builds, and keeps what has not changed. */
+function addHash(name) {
+  const file = join(assets, name);
+  const path = `assets/${name.replace(/\.\w+$/, `-${hashOf(file)}$&`)}`;
+  hashedAssets[name] = { path, size: statSync(file).size };
+  renameSync(file, join(staging, path));
+}
+
+function withHashes(text) {
+  return text.replace(/"\.\/assets\/([^"]+)"/g, (_, name) => `"./${hashedAssets[name].path}"`);
+}
+
+function readLessons() {
+  const paths = filesBelow(source('lessons')).filter((path) => path.endsWith('.md'));
+  return new Map(paths.map((path) => [path, readFileSync(source(`lessons/${path}`), 'utf8')]));
 }
 
 /** Removes comments, and the link that Trunk leaves behind when it injects no scripts. */
@@ -49,13 +121,11 @@ function extractReloadScript(html) {
   });
 }
 
-function hashFolder(folder, hash) {
-  const entries = readdirSync(folder, { withFileTypes: true }).sort((a, b) => (a.name < b.name ? -1 : 1));
-  for (const entry of entries) {
-    const path = join(folder, entry.name);
-    hash.update(entry.name);
-    if (entry.isDirectory()) hashFolder(path, hash);
-    else hash.update(readFileSync(path));
-  }
-  return hash;
+function hashOf(file) {
+  return createHash('sha256').update(readFileSync(file)).digest('hex').slice(0, 12);
+}
+
+function filesBelow(folder) {
+  const paths = readdirSync(folder, { recursive: true }).filter((path) => statSync(join(folder, path)).isFile());
+  return paths.map((path) => path.replaceAll('\\', '/')).sort();
 }

@@ -1,98 +1,101 @@
 // <pane-splitter data-pane="NAME" aria-orientation="…"> resizes the element that follows it. It only sets the CSS
 // variable --NAME-size, and the style sheets limit that size. It is a custom element, because both Yew and the editor
 // draw splitters.
-{
-  const KEY_STEP = 16;
-  const root = document.documentElement;
+import { isEmbedded } from './urls.js';
 
-  class PaneSplitter extends HTMLElement {
-    #observer = new ResizeObserver(() => this.#announce());
+const KEY_STEP = 16;
+const KEY_PREFIX = 'kafka-shore size ';
 
-    constructor() {
-      super();
-      this.onpointerdown = (event) => {
-        event.preventDefault();
-        this.setPointerCapture(event.pointerId);
-      };
-      this.onpointermove = (event) => this.#drag(event);
-      this.onkeydown = (event) => this.#handleKey(event);
-      this.ondblclick = () => this.#reset();
-    }
+const setSize = (pane, size) => document.documentElement.style.setProperty(`--${pane}-size`, size);
 
-    connectedCallback() {
-      // Yew inserts an element before it sets the attributes.
-      queueMicrotask(() => {
-        this.role = 'separator';
-        this.tabIndex = 0;
-        this.ariaLabel = `Size of the ${this.dataset.pane}`;
-        this.title = 'Drag to resize. A double click resets the size.';
-        withStorage((storage) => this.#apply(storage.getItem(this.#storageKey)));
-      });
-      this.#observer.observe(this);
-    }
+class PaneSplitter extends HTMLElement {
+  #observer = new ResizeObserver(() => this.#announce());
 
-    disconnectedCallback() {
-      this.#observer.disconnect();
-    }
-
-    get #isVertical() {
-      return this.ariaOrientation === 'vertical';
-    }
-
-    get #storageKey() {
-      return `kafka-shore size ${this.dataset.pane}`;
-    }
-
-    get #size() {
-      const pane = this.nextElementSibling;
-      return this.#isVertical ? pane.offsetWidth : pane.offsetHeight;
-    }
-
-    #drag(event) {
-      if (!this.hasPointerCapture(event.pointerId)) return;
-      const { right, bottom } = this.nextElementSibling.getBoundingClientRect();
-      this.#resize(this.#isVertical ? right - event.clientX : bottom - event.clientY);
-    }
-
-    #handleKey(event) {
-      const [growKey, shrinkKey] = this.#isVertical ? ['ArrowLeft', 'ArrowRight'] : ['ArrowUp', 'ArrowDown'];
-      if (event.key === growKey) this.#resize(this.#size + KEY_STEP);
-      else if (event.key === shrinkKey) this.#resize(this.#size - KEY_STEP);
-      else if (event.key === 'Enter') this.#reset();
-      else return;
+  constructor() {
+    super();
+    this.onpointerdown = (event) => {
       event.preventDefault();
-    }
-
-    #resize(pixels) {
-      const size = `${Math.max(0, Math.round(pixels))}px`;
-      this.#apply(size);
-      this.#announce();
-      withStorage((storage) => storage.setItem(this.#storageKey, size));
-    }
-
-    #reset() {
-      this.#apply(null);
-      this.#announce();
-      withStorage((storage) => storage.removeItem(this.#storageKey));
-    }
-
-    #apply(size) {
-      root.style.setProperty(`--${this.dataset.pane}-size`, size);
-    }
-
-    /** The value is the pane's share of the window, in percent. */
-    #announce() {
-      const windowSize = this.#isVertical ? innerWidth : innerHeight;
-      this.ariaValueNow = Math.round((100 * this.#size) / windowSize);
-    }
+      this.setPointerCapture(event.pointerId);
+    };
+    this.onpointermove = (event) => this.#drag(event);
+    this.onkeydown = (event) => this.#handleKey(event);
+    this.ondblclick = () => this.#reset();
   }
 
-  /** Does nothing if the browser blocks storage, or in an embedded page, which must not touch it. */
-  const withStorage = (use) => {
-    try {
-      if (!root.classList.contains('embedded')) use(localStorage);
-    } catch {}
-  };
+  connectedCallback() {
+    // Yew inserts an element before it sets the attributes.
+    queueMicrotask(() => {
+      this.role = 'separator';
+      this.tabIndex = 0;
+      this.ariaLabel = `Size of the ${this.dataset.pane}`;
+      this.title = 'Drag to resize. A double click resets the size.';
+    });
+    this.#observer.observe(this);
+  }
 
-  customElements.define('pane-splitter', PaneSplitter);
+  disconnectedCallback() {
+    this.#observer.disconnect();
+  }
+
+  get #isVertical() {
+    return this.ariaOrientation === 'vertical';
+  }
+
+  get #storageKey() {
+    return KEY_PREFIX + this.dataset.pane;
+  }
+
+  get #size() {
+    const pane = this.nextElementSibling;
+    return this.#isVertical ? pane.offsetWidth : pane.offsetHeight;
+  }
+
+  #drag(event) {
+    if (!this.hasPointerCapture(event.pointerId)) return;
+    const { right, bottom } = this.nextElementSibling.getBoundingClientRect();
+    this.#resize(this.#isVertical ? right - event.clientX : bottom - event.clientY);
+  }
+
+  #handleKey(event) {
+    const [growKey, shrinkKey] = this.#isVertical ? ['ArrowLeft', 'ArrowRight'] : ['ArrowUp', 'ArrowDown'];
+    if (event.key === growKey) this.#resize(this.#size + KEY_STEP);
+    else if (event.key === shrinkKey) this.#resize(this.#size - KEY_STEP);
+    else if (event.key === 'Enter') this.#reset();
+    else return;
+    event.preventDefault();
+  }
+
+  #resize(pixels) {
+    const size = `${Math.max(0, Math.round(pixels))}px`;
+    setSize(this.dataset.pane, size);
+    this.#announce();
+    withStorage((storage) => storage.setItem(this.#storageKey, size));
+  }
+
+  #reset() {
+    setSize(this.dataset.pane, null);
+    this.#announce();
+    withStorage((storage) => storage.removeItem(this.#storageKey));
+  }
+
+  /** The value is the pane's share of the window, in percent. */
+  #announce() {
+    const windowSize = this.#isVertical ? innerWidth : innerHeight;
+    this.ariaValueNow = Math.round((100 * this.#size) / windowSize);
+  }
 }
+
+/** Does nothing if the browser blocks storage, or in an embedded page, which must not touch it. */
+const withStorage = (use) => {
+  try {
+    if (!isEmbedded) use(localStorage);
+  } catch {}
+};
+
+// The first paint has the stored sizes.
+withStorage((storage) => {
+  for (const [key, size] of Object.entries(storage)) {
+    if (key.startsWith(KEY_PREFIX)) setSize(key.slice(KEY_PREFIX.length), size);
+  }
+});
+customElements.define('pane-splitter', PaneSplitter);

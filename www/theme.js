@@ -1,5 +1,7 @@
 // Runs before the first paint. Otherwise the page would flash in the wrong theme.
-if (new URLSearchParams(location.search).has('embed')) {
+import { isEmbedded } from './urls.js';
+
+if (isEmbedded) {
   // An embedded page must not touch the visitor's storage.
   document.documentElement.classList.add('embedded');
 } else {

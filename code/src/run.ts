@@ -3,9 +3,11 @@ import { element } from './dom.js';
 import { isEnd, type Entry, type Start, type Task } from './sandbox/messages.js';
 
 /** The cluster's worker runs the same module, so the browser has it in its cache. */
-const CORE = '../page-core_bg.wasm';
+const CORE = 'page-core_bg.wasm';
 
-const urlOf = (file: string) => new URL(file, import.meta.url).href;
+// Defined in www/page.js.
+declare function assetUrl(name: string): string;
+declare function isServedOffline(): boolean;
 
 let cluster: Worker | undefined;
 const files = new Map<string, Promise<ArrayBuffer>>();
@@ -19,7 +21,7 @@ export function setCluster(worker: Worker | undefined): void {
 }
 
 export class Run {
-  readonly #frame = element('iframe', { hidden: true, src: urlOf('sandbox.html') });
+  readonly #frame = element('iframe', { hidden: true, src: assetUrl('code/sandbox.html') });
   readonly #ended = new AbortController();
   readonly #onEntry: (entry: Entry) => void;
   #port: MessagePort | undefined;
@@ -47,7 +49,7 @@ export class Run {
   }
 
   async #start(task: Task): Promise<void> {
-    const runtimeFile = task.isTest ? 'test-runtime.js' : 'runtime.js';
+    const runtimeFile = task.isTest ? 'code/test-runtime.js' : 'code/runtime.js';
     const [runtime, wasm, frame] = await Promise.all([loadFile(runtimeFile), loadFile(CORE), this.#openFrame()]);
     if (!runs.has(this)) return;
     const toPage = new MessageChannel();
@@ -63,8 +65,9 @@ export class Run {
   }
 
   #openFrame(): Promise<Window> {
-    this.#frame.sandbox.add('allow-scripts');
-    // The frame is outside of the tab, so that the program keeps running when the user switches tabs.
+    // The service worker sandboxes the frame with a header. A frame that is not sandboxed runs no program.
+    if (!isServedOffline()) this.#frame.sandbox.add('allow-scripts');
+    // The frame is outside of the pane, so that the program keeps running when the editor is closed.
     document.body.append(this.#frame);
     const frame = this.#frame.contentWindow!;
     const { signal } = this.#ended;
@@ -86,7 +89,7 @@ function connectToCluster(): MessagePort {
 
 function loadFile(file: string): Promise<ArrayBuffer> {
   const download = async () => {
-    const response = await fetch(urlOf(file));
+    const response = await fetch(assetUrl(file));
     if (!response.ok) throw new Error(`${file} cannot be loaded (${response.status})`);
     return response.arrayBuffer();
   };

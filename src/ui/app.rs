@@ -5,10 +5,9 @@ use std::rc::{Rc, Weak};
 
 use gloo::timers::callback::Timeout;
 use gloo::timers::future::TimeoutFuture;
-use shore_view::message::{FromWorker, Start, ToWorker};
+use shore_view::message::{FromWorker, STORE, Start, ToWorker};
 use shore_view::state::{App, FlowState, Msg, WorkerState};
 use yew::prelude::*;
-use yew_router::prelude::*;
 
 use super::browser;
 use super::clicks::defer_during_clicks;
@@ -24,13 +23,11 @@ use super::learn::saved;
 use super::motion::Motion;
 use super::not_running::NotRunning;
 use super::notices::{Announcer, Banners, Toast, replay_progress};
+use super::router::{HistoryEntry, navigate};
 use super::site::Route;
 use super::url_query::use_selection_in_url;
 use super::worker_link::WorkerLink;
 use super::workspace::workspace;
-
-/// The name of the cluster's database. All tabs of this site use the same one.
-pub const STORE: &str = "kafka-shore";
 
 /// The number of events in one announcement for screen readers.
 const MAX_ANNOUNCED: usize = 3;
@@ -72,7 +69,6 @@ pub fn Page(props: &PageProps) -> Html {
     });
     let link = use_memo((), |()| WorkerLink::for_cluster(STORE, &props.start));
     let motion = use_memo((), |()| Motion::new());
-    let navigator = use_navigator().expect("the site has a router");
     let ui = Ui {
         dispatch: state.dispatcher(),
         link: (*link).clone(),
@@ -85,7 +81,7 @@ pub fn Page(props: &PageProps) -> Html {
         let lesson = props.lesson.clone();
         use_effect_with(props.start.clone(), move |start| {
             let link = ui.link.clone();
-            start_worker(ui, motion, start.clone(), navigator, lesson);
+            start_worker(ui, motion, start.clone(), lesson);
             move || {
                 link.leave();
                 discard_temporary_programs();
@@ -125,6 +121,17 @@ pub fn Page(props: &PageProps) -> Html {
 
     let screen = &app.screen;
     let has_cluster = matches!(app.worker_state, WorkerState::Starting | WorkerState::Running);
+    let awaits_lesson =
+        props.lesson.is_some() && app.page().is_none() && app.challenge.is_none() && app.incident.is_none();
+    let is_loading = has_cluster && (screen.nodes.is_empty() || awaits_lesson);
+    use_effect_with(is_loading, |is_loading| {
+        if !is_loading {
+            browser::finish_loading();
+        }
+    });
+    use_effect_with(app.header().map(|header| header.title.clone()), |title| {
+        browser::set_title(title.as_deref().unwrap_or("A Kafka cluster in this tab"))
+    });
     let is_temporary = props.start != Start::Stored;
     let replay = match &app.challenge {
         Some(challenge) => Some(replay_banner(&ui, challenge, screen)),
@@ -161,7 +168,7 @@ const SLOW_FRAME_MILLIS: f64 = 25.0;
 const UPDATES_PER_LIST_REFRESH: u32 = 4;
 
 /// Starts the worker, and asks it for one update of the screen per frame.
-fn start_worker(ui: Ui, motion: Motion, start: Start, navigator: Navigator, lesson: Option<AttrValue>) {
+fn start_worker(ui: Ui, motion: Motion, start: Start, lesson: Option<AttrValue>) {
     let link = ui.link.clone();
     let dispatch = ui.dispatch.clone();
     let pending_exchanges = Rc::new(RefCell::new(Vec::new()));
@@ -191,7 +198,7 @@ fn start_worker(ui: Ui, motion: Motion, start: Start, navigator: Navigator, less
                 }
                 Msg::FromWorker(FromWorker::SavedToSandbox) => {
                     keep_temporary_programs();
-                    navigator.push(&Route::Sandbox);
+                    navigate(&Route::Sandbox, HistoryEntry::Push);
                     false
                 }
                 Msg::FromWorker(FromWorker::LessonRun(run)) => {

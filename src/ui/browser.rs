@@ -4,12 +4,29 @@ use gloo::file::futures::read_as_bytes;
 use gloo::file::{Blob, ObjectUrl};
 use gloo::utils::{document, document_element, window};
 use js_sys::{Array, Function, Object, Reflect};
+use serde::Serialize;
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::JsFuture;
 use web_sys::{
     Element, HtmlAnchorElement, HtmlElement, HtmlInputElement, ScrollIntoViewOptions, ScrollLogicalPosition, Storage,
 };
 use yew::prelude::*;
+
+#[wasm_bindgen]
+extern "C" {
+    /// Removes the static content of the HTML file. Defined in `www/loading.js`.
+    #[wasm_bindgen(js_name = finishLoading)]
+    pub fn finish_loading();
+}
+
+pub fn to_js(value: &impl Serialize) -> JsValue {
+    serde_wasm_bindgen::to_value(value).expect("plain data can always be converted")
+}
+
+/// As in `scripts/static-pages.mjs`.
+pub fn set_title(title: &str) {
+    document().set_title(&format!("{title} \u{b7} kafka-shore"));
+}
 
 /// Monotonic time since the page began to load, not Unix time.
 pub fn now_millis() -> f64 {
@@ -117,6 +134,11 @@ pub fn store(key: &str, value: Option<&str>) {
 /// Whether the URL has `?embed`. `www/theme.js` sets the class.
 pub fn is_embedded() -> bool {
     document_element().class_list().contains("embedded")
+}
+
+/// Whether `docs/` was built beside the page.
+pub fn has_documentation() -> bool {
+    document_element().has_attribute("data-docs")
 }
 
 /// Encodes bytes in URL-safe base64.

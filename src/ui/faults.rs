@@ -12,7 +12,7 @@ use super::icons::{self, icon};
 
 const SLOW_DISK: Duration = Duration::from_millis(200);
 const SLOW_LINKS: Duration = Duration::from_millis(100);
-const NORMAL_LINKS: Duration = Duration::from_millis(1);
+pub const NORMAL_LINKS: Duration = Duration::from_millis(1);
 
 #[derive(Clone, PartialEq, Properties)]
 pub struct FaultProps {

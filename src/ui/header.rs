@@ -3,13 +3,13 @@
 use shore_view::message::{Clock, Outage};
 use shore_view::state::{Dialog, WorkerState};
 use yew::prelude::*;
-use yew_router::components::Link;
 
 use super::app::PageView;
 use super::browser;
 use super::context::use_ui;
 use super::icons::{self, icon, logo};
-use super::site::{Route, use_current_route};
+use super::router::{Link, url_of_file, use_current_route};
+use super::site::Route;
 
 #[derive(PartialEq, Properties)]
 pub struct HeaderProps {
@@ -74,8 +74,11 @@ pub fn Bar(props: &BarProps) -> Html {
             <h1 class="brand">{ logo() }{ "kafka-shore" }</h1>
             <nav class="site-nav" aria-label="Main" hidden={browser::is_embedded()}>
                 { for routes.into_iter().map(|(route, name, is_current)| html! {
-                    <Link<Route> to={route} classes={classes!(is_current.then_some("here"))}>{ name }</Link<Route>>
+                    <Link to={route} classes={classes!(is_current.then_some("here"))}>{ name }</Link>
                 }) }
+                if browser::has_documentation() {
+                    <a href={url_of_file("docs/")}>{ "Docs" }</a>
+                }
             </nav>
             { props.children.clone() }
         </header>

@@ -22,6 +22,7 @@ mod notices;
 mod other_tabs;
 mod panel;
 mod record_text;
+mod router;
 mod schemas;
 mod site;
 mod stage;
@@ -33,10 +34,10 @@ mod welcome;
 mod worker_link;
 mod workspace;
 
-/// Replaces the static content of index.html with the page.
+/// Draws the page. It is out of sight until [`browser::finish_loading`].
 pub fn mount() {
     let root = gloo::utils::document().get_element_by_id("app").expect("index.html has an element #app");
-    root.set_inner_html("");
+
     learn::saved::migrate_renamed_lessons();
     yew::Renderer::<site::Site>::with_root(root).render();
 }

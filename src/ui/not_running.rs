@@ -7,10 +7,10 @@ use shore_view::message::{Start, StartError};
 use shore_view::state::WorkerState;
 use shore_view::text;
 use yew::prelude::*;
-use yew_router::components::Link;
 
 use super::context::use_ui;
 use super::notices::save_or_reset;
+use super::router::Link;
 use super::site::Route;
 
 #[derive(PartialEq, Properties)]
@@ -40,8 +40,7 @@ pub fn NotRunning(props: &NotRunningProps) -> Html {
     let in_memory = html! { <button class="button" onclick={restart(Start::InMemory)}>{ "Start in memory" }</button> };
     let save_or_reset = save_or_reset(&ui);
     let format_reason = |reason: &Rc<str>| Some(format!("Reason: {reason}"));
-    let to_sandbox =
-        html! { <Link<Route> classes="button primary" to={Route::Sandbox}>{ "Go to your sandbox" }</Link<Route>> };
+    let to_sandbox = html! { <Link classes="button primary" to={Route::Sandbox}>{ "Go to your sandbox" }</Link> };
     let (title, advice, details, actions) = match &props.worker_state {
         WorkerState::StartFailed(StartError::Failed { reason }) if props.is_temporary => (
             "This cluster could not start",

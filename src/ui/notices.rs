@@ -120,7 +120,8 @@ pub fn Toast(props: &ToastProps) -> Html {
     html! {
         <div role="status" aria-live="polite">
             if let Some(notice) = &props.notice {
-                <div class={classes!("toast", notice.is_error.then_some("toast-error"))}>
+                <div class={classes!("toast", notice.is_error.then_some("toast-error"),
+                    notice.offers_undo.then_some("with-undo"))}>
                     <span>{ notice.text.clone() }</span>
                     if notice.offers_undo {
                         { slim_button("Undo", ui.on_command(Command::UndoReplacement)) }

@@ -4,16 +4,16 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use gloo::utils::window;
 use shore_sim::format_script;
 use shore_view::demo;
 use shore_view::message::Start;
 use yew::prelude::*;
-use yew_router::prelude::*;
+use yew_router::Routable;
 
 use super::app::{Page, PageView};
 use super::browser::{self, from_base64, to_base64};
 use super::learn::{Learn, LearnView};
+use super::router::{Location, url_of_route, use_location};
 
 #[derive(Clone, Debug, PartialEq, Routable)]
 pub enum Route {
@@ -151,19 +151,14 @@ impl Route {
     }
 
     pub fn url(&self) -> String {
-        self.url_with_query("")
+        url_of_route(&self.to_path(), false)
     }
 
     /// The HTML that embeds this route in another page.
     pub fn iframe(&self) -> String {
-        let url = self.url_with_query("?embed");
+        let url = url_of_route(&self.to_path(), true);
         let attributes = r#"title="A Kafka cluster" width="100%" height="720" loading="lazy" style="border:0""#;
         format!(r#"<iframe src="{url}" {attributes}></iframe>"#)
-    }
-
-    fn url_with_query(&self, query: &str) -> String {
-        let page = window().location().href().unwrap_or_default();
-        format!("{}{query}#{}", page.split(['?', '#']).next().unwrap_or_default(), self.to_path())
     }
 }
 
@@ -173,46 +168,44 @@ thread_local! {
     static OPENED_FILES: RefCell<BTreeMap<String, Rc<[u8]>>> = RefCell::default();
 }
 
-#[hook]
-pub fn use_current_route() -> Route {
-    use_route().unwrap_or(Route::Sandbox)
-}
-
 #[component]
 pub fn Site() -> Html {
-    // Only one cluster runs at a time. A lesson starts a new one, and the sandbox waits.
-    let render = |route: Route| {
-        let view = route.view();
-        let (key, start) = match route.cluster() {
-            Route::Sandbox if browser::is_embedded() => {
-                ("sandbox".to_owned(), Start::Shared { brokers: 3, script: format_script(&demo::script()).into() })
-            }
-            Route::Sandbox => ("sandbox".to_owned(), Start::Stored),
-            Route::Shared { brokers, script } => {
-                let text = String::from_utf8(from_base64(&script)).unwrap_or_default();
-                (format!("{brokers}/{script}"), Start::Shared { brokers, script: text.into() })
-            }
-            Route::Run { run } => {
-                let file = OPENED_FILES.with_borrow(|files| files.get(&run).cloned());
-                let start = match file {
-                    Some(file) => Start::Recorded(file),
-                    None if run.starts_with(FILE_PREFIX) => Start::Recorded(Rc::default()),
-                    None => Start::Recorded(from_base64(&run).into()),
-                };
-                (run, start)
-            }
-            Route::Lesson { name } => {
-                let name = shore_lesson::current_name(&name).to_owned();
-                return html! { <Learn view={LearnView::Lesson(name.into(), view)} /> };
-            }
-            Route::Glossary => return html! { <Learn view={LearnView::Glossary} /> },
-            Route::Review { chapter } => return html! { <Learn view={LearnView::Review(chapter)} /> },
-            Route::Practice => return html! { <Learn view={LearnView::Practice} /> },
-            Route::Write => return html! { <Learn view={LearnView::Editor} /> },
-            _ => return html! { <Learn view={LearnView::Index} /> },
-        };
-        // The cluster continues to run while the key stays the same.
-        html! { <Page {key} {start} {view} /> }
+    let location = use_location();
+    let content = page_of(location.route.clone());
+    html! { <ContextProvider<Location> context={location}>{ content }</ContextProvider<Location>> }
+}
+
+/// Only one cluster runs at a time. A lesson starts a new one, and the sandbox waits.
+fn page_of(route: Route) -> Html {
+    let view = route.view();
+    let (key, start) = match route.cluster() {
+        Route::Sandbox if browser::is_embedded() => {
+            ("sandbox".to_owned(), Start::Shared { brokers: 3, script: format_script(&demo::script()).into() })
+        }
+        Route::Sandbox => ("sandbox".to_owned(), Start::Stored),
+        Route::Shared { brokers, script } => {
+            let text = String::from_utf8(from_base64(&script)).unwrap_or_default();
+            (format!("{brokers}/{script}"), Start::Shared { brokers, script: text.into() })
+        }
+        Route::Run { run } => {
+            let file = OPENED_FILES.with_borrow(|files| files.get(&run).cloned());
+            let start = match file {
+                Some(file) => Start::Recorded(file),
+                None if run.starts_with(FILE_PREFIX) => Start::Recorded(Rc::default()),
+                None => Start::Recorded(from_base64(&run).into()),
+            };
+            (run, start)
+        }
+        Route::Lesson { name } => {
+            let name = shore_lesson::current_name(&name).to_owned();
+            return html! { <Learn view={LearnView::Lesson(name.into(), view)} /> };
+        }
+        Route::Glossary => return html! { <Learn view={LearnView::Glossary} /> },
+        Route::Review { chapter } => return html! { <Learn view={LearnView::Review(chapter)} /> },
+        Route::Practice => return html! { <Learn view={LearnView::Practice} /> },
+        Route::Write => return html! { <Learn view={LearnView::Editor} /> },
+        _ => return html! { <Learn view={LearnView::Index} /> },
     };
-    html! { <HashRouter><Switch<Route> {render} /></HashRouter> }
+    // The cluster continues to run while the key stays the same.
+    html! { <Page {key} {start} {view} /> }
 }

@@ -1,55 +1,18 @@
-//! The query string of the URL: what is selected, and which records are shown.
-
-use std::collections::BTreeMap;
+//! The query string of the URL: what is selected.
 
 use shore_view::state::{App, Msg, Selection};
 use yew::prelude::*;
-use yew_router::history::{HashHistory, History};
-use yew_router::hooks::use_location;
 
 use super::context::Ui;
+use super::router::{HistoryEntry, current_params, update_params, use_current_route};
 
 const SELECTED: &str = "selected";
-
-pub type QueryParams = BTreeMap<String, String>;
-
-/// The query parameters of the current URL.
-pub fn current_params() -> QueryParams {
-    HashHistory::new().location().query::<QueryParams>().unwrap_or_default()
-}
-
-/// Whether a change of the URL adds an entry to the browser's history.
-#[derive(Clone, Copy, PartialEq)]
-pub enum HistoryEntry {
-    /// The back button undoes the change.
-    Push,
-    /// The back button skips the change.
-    Replace,
-}
-
-/// Changes the query parameters of the current URL.
-pub fn update_params(entry: HistoryEntry, change: impl FnOnce(&mut QueryParams)) {
-    let history = HashHistory::new();
-    let before = current_params();
-    let mut params = before.clone();
-    change(&mut params);
-    if params == before {
-        return;
-    }
-    let path = history.location().path().to_owned();
-    match (entry, params.is_empty()) {
-        (HistoryEntry::Push, true) => history.push(path),
-        (HistoryEntry::Push, false) => history.push_with_query(path, params).unwrap_or_default(),
-        (HistoryEntry::Replace, true) => history.replace(path),
-        (HistoryEntry::Replace, false) => history.replace_with_query(path, params).unwrap_or_default(),
-    }
-}
 
 /// Keeps the selection and the URL in sync, in both directions.
 #[hook]
 pub fn use_selection_in_url(ui: &Ui, app: &App) {
     // Renders again when the URL changes.
-    use_location();
+    use_current_route();
     // The last selection on which the page and the URL agreed.
     let synced = use_mut_ref(|| None::<String>);
     let selected = app.selection.as_ref().and_then(Selection::to_url_param);

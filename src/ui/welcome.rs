@@ -5,12 +5,12 @@ use shore_sim::{Action, NodeAction};
 use shore_view::message::{NodeState, Screen};
 use shore_view::state::{Msg, Tab};
 use yew::prelude::*;
-use yew_router::hooks::use_navigator;
 
 use super::browser;
 use super::context::use_ui;
 use super::icons::{self, icon};
 use super::learn::saved;
+use super::router::{HistoryEntry, navigate};
 use super::site::Route;
 
 const SEEN_KEY: &str = "kafka-shore welcomed";
@@ -31,7 +31,6 @@ pub fn leader(screen: &Screen) -> Option<i32> {
 #[component]
 pub fn Welcome(props: &WelcomeProps) -> Html {
     let ui = use_ui();
-    let navigator = use_navigator().expect("the site has a router");
     let was_seen = use_state(|| browser::is_embedded() || browser::load(SEEN_KEY).is_some());
     if *was_seen {
         return Html::default();
@@ -47,7 +46,7 @@ pub fn Welcome(props: &WelcomeProps) -> Html {
     };
     let learn = close_and(Box::new(move || {
         saved::set_follows_path(true);
-        navigator.push(&Route::Lesson { name: FIRST_LESSON.to_owned() });
+        navigate(&Route::Lesson { name: FIRST_LESSON.to_owned() }, HistoryEntry::Push);
     }));
     let kill = {
         let ui = ui.clone();

@@ -208,7 +208,9 @@ impl WorkerLink {
 
     fn spawn(&self, start: Start) {
         self.stop();
-        let Ok(spawned) = start_worker() else { return self.deliver(Msg::WorkerState(WorkerState::NotLoaded)) };
+        let Ok(spawned) = start_worker(start == Start::Stored) else {
+            return self.deliver(Msg::WorkerState(WorkerState::NotLoaded));
+        };
         let worker = spawned.worker();
         let link = self.weak_self.clone();
         let on_message = Closure::<dyn Fn(MessageEvent)>::new(move |event: MessageEvent| {
@@ -369,13 +371,13 @@ fn stop_suspended_if(applies_to: fn(&Start) -> bool) {
     }
 }
 
-// Defined in www/start_worker.js.
+// Defined in www/workers.js.
 #[wasm_bindgen]
 extern "C" {
     type SpawnedWorker;
 
     #[wasm_bindgen(js_name = startWorker, catch)]
-    fn start_worker() -> Result<SpawnedWorker, JsValue>;
+    fn start_worker(is_for_sandbox: bool) -> Result<SpawnedWorker, JsValue>;
 
     #[wasm_bindgen(method, getter)]
     fn worker(this: &SpawnedWorker) -> Worker;

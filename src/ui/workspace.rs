@@ -111,7 +111,7 @@ fn stage(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
             } else {
                 <Stage screen={screen.clone()} selection={app.selection.clone()} show_internal={app.show_internal}
                     tapes={app.tapes.clone()} jumps={app.jumps} motion={motion.clone()} running={is_running}
-                    is_incident={app.incident.is_some()} topic_choice={app.topic_choice.clone()} />
+                    topic_choice={app.topic_choice.clone()} />
             }
             { system_card(ui, app, &props.start).unwrap_or_default() }
         </>

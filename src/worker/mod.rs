@@ -23,7 +23,7 @@ use std::rc::Rc;
 
 use shore_lesson::Kind;
 use shore_sim::ScriptLine;
-use shore_view::message::{Command, Details, ErrorText, FromWorker, Start, StartError, ToWorker};
+use shore_view::message::{Command, Details, ErrorText, FromWorker, STORE, Start, StartError, ToWorker};
 use shore_web::store::IndexedStore;
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen_futures::spawn_local;
@@ -33,8 +33,9 @@ use replace::Replaced;
 
 const NO_CLUSTER: &str = "No cluster is running.";
 
+/// With `opens_sandbox`, the stored cluster starts at once, while the page still loads its UI.
 #[wasm_bindgen(js_name = runWorker)]
-pub fn start() {
+pub fn start(opens_sandbox: bool) {
     std::panic::set_hook(Box::new(|panic| {
         let trace = format!("{panic}\n{}", stack());
         port::post(&FromWorker::Crashed { trace: trace.into() });
@@ -48,6 +49,9 @@ pub fn start() {
             }
         }
     };
+    if opens_sandbox {
+        worker.receive(ToWorker::Start { store: STORE.into(), start: Start::Stored });
+    }
     port::listen(move |message| worker.receive(message), add_program);
     port::post(&FromWorker::Ready);
 }
@@ -69,6 +73,8 @@ impl Worker {
     fn receive(self: &Rc<Self>, message: ToWorker) {
         let cluster = self.cluster.borrow().clone();
         match (message, cluster) {
+            // The worker has started without this message.
+            (ToWorker::Start { .. }, _) if !self.store.borrow().is_empty() => {}
             (ToWorker::Start { store, start }, _) => {
                 *self.store.borrow_mut() = store;
                 self.is_temporary.set(matches!(

@@ -215,7 +215,7 @@ pub fn wall_time_now() -> WallTime {
     WallTime::from_millis(js_sys::Date::now() as i64)
 }
 
-/// The URL of the page's directory. A worker only knows the URL of its own script: `DIRECTORY/assets-HASH/SCRIPT`.
+/// The URL of the page's directory. A worker only knows the URL of its own script: `DIRECTORY/assets/SCRIPT`.
 fn page_url() -> String {
     let url = port::scope().location().href();
     format!("{}/", url.rsplitn(3, '/').last().unwrap_or_default())

@@ -146,12 +146,8 @@ test('an incident hides its fault until it is named, and ends with a post-mortem
   await incident.getByText('The disk of broker 2 becomes slow').waitFor(TEST_TIMEOUT);
   await page.getByRole('article', { name: 'Broker 2' }).getByText('slow disk').first().waitFor();
   await button(page, 'Broker 2').click();
-  await openGroup(page, 'Faults');
-  await panel(page)
-    .getByRole('radio', { name: /^Normal/i })
-    .click();
-  await page.keyboard.press('Escape');
   await setSpeed(page, 10);
+  for (const name of ['Stop cleanly', 'Install an empty disk', 'Start']) await button(panel(page), name).click();
   await incident.getByText('The cluster is healthy again').waitFor(TEST_TIMEOUT);
   await assertAccessible(page, 'a post-mortem');
   await button(incident, 'Another incident').click();

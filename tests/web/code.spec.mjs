@@ -87,7 +87,7 @@ test('a missing URL and a missing partition get a hint', { tag: '@long' }, async
   await waitForOutput(page, 'Hint: The topic orders has no partition 70.');
 });
 
-test('the editor is loaded when it is opened, and keeps its programs', { tag: '@long' }, async ({ page, assets }) => {
+test('the editor is loaded when it is opened, and keeps its programs', { tag: '@long' }, async ({ page }) => {
   const loaded = [];
   page.on('request', (request) => request.url().includes('/code/') && loaded.push(request.url()));
   await page.goto(SANDBOX);
@@ -96,7 +96,7 @@ test('the editor is loaded when it is opened, and keeps its programs', { tag: '@
   await showEditor(page);
   await editor(page).waitFor();
   await waitForFocus(page, 'Code');
-  assert.deepEqual(loaded, [`${assets}code/pane.js`]);
+  assert.match(loaded.join(), /^[^,]*\/pane-\w+\.js$/);
 
   await add(page, 'Empty program');
   await press(page, 'Run');
@@ -340,7 +340,7 @@ test('a program keeps up with a fast cluster that loses a broker', { tag: '@long
   });
 });
 
-test('a program reaches nothing but the cluster', async ({ page, context, baseURL, assets, allowErrors }) => {
+test('a program reaches nothing but the cluster', async ({ page, context, baseURL, allowErrors }) => {
   allowErrors();
   let connections = 0;
   const headers = { 'access-control-allow-origin': '*', 'content-type': 'text/javascript', connection: 'close' };
@@ -400,7 +400,7 @@ test('a program reaches nothing but the cluster', async ({ page, context, baseUR
   assert.equal(connections, 0);
 
   // Outside of a sandbox, the frame starts no worker. Its listener would be called before the one of this test.
-  const direct = await open(context, `${assets}code/sandbox.html`);
+  const direct = await open(context, await page.evaluate(() => assetUrl('code/sandbox.html')));
   const workers = await direct.evaluate(async () => {
     let workers = 0;
     globalThis.Worker = class {

@@ -25,7 +25,7 @@ test('the index searches titles, terms and configs', async ({ page }) => {
 
 test('terms in a lesson and on the stage open the glossary', async ({ page }) => {
   const loaded = [];
-  page.on('request', (request) => request.url().endsWith('lessons.txt') && loaded.push(request.url()));
+  page.on('request', (request) => request.url().includes('/lessons-') && loaded.push(request.url()));
   await page.goto('#/');
   await waitForNewRecords(page);
   assert.deepEqual(loaded, [], 'the texts load when they are needed');
@@ -77,11 +77,11 @@ test('the path skips lessons that a chapter has, and a wrong prediction comes ba
   await lesson(page).getByRole('radio', { name: 'None' }).check();
   await press('Show me');
   await press('Next');
-  assert.match(await link('Next lesson').getAttribute('href'), /committed-offsets$/);
+  assert.match(await link('Next lesson').getAttribute('href'), /committed-offsets\/$/);
   await lesson(page).getByLabel('Client library').selectOption('kafkajs');
   await link('Learn').click();
   await link(/^Consumers/, page.getByRole('region', { name: 'Basics' })).click();
-  assert.match(await link('Next lesson').getAttribute('href'), /asynchronous-services$/);
+  assert.match(await link('Next lesson').getAttribute('href'), /asynchronous-services\/$/);
   // The choice of the library is kept too.
   await lesson(page)
     .getByRole('row', { name: /^fromBeginning for auto\.offset\.reset.*false$/ })

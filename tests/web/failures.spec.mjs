@@ -10,6 +10,8 @@ import {
   chooseInAdd,
   chooseInCluster,
   confirmReset,
+  EMPTY_CLUSTER,
+  topic,
   download,
   fill,
   highWatermarks,
@@ -113,7 +115,6 @@ test('a tab that outlives its build asks for a reload instead of mixing two buil
   page,
   context,
   baseURL,
-  assets,
   allowErrors,
 }) => {
   allowErrors();
@@ -122,14 +123,13 @@ test('a tab that outlives its build asks for a reload instead of mixing two buil
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   // A cache can mix builds only if they share a URL.
-  assert.match(assets, /\/assets-[0-9a-f]{16}\/$/);
   assert.deepEqual(
-    requested.filter((file) => !file.startsWith(assets)),
+    requested.filter((file) => !/-[0-9a-f]{12}\.\w+$|manifest\.json$/.test(file)),
     [baseURL],
   );
 
   // A deployment removes the files of the old build.
-  await context.route(`${assets}**`, (route) => route.fulfill({ status: 404 }));
+  await context.route('**/assets/**', (route) => route.fulfill({ status: 404 }));
   const seen = await highWatermarks(page);
   await crashWorker(page);
   await page.getByRole('heading', { name: 'The cluster program could not be loaded' }).waitFor();
@@ -142,8 +142,12 @@ test('commands wait until the cluster has started, and fail if it cannot start',
   context,
 }) => {
   const openWithHeldDownload = async () => {
-    const request = new Promise((resolve) => context.route(WORKER_WASM, resolve, { times: 1 }));
-    const page = await open(context, SANDBOX);
+    // The first cluster of a tab starts behind the loading screen.
+    const page = await open(context, EMPTY_CLUSTER);
+    await topic(page, 'orders').waitFor();
+    const request = new Promise((resolve) => context.route(WORKER_LOADER, resolve, { times: 1 }));
+    await page.getByRole('link', { name: 'Sandbox' }).click();
+    await request;
     await showTab(page, 'Terminal');
     await page.getByRole('textbox', { name: 'Command in terminal 1' }).fill('echo early');
     await page.keyboard.press('Enter');
@@ -173,9 +177,9 @@ test('a failed download of the cluster program can be retried', { tag: '@long' }
   allowErrors();
   await context.route(WORKER_WASM, (route) => route.fulfill({ status: 404 }));
   await page.goto(SANDBOX);
-  await page.getByRole('heading', { name: 'The cluster program could not be loaded' }).waitFor();
+  await page.getByRole('alert').getByText('The cluster could not be loaded').waitFor();
   await context.unrouteAll();
-  await page.getByRole('button', { name: 'Reload' }).click();
+  await page.getByRole('button', { name: 'Try again' }).click();
   await waitForNewRecords(page);
 });
 
@@ -245,7 +249,7 @@ test('shore serve runs on a saved copy', async ({ page }) => {
 });
 
 test('without IndexedDB the cluster runs in memory', { tag: '@long' }, async ({ page, context }) => {
-  await context.route(`**/${WORKER_LOADER}`, async (route) => {
+  await context.route(WORKER_LOADER, async (route) => {
     const response = await route.fetch();
     const removeIndexedDb = "Object.defineProperty(self, 'indexedDB', { value: undefined });";
     await route.fulfill({ response, body: `${removeIndexedDb}\n${await response.text()}` });

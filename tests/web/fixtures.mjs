@@ -7,12 +7,12 @@ import { TARGET } from '../oracle/brokers.mjs';
 import { waitForFreeStore } from './page.mjs';
 import { serve } from './server.mjs';
 
-const PAGE_FOLDER = resolve(process.env.SHORE_PAGE ?? join(TARGET, 'page'));
+export const PAGE_FOLDER = resolve(process.env.SHORE_PAGE ?? join(TARGET, 'page'));
 
 /** Matches the URL of the wasm that runs the cluster. */
-export const WORKER_WASM = '**/page-core_bg.wasm';
-/** The script that starts the cluster's worker, in the folder of the assets. */
-export const WORKER_LOADER = 'worker_loader.js';
+export const WORKER_WASM = '**/page-core_bg-*.wasm';
+/** Matches the URL of the script that starts the cluster's worker. */
+export const WORKER_LOADER = '**/worker_loader-*.js';
 
 export const test = base.extend({
   /** The server and the browser of a Playwright worker. `clear` removes what a test has left behind. */
@@ -21,7 +21,13 @@ export const test = base.extend({
       const { url, close } = await serve(PAGE_FOLDER, { 'cache-control': 'max-age=3600' });
       const { viewport, reducedMotion, actionTimeout } = project.use;
       // Only a persistent context has IndexedDB and the HTTP cache on disk, as a visitor's browser does.
-      const context = await playwright.chromium.launchPersistentContext('', { baseURL: url, viewport, reducedMotion });
+      const context = await playwright.chromium.launchPersistentContext('', {
+        baseURL: url,
+        viewport,
+        reducedMotion,
+        // A service worker would hide requests from the tests.
+        serviceWorkers: 'block',
+      });
       context.setDefaultTimeout(actionTimeout);
       let cacheTab = await openCacheTab(context, url);
       const clear = async () => {
@@ -47,9 +53,6 @@ export const test = base.extend({
   },
 
   baseURL: ({ site }, use) => use(site.url),
-
-  /** The URL of the folder with all files but index.html. */
-  assets: ({ baseURL }, use) => use(`${baseURL}${findAssetsFolder()}/`),
 
   /** An uncaught exception or a console error in any tab fails the test, unless the test calls this function. */
   allowErrors: [
@@ -79,19 +82,14 @@ export async function takePicture(page, name, options) {
  * code for the same bytes, so each function is compiled once for all tests.
  */
 async function openCacheTab(context, url) {
-  const assets = findAssetsFolder();
-  const files = readdirSync(join(PAGE_FOLDER, assets)).filter((name) => name.endsWith('.wasm'));
+  const files = readdirSync(join(PAGE_FOLDER, 'assets')).filter((name) => name.endsWith('.wasm'));
   const tab = await context.newPage();
   await tab.goto(`${url}?embed`);
   await tab.evaluate(
     async (paths) => {
       globalThis.modules = await Promise.all(paths.map((path) => WebAssembly.compileStreaming(fetch(path))));
     },
-    files.map((name) => `${assets}/${name}`),
+    files.map((name) => `assets/${name}`),
   );
   return tab;
-}
-
-function findAssetsFolder() {
-  return readdirSync(PAGE_FOLDER).find((name) => name.startsWith('assets-'));
 }

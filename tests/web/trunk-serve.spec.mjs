@@ -7,12 +7,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { test } from '@playwright/test';
 import { freePort } from '../oracle/brokers.mjs';
-import { WORKER_LOADER } from './fixtures.mjs';
 import { showEditor, until, waitForNewRecords } from './page.mjs';
 
 const BUILD_TIMEOUT = 900_000;
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-const NEW_FILE = join(ROOT, 'www/written-by-a-test.txt');
+const NEW_FILE = join(ROOT, 'code/samples/written-by-a-test.ts');
 
 test('trunk serve shows the page, and builds it once after a change', async ({ page }) => {
   test.setTimeout(2 * BUILD_TIMEOUT);
@@ -33,19 +32,20 @@ test('trunk serve shows the page, and builds it once after a change', async ({ p
     await waitForNewRecords(page);
 
     const reloaded = page.waitForEvent('load', { timeout: BUILD_TIMEOUT });
-    const assetsUrl = () => page.evaluate(() => new URL('.', document.scripts[0].src).href);
-    const oldAssets = await assetsUrl();
-    writeFileSync(NEW_FILE, 'a change');
+    const urls = () => page.evaluate(() => ({ editor: assetUrl('code/pane.js'), core: assetUrl('page-core_bg.wasm') }));
+    const before = await urls();
+    writeFileSync(NEW_FILE, '// a new sample');
     await reloaded;
-    const newAssets = await assetsUrl();
-    assert.notEqual(newAssets, oldAssets, 'each build has its own URLs');
-    assert.equal(await (await fetch(`${newAssets}written-by-a-test.txt`)).text(), 'a change');
-    assert.equal((await fetch(oldAssets + WORKER_LOADER)).status, 404);
+    const after = await urls();
+    assert.equal(after.core, before.core, 'an unchanged asset keeps its URL');
+    assert.match(await (await fetch(after.editor)).text(), /a new sample/);
+    assert.equal((await fetch(before.editor)).status, 404);
     await waitForNewRecords(page);
     await showEditor(page);
     await page.locator('.cm-editor').waitFor();
     assert.equal(count('starting build'), 2, 'one build at the start, and one for the change');
     assert.deepEqual(errors, []);
+    assert.deepEqual(await page.evaluate(() => navigator.serviceWorker.getRegistrations()), []);
   } catch (error) {
     console.log(log);
     throw error;

@@ -18,6 +18,8 @@ pub enum Figure {
     Bytes(String),
     /// A subject of the schema registry.
     Subject(String),
+    /// The writer and reader schemas of the clients.
+    Schemas,
     /// The Flow view.
     Flow(FlowFocus),
 }
@@ -77,15 +79,18 @@ impl Figure {
             ["flow", id] => Ok(Some(Self::Flow(FlowFocus::Operators(id.to_owned())))),
             ["flow", id, "time"] => Ok(Some(Self::Flow(FlowFocus::Time(id.to_owned(), 0)))),
             ["flow", id, "tasks"] => Ok(Some(Self::Flow(FlowFocus::Tasks(id.to_owned())))),
+            ["schemas"] => Ok(Some(Self::Schemas)),
             ["rebalances"] => Ok(Some(Self::Rebalances)),
             ["assignment", group] => Ok(Some(Self::Assignment(group.to_owned()))),
             ["segments", topic] => Ok(Some(Self::Segments(topic.to_owned()))),
             ["bytes", topic] => Ok(Some(Self::Bytes(topic.to_owned()))),
             ["subject", name] => Ok(Some(Self::Subject(name.to_owned()))),
             ["sequence", ref options @ ..] => Ok(Some(Self::Sequence(SequenceFilter::parse(options)?))),
-            _ => Err("write none, flow, rebalances, \"assignment GROUP\", \"segments TOPIC\", \"bytes TOPIC\", \
+            _ => Err(
+                "write none, flow, rebalances, schemas, \"assignment GROUP\", \"segments TOPIC\", \"bytes TOPIC\", \
                       \"subject NAME\" or \"sequence from=shop api=Produce last=3\""
-                .to_owned()),
+                    .to_owned(),
+            ),
         }
     }
 }

@@ -1,15 +1,14 @@
 //! The gallery of examples.
 
-use gloo::utils::window;
 use shore_view::examples::{EMPTY_CLUSTER, EXAMPLES, Example};
 use shore_view::message::Command;
 use shore_view::state::Msg;
 use yew::prelude::*;
-use yew_router::Routable;
 
 use super::frame::Frame;
 use crate::ui::context::Ui;
 use crate::ui::icons::{self, icon};
+use crate::ui::router::{HistoryEntry, Location, navigate};
 use crate::ui::site::Route;
 
 pub fn gallery(ui: &Ui, is_stored: bool) -> Html {
@@ -50,13 +49,11 @@ pub fn on_open_example(ui: &Ui, script: &'static str, is_stored: bool) -> Callba
         if is_stored {
             return ui.command(Command::Replace(Some(script.into())));
         }
-        let location = window().location();
-        let hash = format!("#{}", Route::shared(3, script).to_path());
-        let is_open_already = location.hash().is_ok_and(|current| current.split('?').next() == Some(&hash));
-        if is_open_already {
+        let route = Route::shared(3, script);
+        if Location::current().route == route {
             ui.command(Command::Reset);
         } else {
-            let _ = location.set_hash(&hash);
+            navigate(&route, HistoryEntry::Push);
         }
     })
 }

@@ -5,11 +5,11 @@ use std::rc::Rc;
 use shore_view::message::Share;
 use shore_view::text;
 use yew::prelude::*;
-use yew_router::components::Link;
 
 use super::frame::Frame;
 use crate::ui::browser;
-use crate::ui::site::{Route, use_current_route};
+use crate::ui::router::{Link, use_current_route};
+use crate::ui::site::Route;
 
 /// Chat and mail programs cut longer links. In base64, this is 8,000 characters.
 const MAX_LINK_BYTES: usize = 6_000;
@@ -81,7 +81,7 @@ fn unrecorded_run(share: &Share, reason: &str) -> Html {
     html! {
         <>
             <p>{ format!("This run cannot be replayed, because {reason}. To get a link, start a new run.") }</p>
-            <p><Link<Route> classes="button" to={new_run}>{ "Start a new run from a seed" }</Link<Route>></p>
+            <p><Link classes="button" to={new_run}>{ "Start a new run from a seed" }</Link></p>
         </>
     }
 }

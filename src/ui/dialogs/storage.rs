@@ -6,11 +6,11 @@ use shore_view::message::{Command, Storage};
 use shore_view::state::Msg;
 use shore_view::text;
 use yew::prelude::*;
-use yew_router::hooks::use_navigator;
 
 use super::frame::Frame;
 use crate::ui::browser;
 use crate::ui::context::{Ui, use_ui};
+use crate::ui::router::{HistoryEntry, navigate};
 use crate::ui::site::Route;
 
 #[derive(PartialEq, Properties)]
@@ -21,8 +21,7 @@ pub struct StorageProps {
 #[component]
 pub fn StorageDialog(StorageProps { storage }: &StorageProps) -> Html {
     let ui = use_ui();
-    let navigator = use_navigator().expect("the site has a router");
-    let open_file = browser::on_file_chosen(move |bytes| navigator.push(&Route::run_from_file(bytes)));
+    let open_file = browser::on_file_chosen(move |bytes| navigate(&Route::run_from_file(bytes), HistoryEntry::Push));
     let close_and = |action: fn(&Ui)| {
         let ui = ui.clone();
         Callback::from(move |_| {

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use gloo::events::EventListener;
 use gloo::utils::window;
 use js_sys::Function;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use shore_lesson::LessonText;
 use shore_lesson::challenge::{ChallengeText, ProgramLine, ProgramLineKind};
 use shore_sim::{Action, TerminalAction};
@@ -18,6 +18,7 @@ use web_sys::{Element, MessageEvent, Worker};
 use yew::prelude::*;
 
 use self::topology::{saved_configs, send_command};
+use super::browser::to_js;
 use super::context::{Ui, use_ui};
 use super::learn::challenge::replayed_output;
 
@@ -162,10 +163,6 @@ fn handle_event(ui: &Ui, owner: &CodeOwner, event: CodeEvent) {
         _ => return,
     };
     ui.send(Msg::Challenge(message));
-}
-
-pub fn to_js(value: &impl Serialize) -> JsValue {
-    serde_wasm_bindgen::to_value(value).expect("plain data can always be converted")
 }
 
 /// Runs a file for a terminal, or stops the process if there is no file. `report` gets the program's output.

@@ -11,7 +11,7 @@ use wasm_bindgen::prelude::*;
 use web_sys::Element;
 use yew::prelude::*;
 
-use super::to_js;
+use crate::ui::browser::to_js;
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::elements::slim_button;
 use crate::ui::flow::tasks::{application_buttons, instance};

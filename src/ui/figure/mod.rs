@@ -1,6 +1,7 @@
 //! The large figure of a lesson, which takes the place of the brokers.
 
 mod assignment;
+mod client_schemas;
 mod rebalances;
 mod segments;
 mod sequence;
@@ -21,6 +22,7 @@ const REFRESH_MILLIS: u64 = 200;
 pub fn figure(ui: &Ui, app: &App, figure: &Figure) -> Html {
     let drawing = match figure {
         Figure::Flow(_) => return Html::default(),
+        Figure::Schemas => client_schemas::figure(ui, &app.screen),
         Figure::Rebalances => rebalances::timelines(&app.screen, &ui.guide),
         Figure::Assignment(group) => assignment::figure(&app.screen, group),
         Figure::Sequence(filter) => sequence_diagram(app, filter.clone(), false),
@@ -48,7 +50,9 @@ pub fn figure(ui: &Ui, app: &App, figure: &Figure) -> Html {
 fn item_buttons(ui: &Ui, app: &App) -> Vec<Html> {
     let screen = &app.screen;
     let mut items = Vec::new();
-    for name in screen.producers.iter().filter(|it| !it.topic.is_empty()).map(|it| it.name.clone()) {
+    let draws_producers = app.figure() == Some(&Figure::Schemas);
+    for name in screen.producers.iter().filter(|it| !it.topic.is_empty() && !draws_producers).map(|it| it.name.clone())
+    {
         items.push((format!("Producer {name}"), format!("client:{name}"), Selection::Producer { name }));
     }
     if matches!(app.figure(), Some(Figure::Segments(_))) {

@@ -62,7 +62,7 @@ pub fn FlowView(props: &FlowViewProps) -> Html {
                         { tasks::table(&ui, application) }
                     }
                     { application.filter(|_| has_figure).map(|application| nodes::failure(&ui, application)) }
-                    { nodes::layers(&ui, state, &flow.layers) }
+                    { nodes::graph(&ui, state, &flow) }
                     { flow.workers.as_ref().map(|workers| connect::workers(&ui, workers)) }
                     if flow.omitted_topics > 0 {
                         <p class="muted">

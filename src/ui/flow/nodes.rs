@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_view::message::{
-    Application, ClientNode, FlowFocus, FlowNode, Layers, NodeContent, OperatorNode, StoreRow, StoreRows,
+    Application, ClientNode, Flow, FlowFocus, FlowNode, Layers, NodeContent, OperatorNode, StoreRow, StoreRows,
 };
 use shore_view::state::{FlowMsg, FlowState, Msg, Selection};
 use shore_view::text;
@@ -17,7 +17,27 @@ use crate::ui::context::Ui;
 use crate::ui::elements::{select_button, slim_button};
 use crate::ui::record_text;
 
-pub fn layers(ui: &Ui, state: &FlowState, layers: &Layers) -> Html {
+/// Topics without edges stand below the graph. Edges that passed behind one would seem to end there.
+pub fn graph(ui: &Ui, state: &FlowState, flow: &Flow) -> Html {
+    let is_unconnected = |node: &mut FlowNode| {
+        let has_edge = flow.edges.iter().any(|edge| edge.path.contains(&node.id));
+        flow.focus == FlowFocus::Cluster && matches!(node.content, NodeContent::Topic(_)) && !has_edge
+    };
+    let mut connected = flow.layers.clone();
+    let unconnected: Vec<FlowNode> =
+        connected.iter_mut().flat_map(|layer| layer.extract_if(.., is_unconnected)).collect();
+    connected.retain(|layer| !layer.is_empty());
+    html! {
+        <>
+            { layers(ui, state, &connected) }
+            if !unconnected.is_empty() {
+                <div class="unconnected">{ for unconnected.iter().map(|it| node(ui, state, it)) }</div>
+            }
+        </>
+    }
+}
+
+fn layers(ui: &Ui, state: &FlowState, layers: &Layers) -> Html {
     let layer = |(index, nodes): (usize, &Vec<FlowNode>)| {
         html! { <div key={index} class="layer">{ for nodes.iter().map(|it| node(ui, state, it)) }</div> }
     };

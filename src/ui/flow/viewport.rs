@@ -137,7 +137,8 @@ fn node_ids(flow: &Flow) -> Vec<Rc<str>> {
 pub fn on_pan_start(viewport: &NodeRef) -> Callback<PointerEvent> {
     let viewport = viewport.clone();
     Callback::from(move |event: PointerEvent| {
-        let is_background = event.target_unchecked_into::<Element>().matches(".flow, .layers, .layer") == Ok(true);
+        let is_background =
+            event.target_unchecked_into::<Element>().matches(".flow, .layers, .layer, .unconnected") == Ok(true);
         let is_main_button = event.pointer_type() == "mouse" && event.button() == 0;
         if let Some(viewport) = viewport.cast::<Element>().filter(|_| is_background && is_main_button) {
             event.prevent_default();

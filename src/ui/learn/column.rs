@@ -8,13 +8,12 @@ use shore_sim::{Action, ClockAction};
 use shore_view::message::{Command, LessonProgress, Start};
 use shore_view::state::{App, Msg, Notes, WorkerState};
 use yew::prelude::*;
-use yew_router::components::Link;
 
 use super::callouts::use_callouts;
 use super::challenge::{ChallengeColumn, cluster_summary};
 use super::course::use_course;
 use super::incident::IncidentColumn;
-use super::markdown::{Markdown, inline};
+use super::markdown::{Markdown, inline, split_detail};
 use super::production::InProduction;
 use super::{path, practice, saved};
 use crate::ui::browser::{self, reveal_all};
@@ -22,6 +21,7 @@ use crate::ui::context::{Ui, use_ui};
 use crate::ui::editor;
 use crate::ui::elements::on_toggle;
 use crate::ui::icons::{self, icon};
+use crate::ui::router::Link;
 use crate::ui::site::Route;
 
 #[derive(PartialEq, Properties)]
@@ -136,21 +136,17 @@ fn Column(props: &Props) -> Html {
         <section {class} aria-label="Lesson">
             { header(&ui, props, course.as_deref(), &is_folded, heading) }
             <div key={index} class="lesson-body" tabindex="0" role="group" aria-label="Text">
-                { step.is_none().then(|| success_note("You have finished this lesson".to_owned())) }
                 { earlier.map(|(prediction, chosen)| prediction_result(prediction, chosen)) }
                 if index < *furthest.borrow() {
                     <p class="hint muted">
                         { "The cluster has moved on since this step. Its figures are from back then." }
                     </p>
                 }
-                if step.is_none() {
-                    <h3>{ "What happened" }</h3>
-                }
-                <div class="prose"><Markdown text={report.pages[index].text.clone()} /></div>
                 if let Some(step) = step {
+                    <div class="prose"><Markdown text={report.pages[index].text.clone()} /></div>
                     { prediction_form(&ui, props, step) }
                 } else {
-                    <InProduction lesson={lesson.clone()} />
+                    { ending(lesson, &report.pages[index].text) }
                 }
             </div>
             if let Some(step) = step.filter(|_| !props.awaits_prediction) {
@@ -158,6 +154,25 @@ fn Column(props: &Props) -> Html {
             }
             <footer>{ buttons(&ui, props, course.as_deref()) }</footer>
         </section>
+    }
+}
+
+fn ending(lesson: &Rc<LessonText>, outcome: &str) -> Html {
+    let (findings, outcome_detail) = split_detail(outcome);
+    let (_, advice_detail) = split_detail(&lesson.advice);
+    let detail = format!("{outcome_detail}\n\n{advice_detail}");
+    html! {
+        <>
+            <h3>{ "What happened" }</h3>
+            <div class="prose findings"><Markdown text={findings.to_owned()} /></div>
+            <InProduction lesson={lesson.clone()} />
+            if !detail.trim().is_empty() {
+                <details class="more-settings" ontoggle={|_| reveal_all(".lesson details[open]")}>
+                    <summary>{ "More detail" }</summary>
+                    <div><div class="prose"><Markdown text={detail} /></div></div>
+                </details>
+            }
+        </>
     }
 }
 
@@ -184,7 +199,7 @@ fn header(ui: &Ui, props: &Props, course: Option<&Course>, is_folded: &UseStateH
             { start_over_button(start_over(ui, props)) }
             { sheet_toggle(is_folded) }
             <h2 tabindex="-1" ref={heading}>{ &lesson.header.title }</h2>
-            <p class="question muted">{ &lesson.header.question }</p>
+            <p class="question muted" hidden={props.index == lesson.steps.len()}>{ &lesson.header.question }</p>
             <div class="steps" aria-hidden="true">{ for (0..lesson.steps.len()).map(step_mark) }</div>
         </header>
     }
@@ -378,5 +393,5 @@ fn next_link(course: &Course, name: &str) -> Html {
         Some((chapter, None)) => (Route::Review { chapter }, "Chapter review"),
         None => (Route::Learn, "All lessons"),
     };
-    html! { <Link<Route> {to} classes="button primary next">{ label }</Link<Route>> }
+    html! { <Link {to} classes="button primary next">{ label }</Link> }
 }

@@ -38,7 +38,7 @@ async fn load() -> Result<Rc<Course>, String> {
     Ok(course)
 }
 
-// Defined in www/app_loader.js.
+// Defined in www/assets.js.
 #[wasm_bindgen]
 extern "C" {
     #[wasm_bindgen(js_name = fetchLessons, catch)]

@@ -10,15 +10,15 @@ use shore_view::message::{ChallengeUpdate, ErrorText, FromWorker, Solution, Star
 use shore_view::state::{Msg, WorkerState};
 use web_sys::HtmlTextAreaElement;
 use yew::prelude::*;
-use yew_router::components::Link;
 
 use super::SHARED_LESSON_PREFIX;
 use super::challenge::use_test_workers;
-use crate::ui::app::STORE;
 use crate::ui::browser;
 use crate::ui::dialogs::CopyField;
+use crate::ui::router::Link;
 use crate::ui::site::Route;
 use crate::ui::worker_link::WorkerLink;
+use shore_view::message::STORE;
 
 const DRAFT_KEY: &str = "kafka-shore draft";
 
@@ -104,7 +104,7 @@ pub fn Editor(props: &EditorProps) -> Html {
                     <button class="button" onclick={save}>{ "Save as a file" }</button>
                     { examples }
                     if *check == Check::Passed {
-                        <Link<Route> to={route.clone()} classes="button">{ "Open the lesson" }</Link<Route>>
+                        <Link to={route.clone()} classes="button">{ "Open the lesson" }</Link>
                     }
                 </div>
                 { check_result(&check, &route) }

@@ -6,11 +6,11 @@ use std::rc::Rc;
 use shore_base::SmallSort;
 use shore_lesson::{Course, Term};
 use yew::prelude::*;
-use yew_router::components::Link;
 
 use super::course::use_course;
 use super::markdown::inline;
 use crate::ui::browser;
+use crate::ui::router::Link;
 use crate::ui::site::Route;
 
 #[derive(PartialEq, Properties)]
@@ -50,7 +50,7 @@ pub fn definitions(course: &Course, terms: &[&Term]) -> Html {
 fn lesson_link(course: &Course, term: &Term) -> Html {
     let Some(entry) = course.lesson(&term.lesson).filter(|_| !browser::is_embedded()) else { return Html::default() };
     let route = Route::Lesson { name: entry.name.clone() };
-    html! { <Link<Route> classes="more" to={route}>{ "Lesson: " }{ &entry.header.title }</Link<Route>> }
+    html! { <Link classes="more" to={route}>{ "Lesson: " }{ &entry.header.title }</Link> }
 }
 
 #[derive(PartialEq, Properties)]

@@ -8,7 +8,6 @@ use shore_view::message::{Start, ToWorker};
 use shore_view::state::{IncidentState, Notes};
 use shore_view::text;
 use yew::prelude::*;
-use yew_router::prelude::*;
 
 use super::challenge::{Verdict, step, verdict_row, with_unit};
 use super::column::{on_note, sheet_toggle, success_note};
@@ -17,6 +16,7 @@ use super::markdown::{Markdown, inline};
 use super::{SHARED_LESSON_PREFIX, saved};
 use crate::ui::browser::reveal_all;
 use crate::ui::context::{Ui, use_ui};
+use crate::ui::router::{HistoryEntry, Link, navigate};
 use crate::ui::site::Route;
 
 #[derive(PartialEq, Properties)]
@@ -40,7 +40,6 @@ enum Phase {
 pub fn IncidentColumn(props: &Props) -> Html {
     let ui = use_ui();
     let course = use_course(true).and_then(Result::ok);
-    let navigator = use_navigator().expect("the site has a router");
     let is_folded = use_state_eq(|| false);
     let choice = use_state_eq(|| None);
     let IncidentState { text, post_mortem, .. } = &*props.state;
@@ -96,7 +95,7 @@ pub fn IncidentColumn(props: &Props) -> Html {
                     { for shown_hints.iter().map(|hint| html! { <p class="hint">{ inline(hint) }</p> }) }
                 </div>
             </div>
-            <footer>{ buttons(&ui, props, phase, *choice, navigator) }</footer>
+            <footer>{ buttons(&ui, props, phase, *choice) }</footer>
         </section>
     }
 }
@@ -192,9 +191,9 @@ fn post_mortem(ui: &Ui, state: &IncidentState, course: Option<&Course>) -> Html 
                 <h3>{ "In production" }</h3>
                 <div class="prose"><Markdown text={text.advice.clone()} /></div>
                 if let Some(lesson) = course.and_then(|course| course.lesson(&text.lesson)) {
-                    <Link<Route> to={Route::Lesson { name: lesson.name.clone() }}>
+                    <Link to={Route::Lesson { name: lesson.name.clone() }}>
                         { format!("Lesson: {}", lesson.header.title) }
-                    </Link<Route>>
+                    </Link>
                 }
             </section>
         </>
@@ -202,7 +201,7 @@ fn post_mortem(ui: &Ui, state: &IncidentState, course: Option<&Course>) -> Html 
 }
 
 /// The buttons keep their elements in all phases, so that they keep the focus.
-fn buttons(ui: &Ui, props: &Props, phase: Phase, choice: Option<usize>, navigator: Navigator) -> Html {
+fn buttons(ui: &Ui, props: &Props, phase: Phase, choice: Option<usize>) -> Html {
     let button = |class: &'static str, label: &'static str, onclick: Option<Callback<MouseEvent>>| {
         html! { <button {class} aria-disabled={onclick.is_none().to_string()} {onclick}>{ label }</button> }
     };
@@ -214,7 +213,7 @@ fn buttons(ui: &Ui, props: &Props, phase: Phase, choice: Option<usize>, navigato
         button("button primary next", "Name the cause", name_cause)
     } else {
         let class = if phase == Phase::PostMortem { "button primary next" } else { "button next" };
-        let next = on_next(props, navigator);
+        let next = on_next(props);
         let question = ["Leave this incident?", "This discards your repairs so far.", "Leave"];
         let onclick = if phase == Phase::PostMortem { next.reform(drop) } else { ui.on_confirmed(question, next) };
         button(class, "Another incident", Some(onclick))
@@ -248,13 +247,13 @@ fn on_undo(ui: &Ui, props: &Props) -> Callback<MouseEvent> {
 }
 
 /// Opens the next seed, and deletes this seed's saved state.
-fn on_next(props: &Props, navigator: Navigator) -> Callback<()> {
+fn on_next(props: &Props) -> Callback<()> {
     let name = props.name.clone();
     let seed = props.state.text.seed;
     Callback::from(move |_| {
         saved::set_run(&name, None);
         saved::set_notes(&name, &Notes::default());
-        navigator.push(&route(&name, seed.wrapping_add(1)));
+        navigate(&route(&name, seed.wrapping_add(1)), HistoryEntry::Push);
     })
 }
 
@@ -266,10 +265,9 @@ pub struct ChooseSeedProps {
 /// Adds a seed to the URL of an incident: that of the learner's last incident, or else a random one.
 #[component]
 pub fn ChooseSeed(props: &ChooseSeedProps) -> Html {
-    let navigator = use_navigator().expect("the site has a router");
     use_effect_with(props.name.clone(), move |name| {
         let seed = saved::incident_seed().unwrap_or_else(|| (js_sys::Math::random() * 10_000.0) as u32);
-        navigator.replace(&route(name, seed));
+        navigate(&route(name, seed), HistoryEntry::Replace);
     });
     Html::default()
 }

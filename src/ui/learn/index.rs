@@ -7,11 +7,11 @@ use shore_lesson::{Chapter, Course, Entry, Kind};
 use shore_view::text;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
-use yew_router::components::Link;
 
 use super::{glossary, path, practice, saved};
 use crate::ui::browser;
 use crate::ui::icons::{self, icon};
+use crate::ui::router::Link;
 use crate::ui::site::Route;
 
 /// The file lists the finished lessons and reviews, one per line, and then the cards for practice.
@@ -45,7 +45,7 @@ pub fn Index(props: &IndexProps) -> Html {
                 <div><h2>{ "Learn Kafka on a running cluster" }</h2></div>
                 <input type="search" aria-label="Search" placeholder="Search terms, symptoms, configs"
                     value={(*search).clone()} {oninput} />
-                <Link<Route> to={Route::Glossary} classes="more">{ "Glossary" }</Link<Route>>
+                <Link to={Route::Glossary} classes="more">{ "Glossary" }</Link>
             </header>
             if search.trim().is_empty() {
                 <div class="up-next">{ path::card(course, &finished) }{ practice::card(course) }</div>
@@ -57,7 +57,7 @@ pub fn Index(props: &IndexProps) -> Html {
                     <label class="button plain slim">
                         { "Load from a file" }<input class="sr-only" type="file" accept=".txt" onchange={load} />
                     </label>
-                    <Link<Route> to={Route::Write} classes="button plain slim">{ "Write your own lesson" }</Link<Route>>
+                    <Link to={Route::Write} classes="button plain slim">{ "Write your own lesson" }</Link>
                 </div>
             } else {
                 { results(course, &search, &finished) }
@@ -88,9 +88,9 @@ fn chapter(number: usize, chapter: &Chapter, finished: &[String]) -> Html {
             </header>
             <ol>{ for chapter.lessons.iter().map(|entry| lesson(entry, finished)) }</ol>
             <footer>
-                <Link<Route> to={Route::Review { chapter: chapter.id }}>
+                <Link to={Route::Review { chapter: chapter.id }}>
                     { is_reviewed.then(|| icon(icons::CHECK)) }{ "Review" }{ done_note(is_reviewed) }
-                </Link<Route>>
+                </Link>
                 if !chapter.challenges.is_empty() { { challenges(&chapter.challenges, finished) } }
             </footer>
         </section>
@@ -120,11 +120,11 @@ fn item(entry: &Entry, title: String, subtitle: String, finished: &[String]) -> 
     let is_done = finished.contains(&entry.name);
     html! {
         <li onclick={|_| saved::set_follows_path(false)}>
-            <Link<Route> to={Route::Lesson { name: entry.name.clone() }}>
+            <Link to={Route::Lesson { name: entry.name.clone() }}>
                 if is_done { { icon(icons::CHECK) } } else { <i></i> }
                 <span><b>{ title }</b>{ " " }<small>{ subtitle }</small></span>
                 { done_note(is_done) }
-            </Link<Route>>
+            </Link>
         </li>
     }
 }

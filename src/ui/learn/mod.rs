@@ -56,7 +56,21 @@ pub fn Learn(props: &LearnProps) -> Html {
             window().scroll_to_with_x_and_y(0.0, 0.0);
         }
     });
-    let content = match (use_course(true), &props.view) {
+    let course = use_course(true);
+    // The page of a lesson does this itself, when its cluster runs.
+    let title = match (&course, &props.view) {
+        (None, _) => None,
+        (Some(Ok(course)), LearnView::Lesson(name, _)) if lesson_text(course, name).is_some() => None,
+        (_, LearnView::Glossary) => Some("Kafka glossary"),
+        _ => Some("Learn Kafka on a running cluster"),
+    };
+    use_effect_with(title, |title| {
+        if let Some(title) = title {
+            browser::set_title(title);
+            browser::finish_loading();
+        }
+    });
+    let content = match (course, &props.view) {
         (None, _) => html! { <p class="muted" role="status">{ "Loading the lessons" }</p> },
         (Some(Err(reason)), _) => html! { <p class="form-error" role="alert">{ reason }</p> },
         (Some(Ok(course)), LearnView::Lesson(name, view)) => match lesson_text(&course, name) {

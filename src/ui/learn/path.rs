@@ -2,11 +2,11 @@
 
 use shore_lesson::{Course, Entry, Kind};
 use yew::prelude::*;
-use yew_router::components::Link;
 
 use super::index::{done_note, full_title};
 use super::saved;
 use crate::ui::icons::{self, icon};
+use crate::ui::router::Link;
 use crate::ui::site::Route;
 
 const TITLE: &str = "Kafka in one hour";
@@ -34,9 +34,9 @@ pub fn card(course: &Course, finished: &[String]) -> Html {
             <header>
                 <div><h3>{ TITLE }</h3><p class="muted">{ summary }</p></div>
                 if let Some(next) = next {
-                    <Link<Route> to={Route::Lesson { name: next.name.clone() }} classes="button primary">
+                    <Link to={Route::Lesson { name: next.name.clone() }} classes="button primary">
                         { if has_begun { format!("Continue: {}", next.header.title) } else { "Start".to_owned() } }
-                    </Link<Route>>
+                    </Link>
                 }
             </header>
             <ol>{ for steps }</ol>
@@ -47,12 +47,12 @@ pub fn card(course: &Course, finished: &[String]) -> Html {
 fn step(number: usize, entry: &Entry, is_done: bool, is_next: bool) -> Html {
     html! {
         <li class={classes!(is_done.then_some("done"))} aria-current={is_next.then_some("step")}>
-            <Link<Route> to={Route::Lesson { name: entry.name.clone() }}>
+            <Link to={Route::Lesson { name: entry.name.clone() }}>
                 <i aria-hidden="true">if is_done { { icon(icons::CHECK) } } else { { number } }</i>
                 <span>{ full_title(entry) }</span>
                 <small>{ format!("{} min", entry.header.minutes) }</small>
                 { done_note(is_done) }
-            </Link<Route>>
+            </Link>
         </li>
     }
 }

@@ -7,11 +7,11 @@ use shore_lesson::practice::{Card, Schedule};
 use shore_lesson::{Choice, Course, Entry, Question};
 use shore_view::text;
 use yew::prelude::*;
-use yew_router::components::Link;
 
 use super::incident::split_seed;
 use super::markdown::inline;
 use super::{review, saved};
+use crate::ui::router::Link;
 use crate::ui::site::Route;
 
 const QUESTIONS_PER_SET: usize = 5;
@@ -34,9 +34,9 @@ pub fn Practice(props: &PracticeProps) -> Html {
                 <>{ for due.card.context.iter().map(|line| html! { <p>{ inline(line) }</p> }) }</>
                 { review::question(index, &due.card.source, &due.question, &chosen) }
                 if chosen[index].is_some() && props.course.lesson(&due.card.source).is_some() {
-                    <Link<Route> to={Route::Lesson { name: due.card.source.clone() }} classes="more">
+                    <Link to={Route::Lesson { name: due.card.source.clone() }} classes="more">
                         { "See why in the lesson" }
-                    </Link<Route>>
+                    </Link>
                 }
             </section>
         }
@@ -56,7 +56,7 @@ pub fn Practice(props: &PracticeProps) -> Html {
             <>{ for set.iter().enumerate().map(item) }</>
             <footer class="group">
                 <p role="status">{ status }</p>
-                <Link<Route> to={Route::Learn} classes="button">{ "All lessons" }</Link<Route>>
+                <Link to={Route::Learn} classes="button">{ "All lessons" }</Link>
             </footer>
         </div>
     }
@@ -99,7 +99,7 @@ fn offer(title: &str, origin: String, to: Route, label: &'static str) -> Html {
         <div>
             <b>{ title }</b>
             <p class="small muted">{ origin }</p>
-            <Link<Route> {to} classes="button slim">{ label }</Link<Route>>
+            <Link {to} classes="button slim">{ label }</Link>
         </div>
     }
 }

@@ -9,7 +9,7 @@ use web_sys::HtmlSelectElement;
 use yew::prelude::*;
 
 use super::course::use_course;
-use super::markdown::Markdown;
+use super::markdown::{Markdown, split_detail};
 use crate::ui::browser;
 use crate::ui::elements::table_head;
 
@@ -37,6 +37,7 @@ pub fn InProduction(Props { lesson }: &Props) -> Html {
         browser::store(LIBRARY_KEY, Some(&name));
         chosen.set(name);
     };
+    let (advice, _) = split_detail(&lesson.advice);
     let options =
         LIBRARIES.map(|(it, value, label)| html! { <option {value} selected={it == library}>{ label }</option> });
     let rows = lesson.configs.iter().map(|config| match course.client_settings.spelling(config, library) {
@@ -45,14 +46,13 @@ pub fn InProduction(Props { lesson }: &Props) -> Html {
     });
     html! {
         <section class="production">
-            <h3>{ "In production" }</h3>
-            <div class="prose"><Markdown text={lesson.advice.clone()} /></div>
-            if lesson.configs.iter().any(ConfigNote::is_client_config) {
-                <label class="field">
-                    <span>{ "Client library" }</span>
-                    <select {onchange}>{ for options }</select>
-                </label>
-            }
+            <header>
+                <h3>{ "In production" }</h3>
+                if lesson.configs.iter().any(ConfigNote::is_client_config) {
+                    <select aria-label="Client library" title="Client library" {onchange}>{ for options }</select>
+                }
+            </header>
+            <div class="prose"><Markdown text={advice.to_owned()} /></div>
             if !lesson.configs.is_empty() {
                 <table class="table">{ table_head(&["Config", "Default"]) }<tbody>{ for rows }</tbody></table>
             }

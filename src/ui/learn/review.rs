@@ -4,10 +4,10 @@ use std::rc::Rc;
 
 use shore_lesson::{Course, Question};
 use yew::prelude::*;
-use yew_router::components::Link;
 
 use super::markdown::inline;
 use super::{practice, saved};
+use crate::ui::router::Link;
 use crate::ui::site::Route;
 
 #[derive(PartialEq, Properties)]
@@ -40,11 +40,11 @@ pub fn Review(props: &ReviewProps) -> Html {
             <>{ for chapter.review.iter().enumerate().map(|(index, it)| question(index, &name, it, &chosen)) }</>
             <footer class="group">
                 <p role="status">{ format!("{correct} of {} correct", chapter.review.len()) }</p>
-                <Link<Route> to={Route::Learn} classes="button">{ "All lessons" }</Link<Route>>
+                <Link to={Route::Learn} classes="button">{ "All lessons" }</Link>
                 if let Some((title, first)) = next {
-                    <Link<Route> to={Route::Lesson { name: first.name.clone() }} classes="button primary">
+                    <Link to={Route::Lesson { name: first.name.clone() }} classes="button primary">
                         { "Next: " }{ title }
-                    </Link<Route>>
+                    </Link>
                 }
             </footer>
         </div>

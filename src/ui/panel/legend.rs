@@ -2,8 +2,8 @@
 
 use shore_view::state::RequestKind;
 use yew::prelude::*;
-use yew_router::components::Link;
 
+use crate::ui::router::Link;
 use crate::ui::site::Route;
 
 #[component]
@@ -126,6 +126,6 @@ pub fn FlowLegend() -> Html {
 
 fn lesson_link() -> Html {
     html! {
-        <p class="small">{ "New to Kafka? " }<Link<Route> to={Route::Learn}>{ "Start with a lesson" }</Link<Route>></p>
+        <p class="small">{ "New to Kafka? " }<Link to={Route::Learn}>{ "Start with a lesson" }</Link></p>
     }
 }

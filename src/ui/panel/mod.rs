@@ -5,6 +5,7 @@ mod events;
 mod fields;
 mod group;
 mod history;
+mod host;
 mod legend;
 mod member;
 mod node;

@@ -13,8 +13,8 @@ use shore_view::text;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 
-use super::summary::{KeyFigure, folded, key_figures};
-use super::{Sheet, events, facts};
+use super::summary::{KeyFigure, folded, key_figures, unfolded};
+use super::{Sheet, events, facts, host};
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::elements::anchored_button;
 use crate::ui::faults::{FaultMenus, FaultProps};
@@ -113,8 +113,10 @@ fn NodePanel(props: &NodeProps) -> Html {
             if node.is_broker && ui.guide.shows(Control::Address) {
                 <AdvertisedAddress key={node.id} id={node.id} address={node.advertised_address.clone()} />
             }
-            if !ui.guide.hides_faults {
+            if !ui.guide.is_incident {
                 { folded("Faults", &node.faults.text(), html! { <FaultMenus ..props.faults.clone() /> }) }
+            } else if ui.guide.allows_repairs {
+                { unfolded("Host", &node.faults.text(), host::repairs(&ui, node)) }
             }
             if node.is_broker {
                 { folded("Rack", node.rack.as_deref().unwrap_or("none"), rack_controls(&ui, props)) }

@@ -8,11 +8,10 @@ use std::rc::Rc;
 use shore_view::message::{Query, SchemaDraft, SchemaFormat, SchemaPage, SchemaQuery};
 use shore_view::state::{App, Dialog, RefreshKey};
 use yew::prelude::*;
-use yew_router::hooks::use_location;
 
 use self::bytes::SampleCard;
 use super::context::{Ui, use_query, use_ui};
-use super::url_query::{HistoryEntry, current_params, update_params};
+use crate::ui::router::{HistoryEntry, current_params, update_params, use_current_route};
 
 const SUBJECT: &str = "subject";
 const VERSION: &str = "version";
@@ -43,7 +42,7 @@ struct Props {
 fn Schemas(props: &Props) -> Html {
     let ui = use_ui();
     // Renders again when the URL changes.
-    use_location();
+    use_current_route();
     let mut params = current_params();
     let query = SchemaQuery {
         subject: props.only_subject.clone().or(params.remove(SUBJECT)),

@@ -42,7 +42,6 @@ pub struct StageProps {
     pub tapes: Tapes,
     pub jumps: u32,
     pub topic_choice: TopicChoice,
-    pub is_incident: bool,
 }
 
 /// With more consumers on a crowded stage, their groups are folded.
@@ -71,7 +70,7 @@ pub fn Stage(props: &StageProps) -> Html {
         |producer: &Producer| !ui.guide.is_limited || !producer.topic.is_empty() || producer.belongs_to_program();
     let producers: Vec<_> = screen.producers.iter().filter(|producer| has_card(producer)).collect();
     let last_sent = screen.producers.iter().find_map(|producer| producer.last_sent.as_ref());
-    let shows_transactions = !screen.transactions.is_empty() && (!ui.guide.is_limited || props.is_incident);
+    let shows_transactions = !screen.transactions.is_empty() && (!ui.guide.is_limited || ui.guide.is_incident);
     let member_count: usize = screen.groups.iter().map(|group| group.members.len()).sum();
     // In a lesson, the learner must see the consumers' full cards, unless the rebalances need that room.
     let has_many_consumers =

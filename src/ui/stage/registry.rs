@@ -6,11 +6,10 @@ use shore_sim::{Action, ClientAction};
 use shore_view::message::RegistryCard;
 use shore_view::text;
 use yew::prelude::*;
-use yew_router::components::Link;
 
 use crate::ui::context::use_ui;
 use crate::ui::elements::slim_button;
-use crate::ui::site::{Route, use_current_route};
+use crate::ui::router::{Link, use_current_route};
 
 #[derive(PartialEq, Properties)]
 pub struct Props {
@@ -31,7 +30,7 @@ pub fn Registry(Props { card }: &Props) -> Html {
         <article class="card client registry" aria-label="Schema registry" data-anchor="control:registry">
             <p class="name"><i class={classes!("dot", dot)}></i><span>{ "Schema registry" }</span></p>
             <p class="figures">
-                <Link<Route> to={route}>{ text::count(card.subjects, "subject") }</Link<Route>>
+                <Link to={route}>{ text::count(card.subjects, "subject") }</Link>
                 <span>{ text::count(card.requests, "request") }</span>
             </p>
             if let Some(error) = &card.error {

@@ -8,10 +8,10 @@ use shore_view::state::summary::topics;
 use shore_view::state::{Dialog, Msg, Selection};
 use shore_view::text;
 use yew::prelude::*;
-use yew_router::components::Link;
 
 use crate::ui::context::{use_query, use_ui};
-use crate::ui::site::{Route, use_current_route};
+use crate::ui::router::{Link, use_current_route};
+use crate::ui::site::Route;
 
 #[derive(PartialEq, Properties)]
 pub struct ListProps {
@@ -76,13 +76,13 @@ pub fn Breadcrumbs() -> Html {
         if is_temporary || is_topic {
             <nav class="small group" aria-label="Path">
                 if is_temporary {
-                    <Link<Route> to={cluster}>{ "Cluster" }</Link<Route>>
+                    <Link to={cluster}>{ "Cluster" }</Link>
                 }
                 if is_temporary && is_topic {
                     <span class="muted" aria-hidden="true">{ "/" }</span>
                 }
                 if is_topic {
-                    <Link<Route> to={topics}>{ "Topics" }</Link<Route>>
+                    <Link to={topics}>{ "Topics" }</Link>
                 }
             </nav>
         }
@@ -101,7 +101,7 @@ fn row(route: &Route, screen: &Screen, topic: &Rc<Topic>, defaults: &[Config]) -
     html! {
         <tr key={&*topic.name}>
             <td class="name">
-                <Link<Route> to={route.clone().topic(&topic.name)}>{ topic.name.clone() }</Link<Route>>
+                <Link to={route.clone().topic(&topic.name)}>{ topic.name.clone() }</Link>
             </td>
             <td class="number" data-label="Partitions">{ topic.partitions.len() }</td>
             <td class="number" data-label="Records">{ text::format_number(records) }</td>

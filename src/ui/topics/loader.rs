@@ -9,7 +9,7 @@ use shore_view::message::{
 use shore_view::state::RecordList;
 
 use super::tools::PARTS;
-use crate::ui::url_query::{HistoryEntry, current_params, update_params};
+use crate::ui::router::{HistoryEntry, current_params, update_params};
 
 /// The number of records in one response.
 const PAGE_SIZE: usize = 100;

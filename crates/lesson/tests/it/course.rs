@@ -105,7 +105,7 @@ fn the_example_of_the_editor_can_be_finished() {
 fn each_lesson_has_a_question_a_prediction_evidence_and_the_right_length() {
     check_all(|_, entry| {
         let text = Lesson::parse(&entry.file).map_err(|error| error.to_string())?.text;
-        let words = prose(entry).split_whitespace().count();
+        let words = prose(entry).split_whitespace().filter(|word| !matches!(*word, "-" | "---")).count();
         let outcome = entry.file.split("## What happened").nth(1).unwrap_or_default();
         let problems = [
             (!text.header.question.ends_with('?'), "it needs a question".to_owned()),
@@ -118,6 +118,41 @@ fn each_lesson_has_a_question_a_prediction_evidence_and_the_right_length() {
         ];
         problems.into_iter().find(|(is_present, _)| *is_present).map_or(Ok(()), |(_, problem)| Err(problem))
     });
+}
+
+#[test]
+fn each_ending_can_be_scanned() {
+    check_all(|_, entry| {
+        let text = Lesson::parse(&entry.file).map_err(|error| error.to_string())?.text;
+        let outcome =
+            entry.file.split("\n## ").find_map(|section| section.strip_prefix("What happened")).unwrap_or_default();
+        let shown = before_detail(outcome);
+        let is_directive = |line: &str| ["callout:", "tab:", "figure:"].iter().any(|name| line.starts_with(name));
+        let findings: Vec<&str> = shown.lines().filter(|line| !line.is_empty() && !is_directive(line)).collect();
+        let mut callouts = 1..=outcome.matches("\ncallout:").count();
+        let problems = [
+            (
+                findings.len() > 3 || findings.iter().any(|line| !line.starts_with("- ")),
+                "a list of up to three findings",
+            ),
+            (findings.iter().any(|finding| count_words(finding) > 20), "findings of at most 20 words"),
+            (callouts.any(|number| !shown.contains(&format!("[{number}]"))), "each callout in a finding"),
+            (count_words(before_detail(&text.advice)) > 35, "advice of at most 35 words"),
+            (text.configs.len() > 4, "at most four configs"),
+        ];
+        let problem = problems.into_iter().find(|(is_present, _)| *is_present);
+        problem.map_or(Ok(()), |(_, need)| Err(format!("before the detail, its ending needs {need}")))
+    });
+}
+
+fn before_detail(text: &str) -> &str {
+    text.split_once("\n---\n").map_or(text, |(shown, _)| shown)
+}
+
+/// A figure is one word. Callouts and the marks of a list are none.
+fn count_words(text: &str) -> usize {
+    let outside_of_figures: Vec<&str> = text.split(['{', '}']).step_by(2).collect();
+    outside_of_figures.join("0").split_whitespace().filter(|word| *word != "-" && !word.starts_with('[')).count()
 }
 
 #[test]

@@ -80,6 +80,9 @@ pub use self::sent::{OutcomeFilter, RecordHistory, RecordText, SentPage, SentQue
 pub use self::share_group::{HeldRecord, Lock, ShareCell, SharePartition, ShareRow, ShareState};
 pub use self::topic::{Batch, BatchState, Cleaning, Partition, Replica, Topic};
 
+/// The name of the cluster's database. All tabs of a site use the same one.
+pub const STORE: &str = "kafka-shore";
+
 /// What the page sends. The page chooses the `id` of a command or a query, and the response repeats it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum ToWorker {

@@ -44,8 +44,8 @@ impl Notes {
 }
 
 impl App {
-    /// Whether this is an incident whose cause the learner has not named yet.
-    pub fn hides_faults(&self) -> bool {
-        self.incident.as_ref().is_some_and(|incident| !self.notes.has_named(incident.text.actual_cause))
+    /// Whether this is an incident whose cause the learner has named.
+    pub(super) fn has_named_cause(&self) -> bool {
+        self.incident.as_ref().is_some_and(|incident| self.notes.has_named(incident.text.actual_cause))
     }
 }

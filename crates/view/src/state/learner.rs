@@ -32,8 +32,10 @@ pub struct Guide {
     pub is_lesson: bool,
     /// Only the listed controls are shown.
     pub is_limited: bool,
-    /// The fault menus would give away the cause of an incident.
-    pub hides_faults: bool,
+    /// An incident has no fault menus.
+    pub is_incident: bool,
+    /// The learner has named the cause of the incident, which the repairs of a host would give away.
+    pub allows_repairs: bool,
     listed: Vec<Control>,
     /// The names of the charts. Empty for all.
     charts: Vec<String>,
@@ -44,7 +46,7 @@ pub struct Guide {
 impl Guide {
     /// Whether the page has this control. Some controls appear only in the lessons that list them.
     pub fn shows(&self, control: Control) -> bool {
-        if self.hides_faults && control == Control::Faults {
+        if self.is_incident && control == Control::Faults {
             return false;
         }
         let is_only_for_lessons = matches!(control, Control::Batching | Control::Lookup);
@@ -185,10 +187,11 @@ impl App {
             listed.push(Control::Protocol);
         }
         if self.incident.is_some() {
-            listed = vec![Control::AddProducer, Control::AddConsumer, Control::Power, Control::Faults];
+            listed = vec![Control::AddProducer, Control::AddConsumer, Control::Power];
         }
         Guide {
-            hides_faults: self.hides_faults(),
+            is_incident: self.incident.is_some(),
+            allows_repairs: self.has_named_cause(),
             is_lesson,
             is_limited: is_lesson && !self.notes.shows_all_controls,
             listed,
@@ -197,7 +200,8 @@ impl App {
         }
     }
 
-    pub(super) fn header(&self) -> Option<&Header> {
+    /// The header of the lesson, the challenge or the incident.
+    pub fn header(&self) -> Option<&Header> {
         let of_challenge = self.challenge.as_ref().map(|challenge| &challenge.text.header);
         let of_incident = self.incident.as_ref().map(|incident| &incident.text.header);
         self.lesson.as_ref().map(|lesson| &lesson.header).or(of_challenge).or(of_incident)

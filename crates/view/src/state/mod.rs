@@ -361,6 +361,8 @@ impl App {
                 self.notice = self.notice.take().map(|notice| Notice { offers_undo: true, ..notice });
                 self.selection = None;
                 self.filter = Filter::default();
+                // The stage of an example needs the height.
+                self.is_drawer_closed |= shows_flow.is_some();
                 let flow = Rc::make_mut(&mut self.flow);
                 flow.query = FlowQuery::default();
                 flow.is_shown = shows_flow.unwrap_or(flow.is_shown);

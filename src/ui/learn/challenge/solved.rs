@@ -4,7 +4,6 @@ use shore_lesson::Course;
 use shore_lesson::challenge::{Change, MeasureText, RUNS};
 use shore_view::state::{ChallengeState, TestState};
 use yew::prelude::*;
-use yew_router::components::Link;
 
 use super::{changes, with_unit};
 use crate::ui::browser;
@@ -12,6 +11,7 @@ use crate::ui::elements::table_head;
 use crate::ui::learn::column::success_note;
 use crate::ui::learn::markdown::{Markdown, inline};
 use crate::ui::learn::path;
+use crate::ui::router::Link;
 use crate::ui::site::Route;
 
 pub fn explanation(state: &ChallengeState) -> Html {
@@ -87,5 +87,5 @@ pub fn next_link(course: &Course, name: &str) -> Html {
         }
         _ => (Route::Learn, "All lessons"),
     };
-    html! { <Link<Route> {to} classes="button primary next">{ label }</Link<Route>> }
+    html! { <Link {to} classes="button primary next">{ label }</Link> }
 }

@@ -9,9 +9,10 @@ use shore_view::state::{Msg, WorkerState};
 use wasm_bindgen::prelude::*;
 use yew::prelude::*;
 
-use crate::ui::app::STORE;
+use crate::ui::browser::to_js;
 use crate::ui::editor;
 use crate::ui::worker_link::WorkerLink;
+use shore_view::message::STORE;
 
 /// Each worker prepares the test again, so more of them would gain little.
 const MAX_WORKERS: u32 = 4;
@@ -83,6 +84,6 @@ fn test_program(text: &ChallengeText, source: &str, runs: Vec<u32>, on_update: C
             None => TestUpdate::Failed(reason.trim_end_matches('.').into()),
         });
     });
-    let stop = editor::start_test(editor::to_js(&text.program), source, runs, receive.into_js_value());
+    let stop = editor::start_test(to_js(&text.program), source, runs, receive.into_js_value());
     Box::new(move || drop(stop.call0(&JsValue::UNDEFINED)))
 }

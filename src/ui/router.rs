@@ -1,0 +1,115 @@
+//! Follows links without loading the page again. The routers of `yew_router` keep all routes either in the path or in
+//! the fragment, but this site uses both: `www/urls.js` decides.
+
+use std::collections::BTreeMap;
+
+use gloo::events::EventListener;
+use gloo::utils::window;
+use shore_base::Collect;
+use wasm_bindgen::prelude::*;
+use yew::prelude::*;
+use yew_router::Routable;
+
+use super::browser::to_js;
+use super::site::Route;
+
+#[wasm_bindgen(js_namespace = urls)]
+extern "C" {
+    #[wasm_bindgen(js_name = ofRoute)]
+    pub fn url_of_route(path: &str, embeds: bool) -> String;
+
+    #[wasm_bindgen(js_name = ofFile)]
+    pub fn url_of_file(path: &str) -> String;
+
+    #[wasm_bindgen(js_name = currentPath)]
+    fn current_path() -> String;
+
+    #[wasm_bindgen(js_name = currentParams)]
+    fn current_param_pairs() -> JsValue;
+
+    #[wasm_bindgen(js_name = navigate)]
+    fn change_url(path: &str, params: JsValue, replaces: bool);
+}
+
+pub type QueryParams = BTreeMap<String, String>;
+
+#[derive(Clone, PartialEq)]
+pub struct Location {
+    pub route: Route,
+    params: QueryParams,
+}
+
+impl Location {
+    pub fn current() -> Self {
+        Self { route: Route::recognize(&current_path()).unwrap_or(Route::Sandbox), params: current_params() }
+    }
+}
+
+/// Follows the URL. The root component provides the result as a context.
+#[hook]
+pub fn use_location() -> Location {
+    let location = use_state_eq(Location::current);
+    use_effect_with(location.setter(), |location| {
+        let location = location.clone();
+        // The first render may have redirected already.
+        location.set(Location::current());
+        let listener = EventListener::new(&window(), "popstate", move |_| location.set(Location::current()));
+        move || drop(listener)
+    });
+    (*location).clone()
+}
+
+/// The component also renders again when the query parameters change.
+#[hook]
+pub fn use_current_route() -> Route {
+    use_context::<Location>().expect("the site provides the location").route
+}
+
+/// Whether a change of the URL adds an entry to the browser's history.
+#[derive(Clone, Copy, PartialEq)]
+pub enum HistoryEntry {
+    /// The back button undoes the change.
+    Push,
+    /// The back button skips the change.
+    Replace,
+}
+
+pub fn navigate(route: &Route, entry: HistoryEntry) {
+    change_url(&route.to_path(), js_sys::Array::new().into(), entry == HistoryEntry::Replace);
+}
+
+pub fn current_params() -> QueryParams {
+    let pairs: Vec<(String, String)> = serde_wasm_bindgen::from_value(current_param_pairs()).unwrap_or_default();
+    pairs.into_iter().collect_map()
+}
+
+/// Changes the query parameters of the current URL.
+pub fn update_params(entry: HistoryEntry, change: impl FnOnce(&mut QueryParams)) {
+    let before = current_params();
+    let mut params = before.clone();
+    change(&mut params);
+    if params != before {
+        change_url(&current_path(), to_js(&Vec::from_iter(params)), entry == HistoryEntry::Replace);
+    }
+}
+
+#[derive(PartialEq, Properties)]
+pub struct LinkProps {
+    pub to: Route,
+    #[prop_or_default]
+    pub classes: Classes,
+    pub children: Html,
+}
+
+#[component]
+pub fn Link(props: &LinkProps) -> Html {
+    let route = props.to.clone();
+    let onclick = move |event: MouseEvent| {
+        let opens_elsewhere = event.ctrl_key() || event.meta_key() || event.shift_key() || event.alt_key();
+        if !opens_elsewhere {
+            event.prevent_default();
+            navigate(&route, HistoryEntry::Push);
+        }
+    };
+    html! { <a class={props.classes.clone()} href={props.to.url()} {onclick}>{ props.children.clone() }</a> }
+}

@@ -1,0 +1,108 @@
+// The HTML files of lessons, the loading screen, and offline use.
+import assert from 'node:assert/strict';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { sitemap, staticPages } from '../../scripts/static-pages.mjs';
+import { openCode, run, waitForOutput } from './editor.mjs';
+import { PAGE_FOLDER, takePicture, test, WORKER_WASM } from './fixtures.mjs';
+import { broker, lesson, SANDBOX, until, waitForNewRecords } from './page.mjs';
+import { serve } from './server.mjs';
+
+const hold = (context, url) => new Promise((resolve) => context.route(url, resolve, { times: 1 }));
+const readSource = (path) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
+
+test('the HTML file of a lesson has its tags and its first step, but no prediction', () => {
+  const paths = ['course/chapters.md', 'course/glossary.md', 'replication/acks.md'];
+  const files = new Map(paths.map((path) => [path, readSource(`lessons/${path}`)]));
+  const site = 'https://example.org/shore/';
+  const pages = staticPages(readSource('index.html'), files, site);
+  const html = pages.get('learn/acks/');
+  const expected = [
+    '<title>Producer acknowledgements (acks) · kafka-shore</title>',
+    '"og:title" content="Producer acknowledgements (acks)',
+    '"description" content="A broker crashes.',
+    '"canonical" href="https://example.org/shore/learn/acks/"',
+    'src="../../assets/page.js"',
+    'when the leader has stored the record',
+  ];
+  assert.deepEqual(
+    expected.filter((text) => !html.includes(text)),
+    [],
+  );
+  assert.doesNotMatch(html, /Those with|Kill broker|callout:|In production/);
+  assert.match(pages.get('glossary/'), /<dt>Record<\/dt><dd>The unit of data/);
+  assert.match(pages.get('learn/'), /href="..\/learn\/acks\/"/);
+  assert.match(sitemap([...pages.keys()], site), /<loc>https:\/\/example.org\/shore\/glossary\/<\/loc>/);
+});
+
+test('a lesson can be read during the download, and then starts in the same place', { tag: '@long' }, async ({
+  page,
+  context,
+  baseURL,
+}) => {
+  const download = hold(context, WORKER_WASM);
+  await page.goto('learn/records-and-offsets/');
+  const text = page.getByText('An online shop');
+  const before = await text.boundingBox();
+  await until(() => page.getByRole('progressbar').evaluate(({ value }) => value > 0 && value < 1));
+  await takePicture(page, 'loading');
+  await (await download).continue();
+  await broker(page, 1).waitFor();
+  assert.deepEqual(await text.boundingBox(), before);
+
+  await page.getByRole('link', { name: 'Learn', exact: true }).click();
+  await page.getByRole('searchbox').waitFor();
+  assert.equal(page.url(), `${baseURL}learn/`);
+  await page.goBack();
+  await lesson(page).getByText('Step 1 of 2').waitFor();
+  assert.equal(await page.title(), 'Records and offsets · kafka-shore');
+});
+
+test('the cluster starts without waiting for the UI', { tag: '@long' }, async ({ page, context }) => {
+  const download = hold(context, '**/app_bg-*.wasm');
+  await page.goto(SANDBOX);
+  await until(() => page.evaluate(async () => (await indexedDB.databases()).length > 0));
+  await (await download).continue();
+  await waitForNewRecords(page);
+});
+
+test('the site offers a new version, and works offline', { tag: '@long' }, async ({ playwright }, info) => {
+  const folder = info.outputPath('site');
+  cpSync(PAGE_FOLDER, folder, { recursive: true });
+  const edit = (name, from, to) => {
+    const file = join(folder, name);
+    writeFileSync(file, readFileSync(file, 'utf8').replace(from, to));
+  };
+  // Only a release registers the service worker.
+  for (const name of ['index.html', 'learn/consumers/index.html']) edit(name, '<html', '<html data-offline');
+  const { url, close } = await serve(folder, { 'cache-control': 'no-store', connection: 'close' });
+  const context = await playwright.chromium.launchPersistentContext('', { baseURL: url });
+  try {
+    const page = await context.newPage();
+    const version = () => page.locator('html').getAttribute('data-version');
+    await page.goto(SANDBOX);
+    await until(() => page.evaluate(() => isServedOffline()));
+    const session = await context.newCDPSession(page);
+    assert.deepEqual(await session.send('Page.getInstallabilityErrors'), { installabilityErrors: [] });
+    const offer = page.getByRole('status').filter({ hasText: 'A new version is ready' });
+    assert.equal(await offer.count(), 0);
+
+    edit('index.html', '<html', '<html data-version="2"');
+    edit('service_worker.js', '"index.html",revision:"', '$&2');
+    await page.reload();
+    await offer.waitFor();
+    assert.equal(await version(), null);
+    await Promise.all([page.waitForEvent('load'), offer.getByRole('button', { name: 'Reload' }).click()]);
+    assert.equal(await version(), '2');
+
+    await close();
+    await page.goto('learn/consumers/');
+    await lesson(page).getByText('Step 1 of').waitFor();
+    await openCode(page);
+    await run(page, "console.log('The origin is', self.origin)");
+    await waitForOutput(page, 'The origin is null');
+  } finally {
+    await context.close();
+    await close();
+  }
+});

@@ -1,0 +1,28 @@
+// The script of every HTML file. It runs before the first paint, and starts the downloads of the cluster and the UI.
+import './theme.js';
+import './splitter.js';
+import { assetUrl, fetchLessons } from './assets.js';
+import { editorPane } from './code_loader.js';
+import { finishLoading, load } from './loading.js';
+import { isServedOffline } from './offline.js';
+import * as urls from './urls.js';
+import { startWorker } from './workers.js';
+
+// For the UI in src/ui, and for the editor in code/.
+Object.assign(globalThis, { assetUrl, editorPane, fetchLessons, finishLoading, isServedOffline, startWorker, urls });
+
+// The browser would resolve these again whenever a route changes the path.
+for (const link of document.querySelectorAll('[rel=icon], [rel=manifest]')) link.setAttribute('href', link.href);
+
+if (urls.isEmbedded) {
+  // An embedded page waits for a click, so that an article can contain several.
+  addEventListener('DOMContentLoaded', () => {
+    const button = document.querySelector('.start-embedded');
+    button.onclick = () => {
+      button.remove();
+      load();
+    };
+  });
+} else {
+  load();
+}
