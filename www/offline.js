@@ -26,10 +26,10 @@ function watchForUpdates(registration) {
   };
   registration.addEventListener('updatefound', check);
   check();
-  // The browser only looks for updates when a page loads, and an installed app can stay open for weeks.
-  document.addEventListener('visibilitychange', () => {
-    if (!document.hidden) registration.update().catch(() => {});
-  });
+  // By itself, the browser looks for updates only some time after a page has loaded. A tab can stay open for weeks.
+const lookForUpdate = () => { if (!document.hidden) registration.update().catch(() => {}); };
+document.addEventListener('visibilitychange', lookForUpdate);
+lookForUpdate();
 }
 
 function offerUpdate(registration) {
