@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 
 const ALLOWED = [
   /^(package\.json|README\.md|LICENSE)$/,
-  /^docs\/[\w-]+\.md$/,
+  /^(docs|docs\/start|guides)\/[\w-]+\.md$/,
   /^dist\/(node|slim-node|core|browser|slim-browser|cli|register)\.js$/,
   /^dist\/(node|browser)-[A-Z0-9]+\.js$/,
   /^dist\/(node|slim-node|core|register)\.cjs$/,
@@ -16,6 +16,7 @@ const ALLOWED = [
 export function checkContents(files, manifest) {
   const unexpected = files.filter((file) => !ALLOWED.some((pattern) => pattern.test(file)));
   assert.deepEqual(unexpected, [], 'unexpected files in the tarball');
+  assert.ok(files.includes('guides/explore.md'), 'the tarball lacks the guides');
   assert.equal(manifest.dependencies, undefined, 'no runtime dependencies');
   assert.equal(manifest.optionalDependencies, undefined);
   assert.equal(manifest.peerDependencies, undefined);

@@ -7,7 +7,7 @@
 
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 import { build as bundle } from 'esbuild';
@@ -33,10 +33,23 @@ async function build({ isDev }) {
   if (!isDev) shrinkWasm(core);
   await buildHost();
   buildTypes();
-  const documents = ['actions', 'CONNECT', 'FIDELITY', 'SCHEMAS', 'STREAMS', 'streams-api'].map(
-    (name) => `docs/${name}.md`,
-  );
-  for (const path of ['LICENSE', ...documents]) cpSync(join(root, path), join(js, path));
+  cpSync(join(root, 'LICENSE'), join(js, 'LICENSE'));
+  copyDocuments();
+}
+
+/** Copies the documents that the guides refer to. A link to a file that the package lacks becomes plain text. */
+function copyDocuments() {
+  const names = ['actions', 'CONNECT', 'FIDELITY', 'options', 'SCHEMAS', 'start/any-client', 'STREAMS', 'streams-api'];
+  const paths = names.map((name) => `docs/${name}.md`);
+  for (const path of paths) {
+    const adaptLink = (link, text, target) => {
+      if (target.includes('../js/')) return link.replace('../js/', '../');
+      return paths.includes(posix.join(dirname(path), target)) ? link : text;
+    };
+    const markdown = readFileSync(join(root, path), 'utf8').replace(/\[([^\]]+)\]\(([\w./-]+)(#[\w-]+)?\)/g, adaptLink);
+    mkdirSync(dirname(join(js, path)), { recursive: true });
+    writeFileSync(join(js, path), markdown);
+  }
 }
 
 /**

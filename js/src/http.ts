@@ -18,7 +18,7 @@ const TIMEOUT_MILLIS = 30_000;
 
 /** jsdom hides the response, and reports only a network error. */
 const JSDOM_WARNING =
-  'kafka-shore: a request from jsdom was refused, like one from a web site. See "A schema registry" in the README.';
+  'kafka-shore: a request from jsdom was refused, like one from a web site. See kafka-shore/guides/schema-registry.md.';
 
 /** The port does not keep the process alive. */
 export async function listenForHttp(host: ClusterHost, service: HttpService): Promise<HttpListener> {

@@ -110,7 +110,7 @@ let configNames: string[] | undefined;
 
 /** A Kafka cluster in this process. */
 export class KafkaShore implements AsyncDisposable {
-  /** A method for each action of docs/actions.md. It resolves when the action is done. */
+  /** A method for each action, which resolves when the action is done. See `docs/actions.md`. */
   readonly actions: Actions = actionMethods((action) => this.#hostOrThrow().track(() => this.#host.actAndWait(action)));
   /**
    * Reaches the cluster's HTTP services without a port, also in a browser and in `explore`. The schema registry is at
@@ -169,7 +169,10 @@ export class KafkaShore implements AsyncDisposable {
 
   /** Starts a cluster in memory. */
   static create(options?: CreateOptions): Promise<KafkaShore>;
-  /** Opens or creates the store at `uri` and starts a cluster on it. */
+  /**
+   * Opens or creates a store and starts a cluster on it. `uri` is `memory://`, `file://directory` (Node) or
+   * `idb://name` (browser).
+   */
   static create(uri: string, options?: CreateOptions): Promise<KafkaShore>;
   static async create(first?: string | CreateOptions, options?: CreateOptions): Promise<KafkaShore> {
     if (options !== undefined) return KafkaShore.#start(first ?? 'memory://', options);
@@ -305,11 +308,13 @@ export class KafkaShore implements AsyncDisposable {
     };
   }
 
+  /** A consumer group, to start a rebalance. */
   group(groupId: string): GroupControl {
     check('a group id', groupId, NAME);
     return { rebalance: () => this.act(actionText('rebalance', { group: groupId })) };
   }
 
+  /** This package's clients with this `clientId`, to crash them. */
   client(clientId: string): ClientControl {
     check('a client id', clientId, NAME);
     return { crash: () => this.#hostOrThrow().crashClients(clientId) };
@@ -355,7 +360,10 @@ export class KafkaShore implements AsyncDisposable {
     this.#hostOrThrow().act(check('an action', action, TEXT));
   }
 
-  /** For kafkajs: `new Kafka({ brokers: shore.brokers, socketFactory: shore.socketFactory() })`. */
+  /**
+   * For kafkajs: `new Kafka({ brokers: shore.brokers, socketFactory: shore.socketFactory() })`. Its connections stay
+   * inside the process, whatever the host and port.
+   */
   socketFactory(): SocketFactory {
     this.#refuseIfSealed('socketFactory');
     return ({ host, port, onConnect }) => {
@@ -410,7 +418,7 @@ export class KafkaShore implements AsyncDisposable {
 
   /** Opens a port for the cluster's schema registry, and returns its URL. The URL stays valid until `close`. */
   async schemaRegistry(options: HttpPortOptions = {}): Promise<string> {
-    const remedy = 'Let the client use shore.fetch; see "A schema registry" in the README.';
+    const remedy = 'Let the client use shore.fetch; see kafka-shore/guides/schema-registry.md.';
     this.#refuseIfSealed('schemaRegistry', remedy);
     return this.#exclusively(() => this.#openHttpPort('schema-registry', 'the schema registry', options, remedy));
   }
@@ -533,12 +541,16 @@ export class KafkaShore implements AsyncDisposable {
     await this.#exclusively(() => this.#host.fastForward(millis));
   }
 
-  /** Stops the clock, and all messages between the nodes and the clients of `kafka()`. */
+  /**
+   * Stops the clock, and all messages between the nodes and the clients of `kafka()`. Clients of other packages still
+   * get the responses that need no waiting.
+   */
   pause(): void {
     this.#refuseIfSealed('pause');
     this.#hostOrThrow().pause(true);
   }
 
+  /** Continues after `pause`. */
   resume(): void {
     this.#hostOrThrow().pause(false);
   }
@@ -561,7 +573,8 @@ export class KafkaShore implements AsyncDisposable {
   }
 
   /**
-   * Restarts the cluster from a snapshot, of this cluster or another. Open connections end, and groups have no members.
+   * Restarts the cluster from a snapshot, of this cluster or another with the same number of brokers. Open connections
+   * end. Faults and group members are not restored.
    */
   async restore(snapshot: Snapshot): Promise<void> {
     this.#refuseIfSealed('restore');
@@ -602,7 +615,10 @@ export class KafkaShore implements AsyncDisposable {
     });
   }
 
-  /** Ends connections, stops the applications and brokers, and closes the store. Further calls return the same promise. */
+  /**
+   * Ends connections, stops the applications and brokers, and closes the store. Further calls return the same promise.
+   * `await using shore = ...` calls it, too.
+   */
   close(): Promise<void> {
     // `explore` still needs its cluster after the test.
     if (this.#options.isSealed) return Promise.resolve();
@@ -614,12 +630,14 @@ export class KafkaShore implements AsyncDisposable {
     return this.close();
   }
 
+  /** Adds a listener for one of the {@link KafkaShoreEvents}. */
   on<E extends keyof KafkaShoreEvents>(event: E, listener: KafkaShoreEvents[E]): this {
     checkName('event', event, Object.keys(this.#listeners));
     this.#listeners[event].add(check('a listener', listener, FUNCTION));
     return this;
   }
 
+  /** Removes a listener. */
   off<E extends keyof KafkaShoreEvents>(event: E, listener: KafkaShoreEvents[E]): this {
     checkName('event', event, Object.keys(this.#listeners));
     this.#listeners[event].delete(listener);

@@ -1,5 +1,5 @@
 // Each case runs twice: with kafkajs against `shore serve`, and with the package's own clients in this process. Both
-// must return the same. Cases that differ on purpose state both results, and the README explains them.
+// must return the same. Cases that differ on purpose state both results, and guides/limits.md explains them.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -24,11 +24,11 @@ for (const part of ['client', 'producer', 'transactions', 'consumer', 'groups', 
 }
 
 describe('differences', { concurrency: 4 }, () => {
-  const readme = readFileSync(new URL('../README.md', import.meta.url), 'utf8');
+  const limits = readFileSync(new URL('../guides/limits.md', import.meta.url), 'utf8');
   for (const [name, { run, ...expected }] of Object.entries(DIFFERENCES)) {
     test(name, { timeout }, async () => {
       assert.deepEqual(await runOnBothSides(run), expected);
-      assert.ok(readme.includes(`| ${name} |`), 'the README does not list this difference');
+      assert.ok(limits.includes(`| ${name} |`), 'guides/limits.md does not list this difference');
     });
   }
 });

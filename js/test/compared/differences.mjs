@@ -1,4 +1,4 @@
-// The names of these cases are rows of the README, which has the reasons.
+// The names of these cases are rows of guides/limits.md, which has the reasons.
 
 import { areRetriesReordered } from './faults.mjs';
 import { collect, failure, until } from './sides.mjs';
