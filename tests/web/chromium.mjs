@@ -2,11 +2,12 @@
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 
-const onPath = process.env.PATH.split(delimiter)
-  .map((folder) => join(folder, 'chromium'))
-  .find((file) => existsSync(file));
+export const findOnPath = (program) =>
+  process.env.PATH.split(delimiter)
+    .map((folder) => join(folder, program))
+    .find((file) => existsSync(file));
 
-export const EXECUTABLE = process.env.CHROMIUM ?? onPath;
+export const EXECUTABLE = process.env.CHROMIUM ?? findOnPath('chromium');
 
 export const FLAGS = [
   '--no-sandbox',
