@@ -35,6 +35,8 @@ jobs:
           - suites
           - librdkafka
           - librdkafka-groups
+          - docs
+          - browsers
           - release
     steps:
       - uses: actions/checkout@v4
@@ -49,6 +51,9 @@ jobs:
           cache: false
       - if: matrix.part == 'kcat'
         run: sudo apt-get update && sudo apt-get install --yes kcat
+      # The runner has Firefox.
+      - if: matrix.part == 'browsers'
+        run: sudo apt-get update && sudo apt-get install --yes webkit2gtk-driver xvfb xauth
       - if: matrix.part == 'connect'
         run: pg_config --bindir >> "$GITHUB_PATH"
       - run: cargo xtask test --long --strict ${{ matrix.part }}

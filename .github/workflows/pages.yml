@@ -23,6 +23,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/setup
       - run: cargo xtask build
+      - run: cargo xtask build-docs
       - uses: actions/upload-pages-artifact@v3
         with:
           path: dist

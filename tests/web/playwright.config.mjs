@@ -5,14 +5,18 @@ import { TARGET } from '../oracle/brokers.mjs';
 import { EXECUTABLE, FLAGS } from './chromium.mjs';
 
 const TRUNK = 'trunk-serve.spec.mjs';
+const DOCS = 'docs.spec.mjs';
+const BROWSERS = 'browsers.spec.mjs';
 const hasPictures = Boolean(process.env.SHORE_PICTURES);
 
 export default defineConfig({
   projects: [
     // Without a GPU, animations double the CPU time of an open page.
-    { name: 'gate', testIgnore: TRUNK, grepInvert: /@long/, use: { reducedMotion: 'reduce' } },
+    { name: 'gate', testIgnore: [TRUNK, DOCS, BROWSERS], grepInvert: /@long/, use: { reducedMotion: 'reduce' } },
     { name: 'long', grep: /@long/ },
     { name: 'trunk', testMatch: TRUNK, default: false },
+    { name: 'docs', testMatch: DOCS, default: false },
+    { name: 'browsers', testMatch: BROWSERS, default: false, workers: 1 },
   ],
   outputDir: join(TARGET, 'web-tests'),
   reporter: 'list',

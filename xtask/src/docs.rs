@@ -1,10 +1,11 @@
 //! `cargo xtask docs` writes the documents that are generated from code, and checks the other documents.
+//! `cargo xtask build-docs` turns them into a web site.
 
 use std::fs;
 use std::path::Path;
 
-use crate::native;
 use crate::runner::{Outcome, Run, root};
+use crate::{native, setup};
 
 struct Document {
     path: &'static str,
@@ -19,6 +20,7 @@ const DOCUMENTS: &[Document] = &[
     Document { path: "docs/apis.md", generator: "examples/apis" },
     Document { path: "docs/configs.md", generator: "examples/configs" },
     Document { path: "docs/lesson-facts.md", generator: "examples/lesson-facts" },
+    Document { path: "docs/options.md", generator: "scripts/options-reference.mjs" },
     Document { path: "docs/streams-api.md", generator: "examples/streams-api" },
 ];
 
@@ -42,6 +44,14 @@ pub fn run(arguments: &[String]) -> Outcome {
     }
     check_fidelity_size()?;
     check_links()
+}
+
+/// `cargo xtask build-docs`. The generated documents are committed, so this compiles nothing.
+pub fn build_site(_: &[String]) -> Outcome {
+    const TOOLS: &str = "xtask/typedoc";
+    setup::npm_packages(TOOLS)?;
+    Run::line("node node_modules/typedoc/bin/typedoc").within(TOOLS).step("Building dist/docs (15 seconds)")?;
+    Run::line("node node_modules/pagefind/lib/runner/bin.cjs").within(TOOLS).quiet_step("Building its search index")
 }
 
 fn generator_command(generator: &str) -> Outcome<Run> {

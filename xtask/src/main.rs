@@ -38,6 +38,12 @@ const COMMANDS: &[Command] = &[
     },
     Command { name: "build", arguments: "", about: "Build the page for release into dist/", run: page::build_release },
     Command {
+        name: "build-docs",
+        arguments: "",
+        about: "Build the documentation into dist/docs/; run it after `build`, which empties dist/",
+        run: docs::build_site,
+    },
+    Command {
         name: "package",
         arguments: "",
         about: "Build the npm package, and pack it into a tarball",

@@ -68,6 +68,16 @@ pub fn kcat() -> Outcome {
     require("kcat", "install kcat 1.7 (https://github.com/edenhill/kcat)")
 }
 
+pub fn firefox() -> Outcome {
+    require("firefox-esr", "").or_else(|_| require("firefox", "install Firefox (in Debian, firefox-esr)"))
+}
+
+pub fn webkit() -> Outcome {
+    const REMEDY: &str = "as root, run `apt-get install -y webkit2gtk-driver xvfb xauth`";
+    require("WebKitWebDriver", REMEDY)?;
+    require("xvfb-run", REMEDY)
+}
+
 pub fn postgres() -> Outcome {
     require("initdb", "install PostgreSQL, and add the directory of `pg_config --bindir` to PATH")
 }

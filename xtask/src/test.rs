@@ -225,6 +225,27 @@ pub const LONG_RUN: &[Part] = &[
         run: || suite("librdkafka-groups"),
     },
     Part {
+        name: "docs",
+        about: "The documentation builds without broken links, and its search works",
+        needs: &[setup::node, setup::chromium],
+        run: || {
+            docs::build_site(&[])?;
+            setup::npm_packages("tests/web")?;
+            Run::line(&format!("node {PLAYWRIGHT} --project docs")).go()
+        },
+    },
+    Part {
+        name: "browsers",
+        about: "A short test of the page and the npm package in Firefox and in WebKit",
+        needs: &[setup::firefox, setup::webkit, setup::node, setup::wasm_target, setup::trunk, setup::wasm_bindgen],
+        run: || {
+            page::build(Profile::Dev)?;
+            build_dev_package()?;
+            setup::npm_packages("tests/web/browsers")?;
+            playwright(Profile::Dev, "--project browsers")
+        },
+    },
+    Part {
         name: "release",
         about: "Release builds of the page and the package: their sizes, their tests, and all packaging tests",
         needs: &[setup::node, setup::wasm_target, setup::trunk, setup::wasm_bindgen, setup::chromium],
@@ -272,10 +293,12 @@ fn test_package() -> Outcome {
     Run::line("node code/test/challenges.mjs").go()
 }
 
+const PLAYWRIGHT: &str = "tests/web/node_modules/@playwright/test/cli.js test --config tests/web";
+
 /// Runs the end-to-end tests that the options select.
 fn playwright(profile: Profile, options: &str) -> Outcome {
     setup::npm_packages("tests/web")?;
-    let tests = format!("tests/web/node_modules/@playwright/test/cli.js test --config tests/web {options}");
+    let tests = format!("{PLAYWRIGHT} {options}");
     native::script(&tests)?.env("SHORE_PAGE", page::output_directory(profile)).go()
 }
 
