@@ -7,13 +7,14 @@ import { EXECUTABLE, FLAGS } from './chromium.mjs';
 const TRUNK = 'trunk-serve.spec.mjs';
 const DOCS = 'docs.spec.mjs';
 const BROWSERS = 'browsers.spec.mjs';
+const ON_REQUEST = [TRUNK, DOCS, BROWSERS];
 const hasPictures = Boolean(process.env.SHORE_PICTURES);
 
 export default defineConfig({
   projects: [
     // Without a GPU, animations double the CPU time of an open page.
-    { name: 'gate', testIgnore: [TRUNK, DOCS, BROWSERS], grepInvert: /@long/, use: { reducedMotion: 'reduce' } },
-    { name: 'long', grep: /@long/ },
+    { name: 'gate', testIgnore: ON_REQUEST, grepInvert: /@long/, use: { reducedMotion: 'reduce' } },
+    { name: 'long', testIgnore: ON_REQUEST, grep: /@long/ },
     { name: 'trunk', testMatch: TRUNK, default: false },
     { name: 'docs', testMatch: DOCS, default: false },
     { name: 'browsers', testMatch: BROWSERS, default: false, workers: 1 },

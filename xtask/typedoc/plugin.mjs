@@ -40,7 +40,7 @@ export function plugin(app) {
     for (const exported of project.children[0].children) categorize(exported);
   });
   app.renderer.defineTheme('shore', ShoreTheme);
-  app.renderer.hooks.on('head.end', renderPageTheme);
+  app.renderer.hooks.on('head.begin', renderPageTheme);
   app.renderer.on(PageEvent.END, (page) => {
     adaptContents(page, app.renderer.router, app.logger);
     replaceSearch(page, app.renderer.router);
