@@ -1,5 +1,5 @@
 // Adapts TypeDoc to Markdown that is also read in the repository and in the npm package, and to the page beside it.
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Comment, CommentTag, Converter, DefaultTheme, JSX, normalizePath, PageEvent } from 'typedoc';
@@ -30,7 +30,6 @@ const SOURCES = GITHUB_SHA ? `${GITHUB_SERVER_URL}/${GITHUB_REPOSITORY}/blob/${G
 export function plugin(app) {
   checkContents(app.logger);
   app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
-    checkLinkedFiles(project, app.logger);
     for (const { title, path } of ENTRIES) findPage(project, path).name = title;
     for (const document of project.documents) {
       // The theme shows the title from the table of contents instead.
@@ -138,13 +137,6 @@ function replaceSearch(page, router) {
     )
     .replace(/(<dialog id="tsd-search"[^>]*)>/, `$1 onclick="${close}">${elements.join('')}`)
     .replace('<div class="col-content"', `$& data-pagefind-weight="${weight}"`);
-}
-
-/** Replaces TypeDoc's check `invalidPath`, which refuses links to folders. */
-function checkLinkedFiles(project, logger) {
-  for (const path of project.files.getMediaPaths()) {
-    if (!existsSync(path)) logger.error(`a document links to ${path}, which does not exist`);
-  }
 }
 
 /** TypeDoc checks only the anchors of links to other pages. */

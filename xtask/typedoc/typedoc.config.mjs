@@ -21,13 +21,13 @@ export default {
 
   // Broken links are warnings.
   treatWarningsAsErrors: true,
-  validation: { notExported: false, invalidPath: false },
+  validation: { notExported: false },
 
   theme: 'shore',
   navigationLinks: { Sandbox: LOCAL_PAGE, Learn: `${LOCAL_PAGE}#/learn` },
   favicon: '../../www/icons/shore.svg',
   customCss: 'style.css',
-  highlightLanguages: ['html', 'java', 'javascript', 'shellscript', 'typescript'],
+  highlightLanguages: ['html', 'java', 'javascript', 'json', 'markdown', 'rust', 'shellscript', 'typescript'],
   lightHighlightTheme: 'github-light-default',
   darkHighlightTheme: 'github-dark-default',
   markdownItOptions: { html: true, linkify: false },
