@@ -58,7 +58,9 @@ async function writeAssets() {
 function writePages() {
   const isServedByTrunk = 'reload.js' in hashedAssets;
   const worksOffline = isRelease && !isServedByTrunk;
-  const html = withHashes(template).replace('<html', worksOffline ? '<html data-offline' : '<html');
+  let html = withHashes(template);
+  if (worksOffline) html = html.replace('<html', '<html data-offline');
+  if (process.env.SHORE_WITH_DOCS) html = html.replace('<html', '<html data-docs');
   const pages = staticPages(html, lessons, siteUrl);
   for (const [folder, page] of pages) {
     mkdirSync(join(staging, folder), { recursive: true });

@@ -27,9 +27,11 @@ function watchForUpdates(registration) {
   registration.addEventListener('updatefound', check);
   check();
   // By itself, the browser looks for updates only some time after a page has loaded. A tab can stay open for weeks.
-const lookForUpdate = () => { if (!document.hidden) registration.update().catch(() => {}); };
-document.addEventListener('visibilitychange', lookForUpdate);
-lookForUpdate();
+  const lookForUpdate = () => {
+    if (!document.hidden) registration.update().catch(() => {});
+  };
+  document.addEventListener('visibilitychange', lookForUpdate);
+  lookForUpdate();
 }
 
 function offerUpdate(registration) {

@@ -119,6 +119,8 @@ const theme = EditorView.theme({
   '&': { height: '100%' },
   '&.cm-focused': { outline: 'none' },
   '.cm-scroller': { font: 'inherit' },
+  // The rest of a wrapped line must not look like a new statement.
+  '.cm-lineWrapping .cm-line': { paddingLeft: 'calc(8ch + 6px)', textIndent: '-8ch' },
   '.cm-content': { padding: '12px 0', caretColor: 'var(--ink)' },
   '.cm-gutters': { border: 'none', background: 'var(--paper)', color: 'var(--ink-3)' },
   '.cm-lineNumbers .cm-gutterElement': { minWidth: '44px', padding: '0 8px' },

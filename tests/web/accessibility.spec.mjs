@@ -60,6 +60,7 @@ test('everything works by keyboard', { tag: '@long' }, async ({ page }) => {
   await keyboard.press('Escape');
   await waitForDialogClose(page);
   await waitForFocus(page, 'Add');
+  await page.locator('dialog').waitFor({ state: 'detached' });
   await keyboard.press('n');
   await waitForFocus(page, 'Topic');
   await keyboard.press('Enter');

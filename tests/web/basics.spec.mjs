@@ -17,6 +17,7 @@ import {
   highWatermarks,
   maxCommittedOffset,
   open,
+  openGroup,
   panel,
   partitions,
   pause,
@@ -259,6 +260,7 @@ test('only visible elements are rendered', { tag: '@long' }, async ({ page }) =>
   await topic(page, 'wide').getByText('50 partitions').waitFor();
   assert.equal(await partitions(page, 'wide').count(), 0);
   await showTopic(page, 'wide');
+  await openGroup(page, 'Partitions');
   await panel(page).getByRole('button', { name: 'wide-49' }).waitFor();
   await page.keyboard.press('Escape');
   await page.setViewportSize({ width: 360, height: 800 });

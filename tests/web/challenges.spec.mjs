@@ -2,7 +2,20 @@
 import assert from 'node:assert/strict';
 import { assertAccessible } from './appearance.mjs';
 import { takePicture, test } from './fixtures.mjs';
-import { clock, dialog, fill, panel, practiceAfter, setSpeed, showTab, tabTo, topic, until, waitForDialogClose, waitForFocus } from './page.mjs';
+import {
+  clock,
+  dialog,
+  fill,
+  panel,
+  practiceAfter,
+  setSpeed,
+  showTab,
+  tabTo,
+  topic,
+  until,
+  waitForDialogClose,
+  waitForFocus,
+} from './page.mjs';
 
 const TEST_TIMEOUT = { timeout: 180_000 };
 const column = (page) => page.getByRole('region', { name: 'Challenge', exact: true });

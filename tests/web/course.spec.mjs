@@ -38,7 +38,7 @@ test('terms in a lesson and on the stage open the glossary', async ({ page }) =>
   await page.getByRole('note').getByText('Topic', { exact: true }).waitFor();
   await takePicture(page, 'term');
   await assertAccessible(page, 'a definition');
-  await page.goto('#/glossary');
+  for (const name of ['Learn', 'Glossary']) await page.getByRole('link', { name, exact: true }).click();
   await until(async () => (await page.getByRole('term').count()) >= 60);
   await assertAccessible(page, 'the glossary');
   await takePicture(page, 'glossary');
@@ -138,7 +138,8 @@ test('embedded pages wait for a click, run side by side, and store nothing', asy
   const [embeddedLesson, embeddedRun] = [0, 1].map((index) => page.frameLocator('iframe').nth(index));
   await embeddedRun.getByRole('button').waitFor();
   assert.deepEqual(wasm, []);
-  for (const frame of [embeddedLesson, embeddedRun]) await frame.getByRole('button').click();
+  for (const frame of [embeddedLesson, embeddedRun])
+    await frame.getByRole('button', { name: 'Start the Kafka cluster' }).click();
   await tape(embeddedRun, 'orders-0').getByRole('button', { name: /tea/ }).waitFor();
   await lesson(embeddedLesson).getByText('Step 1 of 2').waitFor();
   await embeddedLesson.getByRole('textbox', { name: 'Value' }).fill('tea');
@@ -172,7 +173,7 @@ test('a teacher checks a lesson and shares it, and its text is not trusted', asy
   const shared = await open(context, await page.getByLabel('Link to your lesson').inputValue());
   await lesson(shared).getByText('<img src=x').waitFor();
   assert.equal(await lesson(shared).locator('img, a[href^="javascript"]').count(), 0);
-  await shared.getByRole('tabpanel').getByText('console').waitFor();
+  await shared.getByLabel('Code of main.ts').getByText('console').waitFor();
   assert.equal(await shared.getByText('it has run').count(), 0);
   await shared.getByRole('button', { name: 'Run', exact: true }).click();
   await shared.getByText('it has run').waitFor();

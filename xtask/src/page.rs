@@ -4,6 +4,7 @@
 use std::net::TcpListener;
 use std::thread;
 
+use crate::docs;
 use crate::runner::{Outcome, Profile, Run};
 use crate::setup;
 
@@ -37,6 +38,7 @@ pub fn serve(arguments: &[String]) -> Outcome {
 /// `cargo xtask build`
 pub fn build_release(_: &[String]) -> Outcome {
     build(Profile::Release)?;
+    docs::build_site(&[])?;
     Run::line("node scripts/check-size.mjs page").step("Compressing the page to check its size (30 seconds)")
 }
 
@@ -72,7 +74,9 @@ fn run_trunk_build(profile: Profile) -> Outcome {
         packages.join().expect("the installation does not panic")
     })?;
     let release = (profile == Profile::Release).then_some("--release");
-    trunk("build").args(release).args(["--dist", output_directory(profile)]).quiet_step("Bundling the page with Trunk")
+    let build = trunk("build").args(release).args(["--dist", output_directory(profile)]);
+    // `build_release` adds the documentation, so that page links to it.
+    build.env("SHORE_WITH_DOCS", if release.is_some() { "1" } else { "" }).quiet_step("Bundling the page with Trunk")
 }
 
 /// Compiles the wasm modules in parallel. Trunk would compile one after another.

@@ -17,7 +17,7 @@ pub fn figure(ui: &Ui, screen: &Screen) -> Html {
         let written = text::count(producer.counts.acknowledged, "record");
         Some(html! {
             <section data-anchor={format!("client:{name}")}>
-                <h3>{ "Writer schema of " }<button class="button slim" onclick={select}>{ name.clone() }</button></h3>
+                <h2>{ "Writer schema of " }<button class="button slim" onclick={select}>{ name.clone() }</button></h2>
                 <pre>{ schema }</pre>
                 <p class="muted">{ format!("{written} written") }</p>
             </section>
@@ -30,7 +30,7 @@ pub fn figure(ui: &Ui, screen: &Screen) -> Html {
         let select = ui.on_select(Selection::Member { group: group.id.clone(), name: name.clone() });
         Some(html! {
             <section data-anchor={format!("client:{name}")}>
-                <h3>{ "Reader schema of " }<button class="button slim" onclick={select}>{ name.clone() }</button></h3>
+                <h2>{ "Reader schema of " }<button class="button slim" onclick={select}>{ name.clone() }</button></h2>
                 <pre>{ SchemaFormat::Avro.indent(spec.schema.as_ref()?) }</pre>
                 <p class="muted">{ format!("Lag {}", text::format_number(screen.lag(group))) }</p>
                 if let Some(error) = &member.last_error { <p class="form-error">{ error.clone() }</p> }

@@ -13,6 +13,9 @@ const HIGHLIGHT: &str = "data-highlight";
 /// The interval at which the marks are updated. Elements come and go, for example when a panel opens.
 const REFRESH_MILLIS: u32 = 150;
 
+/// The stage takes some time to arrange itself, so a new mark is scrolled to this many times.
+const SCROLLS: u32 = 5;
+
 /// Labels the `callouts`, and highlights the last of `highlights` that is on the page.
 #[hook]
 pub fn use_callouts(callouts: Vec<Option<String>>, highlights: Vec<String>) {
@@ -20,6 +23,7 @@ pub fn use_callouts(callouts: Vec<Option<String>>, highlights: Vec<String>) {
         let callouts = callouts.clone();
         let highlights = highlights.clone();
         let mut revealed = None;
+        let mut remaining_scrolls = 0;
         let interval = Interval::new(REFRESH_MILLIS, move || {
             let anchors = query_all(&document_element(), "[data-anchor]:not([hidden])");
             let find =
@@ -31,13 +35,20 @@ pub fn use_callouts(callouts: Vec<Option<String>>, highlights: Vec<String>) {
             mark(CALLOUT, &labelled);
             mark(HIGHLIGHT, highlighted.map(|element| (element, 'A')).as_slice());
             let first = highlighted.or(labelled.first().map(|(element, _)| *element));
-            if let Some(element) = first.filter(|element| revealed.as_ref() != Some(*element)) {
+            let stage = query_all(&document_element(), "#app .stage-region").pop();
+            // On a phone, the height follows the content, and must not cause a scroll.
+            let situation = Some((first.cloned(), stage.map(|stage| stage.offset_width())));
+            if revealed != situation {
+                revealed = situation;
+                remaining_scrolls = SCROLLS;
+            }
+            if let Some(element) = first.filter(|_| remaining_scrolls > 0) {
                 // Scroll to the first element last, so that it is visible even if the others do not fit.
                 for (other, _) in labelled.iter().rev() {
                     reveal(other);
                 }
                 reveal(element);
-                revealed = Some(element.clone());
+                remaining_scrolls -= 1;
             }
         });
         move || {

@@ -127,7 +127,7 @@ fn clock_buttons(ui: &Ui, paused: bool, is_basic: bool) -> Html {
                 { icon(icons::STEP_BACK) }
             </button>
             <button class="button play" data-anchor="control:play" onclick={ui.on_command(Action::Clock(action))}
-                title={format!("{label} (space)")}>
+                aria-label={label} title={format!("{label} (space)")}>
                 { icon(path) }<span>{ label }</span>
             </button>
             <button class="button icon" hidden={is_basic} disabled={!paused} onclick={ui.on_command(Command::Step)}
