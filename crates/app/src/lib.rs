@@ -24,4 +24,6 @@ pub use host::{Clock, Context, Environment, Host, LogDirectories};
 pub use http::{HttpRequest, HttpResponse, RequestId};
 pub use pending_work::{PendingBatch, PendingOffset, PendingRecord, PendingWork};
 pub use shore_external as external;
-pub use state::{ActorState, Membership, PartitionSnapshot, Rate, TransactionsSnapshot, assigned_partitions};
+pub use state::{
+    ActorState, BufferSnapshot, Membership, PartitionSnapshot, Rate, TransactionsSnapshot, assigned_partitions,
+};

@@ -1,5 +1,6 @@
 //! The state of an application as plain data, for its card and for tests.
 
+use shore_base::Instant;
 use shore_client::{Consumer, TopicPartition, TransactionState};
 
 /// The state of an actor, by its kind. Counters are zero when the actor starts.
@@ -14,6 +15,8 @@ pub enum ActorState {
         failed: u64,
         /// Records that are neither acknowledged nor failed.
         unfinished: u64,
+        /// `None` unless the producer is simulated.
+        buffer: Option<BufferSnapshot>,
         /// The id and the epoch, once an idempotent producer has them.
         producer_id: Option<(i64, i16)>,
         /// `None` without a `transactional.id`.
@@ -152,5 +155,23 @@ impl Rate {
     /// The inverse of [`Self::per_1000_seconds`].
     pub const fn in_1000_seconds(self) -> u64 {
         self.per_1000_seconds
+    }
+}
+
+/// The state of a producer's `buffer.memory`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct BufferSnapshot {
+    /// 100 while a `send` waits for space.
+    pub used_percent: u64,
+    /// When the current `send` began to wait for space.
+    pub blocked_since: Option<Instant>,
+    /// The records that found no space within `max.block.ms`. They do not count as sent.
+    pub timed_out: u64,
+}
+
+impl BufferSnapshot {
+    /// For how many whole seconds the current `send` has waited.
+    pub fn blocked_seconds(&self, now: Instant) -> u64 {
+        self.blocked_since.map_or(0, |since| now.since(since).as_secs())
     }
 }

@@ -46,6 +46,7 @@ impl ClientCard {
                 acknowledged: self.finished,
                 failed: self.failed,
                 unfinished: producer.unfinished(),
+                buffer: None,
                 producer_id: producer.producer_id(),
                 transactions: None,
             },

@@ -8,12 +8,14 @@ use shore_base::{Duration, Instant, MapValues, SmallSort};
 use shore_client::GroupProtocol;
 use shore_sim::{ActorId, ClientSpec, Engine};
 
+use crate::order::KeyOrder;
 use crate::shares::share_partitions;
 use crate::{Ledger, OffsetSet, PartitionName, RateOwner, RecordEvent};
 
 #[derive(Clone, Default)]
 pub(crate) struct GroupLedger {
     pub counts: GroupCounts,
+    order: KeyOrder,
     partitions: BTreeMap<(Rc<str>, i32), Progress>,
 }
 
@@ -26,6 +28,8 @@ pub struct GroupCounts {
     pub repeated: u64,
     /// The records that it has handled more than once, each counted once.
     pub handled_twice: u64,
+    /// The records that it has first received after a newer one with the same producer, topic and key.
+    pub out_of_order: u64,
     /// How often the lock of a record has expired, in a share group.
     pub expired: u64,
     /// The records that a share group has given up on.
@@ -156,6 +160,7 @@ impl Ledger {
         consumption.in_progress.retain(|(done_at, _)| *done_at > now);
         for offset in offsets {
             let is_repeated = progress.handled.contains(offset);
+            let is_first_delivery = !is_repeated && !progress.interrupted.contains(offset);
             let record = HandledRecord { topic: topic.clone(), partition, offset };
             consumption.busy_until = consumption.busy_until.max(now) + time_per_record;
             if is_repeated {
@@ -180,6 +185,10 @@ impl Ledger {
                     entry.is_handled_twice = true;
                 } else {
                     traffic.add_end_to_end_latency(&group_name, now.since(entry.sent_at));
+                }
+                if is_first_delivery && group.order.add(id, entry) {
+                    group.counts.out_of_order += 1;
+                    traffic.add_out_of_order(&group_name, 1);
                 }
                 entry.add_event(
                     now,

@@ -8,6 +8,7 @@
 //! - `producing`: from a producer's `send` to the leader's log, and back
 //! - `partitions`: which records are in the leader's log, through elections, retention and compaction
 //! - `groups`: what consumers have handled, and their lag
+//! - `order`: which records a group has handled out of order
 //! - `lineage`: which records were computed from which
 //! - `shares`: the deliveries in share groups
 //! - `metrics`: throughput, latency and lag over time
@@ -21,6 +22,7 @@ mod keys;
 mod lineage;
 mod metrics;
 mod offset_set;
+mod order;
 mod partitions;
 mod producing;
 mod records;

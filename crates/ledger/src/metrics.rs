@@ -33,6 +33,8 @@ pub struct Traffic {
     pub produce_latency: Histogram,
     /// From the send to the first delivery, by group.
     pub end_to_end_latencies: Vec<(Rc<str>, Histogram)>,
+    /// Records that were handled out of order, by group.
+    pub out_of_order: Vec<(Rc<str>, u64)>,
     /// The highest lag of each group.
     pub lags: Vec<(Rc<str>, i64)>,
     /// The highest number of under-replicated partitions.
@@ -131,6 +133,10 @@ impl Traffic {
         entry(&mut self.end_to_end_latencies, group).add(latency);
     }
 
+    pub(crate) fn add_out_of_order(&mut self, group: &str, count: u64) {
+        *entry(&mut self.out_of_order, group) += count;
+    }
+
     /// Adds the traffic of `other`. `combine` merges the gauges: the sum over topics, or the maximum over time.
     fn merge(&mut self, other: &Self, combine: fn(i64, i64) -> i64) {
         self.written += other.written;
@@ -138,6 +144,9 @@ impl Traffic {
         self.produce_latency.merge(&other.produce_latency);
         for (group, latency) in &other.end_to_end_latencies {
             entry(&mut self.end_to_end_latencies, group).merge(latency);
+        }
+        for (group, count) in &other.out_of_order {
+            self.add_out_of_order(group, *count);
         }
         for (group, lag) in &other.lags {
             let own = entry(&mut self.lags, group);

@@ -55,7 +55,7 @@ pub struct Stream {
 /// What the ledger knows about one record.
 #[derive(Clone, Debug)]
 pub struct RecordEntry {
-    stream: u32,
+    pub(crate) stream: u32,
     pub sent_at: Instant,
     /// Known from the first request on, and so is `acks`.
     pub partition: Option<i32>,

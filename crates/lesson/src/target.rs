@@ -36,10 +36,12 @@ pub enum Control {
     Lookup,
     /// The advertised address in the panel of a broker.
     Address,
+    /// The records that were handled twice or out of order, on the cards of groups.
+    Handling,
 }
 
 impl Control {
-    const ALL: [(&str, Self); 19] = [
+    const ALL: [(&str, Self); 20] = [
         ("add-producer", Self::AddProducer),
         ("add-consumer", Self::AddConsumer),
         ("add-processor", Self::AddProcessor),
@@ -59,6 +61,7 @@ impl Control {
         ("batching", Self::Batching),
         ("lookup", Self::Lookup),
         ("address", Self::Address),
+        ("handling", Self::Handling),
     ];
 
     pub(crate) fn parse(name: &str) -> Result<Self, String> {
@@ -87,7 +90,8 @@ pub enum Drawer {
     Code,
 }
 
-const CHARTS: [&str; 5] = ["throughput", "produce-latency", "end-to-end-latency", "lag", "under-replicated"];
+const CHARTS: [&str; 6] =
+    ["throughput", "produce-latency", "end-to-end-latency", "lag", "under-replicated", "out-of-order"];
 
 impl Drawer {
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
@@ -110,7 +114,7 @@ impl Drawer {
 }
 
 /// Buttons and fields that a task can highlight, as `control:NAME`.
-const BUTTONS: [&str; 25] = [
+const BUTTONS: [&str; 26] = [
     "add-connector",
     "sql",
     "add-producer",
@@ -127,6 +131,7 @@ const BUTTONS: [&str; 25] = [
     "remove",
     "pause-fetching",
     "lose-response",
+    "reject-request",
     "reset-offsets",
     "edit-configs",
     "add-partitions",

@@ -6,7 +6,7 @@ use shore_engine::action::Speed;
 
 use crate::{ClientSpec, World};
 
-pub use shore_app::{ActorState, PartitionSnapshot, TransactionsSnapshot};
+pub use shore_app::{ActorState, BufferSnapshot, PartitionSnapshot, TransactionsSnapshot};
 pub use shore_engine::{NodeSnapshot, NodeState};
 
 /// The clock, the nodes and the actors of a world, as plain data.

@@ -384,6 +384,97 @@ fn a_key_has_one_hue_in_all_topics_batches_and_requests() {
 }
 
 #[test]
+fn a_retry_reorders_a_key_only_without_idempotence_and_with_several_requests_in_flight() {
+    for (settings, expected) in [
+        ("keys=1 idempotence=false", 1),
+        ("keys=1 idempotence=false in-flight=1", 0),
+        ("keys=1", 0),
+        ("keys=0 idempotence=false", 0),
+    ] {
+        let producer = format!("add-producer name=p topic=t rate=2 {settings}");
+        let script = [
+            ("create-topic name=t partitions=1", 1),
+            ("add-consumer group=g topics=t", 0),
+            (&producer, 5),
+            ("set-latency of=p latency=400ms", 2),
+            ("fail-request error=NOT_ENOUGH_REPLICAS api=Produce", 8),
+        ];
+        let cluster = Cluster::run(1, &script);
+        assert_eq!(cluster.screen().groups[0].out_of_order, expected, "{settings}");
+        let charts = metrics::charts(ledger(cluster.0.world()).metrics(), 0..30, None, 400).charts;
+        let peak = charts.iter().find(|chart| &*chart.name == "out-of-order").and_then(|chart| chart.series[0].peak());
+        assert_eq!(peak, (expected > 0).then_some(1.0), "{settings}");
+    }
+}
+
+#[test]
+fn records_that_are_delivered_again_after_a_crash_are_not_out_of_order() {
+    let script = [
+        ("create-topic name=t partitions=1", 1),
+        ("add-producer topic=t rate=100 keys=1 limit=50", 1),
+        ("add-consumer name=a group=g topics=t pace=1 max-poll-records=50 session-timeout=6s", 10),
+        ("vanish actor=a", 0),
+        ("add-consumer name=b group=g topics=t", 20),
+    ];
+    let counts = ledger(Cluster::run(1, &script).0.world()).group_counts("g");
+    assert_eq!((counts.handled, counts.out_of_order), (50, 0));
+}
+
+#[test]
+fn a_full_buffer_blocks_each_send_for_max_block() {
+    for (max_block, blocked, timeouts) in [("60s", 8..=9, 0..=0), ("4s", 0..=1, 2..=2), ("0s", 0..=0, 88..=93)] {
+        let producer = format!("add-producer topic=t rate=10 generator=noise:1000 buffer=10000 max-block={max_block}");
+        let script = [("create-topic name=t partitions=1", 1), (&producer, 2), ("kill-node node=1", 10)];
+        let card = Cluster::run(1, &script).screen().producers[0].clone();
+        assert!(card.buffer_percent >= 90, "{card:?}");
+        assert!(blocked.contains(&card.blocked_seconds) && timeouts.contains(&card.buffer_timeouts), "{card:?}");
+    }
+}
+
+#[test]
+fn a_fetch_waits_for_its_minimum_size_or_its_maximum_time() {
+    for (settings, millis) in
+        [("", 0..50), ("fetch-min-bytes=100000", 400..550), ("fetch-min-bytes=100000 fetch-max-wait=2s", 1_850..2_100)]
+    {
+        let consumer = format!("add-consumer group=g topics=t {settings}");
+        let script = [("create-topic name=t partitions=1", 1), (&consumer, 8), ("add-producer topic=t rate=20", 10)];
+        let traffic = ledger(Cluster::run(1, &script).0.world()).metrics().traffic(0..30, Some("t"));
+        let longest = traffic.end_to_end_latencies[0].1.percentile(100).unwrap().as_millis();
+        assert!(millis.contains(&longest), "{settings}: {longest}");
+    }
+}
+
+#[test]
+fn a_consumer_repeats_a_poll_that_takes_longer_than_the_poll_interval() {
+    for (records, repeated) in [(100, 100), (20, 0)] {
+        let consumer = format!("add-consumer group=g topics=t pace=10 max-poll-interval=5s max-poll-records={records}");
+        let script =
+            [("create-topic name=t partitions=1", 1), ("add-producer topic=t rate=100 limit=100", 2), (&consumer, 30)];
+        assert_eq!(Cluster::run(1, &script).screen().groups[0].handled_twice, repeated);
+    }
+}
+
+#[test]
+fn with_manual_commits_a_rebalance_repeats_records_unless_a_listener_commits() {
+    for protocol in ["assignors=range", "assignors=cooperative-sticky", "protocol=consumer"] {
+        for has_listener in [false, true] {
+            let consumer =
+                format!("add-consumer group=g topics=t {protocol} commit-every=60s commit-on-revoke={has_listener}");
+            let script = [
+                ("create-topic name=t partitions=2", 1),
+                ("set-latency latency=50ms", 0),
+                ("add-producer topic=t rate=30", 0),
+                (&consumer, 15),
+                (&consumer, 20),
+            ];
+            let group = Cluster::run(1, &script).screen().groups[0].clone();
+            assert!(group.members.iter().all(|member| member.assignment.len() == 1), "{consumer}");
+            assert_eq!(group.handled_twice == 0, has_listener, "{consumer}");
+        }
+    }
+}
+
+#[test]
 fn records_that_are_handled_twice_have_a_counter_a_filter_and_an_event() {
     let script = [
         ("create-topic name=t partitions=1", 1),

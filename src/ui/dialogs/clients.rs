@@ -143,6 +143,16 @@ fn delivery_fields(spec: &ProducerSpec) -> Html {
                 { "A request without a response is retried after the request timeout. " }
                 { "A record fails when its retries or its delivery timeout run out." }
             </p>
+            <div class="pair">
+                <label class="field"><span>{ "Buffer memory (bytes)" }</span>
+                    <Input kind="number" name="buffer" min="1" max="1073741824"
+                        value={spec.buffer_bytes.to_string()} />
+                </label>
+                <label class="field"><span>{ "Max block (ms)" }</span>
+                    <Input kind="number" name="max-block" min="0" max="3600000"
+                        value={millis(spec.max_block)} />
+                </label>
+            </div>
         </>
     }
 }
@@ -178,6 +188,8 @@ fn read_producer(form: &Form, old: &ProducerSpec) -> ProducerSpec {
         delivery_timeout: form.text("delivery-timeout").parse().map_or(old.delivery_timeout, Duration::from_millis),
         retries: form.text("retries").parse().unwrap_or(unlimited_retries()),
         max_in_flight: form.text("in-flight").parse().unwrap_or(old.max_in_flight),
+        buffer_bytes: form.text("buffer").parse().unwrap_or(old.buffer_bytes),
+        max_block: form.text("max-block").parse().map_or(old.max_block, Duration::from_millis),
         compression: Codec::ALL
             .into_iter()
             .find(|codec| codec.name() == form.text("compression"))
@@ -420,6 +432,7 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
 }
 
 const AT_INTERVALS: &str = "intervals";
+const MANUALLY: &str = "manually";
 const BEFORE: &str = "before";
 const AFTER: &str = "after";
 const NEVER: &str = "never";
@@ -484,17 +497,26 @@ fn consumer_fields(spec: &ConsumerSpec, assignor_choices: &[&'static str]) -> Ht
     let assignor_choices: Vec<_> = assignor_choices.iter().map(|name| (*name, *name)).collect();
     let isolation = ["read_uncommitted", "read_committed"].map(|name| (name, name));
     let assignors = spec.assignors.iter().map(|assignor| assignor.name()).collect::<Vec<_>>().join(",");
-    let commits =
-        [(AT_INTERVALS, "at intervals"), (BEFORE, "before the work"), (AFTER, "after the work"), (NEVER, "never")];
+    let commits = [
+        (AT_INTERVALS, "at intervals"),
+        (MANUALLY, "manually, at intervals"),
+        (BEFORE, "before the work"),
+        (AFTER, "after the work"),
+        (NEVER, "never"),
+    ];
     let commit = match (spec.commit, spec.auto_commit) {
         (Some(CommitTime::Before), _) => BEFORE,
         (Some(CommitTime::After), _) => AFTER,
+        (None, _) if spec.commit_every.is_some() => MANUALLY,
         (None, Some(_)) => AT_INTERVALS,
         (None, None) => NEVER,
     };
     let error_policies = ERROR_POLICIES.map(|(name, _, text)| (name, text));
     let policy = ERROR_POLICIES.iter().find(|(_, policy, _)| *policy == spec.on_error).map_or("", |(name, ..)| name);
-    let commit_seconds = spec.auto_commit.map_or(DEFAULT_COMMIT_SECONDS, |interval| interval.as_secs());
+    let listeners = [(OFF, "none"), (ON, "commits when partitions are revoked")];
+    let listener = if spec.commits_on_revoke { ON } else { OFF };
+    let commit_seconds =
+        spec.commit_every.or(spec.auto_commit).map_or(DEFAULT_COMMIT_SECONDS, |interval| interval.as_secs());
     let schema = spec.schema.as_deref().map(|text| SchemaFormat::Avro.indent(text));
     let schema = html! {
         <div data-protocols="classic consumer">
@@ -516,6 +538,9 @@ fn consumer_fields(spec: &ConsumerSpec, assignor_choices: &[&'static str]) -> Ht
                 <label class="field"><span>{ "Time between commits (s)" }</span>
                     <Input kind="number" name="every" min="1" max="3600" value={commit_seconds.to_string()} />
                 </label>
+            </div>
+            <div data-protocols="classic consumer">
+                { select_field("commit-on-revoke", "Rebalance listener", &listeners, listener) }
             </div>
             <div class="pair">
                 <label class="field"><span>{ "Fails on records with" }</span>
@@ -546,8 +571,36 @@ fn consumer_fields(spec: &ConsumerSpec, assignor_choices: &[&'static str]) -> Ht
                 { "With an instance id of its own, the consumer is a static member: it can restart without a \
                    rebalance." }
             </p>
+            { fetch_fields(spec) }
             if spec.schema.is_none() { { schema } }
         </>
+    }
+}
+
+fn fetch_fields(spec: &ConsumerSpec) -> Html {
+    html! {
+        <div data-protocols="classic consumer">
+            <div class="pair">
+                <label class="field"><span>{ "Fetch min bytes" }</span>
+                    <Input kind="number" name="fetch-min-bytes" min="1" max="52428800"
+                        value={spec.fetch_min_bytes.to_string()} />
+                </label>
+                <label class="field"><span>{ "Fetch max wait (ms)" }</span>
+                    <Input kind="number" name="fetch-max-wait" min="1" max="29999"
+                        value={spec.fetch_max_wait.as_millis().to_string()} />
+                </label>
+            </div>
+            <div class="pair">
+                <label class="field"><span>{ "Max poll records" }</span>
+                    <Input kind="number" name="max-poll-records" min="1" max="1000000" placeholder="automatic"
+                        value={spec.max_poll_records.map(|count| count.to_string()).unwrap_or_default()} />
+                </label>
+                <label class="field"><span>{ "Max poll interval (ms)" }</span>
+                    <Input kind="number" name="max-poll-interval" min="1" max="86400000"
+                        value={spec.max_poll_interval.as_millis().to_string()} />
+                </label>
+            </div>
+        </div>
     }
 }
 
@@ -586,6 +639,12 @@ fn read_consumer(form: &Form, old: &ConsumerSpec) -> ConsumerSpec {
             AFTER => Some(CommitTime::After),
             _ => None,
         },
+        commit_every: (commit == MANUALLY).then_some(commit_interval),
+        commits_on_revoke: form.text("commit-on-revoke") == ON,
+        fetch_min_bytes: form.text("fetch-min-bytes").parse().unwrap_or(old.fetch_min_bytes),
+        fetch_max_wait: form.text("fetch-max-wait").parse().map_or(old.fetch_max_wait, Duration::from_millis),
+        max_poll_records: form.text("max-poll-records").parse().ok(),
+        max_poll_interval: form.text("max-poll-interval").parse().map_or(old.max_poll_interval, Duration::from_millis),
         schema: form.optional("schema"),
         fails_on: form.optional("fails-on"),
         session_timeout: form.text("session-timeout").parse().map_or(old.session_timeout, Duration::from_millis),

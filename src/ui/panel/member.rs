@@ -166,6 +166,7 @@ fn settings(spec: &ConsumerSpec) -> Vec<(&'static str, String)> {
     let commits = match (spec.commit, spec.auto_commit) {
         (Some(CommitTime::Before), _) => "before the work".to_owned(),
         (Some(CommitTime::After), _) => "after the work".to_owned(),
+        (None, _) if let Some(interval) = spec.commit_every => format!("manually, every {} s", interval.as_secs_f64()),
         (None, Some(interval)) => format!("every {} s", interval.as_secs_f64()),
         (None, None) => "never".to_owned(),
     };

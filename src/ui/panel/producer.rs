@@ -2,9 +2,9 @@
 
 use std::rc::Rc;
 
-use shore_sim::{Action, ClientAction, ClientSpec, LinkAction, LinkEnd, ProducerSpec};
+use shore_sim::{Acks, Action, ClientAction, ClientSpec, LinkAction, LinkEnd, ProducerSpec};
 use shore_view::message::Producer;
-use shore_view::state::{App, Dialog};
+use shore_view::state::{App, Dialog, request_faults};
 use shore_view::text;
 use yew::prelude::*;
 
@@ -65,6 +65,7 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
     }
     let open_settings = ui.on_open(Dialog::ClientSettings { name: producer.name.clone() });
     let lose_title = "The broker handles the next request, but the connection breaks before the response arrives";
+    let reject = ui.on_command(Action::Rule(request_faults::reject_next_produce(&producer.name)));
     let remove = ui.on_command(Action::Client(producer.name.to_string(), ClientAction::Stop));
     let crash = ui.on_command(Action::Client(producer.name.to_string(), ClientAction::Vanish));
     // Lessons and incidents depend on their load.
@@ -83,6 +84,10 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
                         onclick={ui.on_command(lose_response(&producer.name))} title={lose_title}>
                         { "Lose the next response" }
                     </button>
+                }
+                // A broker checks the number of in-sync replicas only with acks=all.
+                if spec.is_some_and(|spec| spec.acks == Acks::All) {
+                    { anchored_button("control:reject-request", "Reject the next request", reject) }
                 }
                 if !producer.belongs_to_program() {
                     <button class="button" onclick={remove}>{ "Remove" }</button>

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use shore_lesson::Control;
 use shore_view::message::{
     AssignedPartition, Group, GroupType, Member, OutcomeFilter, Ownership, ProcessorState, Rebalance,
 };
@@ -56,10 +57,16 @@ pub fn GroupCard(props: &GroupProps) -> Html {
                 <span class="group small muted"><i class={classes!("dot", dot)}></i>{ state }</span>
             </header>
             if let Some(summary) = summary(group) { <p class="small muted">{ summary }</p> }
-            if group.handled_twice > 0 && !ui.guide.is_limited {
+            if group.handled_twice > 0 && ui.guide.shows(Control::Handling) {
                 <button class="outcome small tone-warning" title="Show these records" onclick={show_repeated}>
                     { format!("{} handled twice", text::format_number(group.handled_twice as i64)) }
                 </button>
+            }
+            // A share group promises no order.
+            if group.out_of_order > 0 && group.kind != GroupType::Share && ui.guide.shows(Control::Handling) {
+                <p class="outcome small tone-warning" title="After a newer record with the same producer and key">
+                    { format!("{} handled out of order", text::format_number(group.out_of_order as i64)) }
+                </p>
             }
             if props.is_foldable && !group.members.is_empty() {
                 <button class="button plain slim fold" aria-expanded={is_unfolded.to_string()} onclick={toggle}>

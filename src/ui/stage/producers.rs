@@ -42,6 +42,7 @@ pub fn ProducerCard(props: &ProducerProps) -> Html {
                 <p class="small muted target">{ "to " }<code>{ producer.topic.clone() }</code></p>
             }
             { record_counts(&ui, producer) }
+            { buffer_state(producer) }
             if let Some(transactions) = &producer.transactions {
                 <p class="figures">
                     { counter(transactions.committed as i64, " committed") }
@@ -59,6 +60,24 @@ pub fn ProducerCard(props: &ProducerProps) -> Html {
             }
             <RateControl producer={producer.clone()} />
         </article>
+    }
+}
+
+/// Nothing while the buffer has plenty of space.
+fn buffer_state(producer: &Producer) -> Html {
+    const NOTABLE_PERCENT: u64 = 10;
+    html! {
+        <>
+            if producer.buffer_percent >= NOTABLE_PERCENT {
+                <p class="small">{ format!("Buffer {}% full", producer.buffer_percent) }</p>
+            }
+            if producer.blocked_seconds > 0 {
+                <p class="small error">{ format!("send blocked for {} s", producer.blocked_seconds) }</p>
+            }
+            if producer.buffer_timeouts > 0 {
+                <p class="small error">{ text::count(producer.buffer_timeouts, "send") }{ " timed out" }</p>
+            }
+        </>
     }
 }
 

@@ -71,7 +71,8 @@ impl Consumer {
         if self.commits.in_flight {
             return false;
         }
-        let automatic = self.config.auto_commit.is_some() && !self.uncommitted().is_empty();
+        let commits_positions = self.config.auto_commit.is_some() || self.config.commits_on_revoke;
+        let automatic = commits_positions && !self.uncommitted().is_empty();
         if self.config.group_id.is_none()
             || !(automatic || self.commits.needed)
             || self.commits.attempts >= MAX_FINAL_ATTEMPTS

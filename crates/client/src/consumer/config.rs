@@ -27,6 +27,8 @@ pub struct ConsumerConfig {
     pub isolation: Isolation,
     /// `enable.auto.commit` and `auto.commit.interval.ms`.
     pub auto_commit: Option<Duration>,
+    /// Commits the positions before partitions are revoked, like a rebalance listener that calls `commitSync`.
+    pub commits_on_revoke: bool,
     pub session_timeout: Duration,
     pub heartbeat_interval: Duration,
     pub max_poll_interval: Duration,
@@ -69,6 +71,7 @@ impl Default for ConsumerConfig {
             topic_offset_resets: SmallMap::new(),
             isolation: Isolation::ReadUncommitted,
             auto_commit: Some(Duration::from_secs(5)),
+            commits_on_revoke: false,
             session_timeout: Duration::from_secs(45),
             heartbeat_interval: Duration::from_secs(3),
             max_poll_interval: Duration::from_secs(300),

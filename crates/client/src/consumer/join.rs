@@ -251,13 +251,17 @@ impl Consumer {
             return;
         }
         let partitions = partitions.clone();
+        let revoked: Vec<TopicPartition> =
+            self.partitions.keys().filter(|tp| !partitions.contains(tp)).cloned().collect();
+        let has_revoked = !revoked.is_empty();
+        // A cooperative member has kept reading since it joined.
+        if has_revoked && self.config.commits_on_revoke && !self.finish_commits() {
+            return;
+        }
         self.membership = Membership::Stable;
         for tp in &partitions {
             self.network.track_topic(&tp.topic);
         }
-        let revoked: Vec<TopicPartition> =
-            self.partitions.keys().filter(|tp| !partitions.contains(tp)).cloned().collect();
-        let has_revoked = !revoked.is_empty();
         self.revoke(revoked);
         self.add_partitions(&partitions);
         self.last_assignment.clone_from(&partitions);

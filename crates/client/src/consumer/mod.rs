@@ -302,7 +302,12 @@ impl Consumer {
     /// Whether a join waits for a commit. Records that are handed out now would need another commit, so on a slow
     /// network the member would never join.
     fn is_committing_to_join(&self) -> bool {
-        self.commits.in_flight && (matches!(self.membership, Membership::Unjoined { .. }) || self.modern.is_revoking())
+        let awaits_commit = match self.membership {
+            Membership::Unjoined { .. } => true,
+            Membership::Assigned(_) if self.config.commits_on_revoke => true,
+            _ => self.modern.is_revoking(),
+        };
+        self.commits.in_flight && awaits_commit
     }
 
     fn is_classic(&self) -> bool {
@@ -434,6 +439,11 @@ impl Consumer {
             member_id: self.member_id.clone(),
             instance_id: self.config.group_instance_id.clone(),
         })
+    }
+
+    /// Whether the member has left its group because of `max.poll.interval.ms`, and has not polled since.
+    pub fn has_missed_poll(&self) -> bool {
+        matches!(self.membership, Membership::Dormant)
     }
 
     /// The name of the membership state.

@@ -357,6 +357,11 @@ impl Producer {
         self.unfinished
     }
 
+    /// How much of `buffer.memory` the unfinished records take.
+    pub fn buffered_bytes(&self) -> u64 {
+        self.buffered
+    }
+
     /// The client's cached metadata, which may be stale.
     pub fn cluster(&self) -> &Cluster {
         &self.network.cluster

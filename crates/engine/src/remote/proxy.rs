@@ -304,6 +304,7 @@ impl Proxy {
                 acknowledged: self.finished,
                 failed: self.failed,
                 unfinished: u64::from(*unfinished),
+                buffer: None,
                 producer_id: None,
                 transactions: None,
             },

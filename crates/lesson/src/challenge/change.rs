@@ -174,7 +174,7 @@ pub(crate) fn client_differences(from: &str, to: &str) -> Vec<Difference> {
         let mut fields = action.parse::<Action>().map(|action| action.fields()).unwrap_or_default();
         // Without the field `commit`, a consumer has no default time of committing: it depends on `auto-commit`.
         if let Some(interval) = fields.get("auto-commit") {
-            let time = if interval == "off" { "never" } else { "periodic" };
+            let time = if interval == "off" && !fields.contains_key("commit-every") { "never" } else { "periodic" };
             fields.entry("commit".to_owned()).or_insert_with(|| time.to_owned());
         }
         fields
@@ -195,14 +195,20 @@ fn config_name(field: &str) -> &str {
     match field {
         "assignors" => "partition.assignment.strategy",
         "batch" => "batch.size",
+        "buffer" => "buffer.memory",
         "compression" => "compression.type",
         "delivery-timeout" => "delivery.timeout.ms",
+        "fetch-max-wait" => "fetch.max.wait.ms",
+        "fetch-min-bytes" => "fetch.min.bytes",
         "group" => "group.id",
         "idempotence" => "enable.idempotence",
         "in-flight" => "max.in.flight.requests.per.connection",
         "instance" => "group.instance.id",
         "isolation" => "isolation.level",
         "linger" => "linger.ms",
+        "max-block" => "max.block.ms",
+        "max-poll-interval" => "max.poll.interval.ms",
+        "max-poll-records" => "max.poll.records",
         "protocol" => "group.protocol",
         "request-timeout" => "request.timeout.ms",
         "reset" => "auto.offset.reset",

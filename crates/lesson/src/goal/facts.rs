@@ -8,7 +8,7 @@ use shore_broker::view::LogView;
 use shore_ledger::{Counts, Handling, Lag, Outcome};
 use shore_log::BatchHeader;
 use shore_sim::Action;
-use shore_sim::snapshot::{ActorSnapshot, NodeState};
+use shore_sim::snapshot::{ActorSnapshot, ActorState, BufferSnapshot, NodeState};
 use shore_tools::shell::LineKind;
 use shore_wire::error::ErrorCode;
 
@@ -319,6 +319,20 @@ pub const FACTS: &[Fact] = &[
         options: &[],
         doc: "`delay(c)`: the seconds for which the oldest of them has waited",
         evaluate: delivery::delay,
+    },
+    Fact {
+        name: "blocked",
+        argument: Argument::Client,
+        options: &[],
+        doc: "`blocked(c)`: the seconds for which the current `send` has waited for space in the buffer",
+        evaluate: |cluster, query| Value::count(buffer(cluster, query).blocked_seconds(cluster.world.now())),
+    },
+    Fact {
+        name: "buffer_timeouts",
+        argument: Argument::Client,
+        options: &[],
+        doc: "`buffer_timeouts(c)`: records that found no space within `max.block.ms`",
+        evaluate: |cluster, query| Value::count(buffer(cluster, query).timed_out),
     },
     Fact {
         name: "failed",
@@ -932,6 +946,13 @@ pub const FACTS: &[Fact] = &[
         },
     },
 ];
+
+fn buffer(cluster: &ClusterState, query: &Query) -> BufferSnapshot {
+    match cluster.actors.iter().find(|actor| actor.name == query.argument).map(|actor| &actor.state) {
+        Some(ActorState::Producer { buffer: Some(buffer), .. }) => *buffer,
+        _ => BufferSnapshot::default(),
+    }
+}
 
 /// The descriptions of all facts. Unlike [`FACTS`], this does not link their evaluation into the page's UI.
 pub fn fact_docs() -> impl Iterator<Item = &'static str> {

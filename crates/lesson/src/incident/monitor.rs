@@ -169,7 +169,8 @@ impl Monitor {
 
     fn permit_client(&self, new: &ClientSpec) -> Result<(), String> {
         let commits_often = |spec: &ConsumerSpec| {
-            spec.commit.is_some() || spec.auto_commit.is_some_and(|interval| interval <= QUIET_TIME)
+            spec.commit.is_some()
+                || spec.commit_every.or(spec.auto_commit).is_some_and(|interval| interval <= QUIET_TIME)
         };
         for old in self.incident.start_clients() {
             match (&old, new) {

@@ -245,6 +245,10 @@ impl<'a> Learner<'a> {
                 ActorState::Producer { .. } if highlights("lose-response") => {
                     actions.push(format!("drop-connections from={name} responses=1"));
                 }
+                ActorState::Producer { .. } if uses("fail-request") => {
+                    actions.push(format!("drop-connections from={name} responses=1"));
+                    actions.push(format!("fail-request error=NOT_ENOUGH_REPLICAS api=Produce client={name}"));
+                }
                 _ => {}
             }
         }

@@ -88,6 +88,8 @@ fn random_producer(random: &mut Random) -> Action {
         delivery_timeout: random_duration(random),
         retries: random.next_u32(),
         max_in_flight: random.next_u32(),
+        buffer_bytes: random.next_u64(),
+        max_block: random_duration(random),
         transactions: random.percent(50).then(|| random_transactions(random)),
         ..ProducerSpec::new("shop", "orders")
     })
@@ -104,6 +106,12 @@ fn random_consumer(random: &mut Random) -> Action {
         session_timeout: random_duration(random),
         instance_id: random.percent(50).then(|| "desk".to_owned()),
         commit: one_of(random, &[None, Some(CommitTime::Before), Some(CommitTime::After)]),
+        commit_every: random.percent(50).then(|| random_duration(random)),
+        commits_on_revoke: random.percent(50),
+        fetch_min_bytes: random.next_u32(),
+        fetch_max_wait: random_duration(random),
+        max_poll_records: random.percent(50).then(|| random.next_u32()),
+        max_poll_interval: random_duration(random),
         fails_on: random.percent(50).then(|| "a b".to_owned()),
         on_error: one_of(random, &[OnError::Retry, OnError::Skip, OnError::DeadLetter]),
         ..ConsumerSpec::new("a", "group", "")

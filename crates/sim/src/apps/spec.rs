@@ -127,3 +127,7 @@ pub(super) fn check_timeout(field: &str, timeout: Duration) -> Result<(), String
     }
     Ok(())
 }
+
+pub(super) fn unless_default<T: PartialEq>(value: T, default: T) -> Option<T> {
+    (value != default).then_some(value)
+}

@@ -75,7 +75,7 @@ pub fn charts(metrics: &Metrics, seconds: Range<u64>, topic: Option<&str>, max_p
     ];
     charts.extend(groups.iter().map(latency));
     charts.extend([
-        chart("lag", "Consumer lag", "Records, by group", ChartUnit::Count, groups.into_iter().map(lag).collect()),
+        chart("lag", "Consumer lag", "Records, by group", ChartUnit::Count, groups.iter().copied().map(lag).collect()),
         chart(
             "under-replicated",
             "Under-replicated partitions",
@@ -84,6 +84,17 @@ pub fn charts(metrics: &Metrics, seconds: Range<u64>, topic: Option<&str>, max_p
             vec![under_replicated],
         ),
     ]);
+    // Most runs have no such records, and a flat line would only take room.
+    if points.iter().any(|point| !point.out_of_order.is_empty()) {
+        let of_group = |group: &Rc<str>| {
+            series(group, &format!("out_of_order_{group}"), &|point| {
+                let found = point.out_of_order.iter().find(|(name, _)| name == group);
+                Some(found.map_or(0.0, |(_, count)| *count as f32))
+            })
+        };
+        let series = groups.into_iter().map(of_group).collect();
+        charts.push(chart("out-of-order", "Handled out of order", "Records, by group", ChartUnit::Count, series));
+    }
     Charts { first_second, seconds_per_point: step, charts, window: None }
 }
 

@@ -30,6 +30,8 @@ pub struct Group {
     pub committed: Vec<CommittedOffset>,
     /// The number of records that the group has handled more than once.
     pub handled_twice: u64,
+    /// The records that it has handled after a newer one with the same producer and key.
+    pub out_of_order: u64,
     /// A share group has these instead of committed offsets.
     pub share_partitions: Vec<SharePartition>,
 }

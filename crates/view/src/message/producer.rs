@@ -22,6 +22,12 @@ pub struct Producer {
     pub counts: Counts,
     /// The records in an average batch, and the batches per second, both rounded.
     pub batching: (u32, u32),
+    /// How much of `buffer.memory` is in use.
+    pub buffer_percent: u64,
+    /// For how long the current `send` has waited for space in the buffer.
+    pub blocked_seconds: u64,
+    /// The records that found no space within `max.block.ms`.
+    pub buffer_timeouts: u64,
     /// For a producer that only sends the records of actions: its newest record, and the hash of its key.
     pub last_sent: Option<(SentRecord, Option<i32>)>,
     /// Cleared by the producer's next success.

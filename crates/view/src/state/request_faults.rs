@@ -26,6 +26,12 @@ pub fn choices(exchange: &Exchange) -> Vec<(String, Rule)> {
         .collect()
 }
 
+/// A rule that fails the next request of a producer with a retriable error.
+pub fn reject_next_produce(client: &str) -> Rule {
+    let effect = RuleEffect::Error { error: ErrorCode::NotEnoughReplicas, is_applied: false };
+    Rule { api: Some(ApiKey::Produce), client: Some(client.to_owned()), ..Rule::new(effect) }
+}
+
 fn typical_errors(api: ApiKey) -> &'static [ErrorCode] {
     use ErrorCode::*;
     match api {

@@ -13,8 +13,8 @@ use shore_app::{
 };
 use shore_base::{Duration, Instant, Random, earlier};
 use shore_client::{
-    ClientConfig, ConsumedRecord, Consumer, ConsumerConfig, GroupProtocol, Input, Producer, ProducerConfig, Record,
-    Records, TopicPartition,
+    ClientConfig, ConsumedRecord, Consumer, ConsumerConfig, ConsumerEvent, GroupProtocol, Input, Producer,
+    ProducerConfig, Record, Records, TopicPartition,
 };
 
 use self::deserializer::Deserializer;
@@ -41,6 +41,8 @@ pub(crate) struct ConsumerApp {
     pub paused: bool,
     /// The application has polled records and has not committed them yet.
     has_uncommitted: bool,
+    /// When the current interval of `commit_every` began.
+    committed_at: Instant,
     client: ClientConfig,
     deserializer: Option<Box<Deserializer>>,
     /// The producer for the dead-letter topic, created on first use.
@@ -61,7 +63,7 @@ impl ConsumerApp {
             0 => 500,
             pace => (pace / 5).clamp(1, 500) as u32,
         };
-        let defaults = ConsumerConfig::default();
+        let may_auto_commit = !spec.has_manual_commits() && spec.protocol != GroupProtocol::Share;
         let mut consumer = Consumer::new(ConsumerConfig {
             client: client.clone(),
             group_id: Some(spec.group.clone()),
@@ -71,12 +73,15 @@ impl ConsumerApp {
             has_record_limit: spec.is_manual || spec.records_per_second > 0,
             auto_offset_reset: spec.reset,
             isolation: spec.isolation,
-            auto_commit: spec.auto_commit.filter(|_| spec.commit.is_none() && spec.protocol != GroupProtocol::Share),
+            auto_commit: spec.auto_commit.filter(|_| may_auto_commit),
+            commits_on_revoke: spec.commits_on_revoke,
             session_timeout: spec.session_timeout,
             assignors: spec.assignors.clone(),
-            max_poll_records,
-            max_poll_interval: if spec.is_manual { MANUAL_POLL_INTERVAL } else { defaults.max_poll_interval },
-            ..defaults
+            fetch_min_bytes: spec.fetch_min_bytes.try_into().unwrap_or(i32::MAX),
+            fetch_max_wait: spec.fetch_max_wait,
+            max_poll_records: spec.max_poll_records.unwrap_or(max_poll_records),
+            max_poll_interval: if spec.is_manual { MANUAL_POLL_INTERVAL } else { spec.max_poll_interval },
+            ..ConsumerConfig::default()
         });
         consumer.subscribe(now, &spec.topics);
         let deserializer = spec.schema.as_deref().map(|text| Deserializer::new(text).expect("the spec was checked"));
@@ -88,6 +93,7 @@ impl ConsumerApp {
             consumed: 0,
             paused: false,
             has_uncommitted: false,
+            committed_at: now,
             jobs: VecDeque::new(),
             locked_at: now,
             random: Random::stream(client.seed, "failures"),
@@ -120,6 +126,14 @@ impl ConsumerApp {
     /// Commits the polled records if `time` is the configured commit time.
     fn commit_if_due(&mut self, now: Instant, time: CommitTime) {
         if self.spec.commit == Some(time) && core::mem::take(&mut self.has_uncommitted) {
+            self.consumer.commit(now);
+        }
+    }
+
+    /// Needs no timer: like a real poll loop, the application looks at the clock between two polls.
+    fn commit_after_interval(&mut self, now: Instant) {
+        if self.spec.commit_every.is_some_and(|interval| self.committed_at + interval <= now) {
+            self.committed_at = now;
             self.consumer.commit(now);
         }
     }
@@ -210,6 +224,7 @@ impl Application for ConsumerApp {
         }
         while self.busy_until <= clock.now && !self.consumer.is_closed() {
             self.commit_if_due(clock.now, CommitTime::After);
+            self.commit_after_interval(clock.now);
             let Some(polled) = self.consumer.poll_records(clock.now) else { return };
             let mut count = 0;
             let mut pause = Duration::ZERO;
@@ -243,6 +258,11 @@ impl Application for ConsumerApp {
             return Some(Output::HttpRequest(0, request));
         }
         if let Some(output) = self.consumer.poll() {
+            let is_loss = matches!(output, shore_client::Output::Event(ConsumerEvent::Lost { .. }));
+            if is_loss && self.consumer.has_missed_poll() {
+                let problem = "left the group: no poll within max.poll.interval.ms";
+                self.events.push_back(ActorEvent::Problem(problem.to_owned()));
+            }
             return Some(Output::of_client(CONSUMER, output.map_event(consumer_event)));
         }
         let output = self.dead_letters.as_mut()?.poll()?;
@@ -275,7 +295,7 @@ impl Application for ConsumerApp {
         if let Some(producer) = &self.dead_letters {
             work.add_producer(producer);
         }
-        let commits = self.spec.auto_commit.is_some() || self.spec.commit.is_some();
+        let commits = self.spec.auto_commit.is_some() || self.spec.has_manual_commits() || self.spec.commits_on_revoke;
         if commits && self.spec.protocol != GroupProtocol::Share {
             for commit in self.consumer.uncommitted() {
                 work.add_offset(&self.spec.group, commit.tp, commit.offset);

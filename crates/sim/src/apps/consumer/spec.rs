@@ -3,13 +3,13 @@
 use shore_app::LocalFiles;
 use shore_base::{Duration, Instant};
 use shore_client::GroupProtocol::{self, Classic, Consumer, Share};
-use shore_client::{Assignor, ClientConfig, Isolation, OffsetReset};
+use shore_client::{Assignor, ClientConfig, ConsumerConfig, Isolation, OffsetReset};
 use shore_engine::action::syntax::{Fields, Line, ParseActionError};
 use shore_engine::action::values::{Value, ValueError};
 
 use super::ConsumerApp;
 use super::deserializer::Deserializer;
-use crate::apps::spec::{AppSpec, check_timeout, read_name};
+use crate::apps::spec::{AppSpec, check_timeout, read_name, unless_default};
 
 /// A client that reads as a member of a group.
 #[derive(Clone, Debug, PartialEq)]
@@ -32,10 +32,22 @@ pub struct ConsumerSpec {
     pub reset: OffsetReset,
     /// `isolation.level`
     pub isolation: Isolation,
-    /// `auto.commit.interval.ms`. If this and `commit` are `None`, only [`crate::ClientAction::Commit`] commits.
+    /// `auto.commit.interval.ms`. Without this or a setting below, only [`crate::ClientAction::Commit`] commits.
     pub auto_commit: Option<Duration>,
     /// Commits the records of every poll. Replaces automatic commits.
     pub commit: Option<CommitTime>,
+    /// The application itself commits at this interval. Replaces automatic commits.
+    pub commit_every: Option<Duration>,
+    /// The application has a rebalance listener that commits when partitions are revoked.
+    pub commits_on_revoke: bool,
+    /// `fetch.min.bytes`
+    pub fetch_min_bytes: u32,
+    /// `fetch.max.wait.ms`
+    pub fetch_max_wait: Duration,
+    /// `max.poll.records`. With `None`, it depends on the pace, and is at most Kafka's default.
+    pub max_poll_records: Option<u32>,
+    /// `max.poll.interval.ms`
+    pub max_poll_interval: Duration,
     /// `session.timeout.ms`
     pub session_timeout: Duration,
     /// `group.instance.id`, which makes the consumer a static member.
@@ -83,6 +95,12 @@ const LIMITED_FIELDS: &[(&str, &[GroupProtocol], &str)] = &[
     ("isolation", &[Classic, Consumer], "set share.isolation.level with configure-group"),
     ("auto-commit", &[Classic, Consumer], "it acknowledges each record"),
     ("commit", &[Classic, Consumer], "it acknowledges each record"),
+    ("commit-every", &[Classic, Consumer], "it acknowledges each record"),
+    ("commit-on-revoke", &[Classic, Consumer], "it acknowledges each record"),
+    ("fetch-min-bytes", &[Classic, Consumer], "use another protocol"),
+    ("fetch-max-wait", &[Classic, Consumer], "use another protocol"),
+    ("max-poll-records", &[Classic, Consumer], "use another protocol"),
+    ("max-poll-interval", &[Classic, Consumer], "use another protocol"),
     ("instance", &[Classic, Consumer], "share groups have no static members"),
     ("schema", &[Classic, Consumer], "use another protocol, or fails-on"),
     ("fail-percent", &[Share], "use fails-on, or protocol=share"),
@@ -96,6 +114,11 @@ impl ConsumerSpec {
         Duration::from_micros((records * 1_000_000).checked_div(self.records_per_second).unwrap_or(0))
     }
 
+    /// Whether the application's own commits replace the automatic ones.
+    pub fn has_manual_commits(&self) -> bool {
+        self.commit.is_some() || self.commit_every.is_some()
+    }
+
     /// Whether the field of `add-consumer` with this name applies to the consumer's protocol.
     pub fn has_field(&self, name: &str) -> bool {
         LIMITED_FIELDS.iter().all(|(limited, protocols, _)| *limited != name || protocols.contains(&self.protocol))
@@ -103,6 +126,7 @@ impl ConsumerSpec {
 
     /// Reads everything from the start. Everything else is Kafka's default.
     pub fn new(name: impl Into<String>, group: impl Into<String>, topic: impl Into<String>) -> Self {
+        let defaults = ConsumerConfig::default();
         Self {
             name: name.into(),
             group: group.into(),
@@ -117,6 +141,12 @@ impl ConsumerSpec {
             session_timeout: Duration::from_secs(45),
             instance_id: None,
             commit: None,
+            commit_every: None,
+            commits_on_revoke: false,
+            fetch_min_bytes: defaults.fetch_min_bytes.unsigned_abs(),
+            fetch_max_wait: defaults.fetch_max_wait,
+            max_poll_records: None,
+            max_poll_interval: defaults.max_poll_interval,
             fails_on: None,
             schema: None,
             on_error: OnError::Retry,
@@ -144,7 +174,8 @@ impl AppSpec for ConsumerSpec {
 
     const DOC: &'static str = "Adds a simulated consumer that processes `pace` records per second. With `protocol=consumer` \
         or `protocol=share`, the configs of its group replace some fields. With an Avro `schema`, it fails on the values \
-        that this schema cannot read.";
+        that this schema cannot read. `commit` and `commit-every` replace automatic commits with manual ones, and \
+        `commit-on-revoke` adds a rebalance listener that commits.";
     const EXAMPLES: &'static [&'static str] = &[
         "add-consumer name=a group=g topics=x,y pace=50 assignors=range,cooperative-sticky reset=earliest isolation=read_committed auto-commit=off commit=before session-timeout=45s instance=i1 fails-on=broken on-error=dead-letter",
         "add-consumer name=a group=g topics=x pace=0 protocol=consumer remote-assignor=range reset=earliest isolation=read_uncommitted auto-commit=5s on-error=retry",
@@ -179,6 +210,19 @@ impl AppSpec for ConsumerSpec {
         if let Some(schema) = &self.schema {
             Deserializer::new(schema)?;
         }
+        // Without network latency, fetches that never wait would keep the clock from advancing.
+        if self.fetch_min_bytes == 0 || self.fetch_max_wait.as_millis() == 0 {
+            return Err("fetch-min-bytes must be at least 1, and fetch-max-wait at least 1ms".to_owned());
+        }
+        if self.max_poll_records == Some(0) || self.max_poll_interval.is_zero() {
+            return Err("max-poll-records and max-poll-interval must be above 0".to_owned());
+        }
+        let request_timeout = ClientConfig::default().request_timeout;
+        if self.fetch_max_wait >= request_timeout {
+            return Err(format!("fetch-max-wait must be below the request timeout of {}", request_timeout.text()));
+        }
+        check_timeout("max-poll-interval", self.max_poll_interval)?;
+        check_timeout("commit-every", self.commit_every.unwrap_or_default())?;
         check_timeout("session-timeout", self.session_timeout)
     }
 
@@ -203,6 +247,12 @@ impl AppSpec for ConsumerSpec {
             spec.auto_commit = interval;
         }
         fields.set("commit", &mut spec.commit)?;
+        fields.set("commit-every", &mut spec.commit_every)?;
+        fields.set("commit-on-revoke", &mut spec.commits_on_revoke)?;
+        fields.set("fetch-min-bytes", &mut spec.fetch_min_bytes)?;
+        fields.set("fetch-max-wait", &mut spec.fetch_max_wait)?;
+        fields.set("max-poll-records", &mut spec.max_poll_records)?;
+        fields.set("max-poll-interval", &mut spec.max_poll_interval)?;
         fields.set("session-timeout", &mut spec.session_timeout)?;
         fields.set("instance", &mut spec.instance_id)?;
         fields.set("fails-on", &mut spec.fails_on)?;
@@ -213,7 +263,8 @@ impl AppSpec for ConsumerSpec {
 
     fn write(&self, line: Line) -> Line {
         let assignors = if self.has_field("assignors") { self.assignors.clone() } else { Vec::new() };
-        line.field("name", &self.name)
+        let line = line
+            .field("name", &self.name)
             .field("group", &self.group)
             .field("topics", &self.topics)
             .field("pace", &self.records_per_second)
@@ -234,7 +285,18 @@ impl AppSpec for ConsumerSpec {
             .field("instance", &self.instance_id.clone().filter(|_| self.has_field("instance")))
             .field("fails-on", &self.fails_on)
             .field("schema", &self.schema.clone().filter(|_| self.has_field("schema")))
-            .field("on-error", &self.on_error)
+            .field("on-error", &self.on_error);
+        if self.protocol == Share {
+            return line;
+        }
+        // Few consumers change these settings. Omitting their defaults keeps shared links short.
+        let defaults = Self::new("", "", "");
+        line.field("commit-every", &self.commit_every)
+            .field("commit-on-revoke", &self.commits_on_revoke.then_some(true))
+            .field("fetch-min-bytes", &unless_default(self.fetch_min_bytes, defaults.fetch_min_bytes))
+            .field("fetch-max-wait", &unless_default(self.fetch_max_wait, defaults.fetch_max_wait))
+            .field("max-poll-records", &self.max_poll_records)
+            .field("max-poll-interval", &unless_default(self.max_poll_interval, defaults.max_poll_interval))
     }
 }
 

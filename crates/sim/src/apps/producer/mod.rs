@@ -7,8 +7,8 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 use shore_app::{
-    ActionId, ActorEvent, ActorState, Application, ClientId, Clock, Context, HttpResponse, LocalFiles, Output,
-    PendingWork, Rate, producer_event,
+    ActionId, ActorEvent, ActorState, Application, BufferSnapshot, ClientId, Clock, Context, HttpResponse, LocalFiles,
+    Output, PendingWork, Rate, producer_event,
 };
 use shore_base::{Duration, Instant, Random, SmallMap, earlier};
 use shore_client::{ClientConfig, Input, Producer, ProducerConfig, ProducerEvent, Record, SendError};
@@ -22,6 +22,8 @@ pub use spec::ProducerSpec;
 
 /// The minimum interval between two batches of generated records.
 const MIN_SEND_INTERVAL: Duration = Duration::from_millis(1);
+/// How often a blocked `send` looks for space in the buffer.
+const BLOCKED_SEND_INTERVAL: Duration = Duration::from_millis(100);
 /// A restarted producer continues the numbering in this file, so that its records stay unique.
 const NEXT_RECORD_FILE: &str = "next-record";
 
@@ -41,6 +43,10 @@ pub(crate) struct ProducerApp {
     rate_start: (Instant, u64),
     pub acknowledged: u64,
     pub failed: u64,
+    /// When the current `send` began to wait for space in the buffer.
+    blocked_since: Option<Instant>,
+    /// The records that found no space within `max.block.ms`.
+    timed_out: u64,
     pub transactions: Option<TransactionDriver>,
     /// The producer will end its transaction and then close.
     stopping: bool,
@@ -62,6 +68,8 @@ impl ProducerApp {
             delivery_timeout: spec.delivery_timeout,
             retries: spec.retries,
             max_in_flight: spec.max_in_flight,
+            buffer_memory: spec.buffer_bytes,
+            max_block: spec.max_block,
             acks: spec.acks,
             idempotence,
             linger: spec.linger,
@@ -82,6 +90,8 @@ impl ProducerApp {
             rate_start: (now, 0),
             acknowledged: 0,
             failed: 0,
+            blocked_since: None,
+            timed_out: 0,
             transactions: transactions.map(|spec| TransactionDriver::new(spec, seed)),
             stopping: false,
             pending_actions: SmallMap::new(),
@@ -126,6 +136,7 @@ impl ProducerApp {
 
     /// Schedules the next record at the current rate.
     fn schedule_next_record(&mut self, now: Instant) {
+        self.blocked_since = None;
         let rate = self.spec.rate.in_1000_seconds();
         let can_serialize = self.serializer.as_ref().is_none_or(|serializer| serializer.is_ready());
         self.next_record_at = (rate > 0 && can_serialize && !self.has_reached_limit()).then(|| {
@@ -204,12 +215,7 @@ impl ProducerApp {
                     self.sent += 1;
                     self.schedule_next_record(clock.now);
                 }
-                Err(SendError::BufferFull) => {
-                    // The rate applies from now on. The producer does not send more to catch up.
-                    let later = clock.now + Duration::from_millis(100);
-                    self.rate_start = (later, self.sent);
-                    self.next_record_at = Some(later);
-                }
+                Err(SendError::BufferFull) => self.wait_for_buffer(clock.now),
                 Err(error) => self.stop_generating(error.to_string()),
             }
         }
@@ -217,6 +223,32 @@ impl ProducerApp {
             self.events.push_back(ActorEvent::Produced { topic: self.spec.topic.clone(), first, values, keys });
         }
         self.sent - first
+    }
+
+    /// Blocks the application in `send`. After `max.block.ms`, it drops the record and continues with the next one.
+    fn wait_for_buffer(&mut self, now: Instant) {
+        let since = *self.blocked_since.get_or_insert(now);
+        let deadline = since + self.spec.max_block;
+        let next_attempt = if now < deadline {
+            deadline.min(now + BLOCKED_SEND_INTERVAL)
+        } else {
+            self.blocked_since = None;
+            self.timed_out += 1;
+            let micros_per_record = 1_000_000_000_u64.div_ceil(self.spec.rate.in_1000_seconds().max(1));
+            now.max(since + Duration::from_micros(micros_per_record))
+        };
+        // The rate applies from then on. The producer does not send more to catch up.
+        self.rate_start = (next_attempt, self.sent);
+        self.next_record_at = Some(next_attempt);
+    }
+
+    fn buffer(&self) -> BufferSnapshot {
+        let blocked_since = self.blocked_since.filter(|_| self.next_record_at.is_some());
+        let used_percent = match blocked_since {
+            Some(_) => 100,
+            None => self.producer.buffered_bytes() * 100 / self.spec.buffer_bytes.max(1),
+        };
+        BufferSnapshot { used_percent, blocked_since, timed_out: self.timed_out }
     }
 
     fn generate(&mut self, number: u64) -> Result<(Option<Bytes>, Bytes), String> {
@@ -370,6 +402,7 @@ impl Application for ProducerApp {
             acknowledged: self.acknowledged,
             failed: self.failed,
             unfinished: self.producer.unfinished(),
+            buffer: Some(self.buffer()),
             producer_id: self.producer.producer_id(),
             transactions: self.transactions.as_ref().map(|driver| driver.snapshot(&self.producer)),
         }

@@ -10,7 +10,7 @@ use shore_wire::compress::Codec;
 use super::{ProducerApp, serializer};
 use crate::action::FormatName;
 use crate::apps::generator::Generator;
-use crate::apps::spec::{AppSpec, read_name};
+use crate::apps::spec::{AppSpec, check_timeout, read_name, unless_default};
 use crate::apps::transactions::TransactionSpec;
 
 /// A client that produces generated records.
@@ -44,6 +44,10 @@ pub struct ProducerSpec {
     pub retries: u32,
     /// `max.in.flight.requests.per.connection`
     pub max_in_flight: u32,
+    /// `buffer.memory`
+    pub buffer_bytes: u64,
+    /// `max.block.ms`
+    pub max_block: Duration,
     /// Needs idempotence and `acks=all`.
     pub transactions: Option<TransactionSpec>,
 }
@@ -70,6 +74,8 @@ impl ProducerSpec {
             delivery_timeout: defaults.delivery_timeout,
             retries: defaults.retries,
             max_in_flight: defaults.max_in_flight,
+            buffer_bytes: defaults.buffer_memory,
+            max_block: defaults.max_block,
             transactions: None,
         }
     }
@@ -118,6 +124,7 @@ impl AppSpec for ProducerSpec {
             transactions.check()?;
         }
         serializer::check(self)?;
+        check_timeout("max-block", self.max_block)?;
         let problem = if self.max_in_flight == 0 {
             "a producer needs at least 1 request in flight"
         } else if self.is_idempotent() && self.max_in_flight > 5 {
@@ -151,6 +158,8 @@ impl AppSpec for ProducerSpec {
         fields.set("delivery-timeout", &mut spec.delivery_timeout)?;
         fields.set("retries", &mut spec.retries)?;
         fields.set("in-flight", &mut spec.max_in_flight)?;
+        fields.set("buffer", &mut spec.buffer_bytes)?;
+        fields.set("max-block", &mut spec.max_block)?;
         if let Some(id) = fields.get::<String>("transactional-id")? {
             spec.transactions = Some(TransactionSpec::new(id).read(fields)?);
         }
@@ -158,7 +167,7 @@ impl AppSpec for ProducerSpec {
     }
 
     fn write(&self, line: Line) -> Line {
-        // Few producers change the last four settings. Omitting their defaults keeps shared links short.
+        // Few producers change the last six settings. Omitting their defaults keeps shared links short.
         let defaults = Self::new("", "");
         let line = line
             .field("name", &self.name)
@@ -177,14 +186,12 @@ impl AppSpec for ProducerSpec {
             .field("request-timeout", &unless_default(self.request_timeout, defaults.request_timeout))
             .field("delivery-timeout", &unless_default(self.delivery_timeout, defaults.delivery_timeout))
             .field("retries", &unless_default(self.retries, defaults.retries))
-            .field("in-flight", &unless_default(self.max_in_flight, defaults.max_in_flight));
+            .field("in-flight", &unless_default(self.max_in_flight, defaults.max_in_flight))
+            .field("buffer", &unless_default(self.buffer_bytes, defaults.buffer_bytes))
+            .field("max-block", &unless_default(self.max_block, defaults.max_block));
         match &self.transactions {
             Some(transactions) => transactions.write(line),
             None => line,
         }
     }
-}
-
-fn unless_default<T: PartialEq>(value: T, default: T) -> Option<T> {
-    (value != default).then_some(value)
 }

@@ -27,7 +27,8 @@ pub(super) fn producer(
     nodes: &Nodes,
     errors: &Errors,
 ) -> Option<Producer> {
-    let ActorState::Producer { topic, rate, transactions, .. } = &actor.state else { return None };
+    let ActorState::Producer { topic, rate, transactions, buffer, .. } = &actor.state else { return None };
+    let buffer = buffer.unwrap_or_default();
     let records = ledger.records();
     let streams = records.streams().iter().filter(|stream| *stream.producer == *actor.name);
     let newest = streams.max_by_key(|stream| stream.newest);
@@ -49,6 +50,9 @@ pub(super) fn producer(
         running: *rate > Rate::default() || actor.spec.is_none(),
         acks: acks.map(|acks| acks.to_string().into()),
         counts: records.counts(|stream| *stream.producer == *actor.name),
+        buffer_percent: buffer.used_percent,
+        blocked_seconds: buffer.blocked_seconds(now),
+        buffer_timeouts: buffer.timed_out,
         last_sent,
         last_error: errors.get(&actor.name).cloned(),
         transactions: transactions.as_ref().map(transactions_of),
@@ -107,7 +111,9 @@ pub(super) fn groups(snapshot: &Snapshot, nodes: &Nodes, ledger: &Ledger, errors
         }
     }
     for group in &mut groups {
-        group.handled_twice = ledger.group_counts(&group.id).handled_twice;
+        let counts = ledger.group_counts(&group.id);
+        group.handled_twice = counts.handled_twice;
+        group.out_of_order = counts.out_of_order;
         let has_joined = group.members.iter().any(|member| !member.member_id.is_empty());
         if has_joined && !coordinated.contains(&group.id) {
             group.state = NO_COORDINATOR.into();
@@ -163,6 +169,7 @@ fn group(view: &GroupView, snapshot: &Snapshot) -> Group {
         since_millis: view.since.map(|at| at.as_millis()),
         members: members.collect(),
         handled_twice: 0,
+        out_of_order: 0,
         committed: view
             .offsets
             .iter()
