@@ -526,6 +526,7 @@ test('the lesson partitioners is solved with its hint', { tag: '@long' }, async 
 
 test('the lesson serverless-and-rest is solved with its programs', { tag: '@long' }, async ({ page }) => {
   await openCode(page, '#/learn/serverless-and-rest');
+  await page.getByRole('button', { name: 'Show all controls' }).click();
   await addTopic(page, 'ulysses', 3);
   await press(page, 'Run');
   await waitForOutput(page, 'Finished');

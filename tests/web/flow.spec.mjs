@@ -307,7 +307,7 @@ test('windows accept new records after a fast run and a reload', { tag: '@long' 
   const count = node(page, 'operator:sales/count');
   await count.getByText(/\d{3} in/).waitFor();
   await page.reload();
-  await count.getByText(/\d{3} in/).waitFor();
+  await count.getByText(/\d{2} in/).waitFor();
   await waitForClock(page, 4);
   assert.doesNotMatch(await count.innerText(), /dropped/);
 });

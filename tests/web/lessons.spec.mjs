@@ -209,7 +209,7 @@ test('a lesson pauses at its evidence, and its figures are those of the stage', 
   await play(page, 'acks', () => {});
   await page.getByRole('button', { name: 'Play', exact: true }).waitFor();
   const time = await clock(page);
-  const [, lost] = (await lesson(page).innerText()).match(/shop \(acks=1\) lost (\d+) record/);
+  const [, lost] = (await lesson(page).innerText()).match(/shop lost (\d+) record/);
   assert.ok(lost > 0);
   assert.match(await page.getByRole('article').filter({ hasText: 'acks=1' }).innerText(), new RegExp(`\\b${lost}\\b`));
   assert.equal(await clock(page), time);

@@ -205,7 +205,7 @@ test('an empty cluster says what to do next', { tag: '@long' }, async ({ page })
     await removeClient(page, client);
   }
   await deleteTopic(page, 'orders');
-  await page.getByText('No topics yet. Create one').waitFor();
+  await page.getByText('No topics yet. Add one').waitFor();
   await chooseInAdd(page, 'Producer');
   await dialog(page).getByRole('heading', { name: 'No topics yet' }).waitFor();
   await fill(page, {}, 'New topic');

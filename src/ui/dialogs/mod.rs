@@ -135,12 +135,7 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
         Dialog::Send { topic } => {
             html! { <SendRecord {topics} topic={topic.clone()} topic_details={app.screen.topics.clone()} /> }
         }
-        Dialog::DeleteTopic { topic } => {
-            let text =
-                "This deletes all its records. If a producer still sends to this topic, the broker creates it again.";
-            let command = Command::from(Action::Admin(AdminAction::DeleteTopic { name: topic.to_string() }));
-            html! { <Confirm title={format!("Delete topic {topic}?")} {text} action="Delete" {command} /> }
-        }
+        Dialog::DeleteTopic { topic } => confirm_topic_deletion(topic),
         Dialog::Reset => html! {
             <Confirm title="Reset the cluster?"
                 text="This deletes all topics, records, groups and clients, and starts a new cluster." action="Reset"
@@ -164,6 +159,12 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
         Dialog::Storage => html! { <storage::StorageDialog storage={app.screen.storage.clone()} /> },
         Dialog::Help => html! { <Help /> },
     }
+}
+
+fn confirm_topic_deletion(topic: &str) -> Html {
+    let text = "This deletes all its records. If a producer still sends to this topic, the broker creates it again.";
+    let command = Command::from(Action::Admin(AdminAction::DeleteTopic { name: topic.to_owned() }));
+    html! { <Confirm title={format!("Delete topic {topic}?")} {text} action="Delete" {command} /> }
 }
 
 fn ask(question: &Question) -> Html {

@@ -550,6 +550,9 @@ impl Node {
             BrokerOutput::List { id, directory } => {
                 self.store.listings.insert(id, directory);
             }
+            // A follower that went on fetching into its closed logs could keep a slow disk busy, and never stop.
+            BrokerOutput::Send(_) | BrokerOutput::Retry(_)
+                if matches!(self.phase, Phase::Stopping { is_fenced: true, .. }) => {}
             BrokerOutput::Send(request) => self.channels.send(self.now, request),
             BrokerOutput::Retry(request) => self.channels.retry(self.now, request),
             BrokerOutput::Store(op) => self.store.other_ops.push(op),

@@ -13,7 +13,7 @@ use crate::action::{Action, Launch};
 use crate::saved::SavedApplications;
 use crate::{ClientSpec, StreamsSpec};
 
-const NO_WORKER: &str = "No worker of Kafka Connect is running. Press Add connector in the Flow view, or run \
+const NO_WORKER: &str = "No worker of Kafka Connect is running. Choose Connector in the Add menu, or run \
     connect-distributed.sh config/connect-distributed.properties in another terminal. In a script, use the action \
     add-connect-worker.";
 

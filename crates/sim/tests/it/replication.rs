@@ -173,6 +173,20 @@ fn stopped_brokers_hand_over_their_partitions() {
 }
 
 #[test]
+fn a_follower_whose_disk_is_always_busy_stops() {
+    let mut cluster = Cluster::with_configs(1, &[]);
+    cluster.act("create-topic name=t partitions=3");
+    cluster.advance(1);
+    cluster.act("add-producer name=shop topic=t rate=20");
+    cluster.act("slow-disk node=2 latency=400ms");
+    cluster.advance(5);
+    cluster.act("stop-node node=2");
+    cluster.advance(20);
+    // This is refused unless the node is down.
+    cluster.act("start-node node=2");
+}
+
+#[test]
 fn without_controlled_shutdown_a_stopped_broker_leads_until_its_session_expires() {
     for (is_enabled, still_leads) in [("true", false), ("false", true)] {
         let mut cluster = Cluster::with_configs(1, &[("controlled.shutdown.enable", is_enabled)]);

@@ -9,6 +9,7 @@ mod workers;
 
 use std::rc::Rc;
 
+use gloo::utils::document_element;
 use shore_lesson::Course;
 use shore_lesson::challenge::{MeasureText, RUNS};
 use shore_view::state::{ChallengeMsg, ChallengeState, Msg, Notes, TestState};
@@ -24,7 +25,7 @@ use super::course::use_course;
 use super::incident::split_seed;
 use super::markdown::{Markdown, inline};
 use super::{SHARED_LESSON_PREFIX, path, practice, saved};
-use crate::ui::browser::reveal_all;
+use crate::ui::browser::{self, reveal_all};
 
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::icons::{self, icon};
@@ -59,6 +60,7 @@ pub fn ChallengeColumn(props: &Props) -> Html {
         let close_run = state.open_run.map(|_| runs::on_open(&ui, None)).unwrap_or_default();
         move |_| close_run.emit(())
     });
+    use_effect_with(state.pane, |_| keep_focus_visible());
     let was_solved = use_memo(props.name.clone(), |name| saved::finished().contains(&name.to_string()));
     let has_passed = state.test.as_ref().is_some_and(TestState::has_passed);
     let has_used_hints = shown_hints(props) > 0;
@@ -116,6 +118,14 @@ pub fn ChallengeColumn(props: &Props) -> Html {
             }
             <footer>{ buttons(&ui, props, course.as_deref()) }</footer>
         </section>
+    }
+}
+
+/// On a phone, opening a run hides the pane with its button. The foot of the column is on every tab.
+fn keep_focus_visible() {
+    let is_hidden = browser::focused().is_some_and(|(element, _)| element.offset_width() == 0);
+    if is_hidden && let Some(button) = browser::query_all(&document_element(), ".challenge footer .next").pop() {
+        let _ = button.focus();
     }
 }
 
