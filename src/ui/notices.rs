@@ -10,6 +10,7 @@ use shore_view::text;
 use yew::prelude::*;
 
 use super::context::{Ui, use_ui};
+use super::dialogs::on_undo_replacement;
 use super::elements::slim_button;
 
 #[derive(PartialEq, Properties)]
@@ -124,7 +125,7 @@ pub fn Toast(props: &ToastProps) -> Html {
                     notice.offers_undo.then_some("with-undo"))}>
                     <span>{ notice.text.clone() }</span>
                     if notice.offers_undo {
-                        { slim_button("Undo", ui.on_command(Command::UndoReplacement)) }
+                        { slim_button("Undo", on_undo_replacement(&ui)) }
                     }
                     <button class="button plain slim" onclick={dismiss}>{ "Close" }</button>
                 </div>

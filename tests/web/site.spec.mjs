@@ -90,7 +90,8 @@ test('the site offers a new version, and works offline', { tag: '@long' }, async
     edit('index.html', '<html', '<html data-version="2"');
     edit('service_worker.js', '"index.html",revision:"', '$&2');
     await page.reload();
-    await offer.waitFor();
+    // A Chromium that has just started can take more than a minute to look for the update.
+    await offer.waitFor({ timeout: 240_000 });
     assert.equal(await version(), null);
     await Promise.all([page.waitForEvent('load'), offer.getByRole('button', { name: 'Reload' }).click()]);
     assert.equal(await version(), '2');

@@ -135,8 +135,10 @@ test('an example and an empty cluster replace the sandbox, and can be undone', a
   await chooseInCluster(page, 'New empty cluster');
   await page.getByText('No topics yet').waitFor();
   await button(page, 'Undo').click();
+  await button(dialog(page), 'Go back').click();
   await topic(page, 'jobs').waitFor();
   await chooseInCluster(page, 'Back to the previous cluster');
+  await button(dialog(page), 'Go back').click();
   await topic(page, 'mine').waitFor();
   await waitForNewRecords(page, before);
 });

@@ -15,7 +15,7 @@ pub(crate) fn find_near_miss(action: &Action, goals: &[Goal]) -> Option<String> 
         let normalized = typed.trim().to_lowercase();
         let is_near = |word: &&&str| strsim::osa_distance(&normalized, &word.to_lowercase()) <= 1;
         let word = expected.iter().find(is_near)?;
-        Some(format!("You typed `{typed:?}`, but the task needs `{word:?}`. Kafka compares every letter and space."))
+        Some(format!("You typed `{typed:?}`, but the task needs `{word:?}`. The task checks every letter and space."))
     })
 }
 

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use shore_base::SmallSort;
 
+use crate::Kind;
 use crate::course::{Course, Entry, Term};
 use crate::syntax::sections;
 
@@ -18,7 +19,7 @@ impl Course {
         let mut found = Vec::new();
         for entry in self.lessons().chain(self.challenges()) {
             let header = &entry.header;
-            let summary = format!("{} {} {}", header.title, header.question, header.symptoms);
+            let summary = format!("{} {} {} {}", kind_words(entry), header.title, header.question, header.symptoms);
             let is_in_title = count_matches(&header.title, &words) > 0;
             let is_subject = count_matches(&summary, &words) > 0 || terms.iter().any(|term| term.lesson == entry.name);
             let mentions = count_matches(&prose(&entry.file), &words);
@@ -35,6 +36,16 @@ impl Course {
         let words = stems(search);
         let is_match = |term: &&Term| count_matches(&format!("{} {}", term.name, term.aliases.join(" ")), &words) > 0;
         self.terms.iter().filter(is_match).collect()
+    }
+}
+
+/// Lets a search find the challenges, also by their language.
+fn kind_words(entry: &Entry) -> &'static str {
+    match entry.kind {
+        Kind::Lesson => "",
+        _ if entry.file.contains("\n## Topology") => "challenge code Java",
+        _ if entry.file.contains("\n## Program") => "challenge code JavaScript",
+        _ => "challenge",
     }
 }
 

@@ -162,6 +162,20 @@ fn each_example_fills_its_topics_and_can_be_shared() {
 }
 
 #[test]
+fn a_tape_shows_the_batches_that_compaction_has_kept() {
+    let script = [
+        ("create-topic name=t partitions=1 config.cleanup.policy=compact config.segment.ms=1000", 1),
+        ("send topic=t key=a value=1", 2),
+        ("send topic=t key=a value=2", 2),
+        ("send topic=t key=b value=1", 2),
+        ("send topic=t key=c value=1", 40),
+    ];
+    let screen = Cluster::run(1, &script).screen();
+    let offsets = screen.partition("t", 0).unwrap().batches.iter().map(|batch| batch.base_offset);
+    assert_eq!(Vec::from_iter(offsets), [1, 2, 3]);
+}
+
+#[test]
 fn a_global_table_shows_its_rows() {
     let add = r#"add-streams-app name=a source="builder.globalTable(\"g\"); builder.stream(\"t\");""#;
     let script = [

@@ -22,7 +22,8 @@ pub fn gallery(ui: &Ui, is_stored: bool) -> Html {
         }
     };
     let consequence = if is_stored {
-        "An example replaces your cluster. You can undo that until you reload the page, and your files stay."
+        "An example replaces your cluster and the files of its terminals, but not the code in your editor. \
+         You can undo that until you reload the page."
     } else {
         "An example replaces this cluster. Your sandbox stays as it is."
     };
@@ -56,4 +57,18 @@ pub fn on_open_example(ui: &Ui, script: &'static str, is_stored: bool) -> Callba
             navigate(&route, HistoryEntry::Push);
         }
     })
+}
+
+/// Asks first, because the visitor may have worked with the new cluster since.
+pub fn on_undo_replacement(ui: &Ui) -> Callback<MouseEvent> {
+    let question = [
+        "Go back to the previous cluster?",
+        "This deletes the current cluster, with all that you have added to it.",
+        "Go back",
+    ];
+    let undo = Callback::from({
+        let ui = ui.clone();
+        move |()| ui.command(Command::UndoReplacement)
+    });
+    ui.on_confirmed(question, undo)
 }

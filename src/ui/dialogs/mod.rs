@@ -36,7 +36,7 @@ use self::topics::{AddPartitions, EditConfigs, NewTopic, Reassign};
 use self::until::RunUntil;
 use super::context::Ui;
 
-pub use self::examples::on_open_example;
+pub use self::examples::{on_open_example, on_undo_replacement};
 pub use self::share::CopyField;
 
 /// The command that the open dialog has sent, and whether the cluster is paused. A paused cluster does not respond.

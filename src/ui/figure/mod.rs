@@ -7,6 +7,7 @@ mod segments;
 mod sequence;
 
 use shore_lesson::{Control, Figure};
+use shore_view::message::Group;
 use shore_view::state::{App, Selection};
 use yew::prelude::*;
 
@@ -55,6 +56,14 @@ fn item_buttons(ui: &Ui, app: &App) -> Vec<Html> {
     {
         items.push((format!("Producer {name}"), format!("client:{name}"), Selection::Producer { name }));
     }
+    for group in screen.groups.iter().filter(|_| ui.guide.shows(Control::Handling)) {
+        let is_drawn = |name: &str| matches!(app.figure(), Some(Figure::Sequence(it)) if it.senders.iter().any(|sender| sender == name));
+        for name in group.members.iter().map(|member| member.name().clone()).filter(|name| is_drawn(name)) {
+            let selection = Selection::Member { group: group.id.clone(), name: name.clone() };
+            items.push((format!("Consumer {name}"), format!("client:{name}"), selection));
+        }
+        items.push((group_label(group), format!("group:{}", group.id), Selection::Group { id: group.id.clone() }));
+    }
     if matches!(app.figure(), Some(Figure::Segments(_))) {
         for name in screen.topics.iter().filter(|topic| !topic.internal).map(|topic| topic.name.clone()) {
             items.push((format!("Topic {name}"), format!("topic:{name}"), Selection::Topic { name }));
@@ -70,4 +79,12 @@ fn item_buttons(ui: &Ui, app: &App) -> Vec<Html> {
         html! { <button class="button slim" data-anchor={anchor} onclick={ui.on_select(selection)}>{ label }</button> }
     };
     items.into_iter().map(button).collect()
+}
+
+/// The exceptions on the card of a group, which the figure hides.
+fn group_label(group: &Group) -> String {
+    let counts = [(group.handled_twice, "handled twice"), (group.out_of_order, "out of order")];
+    let exceptions = counts.into_iter().filter(|(count, _)| *count > 0);
+    let suffix: String = exceptions.map(|(count, label)| format!(", {count} {label}")).collect();
+    format!("Group {}{suffix}", group.id)
 }

@@ -292,7 +292,7 @@ fn tasks(ui: &Ui, props: &Props, step: &StepText) -> Html {
                             } else if number == done {
                                 <small>
                                     { inline(&report.status) }
-                                    { task.speed.map(|speed| format!(" The clock runs at {speed}\u{d7}.")) }
+                                    { task.speed.map(|speed| format!(" The speed is {speed}\u{d7}.")) }
                                 </small>
                             }
                         </span>

@@ -15,7 +15,7 @@ use yew::prelude::*;
 use self::menu::{Menu, MenuItem};
 use super::browser;
 use super::context::{Ui, use_ui};
-use super::dialogs::on_open_example;
+use super::dialogs::{on_open_example, on_undo_replacement};
 use super::elements::view_button;
 use super::icons::{self, icon};
 
@@ -165,7 +165,7 @@ fn cluster_menu(ui: &Ui, props: &ActionsProps) -> Vec<Vec<MenuItem>> {
         MenuItem::new("Reset to the start", icons::STEP_BACK, reset),
     ];
     if props.can_undo_replacement {
-        let undo = ui.on_command(Command::UndoReplacement);
+        let undo = on_undo_replacement(ui);
         replacements.push(MenuItem::new("Back to the previous cluster", icons::UNDO, undo));
     }
     let mut groups = vec![replacements];

@@ -178,6 +178,7 @@ fn the_search_finds_titles_symptoms_and_texts() {
         ("headers", "poison-records"),
         ("disk full", "addresses-within-a-budget"),
         ("SIGTERM", "session-timeouts"),
+        ("JavaScript challenge", "charge-exactly-once"),
     ] {
         let found: Vec<&str> = course.search(search).iter().map(|entry| &*entry.name).take(8).collect();
         assert!(found.contains(&expected), "{search}: {found:?}");

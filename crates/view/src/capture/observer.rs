@@ -72,6 +72,7 @@ impl Watcher for Observer {
         for change in changes(&self.screen, &screen) {
             self.events.add(world.now(), change);
         }
+        self.read_cleaned_batches(&nodes, world, &screen);
         self.add_losses(world);
         self.applications.check(world, &screen);
         self.repeats.report(world, &screen.groups, &mut self.events);
@@ -88,8 +89,25 @@ impl Observer {
     pub fn for_existing_cluster(world: &World) -> Self {
         let mut observer = Self::default();
         observer.nodes.update(&world.snapshot(), world, true);
-        observer.stored_batches = Rc::new(StoredBatches::read(&observer.nodes, world));
+        Rc::make_mut(&mut observer.stored_batches).read(&observer.nodes, world, |_, _| true);
         observer
+    }
+
+    /// Reads the partitions whose clean part has changed since the last check.
+    fn read_cleaned_batches(&mut self, nodes: &Nodes, world: &World, screen: &Screen) {
+        let was_cleaned = |topic: &str, index: i32| {
+            let clean_part = |screen: &Screen| {
+                screen.partition(topic, index)?.cleaning.as_ref().map(|it| (it.first_dirty, it.clean_bytes))
+            };
+            clean_part(screen) != clean_part(&self.screen)
+        };
+        let has_changed = screen
+            .topics
+            .iter()
+            .any(|topic| topic.partitions.iter().any(|it| it.cleaning.is_some() && was_cleaned(&topic.name, it.index)));
+        if has_changed {
+            Rc::make_mut(&mut self.stored_batches).read(nodes, world, was_cleaned);
+        }
     }
 
     /// Captures the cluster's current state. `internal_partitions` includes the partitions of internal topics.

@@ -1,5 +1,5 @@
-//! Batches that were on the disks before the nodes started. A node loads them only when a client fetches them, but the
-//! page shows them immediately.
+//! Batches that are only on the disks: those from before the nodes started, and those that the log cleaner has written.
+//! A node loads them only when a client fetches them, but the page shows them immediately.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -23,21 +23,24 @@ pub struct StoredBatches {
 }
 
 impl StoredBatches {
-    /// Reads the last segment of each partition that is not internal.
-    pub fn read(nodes: &Nodes, world: &World) -> Self {
-        let mut stored_batches = Self::default();
+    /// Reads the last batches of the partitions that `is_wanted`, unless they are internal.
+    pub fn read(&mut self, nodes: &Nodes, world: &World, is_wanted: impl Fn(&str, i32) -> bool) {
         let topics = nodes.metadata().map_or(&[][..], |view| &view.topics);
         for topic in topics.iter().filter(|topic| !topic.is_internal) {
-            for partition in &topic.partitions {
+            for partition in topic.partitions.iter().filter(|it| is_wanted(&topic.name, it.partition)) {
                 let Some((broker, log)) = nodes.reference_replica(topic, partition) else { continue };
-                let Some(segment) = log.segments.last().filter(|segment| segment.size > 0) else { continue };
-                if let Some(bytes) = read_segment(world, broker, &topic.name, partition.partition, segment.base_offset)
-                {
-                    stored_batches.batches.insert((topic.name.to_string(), partition.partition), last_batches(&bytes));
-                }
+                let index = partition.partition;
+                let segments = log
+                    .segments
+                    .iter()
+                    .rev()
+                    .filter_map(|it| read_segment(world, broker, &topic.name, index, it.base_offset));
+                let newest_first = segments.flat_map(|bytes| last_batches(&bytes).into_iter().rev());
+                let mut batches: Vec<Batch> = newest_first.take(MAX_BATCHES).collect();
+                batches.reverse();
+                self.batches.insert((topic.name.to_string(), index), batches);
             }
         }
-        stored_batches
     }
 
     /// Adds older batches to partitions that have few batches in memory.

@@ -14,7 +14,8 @@ pub fn equivalent(action: &Action) -> Option<String> {
         }
         Action::Connect(ConnectAction::Delete { name }) => Some(curl(&shore_connect::request("DELETE", name, ""))),
         Action::Connect(ConnectAction::Sql { text }) => Some(psql(text)),
-        Action::Send(record) => Some(send(record)),
+        // The console producer cannot choose a partition.
+        Action::Send(record) if record.partition.is_none() => Some(send(record)),
         Action::Add(client) | Action::Restart(client) => match client {
             ClientSpec::Producer(producer) if producer.format.is_none() => Some(produce(producer)),
             ClientSpec::Consumer(consumer) if consumer.schema.is_none() => Some(consume(consumer)),

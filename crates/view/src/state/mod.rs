@@ -268,6 +268,10 @@ impl App {
             Msg::Challenge(message) => {
                 // On a phone, a panel would cover the other pane.
                 next.selection.take_if(|_| matches!(message, ChallengeMsg::StartTest | ChallengeMsg::ShowPane(_)));
+                if matches!(message, ChallengeMsg::SetOpenRun(_)) {
+                    // The result belongs to the other cluster.
+                    Rc::make_mut(&mut next.flow).result = None;
+                }
                 next.is_editor_open |= matches!(message, ChallengeMsg::ShowPane(ChallengePane::Code));
                 Rc::make_mut(next.challenge.get_or_insert_default()).update(message);
             }

@@ -105,9 +105,6 @@ pub fn ChallengeColumn(props: &Props) -> Html {
                 } else {
                     { props.cluster_summary.clone() }
                     { problem(&ui, state) }
-                    if props.has_unapplied_code {
-                        <p class="hint">{ "Your last edit is not applied yet. A test takes the running code." }</p>
-                    }
                     <div aria-live="polite">
                         { for hints.iter().map(|hint| html! { <p class="hint">{ inline(hint) }</p> }) }
                     </div>
@@ -245,6 +242,9 @@ fn buttons(ui: &Ui, props: &Props, course: Option<&Course>) -> Html {
         ("Testing\u{2026}", None)
     } else if state.is_solved() {
         ("Show the explanation", send(ChallengeMsg::ShowExplanation(true)))
+    } else if props.has_unapplied_code {
+        // A test takes the running code.
+        ("Apply your code first", None)
     } else {
         let awaits_editor = state.text.program.is_some() && state.source.is_none();
         ("Test my solution", send(ChallengeMsg::StartTest).filter(|_| !awaits_editor))

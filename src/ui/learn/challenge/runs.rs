@@ -53,7 +53,11 @@ fn cell(ui: &Ui, state: &ChallengeState, number: u32) -> Html {
             "ArrowRight" => 1,
             "ArrowUp" => -COLUMNS,
             "ArrowDown" => COLUMNS,
-            "Enter" => return open.emit(()),
+            "Enter" => {
+                // On a phone, the focus moves to another button, which this key must not press.
+                event.prevent_default();
+                return open.emit(());
+            }
             _ => return,
         };
         event.prevent_default();
