@@ -21,7 +21,6 @@ import {
   panel,
   partitions,
   pause,
-  reset,
   resume,
   rows,
   SANDBOX,

@@ -13,6 +13,7 @@ use shore_sim::{Action, ActionError, ActionId, Disk, Event, Ticket, World};
 
 /// Something that changes a world from outside.
 #[derive(Clone, Debug)]
+#[allow(clippy::large_enum_variant, reason = "actions are the usual input, and callers match on them")]
 pub enum Input {
     /// Performs an action.
     Act(Action),

@@ -56,8 +56,11 @@ fn item_buttons(ui: &Ui, app: &App) -> Vec<Html> {
     {
         items.push((format!("Producer {name}"), format!("client:{name}"), Selection::Producer { name }));
     }
+    let is_drawn = |name: &str| match app.figure() {
+        Some(Figure::Sequence(filter)) => filter.senders.iter().any(|sender| sender == name),
+        _ => false,
+    };
     for group in screen.groups.iter().filter(|_| ui.guide.shows(Control::Handling)) {
-        let is_drawn = |name: &str| matches!(app.figure(), Some(Figure::Sequence(it)) if it.senders.iter().any(|sender| sender == name));
         for name in group.members.iter().map(|member| member.name().clone()).filter(|name| is_drawn(name)) {
             let selection = Selection::Member { group: group.id.clone(), name: name.clone() };
             items.push((format!("Consumer {name}"), format!("client:{name}"), selection));
