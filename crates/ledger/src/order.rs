@@ -28,6 +28,7 @@ impl KeyOrder {
             Err(index) => newest.insert(index, (key, id)),
         }
         if newest.len() > MAX_KEYS {
+            // Ids grow with time, so this forgets about the older half without sorting.
             let mean = newest.iter().map(|(_, id)| id.0).sum::<i64>() / newest.len() as i64;
             newest.retain(|(_, id)| id.0 > mean);
         }

@@ -74,7 +74,7 @@ extern "C" {
     pub fn set_cluster(worker: Option<&Worker>);
 }
 
-/// Whose programs the editor shows. A lesson or a challenge has its own, under its name.
+/// The owner of the editor's programs. A lesson or a challenge has its own, under its name.
 #[derive(Clone, PartialEq)]
 enum CodeOwner {
     Sandbox,
@@ -84,7 +84,7 @@ enum CodeOwner {
     Challenge(AttrValue, Rc<ChallengeText>),
 }
 
-/// What the editor reports. `code/src/page-events.ts` has the same variants.
+/// An event from the editor. `code/src/page-events.ts` has the same variants.
 #[derive(Deserialize)]
 enum CodeEvent {
     Started,

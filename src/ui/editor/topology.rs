@@ -1,4 +1,4 @@
-//! What the editor shows beside a Java file: the instances, the selected operator, errors and printed lines.
+//! The pane beside a Java file: the instances, the selected operator, errors and printed lines.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;

@@ -47,9 +47,9 @@ fn layers(ui: &Ui, state: &FlowState, layers: &Layers) -> Html {
 pub fn failure(ui: &Ui, application: &Application) -> Html {
     let show_code = ui.on_send(Msg::Flow(FlowMsg::ShowCode(application.id.clone(), None)));
     html! {
-    if let Some(failure) = application.failure() {
-        <p class="failure">{ failure.text.clone() }</p>
-        <p>{ slim_button("Show the whole error", show_code) }</p>
+        if let Some(failure) = application.failure() {
+            <p class="failure">{ failure.text.clone() }</p>
+            <p>{ slim_button("Show the whole error", show_code) }</p>
         }
     }
 }

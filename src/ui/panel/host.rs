@@ -1,4 +1,4 @@
-//! What an operator can do to a broker's machine in an incident. It takes the place of the fault menus.
+//! The repairs of a broker's host. In an incident, they replace the fault menus.
 
 use core::time::Duration;
 

@@ -9,7 +9,7 @@ use crate::message::{Group, Producer, Screen};
 const MIN_LISTED_TOPICS: usize = 4;
 const MAX_PINNED_TOPICS: usize = 3;
 
-/// What the visitor has chosen in the list of topics.
+/// The selection in the list of topics.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct TopicChoice {
     /// The topic may not exist yet, or not any more.

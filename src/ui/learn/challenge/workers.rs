@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use gloo::utils::window;
 use shore_lesson::challenge::{ChallengeText, RUNS, RunReport};
-use shore_view::message::{FromWorker, Solution, Start, TestUpdate};
+use shore_view::message::{FromWorker, STORE, Solution, Start, TestUpdate};
 use shore_view::state::{Msg, WorkerState};
 use wasm_bindgen::prelude::*;
 use yew::prelude::*;
@@ -12,7 +12,6 @@ use yew::prelude::*;
 use crate::ui::browser::to_js;
 use crate::ui::editor;
 use crate::ui::worker_link::WorkerLink;
-use shore_view::message::STORE;
 
 /// Each worker prepares the test again, so more of them would gain little.
 const MAX_WORKERS: u32 = 4;

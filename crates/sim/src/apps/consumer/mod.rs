@@ -42,7 +42,7 @@ pub(crate) struct ConsumerApp {
     /// The application has polled records and has not committed them yet.
     has_uncommitted: bool,
     /// When the current interval of `commit_every` began.
-    committed_at: Instant,
+    commit_interval_start: Instant,
     client: ClientConfig,
     deserializer: Option<Box<Deserializer>>,
     /// The producer for the dead-letter topic, created on first use.
@@ -93,7 +93,7 @@ impl ConsumerApp {
             consumed: 0,
             paused: false,
             has_uncommitted: false,
-            committed_at: now,
+            commit_interval_start: now,
             jobs: VecDeque::new(),
             locked_at: now,
             random: Random::stream(client.seed, "failures"),
@@ -132,8 +132,8 @@ impl ConsumerApp {
 
     /// Needs no timer: like a real poll loop, the application looks at the clock between two polls.
     fn commit_after_interval(&mut self, now: Instant) {
-        if self.spec.commit_every.is_some_and(|interval| self.committed_at + interval <= now) {
-            self.committed_at = now;
+        if self.spec.commit_every.is_some_and(|interval| self.commit_interval_start + interval <= now) {
+            self.commit_interval_start = now;
             self.consumer.commit(now);
         }
     }
