@@ -215,6 +215,15 @@ impl Chapter {
 }
 
 impl Entry {
+    /// The language in which the learner solves a challenge in code.
+    pub fn language(&self) -> Option<&'static str> {
+        match self.kind {
+            Kind::Challenge if self.file.contains("\n## Program ") => Some("JavaScript"),
+            Kind::Challenge if self.file.contains("\n## Topology ") => Some("Java"),
+            _ => None,
+        }
+    }
+
     fn read(path: &str, file: &str, sections: &[Section]) -> Result<Self, LessonError> {
         let mut configs = Vec::new();
         for section in sections.iter().filter(|section| section.name == "In production") {

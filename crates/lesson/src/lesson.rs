@@ -401,3 +401,8 @@ fn program(section: &Section) -> Result<(String, String), LessonError> {
     };
     Ok((name.trim().to_owned(), section.only_code()?))
 }
+
+/// Splits a part of an ending into the text that is shown at once, and the text under "More detail".
+pub fn split_detail(text: &str) -> (&str, &str) {
+    text.split_once("\n---\n").unwrap_or((text, ""))
+}

@@ -38,7 +38,7 @@ pub use client_settings::{ClientSettings, Library, Spelling};
 pub use course::{Chapter, Course, CourseError, Entry, Question, Term};
 pub use figure::{Figure, FlowFocus, SequenceFilter};
 pub use kind::Kind;
-pub use lesson::{ConfigNote, Header, Lesson, LessonText, StepText, TaskText};
+pub use lesson::{ConfigNote, Header, Lesson, LessonText, StepText, TaskText, split_detail};
 pub use play::{NotPermitted, Page, Play, Progress, ProgressReport, Solver};
 pub use renamed::{RENAMED_LESSONS, current_name};
 pub use syntax::{Choice, LessonError};

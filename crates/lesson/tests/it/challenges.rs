@@ -259,6 +259,10 @@ fn earlier_lessons_mention_the_methods_and_configs_of_each_reference() {
             let known = format!("{taught} {} {STANDARD_METHODS}", given.join(" "));
             let unknown = methods_and_configs(&reference).filter(|name| !mentions_as_code(&known, name));
             problems.extend(unknown.map(|name| format!("{}: {name}", entry.name)));
+            // The formatted script also lists the defaults.
+            let solution = entry.file.split("\n## ").find(|section| section.starts_with("Solution")).unwrap();
+            let unseen = client_settings(solution).filter(|setting| !known.contains(setting));
+            problems.extend(unseen.map(|setting| format!("{}: {setting}", entry.name)));
         }
     }
     assert!(problems.is_empty(), "no earlier lesson mentions {problems:#?}");
@@ -273,6 +277,13 @@ fn methods_and_configs(code: &str) -> impl Iterator<Item = &str> {
     let calls = code.split('.').filter_map(|rest| Some(rest.split_once('(')?.0));
     let configs = code.split(" config.").skip(1).filter_map(|rest| rest.split('=').next());
     calls.filter(|name| name.chars().all(char::is_alphanumeric)).chain(configs)
+}
+
+/// The settings of simulated clients: a choice with its value, as in `commit=after`, and a number without it.
+fn client_settings(script: &str) -> impl Iterator<Item = &str> {
+    let clients = script.lines().filter(|line| line.contains("-producer ") || line.contains("-consumer "));
+    let settings = clients.flat_map(str::split_whitespace).filter(|word| word.contains('='));
+    settings.filter_map(|setting| setting.split(char::is_numeric).next())
 }
 
 /// An ordinary word in a sentence, such as "pair", does not count.

@@ -4,7 +4,8 @@ use std::ops::RangeInclusive;
 use std::rc::Rc;
 
 use shore_base::Duration;
-use shore_lesson::{Entry, Kind, Lesson, Library, RENAMED_LESSONS, current_name};
+use shore_lesson::challenge::Challenge;
+use shore_lesson::{Entry, Kind, Lesson, Library, RENAMED_LESSONS, current_name, split_detail};
 
 use crate::player::{course, solve, start};
 
@@ -126,7 +127,8 @@ fn each_ending_can_be_scanned() {
         let text = Lesson::parse(&entry.file).map_err(|error| error.to_string())?.text;
         let outcome =
             entry.file.split("\n## ").find_map(|section| section.strip_prefix("What happened")).unwrap_or_default();
-        let shown = before_detail(outcome);
+        let (shown, _) = split_detail(outcome);
+        let (advice, _) = split_detail(&text.advice);
         let is_directive = |line: &str| ["callout:", "tab:", "figure:"].iter().any(|name| line.starts_with(name));
         let findings: Vec<&str> = shown.lines().filter(|line| !line.is_empty() && !is_directive(line)).collect();
         let mut callouts = 1..=outcome.matches("\ncallout:").count();
@@ -137,16 +139,12 @@ fn each_ending_can_be_scanned() {
             ),
             (findings.iter().any(|finding| count_words(finding) > 20), "findings of at most 20 words"),
             (callouts.any(|number| !shown.contains(&format!("[{number}]"))), "each callout in a finding"),
-            (count_words(before_detail(&text.advice)) > 35, "advice of at most 35 words"),
+            (count_words(advice) > 35, "advice of at most 35 words"),
             (text.configs.len() > 4, "at most four configs"),
         ];
         let problem = problems.into_iter().find(|(is_present, _)| *is_present);
         problem.map_or(Ok(()), |(_, need)| Err(format!("before the detail, its ending needs {need}")))
     });
-}
-
-fn before_detail(text: &str) -> &str {
-    text.split_once("\n---\n").map_or(text, |(shown, _)| shown)
 }
 
 /// A figure is one word. Callouts and the marks of a list are none.
@@ -264,7 +262,10 @@ fn the_path_takes_an_hour_and_uses_only_terms_that_it_has_introduced() {
         known.extend(bold_terms(entry).filter_map(|words| Some(course.term(words)?.name.as_str())));
         // The advice may use the terms of later lessons.
         let advice = Lesson::parse(&entry.file).map(|lesson| lesson.text.advice).unwrap_or_default();
-        let text = prose(entry).replace(&advice, "");
+        let text = match Challenge::parse(&entry.file) {
+            Ok(Challenge { text, .. }) => format!("{} {} {}", text.situation, text.test, text.hints.join(" ")),
+            Err(_) => prose(entry).replace(&advice, ""),
+        };
         let used = text.match_indices([' ', '\n']).filter_map(|(index, _)| course.term_at(&text[index + 1..]));
         for (term, _) in used.filter(|(term, _)| !known.contains(&term.name.as_str())) {
             problems.push(format!("{} uses {}", entry.name, term.name));
