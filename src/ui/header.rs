@@ -63,8 +63,13 @@ pub fn Bar(props: &BarProps) -> Html {
         current,
         Route::Learn | Route::Glossary | Route::Review { .. } | Route::Practice | Route::Write | Route::Lesson { .. }
     );
+    // A cluster from a link exists only in memory, so the way back from its topics must not leave it.
+    let (cluster, cluster_name) = match current.clone().cluster() {
+        linked @ (Route::Shared { .. } | Route::Run { .. }) => (linked, "Cluster"),
+        _ => (Route::Sandbox, "Sandbox"),
+    };
     let routes = [
-        (Route::Sandbox, "Sandbox", !is_learning && view == PageView::Cluster),
+        (cluster, cluster_name, !is_learning && view == PageView::Cluster),
         (Route::Learn, "Learn", is_learning),
         (current.clone().topics(), "Topics", matches!(view, PageView::Topics | PageView::Topic(_))),
         (current.schemas(), "Schemas", view == PageView::Schemas),

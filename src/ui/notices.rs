@@ -36,7 +36,7 @@ pub fn Banners(props: &BannersProps) -> Html {
                     <p>
                         <b>{ "In memory only. " }</b>
                         { reason.clone() }
-                        { " Closing or reloading this tab deletes the cluster." }
+                        { " Leaving or reloading this page deletes the cluster." }
                     </p>
                     <button class="button" onclick={dismiss_memory}>{ "Dismiss" }</button>
                 </div>

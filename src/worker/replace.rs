@@ -30,7 +30,7 @@ impl Worker {
             None => "The cluster is back at its start.".to_owned(),
         };
         let script = script.unwrap_or_else(|| String::from_utf8_lossy(&current_script).into());
-        let world = current.world();
+        let world = current.last_world();
         current.stop().await;
 
         let name = self.store.borrow().clone();

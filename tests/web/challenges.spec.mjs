@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { assertAccessible } from './appearance.mjs';
 import { takePicture, test } from './fixtures.mjs';
+import { assertLayoutOnLaptops } from './layout.mjs';
 import {
   clock,
   dialog,
@@ -83,6 +84,19 @@ test('a challenge is solved in code, after a crash was replayed', { tag: '@long'
   await assertSolved(page);
 });
 
+test('an edit of a topology ends the replay of a run', { tag: '@long' }, async ({ page }) => {
+  await page.goto('#/learn/count-what-is-sold');
+  await editor(page).waitFor();
+  await button(page, 'Test my solution').click();
+  await button(page, 'Run 1, failed').click(TEST_TIMEOUT);
+  await button(page, 'Open this run').click();
+  await replay(page).waitFor();
+  await assertLayoutOnLaptops(page, 'a replay', replay(page));
+  await editor(page).press('Enter');
+  await replay(page).waitFor({ state: 'detached' });
+  await button(page, 'Apply your code first').waitFor(TEST_TIMEOUT);
+});
+
 test('the Requests tab draws a sequence diagram of any client', { tag: '@long' }, async ({ page }) => {
   await page.goto('#/learn/book-every-payment');
   await changes(page).waitFor();
@@ -137,6 +151,7 @@ test('an incident hides its fault until it is named, and ends with a post-mortem
   await showTab(page, 'Events');
   await button(page, 'Broker 2').click();
   await panel(page).getByText('400 ms').waitFor();
+  await assertLayoutOnLaptops(page, 'an incident', button(incident, 'Name the cause'));
   assert.equal(await page.getByText(/slow/i).count(), await incident.getByText(/slow/i).count());
 
   await page.keyboard.press('Escape');

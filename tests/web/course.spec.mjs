@@ -66,7 +66,9 @@ test('a review explains each answer', async ({ page }) => {
   await page.getByRole('link', { name: /^Review.*done$/ }).waitFor();
 });
 
-test('the path skips lessons that a chapter has, and a wrong prediction comes back', async ({ page }) => {
+test('the path skips lessons that a chapter has, and a wrong prediction comes back', { tag: '@long' }, async ({
+  page,
+}) => {
   const link = (name, within = page) => within.getByRole('link', { name });
   const press = (name) => lesson(page).getByRole('button', { name, exact: true }).click();
   await page.goto('#/learn');

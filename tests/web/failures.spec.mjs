@@ -146,7 +146,7 @@ test('commands wait until the cluster has started, and fail if it cannot start',
     const page = await open(context, EMPTY_CLUSTER);
     await topic(page, 'orders').waitFor();
     const request = new Promise((resolve) => context.route(WORKER_LOADER, resolve, { times: 1 }));
-    await page.getByRole('link', { name: 'Sandbox' }).click();
+    await chooseInCluster(page, 'Discard, and go to my sandbox');
     await request;
     await showTab(page, 'Terminal');
     await page.getByRole('textbox', { name: 'Command in terminal 1' }).fill('echo early');

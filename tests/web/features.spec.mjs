@@ -243,7 +243,7 @@ test('clients restart with new settings', { tag: '@long' }, async ({ page }) => 
   assert.equal(grown.length, 1);
 
   await settings('Consumer billing-1');
-  await dialog(page).getByLabel('Commits offsets').selectOption('after the work');
+  await dialog(page).getByLabel('Commits offsets').selectOption('after');
   await dialog(page).getByLabel('After an error').selectOption('skip the record');
   await fill(page, { 'Fails on records with': 'broken' }, 'Restart');
   await waitForDialogClose(page);

@@ -78,6 +78,8 @@ test('racks are assigned in one step, killed and started', { tag: '@long' }, asy
   await fill(page, { 'Rack names': 'north, north' }, 'Assign');
   await waitForDialogError(page, 'the rack north is listed twice');
   await fill(page, { 'Rack names': 'north, east, south' }, 'Assign');
+  await chooseInCluster(page, 'Spread replicas');
+  await page.getByText('spread the replicas when it has ended').waitFor();
   await setSpeed(page, 20);
   await broker(rack(page, 'south'), 6).waitFor();
   await page.getByText('Rolling restart:').waitFor({ state: 'detached' });

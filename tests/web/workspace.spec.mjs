@@ -129,6 +129,9 @@ test('an example and an empty cluster replace the sandbox, and can be undone', a
   await waitForNewRecords(page);
   await addTopic(page, 'mine', 1);
   const before = await highWatermarks(page);
+  // Undo must also bring back what came after the time that is shown.
+  await page.getByRole('slider', { name: 'Time' }).press('Home');
+  await topic(page, 'mine').waitFor({ state: 'detached' });
   await button(page, 'Examples').click();
   await button(dialog(page), /^Share group queue/).click();
   await topic(page, 'jobs').waitFor();
@@ -189,6 +192,11 @@ test('with twelve topics, the stage draws the selected and the pinned ones', { t
   await button(page, 'Play').click();
   await addTopic(page, 'new', 1);
   await untilEqual(drawn, ['new', 'streams-wordcount-output']);
+
+  const tabs = page.getByRole('navigation', { name: 'Main' });
+  await tabs.getByRole('link', { name: 'Topics' }).click();
+  await tabs.getByRole('link').first().click();
+  await button(page, 'Show new').waitFor();
 });
 
 test('Flow fits its pane, zooms, pans, and shows what was added', { tag: '@long' }, async ({ page }) => {
@@ -225,7 +233,7 @@ for (const { path } of readFiles('lessons/', '.md').filter(isChallenge)) {
     const testButton = button(page, 'Test my solution');
     await testButton.waitFor();
     await waitForClock(page, 1);
-    await assertLayoutOnLaptops(page, name, page.locator('.lesson > footer, .changes, .code-tools'));
+    await assertLayoutOnLaptops(page, name, page.locator('.lesson > footer, .changes, .code-tools, .outside-system'));
     await takePicture(page, `challenge-${name}`);
 
     const hasCode = await pane(page).isVisible();

@@ -54,6 +54,9 @@ fn the_sequence_diagram_tells_a_duplicate_from_an_idempotent_retry() {
             append.batches.iter().map(|it| format!("{}{}", it.offset, if it.is_duplicate { " duplicate" } else { "" }));
         assert_eq!(batches.collect::<Vec<_>>().join(", "), log);
         assert_eq!(append.is_new, !idempotence);
+
+        let only_retry = SequenceFilter { count: 1, ..filter };
+        assert!(cluster.0.watcher().exchanges.sequence(&only_retry, cluster.0.world()).arrows[0].is_retry);
     }
 }
 

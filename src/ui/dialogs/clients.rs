@@ -498,10 +498,10 @@ fn consumer_fields(spec: &ConsumerSpec, assignor_choices: &[&'static str]) -> Ht
     let isolation = ["read_uncommitted", "read_committed"].map(|name| (name, name));
     let assignors = spec.assignors.iter().map(|assignor| assignor.name()).collect::<Vec<_>>().join(",");
     let commits = [
-        (AT_INTERVALS, "at intervals"),
+        (AT_INTERVALS, "automatically, at intervals"),
         (MANUALLY, "manually, at intervals"),
-        (BEFORE, "before the work"),
-        (AFTER, "after the work"),
+        (BEFORE, "before the work of each poll"),
+        (AFTER, "after the work of each poll"),
         (NEVER, "never"),
     ];
     let commit = match (spec.commit, spec.auto_commit) {
@@ -535,7 +535,7 @@ fn consumer_fields(spec: &ConsumerSpec, assignor_choices: &[&'static str]) -> Ht
             </div>
             <div class="pair" data-protocols="classic consumer">
                 { select_field("commit", "Commits offsets", &commits, commit) }
-                <label class="field"><span>{ "Time between commits (s)" }</span>
+                <label class="field commit-interval"><span>{ "Time between commits (s)" }</span>
                     <Input kind="number" name="every" min="1" max="3600" value={commit_seconds.to_string()} />
                 </label>
             </div>

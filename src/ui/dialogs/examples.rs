@@ -23,7 +23,7 @@ pub fn gallery(ui: &Ui, is_stored: bool) -> Html {
     };
     let consequence = if is_stored {
         "An example replaces your cluster and the files of its terminals, but not the code in your editor. \
-         You can undo that until you reload the page."
+         Until you reload the page, Undo brings them back, without the timeline and metrics."
     } else {
         "An example replaces this cluster. Your sandbox stays as it is."
     };

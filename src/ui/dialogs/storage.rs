@@ -35,7 +35,7 @@ pub fn StorageDialog(StorageProps { storage }: &StorageProps) -> Html {
         <Frame title="Storage and files">
             { usage(storage) }
             if storage.memory_only.is_some() {
-                <p>{ "Closing or reloading this tab deletes the cluster." }</p>
+                <p>{ "Leaving or reloading this page deletes the cluster." }</p>
             } else if storage.persisted {
                 <p>{ "The browser keeps the cluster until you delete it." }</p>
             } else {

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use gloo::utils::document_element;
-use shore_lesson::{Choice, Course, LessonText, StepText};
+use shore_lesson::{Choice, Course, LessonText, StepText, split_detail};
 use shore_sim::{Action, ClockAction};
 use shore_view::message::{Command, LessonProgress, Start};
 use shore_view::state::{App, Msg, Notes, WorkerState};
@@ -13,7 +13,7 @@ use super::callouts::use_callouts;
 use super::challenge::{ChallengeColumn, cluster_summary};
 use super::course::use_course;
 use super::incident::IncidentColumn;
-use super::markdown::{Markdown, inline, split_detail};
+use super::markdown::{Markdown, inline};
 use super::production::InProduction;
 use super::{path, practice, saved};
 use crate::ui::browser::{self, reveal_all};
@@ -52,6 +52,7 @@ pub fn LessonColumn(props: &ColumnProps) -> Html {
         return html! {
             <ChallengeColumn name={props.name.clone()} file={file.clone()} {state} notes={app.notes.clone()}
                 has_unapplied_code={app.flow.has_unapplied_code()} is_live={app.screen.history.is_live}
+                edited_topology={app.flow.edited.as_ref().map(|(_, source)| source.clone())}
                 cluster_summary={cluster_summary(&app.screen)}
                 is_restarting={app.worker_state != WorkerState::Running} />
         };
@@ -292,7 +293,7 @@ fn tasks(ui: &Ui, props: &Props, step: &StepText) -> Html {
                             } else if number == done {
                                 <small>
                                     { inline(&report.status) }
-                                    { task.speed.map(|speed| format!(" The speed is {speed}\u{d7}.")) }
+                                    { task.speed.map(|speed| format!(" (speed {speed}\u{d7})")) }
                                 </small>
                             }
                         </span>

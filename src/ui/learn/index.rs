@@ -113,7 +113,13 @@ fn challenges(entries: &[Entry], finished: &[String]) -> Html {
 }
 
 fn lesson(entry: &Entry, finished: &[String]) -> Html {
-    item(entry, full_title(entry), format!("{} {}\u{a0}min", entry.header.question, entry.header.minutes), finished)
+    let language = entry.language().map(|language| format!(" ({language})")).unwrap_or_default();
+    item(
+        entry,
+        full_title(entry) + &language,
+        format!("{} {}\u{a0}min", entry.header.question, entry.header.minutes),
+        finished,
+    )
 }
 
 fn item(entry: &Entry, title: String, subtitle: String, finished: &[String]) -> Html {

@@ -22,11 +22,6 @@ pub fn Markdown(props: &MarkdownProps) -> Html {
     Renderer { course, is_inline: false, linked: Vec::new() }.render(&props.text)
 }
 
-/// Splits a part of an ending into what is shown at once, and what is folded under "More detail".
-pub fn split_detail(text: &str) -> (&str, &str) {
-    text.split_once("\n---\n").unwrap_or((text, ""))
-}
-
 /// Text within a line, without buttons.
 pub fn inline(text: &str) -> Html {
     Renderer { course: None, is_inline: true, linked: Vec::new() }.render(text)

@@ -2,14 +2,14 @@
 
 use std::rc::Rc;
 
-use shore_lesson::{ConfigNote, LessonText, Library, Spelling};
+use shore_lesson::{ConfigNote, LessonText, Library, Spelling, split_detail};
 use shore_view::state::summary::topics::format_period;
 use shore_view::text;
 use web_sys::HtmlSelectElement;
 use yew::prelude::*;
 
 use super::course::use_course;
-use super::markdown::{Markdown, split_detail};
+use super::markdown::Markdown;
 use crate::ui::browser;
 use crate::ui::elements::table_head;
 
@@ -38,6 +38,7 @@ pub fn InProduction(Props { lesson }: &Props) -> Html {
         chosen.set(name);
     };
     let (advice, _) = split_detail(&lesson.advice);
+    let has_client_configs = lesson.configs.iter().any(ConfigNote::is_client_config);
     let options =
         LIBRARIES.map(|(it, value, label)| html! { <option {value} selected={it == library}>{ label }</option> });
     let rows = lesson.configs.iter().map(|config| match course.client_settings.spelling(config, library) {
@@ -48,10 +49,13 @@ pub fn InProduction(Props { lesson }: &Props) -> Html {
         <section class="production">
             <header>
                 <h3>{ "In production" }</h3>
-                if lesson.configs.iter().any(ConfigNote::is_client_config) {
+                if has_client_configs {
                     <select aria-label="Client library" title="Client library" {onchange}>{ for options }</select>
                 }
             </header>
+            if has_client_configs && library != Library::Java {
+                <p class="small muted">{ "Unless it names your library, this advice is for Java." }</p>
+            }
             <div class="prose"><Markdown text={advice.to_owned()} /></div>
             if !lesson.configs.is_empty() {
                 <table class="table">{ table_head(&["Config", "Default"]) }<tbody>{ for rows }</tbody></table>

@@ -47,7 +47,11 @@ fn MemberPanel(props: &MemberProps) -> Html {
     let open_application = ui.on_send(Msg::Flow(FlowMsg::Focus(FlowFocus::Operators(props.group.to_string()))));
     html! {
         <Sheet title={member.client_id.to_string()} {subtitle}>
-            { figures }
+            if let Some(silence) = member.silence {
+                <p class="form-error">{ silence.text() }</p>
+            } else if member.actor.is_some() {
+                { figures }
+            }
             if let Some(error) = &member.last_error { <p class="form-error">{ error.clone() }</p> }
             if let Some(actor) = &member.actor {
                 { actions(&ui, actor, member) }

@@ -163,7 +163,7 @@ fn MemberCard(props: &MemberProps) -> Html {
                 <p class="small muted target"><code>{ "read_committed" }</code></p>
             }
             if let Some(error) = &member.last_error {
-                <p class="small error">{ error.clone() }</p>
+                <p class="small failing">{ error.clone() }</p>
             }
             if let Some(tasks) = &member.connect_tasks {
                 <p class="small muted">{ format!("Connect worker, {}", text::count(tasks.len(), "task")) }</p>

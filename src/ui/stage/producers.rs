@@ -50,7 +50,7 @@ pub fn ProducerCard(props: &ProducerProps) -> Html {
                 </p>
             }
             if let Some(error) = &producer.last_error {
-                <p class="small error">{ error.clone() }</p>
+                <p class="small failing">{ error.clone() }</p>
             }
             if ui.guide.shows(Control::Batching) {
                 <p class="figures">
@@ -72,10 +72,10 @@ fn buffer_state(producer: &Producer) -> Html {
                 <p class="small">{ format!("Buffer {}% full", producer.buffer_percent) }</p>
             }
             if producer.blocked_seconds > 0 {
-                <p class="small error">{ format!("send blocked for {} s", producer.blocked_seconds) }</p>
+                <p class="small failing">{ format!("send blocked for {} s", producer.blocked_seconds) }</p>
             }
             if producer.buffer_timeouts > 0 {
-                <p class="small error">{ text::count(producer.buffer_timeouts, "send") }{ " timed out" }</p>
+                <p class="small failing">{ text::count(producer.buffer_timeouts, "send") }{ " timed out" }</p>
             }
         </>
     }

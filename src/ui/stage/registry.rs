@@ -34,7 +34,7 @@ pub fn Registry(Props { card }: &Props) -> Html {
                 <span>{ text::count(card.requests, "request") }</span>
             </p>
             if let Some(error) = &card.error {
-                <p class="small error">{ format!("Cannot use _schemas: {error}") }</p>
+                <p class="small failing">{ format!("Cannot use _schemas: {error}") }</p>
             } else if !card.is_running {
                 <p class="small muted">{ "loads _schemas on demand" }</p>
             } else if ui.guide.shows(Control::Faults) {

@@ -100,6 +100,10 @@ pub fn TimeBar(props: &TimeProps) -> Html {
                     { for SPEEDS.iter().map(|&(value, label)| html! {
                         <option value={value.to_string()} selected={value == percent}>{ label }</option>
                     }) }
+                    // Lessons and scripts can set any speed.
+                    if SPEEDS.iter().all(|(value, _)| *value != percent) {
+                        <option value={percent.to_string()} selected=true>{ f64::from(percent) / 100.0 }{ "×" }</option>
+                    }
                 </select>
                 if let Some(speed) = actual_speed {
                     <span class="small actual-speed" title="This device cannot simulate the cluster faster">

@@ -18,6 +18,8 @@ use super::context::{Ui, use_ui};
 use super::dialogs::{on_open_example, on_undo_replacement};
 use super::elements::view_button;
 use super::icons::{self, icon};
+use super::router::{HistoryEntry, navigate};
+use super::site::Route;
 
 pub fn toolbar(ui: &Ui, app: &App) -> Html {
     let screen = &app.screen;
@@ -26,7 +28,8 @@ pub fn toolbar(ui: &Ui, app: &App) -> Html {
             { view_switch(ui, app) }
             { status(screen) }
             <Actions has_tasks={app.lesson.is_some()} has_code={app.has_code()} is_editor_open={app.is_editor_open}
-                is_stored={app.is_stored()} has_several_brokers={screen.brokers().count() > 1}
+                is_sandbox={app.flow.is_stored} is_stored={app.is_stored()}
+                has_several_brokers={screen.brokers().count() > 1}
                 can_undo_replacement={screen.storage.can_undo_replacement}
                 new_application={app.flow.unused_application_id()} />
         </section>
@@ -75,6 +78,7 @@ struct ActionsProps {
     /// The lesson or the challenge comes with files.
     has_code: bool,
     is_editor_open: bool,
+    is_sandbox: bool,
     is_stored: bool,
     has_several_brokers: bool,
     can_undo_replacement: bool,
@@ -167,6 +171,10 @@ fn cluster_menu(ui: &Ui, props: &ActionsProps) -> Vec<Vec<MenuItem>> {
     if props.can_undo_replacement {
         let undo = on_undo_replacement(ui);
         replacements.push(MenuItem::new("Back to the previous cluster", icons::UNDO, undo));
+    }
+    if !props.is_sandbox && !browser::is_embedded() {
+        let leave = Callback::from(|_| navigate(&Route::Sandbox, HistoryEntry::Push));
+        replacements.push(MenuItem::new("Discard, and go to my sandbox", icons::CLOSE, leave));
     }
     let mut groups = vec![replacements];
     if props.has_several_brokers {

@@ -350,6 +350,11 @@ impl Cluster {
         self.0.borrow().timeline.world().clone()
     }
 
+    /// The world that the store holds, also while history is shown.
+    pub fn last_world(&self) -> World {
+        self.0.borrow().timeline.last_world().clone()
+    }
+
     pub fn store(&self) -> Rc<Store> {
         self.0.borrow().mirror.store().clone()
     }

@@ -223,6 +223,10 @@ impl Action {
 
     fn perform(self, engine: &mut Engine) -> Result<Option<ActionId>, ActionError> {
         match self {
+            // The plan would leave out the broker that is down, and the racks that are not yet assigned.
+            Self::Admin(AdminAction::SpreadPartitions) if engine.rolling_restart_status().is_some() => {
+                return Err("a rolling restart is in progress; spread the replicas when it has ended".into());
+            }
             Self::Admin(action) => return Ok(Some(action.perform(engine))),
             Self::Registry(action) => return action.perform(engine).map(Some),
             Self::Send(record) => return record.send(engine).map(Some),

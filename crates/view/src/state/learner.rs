@@ -99,6 +99,10 @@ impl App {
             || self.challenge.as_ref().is_some_and(|challenge| !challenge.text.topologies.is_empty())
     }
 
+    pub(super) fn is_replay(&self) -> bool {
+        self.challenge.as_ref().is_some_and(|challenge| challenge.open_run.is_some())
+    }
+
     /// Whether the lesson or the challenge has files for the editor.
     pub fn has_code(&self) -> bool {
         let of_lesson = self.lesson.as_ref().is_some_and(|it| !it.programs.is_empty() || !it.header.samples.is_empty());

@@ -230,6 +230,11 @@ impl App {
                 }
                 next.selection = selection;
             }
+            // The worker would refuse the change only after the learner has filled in the form.
+            Msg::SetDialog(Some(Dialog::ClientSettings { .. } | Dialog::StreamsConfigs { .. })) if self.is_replay() => {
+                let text = "This is a replay. Go back to your set-up to change something.".into();
+                return self.reduce(Msg::Notify { text, is_error: true });
+            }
             Msg::SetDialog(dialog) => {
                 next.dialog = dialog;
                 next.share = None;

@@ -18,7 +18,7 @@ pub fn list(ui: &Ui, props: &Props) -> Html {
         let undo = restart_without(ui, props, std::slice::from_ref(change));
         let has_typed_text = change.listing().is_some() || matches!(change.setting, Setting::Connector { .. });
         let question =
-            ["Undo this change?", "This discards the code or the config that you have written for it.", "Undo"];
+            ["Undo this change?", "This discards all code and configs that you have written for it.", "Undo"];
         let onclick = if has_typed_text { ui.on_confirmed(question, undo) } else { undo.reform(drop) };
         html! {
             <li>

@@ -39,6 +39,7 @@ pub struct Props {
     /// Disables testing while the cluster restarts.
     pub is_restarting: bool,
     pub has_unapplied_code: bool,
+    pub edited_topology: Option<Rc<str>>,
     /// False after a rewind.
     pub is_live: bool,
     pub cluster_summary: Html,
@@ -56,7 +57,7 @@ pub fn ChallengeColumn(props: &Props) -> Html {
         move |solution, update| ui.send(Msg::Challenge(ChallengeMsg::Tested(solution, update)))
     });
     // An edit ends a replay, because the replay shows another program.
-    use_effect_with(state.source.clone(), {
+    use_effect_with((state.source.clone(), props.edited_topology.clone()), {
         let close_run = state.open_run.map(|_| runs::on_open(&ui, None)).unwrap_or_default();
         move |_| close_run.emit(())
     });

@@ -12,10 +12,10 @@ pub(super) fn find(event: &EventEntry, log: &EventLog) -> Option<Cause> {
     let earlier = Earlier { log, subject: &event.subject };
     let node = if let Subject::Node(node, _) = event.subject { node } else { -1 };
     Some(match event.kind {
-        EventType::FaultSet { .. } | EventType::ClientCrashed | EventType::Killed => plain("You set this fault."),
-        EventType::FaultCleared { .. } => plain("You cleared the fault."),
+        EventType::FaultSet { .. } | EventType::ClientCrashed | EventType::Killed => plain("This fault was injected."),
+        EventType::FaultCleared { .. } => plain("The injected fault was cleared."),
         EventType::ShutdownRequested | EventType::Stopped | EventType::Started | EventType::MoveRequested => {
-            plain("You asked for it.")
+            plain("An operator asked for it.")
         }
         EventType::Fenced => earlier.explain_fencing(node),
         EventType::Unfenced => plain("It sends heartbeats, and has caught up with the metadata log."),
@@ -78,7 +78,7 @@ impl Earlier<'_> {
         let request = self.of_subject(|kind| matches!(kind, EventType::MoveRequested | EventType::LeaderMoved { .. }));
         match (self.fencing_of(from), request.filter(|request| request.kind == EventType::MoveRequested)) {
             (Some(fencing), _) => linked("", &format!("Broker {from} was fenced"), fencing),
-            (None, Some(request)) => linked("", "You asked for it", request),
+            (None, Some(request)) => linked("", "An operator asked for it", request),
             (None, None) if from < 0 => plain(&format!("Broker {to} is running and can be elected.")),
             (None, None) => match self.trouble_of(from) {
                 Some(trouble) => {
@@ -106,7 +106,7 @@ impl Earlier<'_> {
             return linked(&text, trouble_name(trouble), trouble);
         }
         match self.of_subject(|kind| kind == EventType::MoveRequested) {
-            Some(request) => linked("", "You reassigned the partition", request),
+            Some(request) => linked("", "An operator reassigned the partition", request),
             None => match self.of_node(broker).next().filter(|last| last.kind == EventType::ConfigChanged) {
                 Some(change) => linked(&format!("Broker {broker} restarts to read "), "its new config", change),
                 None => plain(&format!("Broker {broker} did not catch up within replica.lag.time.max.ms.")),

@@ -22,6 +22,8 @@ use crate::text;
 
 /// The number of batches beside a Produce request.
 const SHOWN_BATCHES: usize = 3;
+/// These are read but not drawn, so that a retry is recognized after its first attempt has left the diagram.
+const EARLIER_REQUESTS: usize = 10;
 const MAX_VALUE_BYTES: usize = 12;
 const MAX_DECOMPRESSED_BYTES: usize = 16 * 1024;
 
@@ -37,7 +39,12 @@ impl Exchanges {
         let mut participants = BTreeSet::new();
         let mut writes = Writes::default();
         let mut arrows = Vec::new();
-        for (recorded, exchange) in self.select(filter, world).iter().rev() {
+        let selected = self.select(filter, world);
+        let (shown, earlier) = selected.split_at(filter.count.min(selected.len()));
+        for (recorded, _) in earlier.iter().rev() {
+            writes.annotate(&mut Arrow::default(), recorded);
+        }
+        for (recorded, exchange) in shown.iter().rev() {
             let sender_id = recorded.connection.from.map(|node| node.0);
             let from = sender_id.map_or(exchange.client.clone(), node_name);
             let to = node_name(exchange.broker);
@@ -80,7 +87,7 @@ impl Exchanges {
             if !filter.is_one_per_sender || (is_finished && senders.insert(exchange.client.clone())) {
                 selected.push((recorded, exchange));
             }
-            if selected.len() == filter.count {
+            if selected.len() == filter.count.saturating_add(EARLIER_REQUESTS) {
                 break;
             }
         }
