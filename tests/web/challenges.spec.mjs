@@ -92,6 +92,8 @@ test('an edit of a topology ends the replay of a run', { tag: '@long' }, async (
   await button(page, 'Open this run').click();
   await replay(page).waitFor();
   await assertLayoutOnLaptops(page, 'a replay', replay(page));
+  await button(page, 'Configs').click();
+  await page.getByText('This is a replay.').first().waitFor();
   await editor(page).press('Enter');
   await replay(page).waitFor({ state: 'detached' });
   await button(page, 'Apply your code first').waitFor(TEST_TIMEOUT);

@@ -53,7 +53,7 @@ test('a link replays a run with the same leaders and records', { tag: '@long' },
   await page.reload();
   await waitForNewRecords(page);
   await page.getByRole('button', { name: 'Share' }).click();
-  await dialog(page).getByRole('link', { name: 'Start a new run from a seed' }).click();
+  await dialog(page).getByRole('link', { name: 'Start a new run in memory' }).click();
   await page.getByText('This cluster was created from the setup in its URL.').waitFor();
   await page.getByRole('button', { name: 'Share' }).click();
   await dialog(page).getByLabel('Link to this run').waitFor();

@@ -22,8 +22,8 @@ pub fn gallery(ui: &Ui, is_stored: bool) -> Html {
         }
     };
     let consequence = if is_stored {
-        "An example replaces your cluster and the files of its terminals, but not the code in your editor. \
-         Until you reload the page, Undo brings them back, without the timeline and metrics."
+        "An example replaces your cluster and its terminal files, but not your code. \
+         Until a reload, Undo restores all but the history."
     } else {
         "An example replaces this cluster. Your sandbox stays as it is."
     };
@@ -68,7 +68,10 @@ pub fn on_undo_replacement(ui: &Ui) -> Callback<MouseEvent> {
     ];
     let undo = Callback::from({
         let ui = ui.clone();
-        move |()| ui.command(Command::UndoReplacement)
+        move |()| {
+            ui.notify("Restoring the previous cluster\u{2026}", false);
+            ui.command(Command::UndoReplacement);
+        }
     });
     ui.on_confirmed(question, undo)
 }

@@ -81,7 +81,7 @@ fn unrecorded_run(share: &Share, reason: &str) -> Html {
     html! {
         <>
             <p>{ format!("This run cannot be replayed, because {reason}. To get a link, start a new run.") }</p>
-            <p><Link classes="button" to={new_run}>{ "Start a new run from a seed" }</Link></p>
+            <p><Link classes="button" to={new_run}>{ "Start a new run in memory" }</Link></p>
         </>
     }
 }

@@ -37,7 +37,7 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
     let (figures, mut rows) = key_figures(vec![
         KeyFigure::new("Records sent", number(counts.sent)),
         KeyFigure::new("Acknowledged", acknowledged),
-        KeyFigure::new("In flight", number(counts.pending)).warn_if(producer.is_stalled()),
+        KeyFigure::new("Records waiting", number(counts.pending)).warn_if(producer.is_stalled()),
         KeyFigure::new("Lost", number(counts.lost())).warn_if(counts.lost() > 0),
         KeyFigure::new("Failed", number(counts.failed)).warn_if(counts.failed > 0),
         KeyFigure::new("Duplicated", number(counts.duplicated)).warn_if(counts.duplicated > 0),

@@ -133,8 +133,8 @@ impl Cluster {
         let is_restored = started.setup.is_none() && write_error.is_none();
         let cluster = Self::new(opened, started);
         if is_restored {
-            let notice =
-                "Restored the cluster, but not its history, request faults, running commands or rolling restart.";
+            let notice = "Restored the cluster, but not its history, request faults, running commands or rolling \
+                restart. To share an experiment, first start a new run under Share.";
             let result =
                 if crashes.is_empty() { Ok(notice.to_owned()) } else { Err(format!("{notice} {}", crashes.join(" "))) };
             cluster.0.borrow_mut().respond(0, result);

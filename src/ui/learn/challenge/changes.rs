@@ -50,7 +50,9 @@ pub fn list(ui: &Ui, props: &Props) -> Html {
     html! {
         <section class="changes" aria-label="Your changes">
             <h3>{ "Your changes " }<small>{ state.changes.len() }</small></h3>
-            if state.changes.is_empty() {
+            if state.changes.is_empty() && !state.text.topologies.is_empty() {
+                <p class="muted">{ "None yet. Edit the code, and apply it." }</p>
+            } else if state.changes.is_empty() {
                 <p class="muted">
                     { "None yet. Click the name of a client, a group, a topic or a partition, or use the terminal." }
                 </p>

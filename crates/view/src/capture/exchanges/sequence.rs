@@ -121,7 +121,7 @@ fn response_arrow(request: &Arrow, recorded: &Recorded, exchange: &Exchange) -> 
         };
         return Some(Arrow { title: title.to_owned(), is_lost: true, ..arrow });
     };
-    let error = response.error.as_deref().map(str::to_owned);
+    let error = response.error.as_deref().map(|error| error_details(error, recorded));
     Some(Arrow {
         at_micros: request.at_micros + response.micros,
         title: format!("{} response after {}", request.title, text::duration(response.micros)),
@@ -129,6 +129,12 @@ fn response_arrow(request: &Arrow, recorded: &Recorded, exchange: &Exchange) -> 
         details: error.or_else(|| response_details(recorded, exchange)).unwrap_or_default(),
         ..arrow
     })
+}
+
+/// Names the rejected batch, because newer requests may stand between it and its response.
+fn error_details(error: &str, recorded: &Recorded) -> String {
+    let batch = Produced::of(recorded).and_then(|produced| Some(batch_text(&BatchView::parse(&produced.batch).ok()?)));
+    batch.map_or(error.to_owned(), |batch| format!("{error} for {batch}"))
 }
 
 fn request_details(recorded: &Recorded) -> Option<String> {
