@@ -194,7 +194,7 @@ fn start_worker(ui: Ui, motion: Motion, start: Start, lesson: Option<AttrValue>)
                 }
                 Msg::FromWorker(FromWorker::Opened) => {
                     pending_exchanges.borrow_mut().clear();
-                    true
+                    false
                 }
                 Msg::FromWorker(FromWorker::SavedToSandbox) => {
                     keep_temporary_programs();

@@ -36,10 +36,10 @@ pub struct ScreenUpdates {
 }
 
 impl ScreenUpdates {
-    /// Starts with a page that knows nothing, so the first delta contains the whole screen.
+    /// Starts with a page that knows nothing, so the first delta contains the whole screen and needs no request.
     pub fn new(storage: Storage) -> Self {
         Self {
-            is_requested: false,
+            is_requested: true,
             is_scheduled: false,
             show_internal: false,
             hides_faults: false,
@@ -132,7 +132,8 @@ mod tests {
     #[test]
     fn an_update_waits_for_a_request_and_for_the_minimum_interval() {
         let mut updates = ScreenUpdates::new(Storage::default());
-        updates.mark_sent(1_000_000);
+                assert_eq!(updates.next_update(1_000_000), Some(Duration::ZERO));
+updates.mark_sent(1_000_000);
         assert_eq!(updates.next_update(2_000_000), None);
         updates.is_requested = true;
         assert_eq!(updates.next_update(1_000_000), Some(MIN_INTERVAL));

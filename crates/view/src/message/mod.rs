@@ -143,7 +143,7 @@ pub enum FromWorker {
     /// The cluster runs. The next delta applies to an empty screen.
     Opened,
     StartFailed(StartError),
-    /// The response to [`ToWorker::RequestFrame`].
+    /// One follows [`Self::Opened`], and one each [`ToWorker::RequestFrame`].
     Delta(Box<Delta>),
     /// A lesson begins.
     Lesson(Rc<LessonText>),
