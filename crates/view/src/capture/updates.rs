@@ -132,8 +132,8 @@ mod tests {
     #[test]
     fn an_update_waits_for_a_request_and_for_the_minimum_interval() {
         let mut updates = ScreenUpdates::new(Storage::default());
-                assert_eq!(updates.next_update(1_000_000), Some(Duration::ZERO));
-updates.mark_sent(1_000_000);
+        assert_eq!(updates.next_update(1_000_000), Some(Duration::ZERO));
+        updates.mark_sent(1_000_000);
         assert_eq!(updates.next_update(2_000_000), None);
         updates.is_requested = true;
         assert_eq!(updates.next_update(1_000_000), Some(MIN_INTERVAL));
