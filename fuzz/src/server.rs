@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use shore_base::{ConnId, Instant, NodeId, Uuid, WallTime};
 use shore_broker::NodeView;
-use shore_broker::{Durability, Input, Node, NodeConfig, Output, Role};
+use shore_broker::{Durability, Input, ListenerId, Node, NodeConfig, Output, Peer};
 use shore_log::memory::MemoryStore;
 use shore_wire::batch::{BatchBuilder, BatchOptions};
 use shore_wire::error::ErrorCode;
@@ -35,6 +35,10 @@ pub struct Server {
 
 impl Server {
     pub fn boot() -> Self {
+        Self::with_configs(&[])
+    }
+
+    pub fn with_configs(extra_configs: &[(&str, &str)]) -> Self {
         let configs = [
             ("controller.quorum.voters", "1@localhost:9093"),
             ("group.initial.rebalance.delay.ms", "0"),
@@ -52,11 +56,16 @@ impl Server {
             directory: "n1/d0".into(),
             advertised_host: "localhost".to_owned(),
             advertised_port: 9092,
-            static_configs: configs.map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
+            static_configs: configs
+                .iter()
+                .chain(extra_configs)
+                .map(|&(name, value)| (name.into(), value.into()))
+                .collect(),
             durability: Durability::Written,
             cache_bytes: 64 << 20,
             memory_ceiling_bytes: None,
             seed: 7,
+            secret: Default::default(),
         };
         let mut server = Self::start(config, MemoryStore::new(), Instant::from_millis(1_000));
         let mut create = CreateTopicsRequest::default();
@@ -132,15 +141,23 @@ impl Server {
         self.node.view()
     }
 
-    pub fn connect(&mut self) -> ConnId {
-        self.connect_to(Role::Broker)
+    pub fn metadata_end(&self) -> Option<i64> {
+        self.node.metadata_end()
     }
 
-    pub fn connect_to(&mut self, role: Role) -> ConnId {
+    pub fn has_principal(&self, conn: ConnId) -> bool {
+        self.node.principal(conn).is_some()
+    }
+
+    pub fn connect(&mut self) -> ConnId {
+        self.connect_to(ListenerId::FIRST)
+    }
+
+    pub fn connect_to(&mut self, listener: ListenerId) -> ConnId {
         self.last_connection += 1;
         let conn = ConnId(self.last_connection);
         self.responses.insert(conn, Vec::new());
-        self.input(Input::Connected { conn, role, client_host: "/127.0.0.1".to_owned() });
+        self.input(Input::Connected { conn, listener, peer: Peer::outside("/127.0.0.1") });
         conn
     }
 
@@ -167,8 +184,8 @@ impl Server {
     }
 
     /// Sends a stream in chunks of this size over a new connection, until the node closes it.
-    pub fn send_stream(&mut self, role: Role, stream: &[u8], chunk_size: usize) {
-        let conn = self.connect_to(role);
+    pub fn send_stream(&mut self, listener: ListenerId, stream: &[u8], chunk_size: usize) {
+        let conn = self.connect_to(listener);
         let mut splitter = FrameSplitter::new(MAX_FRAME);
         for chunk in stream.chunks(chunk_size) {
             splitter.push(Bytes::copy_from_slice(chunk));
@@ -225,7 +242,7 @@ impl Server {
                     self.node.handle(self.now, Input::Store(reply));
                 }
                 Output::BootFailed { reason } => panic!("the node does not start: {reason}"),
-                Output::Event(_) | Output::Log(_) | Output::Ready => {}
+                Output::Event(_) | Output::AclNeeded(_) | Output::Log(_) | Output::Ready => {}
                 Output::Stopped => self.is_stopped = true,
                 // The brokers that requests have registered do not exist.
                 Output::Dial { conn, .. } => self.node.handle(self.now, Input::ChannelClosed { conn }),

@@ -19,6 +19,10 @@ export const NAME: Check = {
   expected: 'a string of 1 to 10,000 characters',
   isValid: (value) => typeof value === 'string' && value.length >= 1 && value.length <= 10_000,
 };
+export const NAMES: Check = {
+  expected: 'an array of names',
+  isValid: (value) => Array.isArray(value) && value.every(NAME.isValid),
+};
 export const FLAG: Check = { expected: 'true or false', isValid: (value) => typeof value === 'boolean' };
 export const FUNCTION: Check = { expected: 'a function', isValid: (value) => typeof value === 'function' };
 export const OBJECT: Check = {

@@ -21,6 +21,7 @@ export const browser: Platform = {
   async listen() {
     throw new UnsupportedError('A browser cannot listen on a port. Use socketFactory(), or run the cluster in Node.');
   },
+  randomBytes: (count) => crypto.getRandomValues(new Uint8Array(count)),
   soon(callback) {
     callbacks.push(callback);
     port2.postMessage(undefined);

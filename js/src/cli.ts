@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 
+import { logAccess, publishSettings, readSecurityOptions } from './cli-security.js';
 import { KafkaShore, ListenError, StoreFailedError, StoreLockedError, provideWasmFile } from './entry/node-core.js';
 import { InvalidOptionError, KafkaShoreError, messageOf } from './errors.js';
 import { listenForHttp } from './http.js';
@@ -38,32 +39,31 @@ async function main(args: string[]): Promise<void> {
 async function serve(options: ServeOptions): Promise<void> {
   const { data, durability, memoryBytes, config, brokerCount, listen, port, advertise } = options;
   const uri = data === null ? 'memory://' : `file://${data.replaceAll('%', '%25')}`;
-  const shore = await KafkaShore.create(uri, { brokers: brokerCount ?? undefined, config, memoryBytes, durability });
+  const brokers = brokerCount ?? undefined;
+  const shore = await KafkaShore.create(uri, {
+    brokers,
+    config,
+    memoryBytes,
+    durability,
+    security: readSecurityOptions(options),
+  });
   shore.on('log', (line) => printError(line));
   // The log has a line for each failure.
   shore.on('applicationFailed', () => undefined);
   shore.on('error', (error) => fail(error));
   try {
     const [advertisedHost, advertisedPort] = advertise ?? [];
-    const listener = await shore.listen({ port, host: listen ?? undefined, advertisedHost, advertisedPort });
+    await shore.listen({ port, host: listen ?? undefined, advertisedHost, advertisedPort });
     for (const [name, partitions] of options.topics) {
       await shore.createTopic(name, { partitions }).catch((error: unknown) => {
         if ((error as { errorCode?: number }).errorCode !== TOPIC_ALREADY_EXISTS) throw error;
       });
     }
-    const services = await serveRegistryAndConnect(shore, options);
-    const http = await serveHttp(options);
+    const listeners = await describeListeners(shore, options);
+    const http = await serveHttp(shore, options);
     closeOnSignals(shore);
-    const publicAddress = [listener.host, options.httpListen].find(
-      (host) => !host.startsWith('127.') && host !== '::1',
-    );
-    if (publicAddress) {
-      printError(
-        `listening on ${publicAddress} without authentication or encryption: anyone who can reach it can read and write`,
-      );
-    }
     process.stdout.write(
-      `shore ready: ${shore.brokers.join(',')} cluster=${shore.clusterId} data=${data ?? 'memory'}${services}${http}\n`,
+      `shore ready: ${shore.brokers.join(',')} cluster=${shore.clusterId} data=${data ?? 'memory'}${listeners}${http}\n`,
     );
     if (options.readsActions) void runActions();
   } catch (error) {
@@ -86,30 +86,32 @@ async function runActions(): Promise<void> {
   }
 }
 
-/** Opens the REST proxy's port if `--http` is set. Returns the text to append to the `shore ready` line. */
-async function serveHttp({ httpPort, httpCredentials, httpListen, allowedHosts }: ServeOptions): Promise<string> {
-  if (httpPort === null) return '';
-  const credentials = httpCredentials ?? { user: 'shore', password: randomBytes(16).toString('hex') };
-  const { url } = await listenForHttp(await newestCluster(), {
-    port: httpPort,
-    host: httpListen,
-    allowedHosts,
-    name: 'rest',
-    title: '--http',
-    credentials,
-  });
-  const auth = httpCredentials ? '' : ` http-auth=${credentials.user}:${credentials.password}`;
-  return ` http=${url}${auth}`;
+/** Logs what clients need to know. Returns the text to append to the `shore ready` line. */
+async function describeListeners(shore: KafkaShore, options: ServeOptions): Promise<string> {
+  const security = (await newestCluster()).security!;
+  const brokers = security.listeners.map((_, index) => shore.brokersOfListener(index));
+  const others = security.listeners.map(({ name }, index) => ` listener.${name}=${brokers[index]!.join(',')}`).slice(1);
+  const files = publishSettings(options, security, brokers, printError);
+  logAccess(options, security, printError);
+  return others.join('') + files;
 }
 
-async function serveRegistryAndConnect(shore: KafkaShore, options: ServeOptions): Promise<string> {
-  const { registryPort, connectPort, httpListen: host, allowedHosts } = options;
+/** Opens the HTTP ports of the options. Returns the text to append to the `shore ready` line. */
+async function serveHttp(shore: KafkaShore, options: ServeOptions): Promise<string> {
+  const { registryPort, connectPort, httpPort, httpCredentials, httpListen: host, allowedHosts } = options;
+  const credentials = httpCredentials ?? { user: 'shore', password: randomBytes(16).toString('hex') };
+  const shared = { host, allowedHosts, credentials: options.protectsAllHttpPorts ? credentials : undefined };
   let text = '';
-  if (registryPort !== null) {
-    text += ` schema-registry=${await shore.schemaRegistry({ port: registryPort, host, allowedHosts })}`;
+  if (registryPort !== null)
+    text += ` schema-registry=${await shore.schemaRegistry({ ...shared, port: registryPort })}`;
+  if (connectPort !== null) text += ` connect=${await shore.kafkaConnect({ ...shared, port: connectPort })}`;
+  if (httpPort !== null) {
+    const service = { ...shared, port: httpPort, name: 'rest', title: '--http', credentials };
+    const { url } = await listenForHttp(await newestCluster(), service);
+    text += ` http=${url}`;
   }
-  if (connectPort !== null) text += ` connect=${await shore.kafkaConnect({ port: connectPort, host, allowedHosts })}`;
-  return text;
+  const usesCredentials = httpPort !== null || (options.protectsAllHttpPorts && text !== '');
+  return usesCredentials && !httpCredentials ? `${text} http-auth=${credentials.user}:${credentials.password}` : text;
 }
 
 /** The first signal stops the broker cleanly, the second ends the process. */

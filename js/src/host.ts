@@ -5,6 +5,7 @@ import { ClosedError, CoreFailedError, InvalidOptionError, StoreFailedError, mes
 import type { ClusterCallbacks } from './imports.js';
 import type { Platform, Sleep } from './platform.js';
 import { Rules } from './rules.js';
+import type { ClusterSecurity } from './security.js';
 import type { ServiceProcess, Supervisor } from './service.js';
 import { Stopwatch } from './stopwatch.js';
 import type { ApplicationFailure } from './types.js';
@@ -16,6 +17,16 @@ export interface Peer {
   ended(): void;
   /** Stops or resumes reading from the client, if the connection can do that. */
   mute?(isMuted: boolean): void;
+}
+
+/** Where a connection leads, and what is known about its client. */
+export interface Route {
+  readonly broker: number;
+  /** The position of the listener among those of its broker. */
+  readonly listener: number;
+  readonly address: string;
+  /** The subject of the client's verified certificate. */
+  readonly subject: string | undefined;
 }
 
 interface Connection {
@@ -80,6 +91,8 @@ export class ClusterHost implements ClusterCallbacks {
   readonly services = new Map<string, Supervisor>();
   /** The last error of each handler and service, by its description. It often explains why a wait has timed out. */
   readonly programErrors = new Map<string, string>();
+  /** Unknown if the cluster runs in another worker. */
+  security: ClusterSecurity | undefined;
   readonly #platform: Platform;
   readonly #store: Store;
   readonly #events: HostEvents;
@@ -116,6 +129,7 @@ export class ClusterHost implements ClusterCallbacks {
   /** Set if the cluster is closed or has failed permanently. */
   #terminalError: Error | undefined;
   #isPaused = false;
+  #realTimeWaits = 0;
 
   constructor(platform: Platform, store: Store, events: HostEvents, skipsIdleTime = false) {
     this.activity = skipsIdleTime ? new Activity(() => this.#scheduleIteration()) : undefined;
@@ -244,6 +258,16 @@ export class ClusterHost implements ClusterCallbacks {
       await this.startTimer(Math.round(millis)).done;
     };
     return this.track(wait, kind, owner);
+  }
+
+  /** Keeps the clock from skipping until a callback of the program has settled, because it may wait for real I/O. */
+  async waitInRealTime<T>(result: Promise<T>): Promise<T> {
+    this.#realTimeWaits += 1;
+    try {
+      return await result;
+    } finally {
+      this.#realTimeWaits -= 1;
+    }
   }
 
   /** The real milliseconds that count towards timeouts. With `clock: 'auto'`, only those in which the host sleeps. */
@@ -389,11 +413,11 @@ export class ClusterHost implements ClusterCallbacks {
   }
 
   /** Opens a connection. If `isHeld` is true, the open connection keeps the process alive. */
-  connect(peer: Peer, broker: number, address: string, isHeld: boolean): number {
+  connect(peer: Peer, { broker, listener, address, subject }: Route, isHeld: boolean): number {
     const connection = ++this.#lastConnection;
     this.#connections.set(connection, { peer, isHeld: false });
     this.hold(connection, isHeld);
-    this.#call((cluster) => cluster.connect(connection, broker, address));
+    this.#call((cluster) => cluster.connect(connection, broker, listener, address, subject));
     this.#scheduleIteration();
     return connection;
   }
@@ -522,7 +546,7 @@ export class ClusterHost implements ClusterCallbacks {
       if (isOutdated) return;
       const isAwaited = activity.maySkipTime || this.#stopping !== undefined;
       const hasSocketRequests = [...this.#httpRequests.values()].some(({ request }) => request.isFromSocket);
-      const hasRealTimeClients = this.#connections.size > 0 || hasSocketRequests;
+      const hasRealTimeClients = this.#connections.size + this.#realTimeWaits > 0 || hasSocketRequests;
       const maySkip = isAwaited && !hasRealTimeClients;
       if (maySkip && this.#call((cluster) => cluster.skip())) this.#runIteration();
       else this.#startSleep(millis);

@@ -7,6 +7,7 @@ import { CoreClient } from './kafka/core-client.js';
 import { BEGINNING, END } from './kafka/offsets.js';
 import { decodeRecords } from './kafka/records.js';
 import { readRetry } from './kafka/retry.js';
+import type { AclEntry } from './kafka/types/admin.js';
 import type { GroupDescription, MemberDescription } from './kafka/types/common.js';
 import type { ProducerState, RecordsOptions, StoredRecord, TopicOptions, TransactionState } from './types.js';
 import type {
@@ -70,6 +71,10 @@ export class Inspector {
       topics,
       validateOnly: false,
     });
+  }
+
+  async createAcls(acls: AclEntry[]): Promise<void> {
+    await this.#call<CallOutcome[]>('create the ACLs', { type: 'createAcls', acls });
   }
 
   /** Reads one partition or all, up to their current end. */

@@ -1,10 +1,11 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, writeFileSync, writeSync } from 'node:fs';
-import * as net from 'node:net';
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 import { runInThisContext } from 'node:vm';
 
+import { createCertificates } from './certificates.js';
 import { StoreFailedError, UnsupportedError, messageOf } from './errors.js';
 import { listenForHttp } from './http.js';
 import { listen } from './listener.js';
@@ -36,7 +37,9 @@ export const node: Platform = {
       throw new StoreFailedError(`${uri.text} cannot be opened: ${messageOf(error)}`, error);
     });
   },
-  listen: (host, broker, options) => listen(net, host, broker, options),
+  listen,
+  randomBytes,
+  createCertificates,
   listenForHttp,
   globals: runInThisContext('globalThis'),
   soon: (callback) => void setImmediate(callback),

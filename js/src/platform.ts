@@ -1,17 +1,21 @@
 import { isSameBytes } from './bytes.js';
 import { InvalidOptionError, messageOf } from './errors.js';
 import type { ClusterHost } from './host.js';
-import type { HttpPortOptions, Listener, ListenOptions, WasmSource } from './types.js';
+import type { HttpPortOptions, Listener, ListenOptions, TlsOptions, WasmSource } from './types.js';
 import type { StoreUri } from './uri.js';
-import type { Store } from './wasm/kafka_shore.js';
+import type { ListenerConfig, Store } from './wasm/kafka_shore.js';
 
 /** The differences between Node and a browser. */
 export interface Platform {
   /** Instantiates the wasm core. */
   instantiate(module: WebAssembly.Module): unknown;
   openStore(uri: StoreUri): Promise<Store>;
-  /** Listens on a port for the clients of one broker. */
-  listen(host: ClusterHost, broker: number, options: ListenOptions): Promise<Listener>;
+  /** Listens on a port for one listener of a broker. */
+  listen(host: ClusterHost, target: ListenTarget, options: ListenOptions): Promise<Listener>;
+  /** Random bytes from the operating system. */
+  randomBytes(count: number): Uint8Array;
+  /** Throws if the user's own certificates are invalid. */
+  createCertificates?(own: TlsOptions | undefined, clientNames: readonly string[]): Certificates;
   listenForHttp?(host: ClusterHost, service: HttpService): Promise<HttpListener>;
   /** The global object outside of a test runner's sandbox. */
   readonly globals?: typeof globalThis;
@@ -30,13 +34,39 @@ export interface Platform {
   saveFile?(directory: string | undefined, name: string, bytes: Uint8Array): string;
 }
 
+/** Where a TCP port leads. */
+export interface ListenTarget {
+  readonly broker: number;
+  /** The position of the listener among those of its broker. */
+  readonly index: number;
+  readonly listener: ListenerConfig;
+  readonly certificates: Certificates | undefined;
+}
+
+/** The certificates of a cluster, as PEM text. */
+export interface Certificates {
+  /** What clients need to trust the brokers. Unknown if the user has passed a certificate without its CA. */
+  readonly ca: string | undefined;
+  readonly clients: ReadonlyMap<string, Identity>;
+  /** The CAs of client certificates. */
+  readonly trusted: string[];
+  /** What a broker with these host names presents. */
+  identityFor(hosts: string[]): Identity;
+  /** Returns the subject of a certificate chain. Throws unless a trusted CA has issued it. */
+  verifyClient(chain: string): string;
+}
+
+export interface Identity {
+  readonly cert: string;
+  readonly key: string;
+}
+
 /** An HTTP port, and the application to which it leads. */
 export interface HttpService extends HttpPortOptions {
   /** The application's host name within the cluster. */
   readonly name: string;
   /** Names the port in errors. */
   readonly title: string;
-  readonly credentials?: { readonly user: string; readonly password: string };
 }
 
 export interface HttpListener {

@@ -2,11 +2,21 @@
 import './symbols.js';
 import { actionMethods, actionText, ruleText } from './actions.js';
 import {
+  MAX_BROKERS,
+  brokersOf,
+  closeAll,
+  findListener,
+  inProcessAddresses,
+  openPorts,
+  type Addresses,
+} from './addresses.js';
+import {
   FLAG,
   FUNCTION,
   MILLIS,
   MIN_INT,
   NAME,
+  NAMES,
   OBJECT,
   TEXT,
   check,
@@ -18,6 +28,7 @@ import {
   readConfigs,
 } from './arguments.js';
 import { toBuffer } from './bytes.js';
+import { createClientSettings } from './client-settings.js';
 import { groupHasConsumed, querySucceeds, readTotalLag, topicExists, topicHasRecords } from './conditions.js';
 import { decodeRecords } from './decode.js';
 import {
@@ -35,15 +46,18 @@ import type { Actions, ApiName, ErrorName } from './generated/actions.js';
 import { ClusterHost } from './host.js';
 import { Inspector } from './inspector.js';
 import { listGroups } from './kafka/admin.js';
-import { kafkaOf, provideCluster, sessionOf, type Kafka } from './kafka/kafka.js';
+import { hostSessionOf, kafkaOf, provideCluster, type Kafka } from './kafka/kafka.js';
 import type { KafkaConfig } from './kafka/types/config.js';
 import { currentPlatform, loadCore, type HttpListener, type Platform } from './platform.js';
+import { ClusterSecurity, neededAclsOf } from './security.js';
 import { Supervisor } from './service.js';
 import { ShoreSocket } from './socket.js';
 import type {
   ApplicationFailure,
   BrokerControl,
   ClientControl,
+  ClientSettings,
+  ClientSettingsOptions,
   CreateOptions,
   Fault,
   GroupControl,
@@ -52,6 +66,7 @@ import type {
   KafkaShoreEvents,
   Listener,
   ListenOptions,
+  NeededAcls,
   ProducerState,
   RecordsOptions,
   RuleOptions,
@@ -69,16 +84,10 @@ import { parseUri } from './uri.js';
 import { waitFor, type Condition } from './waiting.js';
 import { Store, brokerConfigNames, type Layout, type NodeOptions } from './wasm/kafka_shore.js';
 
-interface Address {
-  readonly host: string;
-  readonly port: number;
-}
-
-/** The advertised address of the first broker before `listen`. The others use consecutive ports. */
-const IN_PROCESS: Address = { host: 'kafka-shore', port: 9092 };
+/** The advertised host of the brokers before `listen`. */
+const IN_PROCESS_HOST = 'kafka-shore';
 /** A broker that has crashed more often than this is not started again. */
 const MAX_CRASHES = 3;
-const MAX_BROKERS = 100;
 const MAX_FAST_FORWARD_MILLIS = 10 * 365 * 24 * 3_600_000;
 /**
  * The time at which a cluster with a seed starts.
@@ -90,15 +99,24 @@ export const SEEDED_START = Date.UTC(2026, 0, 1);
 const SEALED_WAIT_MILLIS = 200;
 const PARTITION = integer(0);
 const PORT = integer(0, 65_535);
-const NAMES = {
-  expected: 'an array of names',
-  isValid: (value: unknown) => Array.isArray(value) && value.every(NAME.isValid),
+const CREDENTIALS = {
+  expected: '{ user, password }',
+  isValid: (value: unknown) => ['user', 'password'].every((name) => NAME.isValid(Object(value)[name])),
 };
 const FAKE = {
   expected: 'a function or a mutable object (without Object.freeze)',
   isValid: (value: unknown) => !Object.isFrozen(value),
 };
 const CONNECT_SERVICE = 'kafka-connect';
+/** Kafka's plugins read these configs, so the broker does not list them. */
+const PLUGIN_CONFIGS = [
+  'super.users',
+  'allow.everyone.if.no.acl.found',
+  'sasl.oauthbearer.insecure.skip.signature.check',
+];
+const LISTENER_PREFIX = /^listener\.name\.[^.]+\.((plain|scram-sha-256|scram-sha-512|oauthbearer)\.)?/;
+const SECRET_BYTES = 32;
+const METADATA_POLL_MILLIS = 5;
 
 /** The clusters of this process, oldest first. */
 const clusters = new Set<KafkaShore>();
@@ -135,8 +153,8 @@ export class KafkaShore implements AsyncDisposable {
     applicationFailed: new Set(),
     error: new Set(),
   };
-  /** The advertised address of each broker. */
-  #advertised: Address[];
+  readonly #security: ClusterSecurity;
+  #addresses: Addresses;
   #listener: Listener | undefined;
   /** By the host name of their service within the cluster. */
   readonly #httpPorts = new Map<string, HttpListener>();
@@ -148,7 +166,13 @@ export class KafkaShore implements AsyncDisposable {
   #crashes = 0;
   #ruleCount = 0;
 
-  private constructor(platform: Platform, store: Store, layout: Layout, options: ClusterOptions) {
+  private constructor(
+    platform: Platform,
+    store: Store,
+    layout: Layout,
+    options: ClusterOptions,
+    security: ClusterSecurity,
+  ) {
     if (!(store instanceof Store)) {
       throw new InvalidOptionError('KafkaShore has no public constructor; use await KafkaShore.create()');
     }
@@ -156,8 +180,8 @@ export class KafkaShore implements AsyncDisposable {
     this.#store = store;
     this.#options = options;
     this.#layout = layout;
-    const firstAddress = options.isSealed ? { ...IN_PROCESS, host: 'localhost' } : IN_PROCESS;
-    this.#advertised = consecutiveAddresses(firstAddress, layout.brokers);
+    this.#security = security;
+    this.#addresses = inProcessAddresses(security, layout.brokers, options.isSealed ? 'localhost' : IN_PROCESS_HOST);
     this.#clusterId = store.clusterId;
     const events = {
       log: (line: string) => this.#emit('log', line),
@@ -165,6 +189,7 @@ export class KafkaShore implements AsyncDisposable {
       applicationFailed: (failure: ApplicationFailure) => this.#reportFailure(failure),
     };
     this.#host = new ClusterHost(platform, store, events, options.skipsIdleTime);
+    this.#host.security = security;
   }
 
   /** Starts a cluster in memory. */
@@ -209,8 +234,12 @@ export class KafkaShore implements AsyncDisposable {
     }
     await loadCore(options.wasm);
     for (const name of Object.keys(clusterOptions.configs)) {
-      configNames ??= brokerConfigNames();
-      checkName('broker config', name, configNames);
+      configNames ??= [...brokerConfigNames(), ...PLUGIN_CONFIGS];
+      checkName('broker config', name.replace(LISTENER_PREFIX, ''), configNames);
+    }
+    const security = new ClusterSecurity(options.security ?? {}, clusterOptions.configs);
+    if (isSealed && security.hasClientAuth) {
+      throw new UnsupportedError('explore() cannot record client certificates. Let the clients log in as users.');
     }
     const platform = currentPlatform();
     const store = location.kind === 'memory' ? Store.inMemory(options.seed) : await platform.openStore(location);
@@ -218,8 +247,11 @@ export class KafkaShore implements AsyncDisposable {
       const layout = await store.layout(options.brokers).catch((error: unknown) => {
         throw new StoreFailedError(`${location.text} cannot be opened: ${messageOf(error)}`, error);
       });
-      const shore = new KafkaShore(platform, store, layout, clusterOptions);
-      await shore.#boot({ removesMembers: store.isReloaded });
+      const shore = new KafkaShore(platform, store, layout, clusterOptions, security);
+      await shore.#boot({ removesMembers: store.isReloaded, addsUsers: true }).catch((error: unknown) => {
+        shore.#host.kill();
+        throw error;
+      });
       clusters.add(shore);
       KafkaShore.#warnAboutEarlyClients();
       return shore;
@@ -292,7 +324,33 @@ export class KafkaShore implements AsyncDisposable {
 
   /** The broker addresses for a client. */
   get brokers(): string[] {
-    return this.#advertised.map(({ host, port }) => `${host}:${port}`);
+    return this.brokersOfListener(0);
+  }
+
+  /** @internal */
+  brokersOfListener(index: number): string[] {
+    return brokersOf(this.#addresses, index);
+  }
+
+  /** The settings with which kafkajs, librdkafka and Java connect as this user. `listen` changes their addresses. */
+  clientSettings(user?: string, options: ClientSettingsOptions = {}): ClientSettings {
+    return createClientSettings(this.#security, this.#addresses, user, options);
+  }
+
+  /**
+   * The fewest ACLs that allow all that a user has tried since the cluster was created, reset or restored. By default
+   * for all users. Run the test without `security.acls`, because a denied client does not get to its later requests.
+   */
+  async neededAcls(user?: string): Promise<NeededAcls> {
+    if (user !== undefined) check('a user', user, NAME);
+    this.#refuseIfSealed('neededAcls', 'Call it in a test without explore().');
+    if (!this.#security.isRestricted) {
+      throw new InvalidOptionError('neededAcls() needs clients with names; create the cluster with security.users');
+    }
+    return neededAclsOf(
+      this.#hostOrThrow().use((cluster) => cluster.neededAcls()),
+      user,
+    );
   }
 
   /** One of the brokers, whose ids are 1 and up. */
@@ -362,14 +420,12 @@ export class KafkaShore implements AsyncDisposable {
 
   /**
    * For kafkajs: `new Kafka({ brokers: shore.brokers, socketFactory: shore.socketFactory() })`. Its connections stay
-   * inside the process, whatever the host and port.
+   * inside the process, whatever the host and port. On a cluster with TLS they need `ssl`, but are not encrypted.
    */
   socketFactory(): SocketFactory {
     this.#refuseIfSealed('socketFactory');
-    return ({ host, port, onConnect }) => {
-      // Clients of a single broker may use any address.
-      const index = this.#advertised.findIndex((address) => address.host === host && address.port === port);
-      const socket = this.#connect(Math.max(index, 0) + 1, '127.0.0.1');
+    return ({ host, port, ssl, onConnect }) => {
+      const socket = this.#connect(findListener(this.#addresses, host, port), ssl);
       queueMicrotask(() => {
         if (!socket.destroyed) onConnect();
       });
@@ -378,8 +434,8 @@ export class KafkaShore implements AsyncDisposable {
   }
 
   /**
-   * Listens on a TCP port and advertises it. The broker restarts to change its `advertised.listeners`: open connections
-   * end, records stay.
+   * Listens on a TCP port for each listener and broker, and advertises them. The brokers restart to change their
+   * `advertised.listeners`: open connections end, records stay.
    */
   async listen(options: ListenOptions = {}): Promise<Listener> {
     this.#refuseIfSealed('listen');
@@ -397,18 +453,15 @@ export class KafkaShore implements AsyncDisposable {
           `This cluster already listens on ${this.#listener.host}:${this.#listener.port}; close that listener first.`,
         );
       }
-      const listeners = await this.#listenForEachBroker(options);
-      const [first] = listeners as [Listener];
+      const { ports, addresses } = await openPorts(this.#host, this.#security, this.#layout.brokers, options);
+      const [first] = ports as [Listener];
       const close = async (): Promise<void> => {
         if (this.#listener === listener) this.#listener = undefined;
-        await closeAll(listeners);
+        await closeAll(ports);
       };
       const listener: Listener = { host: first.host, port: first.port, close };
       this.#listener = listener;
-      this.#advertised = listeners.map((opened, index) => ({
-        host: options.advertisedHost ?? advertisedHostFor(opened.host),
-        port: options.advertisedPort ? options.advertisedPort + index : opened.port,
-      }));
+      this.#addresses = addresses;
       const timeBeforeStop = this.now();
       await this.#host.stop();
       await this.#boot({ wall: this.#options.seed === undefined ? this.now() : timeBeforeStop });
@@ -611,7 +664,7 @@ export class KafkaShore implements AsyncDisposable {
       // A pending write would recreate files.
       await this.#store.waitUntilIdle();
       await this.#store.clear(this.#layout);
-      await this.#bootFresh();
+      await this.#bootFresh({ addsUsers: true });
     });
   }
 
@@ -650,10 +703,18 @@ export class KafkaShore implements AsyncDisposable {
   }
 
   async #openHttpPort(name: string, title: string, options: HttpPortOptions, remedy: string): Promise<string> {
-    const { port, host, allowedHosts } = checkOptions(options, { port: PORT, host: NAME, allowedHosts: NAMES });
+    // An error would quote a string, which has a password here.
+    if (typeof options?.credentials === 'string')
+      throw new InvalidOptionError(`credentials must be ${CREDENTIALS.expected}`);
+    const checks = { port: PORT, host: NAME, allowedHosts: NAMES, credentials: CREDENTIALS };
+    const { port, host, allowedHosts, credentials } = checkOptions(options, checks);
     const open = this.#httpPorts.get(name);
-    const hasOtherOptions = (port && port !== open?.port) || host || allowedHosts;
+    const hasOtherOptions = (port && port !== open?.port) || host || allowedHosts || credentials;
     if (open && hasOtherOptions) throw new ListenError(`${title} already listens on ${open.url}; use that URL`);
+    if (!open && !credentials && this.#security.isRestricted) {
+      const problem = `a port for ${title} would be a way around the logins and ACLs`;
+      throw new InvalidOptionError(`${problem}; pass { credentials: { user, password } }, or use shore.fetch`);
+    }
     const listener = open ?? (await this.#platform.listenForHttp?.(this.#host, { ...options, name, title }));
     if (!listener) throw new UnsupportedError(`A browser cannot listen on a port. ${remedy}`);
     this.#httpPorts.set(name, listener);
@@ -663,24 +724,6 @@ export class KafkaShore implements AsyncDisposable {
   #reportFailure(failure: ApplicationFailure): void {
     if (this.#listeners.applicationFailed.size > 0) this.#emit('applicationFailed', failure);
     else console.warn(`kafka-shore: the application '${failure.application}' has failed: ${failure.reason}`);
-  }
-
-  async #listenForEachBroker(options: ListenOptions): Promise<Listener[]> {
-    const { brokers } = this.#layout;
-    if (options.port && !PORT.isValid(options.port + brokers - 1)) {
-      throw new ListenError(`${brokers} brokers need consecutive ports, so choose a port below ${options.port}.`);
-    }
-    const listeners: Listener[] = [];
-    try {
-      for (let broker = 1; broker <= this.#layout.brokers; broker += 1) {
-        const port = options.port ? options.port + broker - 1 : 0;
-        listeners.push(await this.#platform.listen(this.#host, broker, { ...options, port }));
-      }
-      return listeners;
-    } catch (error) {
-      await closeAll(listeners);
-      throw error;
-    }
   }
 
   #refuseIfSealed(
@@ -755,15 +798,22 @@ export class KafkaShore implements AsyncDisposable {
     }
   }
 
-  #connect(broker: number, address: string): ShoreSocket {
+  #connect({ broker, index }: { broker: number; index: number }, ssl: unknown): ShoreSocket {
     if (this.#closed) throw new ClosedError();
+    let refusal = this.#crash;
+    let subject: string | undefined;
+    try {
+      subject = this.#security.handshake(this.#security.listeners[index]!, ssl);
+    } catch (error) {
+      refusal ??= error as Error;
+    }
     const peer = {
       data: (bytes: Uint8Array) => void socket.emit('data', toBuffer(bytes)),
       ended: () => socket.ended(),
     };
-    const connection = this.#host.connect(peer, broker, address, true);
+    const connection = this.#host.connect(peer, { broker, listener: index, address: '127.0.0.1', subject }, true);
     const socket: ShoreSocket = new ShoreSocket(this.#host, connection);
-    if (this.#crash) socket.destroy(this.#crash);
+    if (refusal) socket.destroy(refusal);
     return socket;
   }
 
@@ -772,7 +822,10 @@ export class KafkaShore implements AsyncDisposable {
     this.#emit('error', error);
     this.#crashes += 1;
     if (this.#crashes > MAX_CRASHES || this.#options.isSealed) this.#setCrash(error);
-    else void this.#exclusively(() => this.#boot()).catch(() => this.#setCrash(error));
+    else
+      void this.#exclusively(() => this.#boot({ addsUsers: this.#store.isInMemory })).catch(() =>
+        this.#setCrash(error),
+      );
   }
 
   #setCrash(error: Error | undefined): void {
@@ -784,6 +837,7 @@ export class KafkaShore implements AsyncDisposable {
   async #bootFresh(options?: BootOptions): Promise<void> {
     this.#setCrash(undefined);
     this.#crashes = 0;
+    this.#host.use((cluster) => cluster.forgetNeededAcls());
     try {
       await this.#boot(options);
     } catch (error) {
@@ -792,17 +846,38 @@ export class KafkaShore implements AsyncDisposable {
     }
   }
 
-  async #boot({ wall, removesMembers }: BootOptions = {}): Promise<void> {
+  async #boot({ wall, removesMembers, addsUsers }: BootOptions = {}): Promise<void> {
     if (this.#options.seed !== undefined) wall ??= SEEDED_START;
     const controllers = [...this.#layout.controllers];
-    await this.#host.boot({ ...this.#options, addresses: this.#advertised, controllers }, wall);
+    const { configs, isRestricted: isAudited } = this.#security;
+    const secret = this.#platform.randomBytes(SECRET_BYTES);
+    await this.#host.boot(
+      { ...this.#options, configs, isAudited, secret, addresses: this.#addresses, controllers },
+      wall,
+    );
+    if (addsUsers) await this.#addUsersAndAcls();
     if (this.#options.isSealed) return;
     await this.#host.resumeApplications(removesMembers ? await this.#listGroups() : []);
     if (this.#httpPorts.has(CONNECT_SERVICE)) this.#host.use((cluster) => cluster.ensureConnectWorker());
   }
 
+  async #addUsersAndAcls(): Promise<void> {
+    const { passwords, initialAcls } = this.#security;
+    if (passwords.size + initialAcls.length === 0) return;
+    const host = this.#host;
+    await host.track(async () => {
+      for (const [name, password] of passwords) await host.actAndWait(actionText('addUser', { name, password }));
+      if (initialAcls.length > 0) {
+        const inspector = new Inspector(host);
+        await inspector.createAcls([...initialAcls]).finally(() => inspector.close());
+      }
+      // A client gives up after its first failed login, so all brokers must know the users by then.
+      while (!host.use((cluster) => cluster.isMetadataInSync())) await host.startTimer(METADATA_POLL_MILLIS).done;
+    });
+  }
+
   async #listGroups(): Promise<string[]> {
-    const session = sessionOf(this.#host);
+    const session = hostSessionOf(this.#host);
     const groups = await this.#host.track(() => listGroups(session).finally(() => session.disconnect()));
     return groups.map(({ groupId }) => groupId);
   }
@@ -840,14 +915,13 @@ interface BootOptions {
   readonly wall?: number;
   /** The stored group members have ended, and would block their groups until their sessions expire. */
   readonly removesMembers?: boolean;
+  /** Creates the users and ACLs of the option `security`. A mere restart keeps the changes that the test has made. */
+  readonly addsUsers?: boolean;
 }
 
-type ClusterOptions = Omit<NodeOptions, 'addresses' | 'controllers'> & { readonly skipsIdleTime: boolean };
-
-/** The addresses of `count` brokers on consecutive ports. */
-function consecutiveAddresses({ host, port }: Address, count: number): Address[] {
-  return Array.from({ length: count }, (_, index) => ({ host, port: port + index }));
-}
+type ClusterOptions = Omit<NodeOptions, 'addresses' | 'controllers' | 'isAudited' | 'secret'> & {
+  readonly skipsIdleTime: boolean;
+};
 
 function readOptions(options: CreateOptions): Omit<ClusterOptions, 'isSealed'> {
   checkOptions(options, {
@@ -856,18 +930,10 @@ function readOptions(options: CreateOptions): Omit<ClusterOptions, 'isSealed'> {
     config: OBJECT,
     durability: oneOf('memory', 'written', 'synced'),
     memoryBytes: integer(1, Number.MAX_SAFE_INTEGER),
+    security: OBJECT,
     seed: integer(0, Number.MAX_SAFE_INTEGER),
     wasm: OBJECT,
   });
   const { clock, config = {}, durability, memoryBytes, seed } = options;
   return { durability, memoryBytes, seed, configs: readConfigs(config), skipsIdleTime: clock === 'auto' };
-}
-
-/** A host that clients can connect to, even if the listener accepts connections on all addresses. */
-function advertisedHostFor(host: string): string {
-  return host === '0.0.0.0' || host === '::' ? 'localhost' : host;
-}
-
-async function closeAll(listeners: readonly Listener[]): Promise<void> {
-  await Promise.all(listeners.map((listener) => listener.close()));
 }

@@ -1,13 +1,17 @@
 // Runs one of Kafka's tools for `npx kafka-shore`: connects it to sockets and to the streams of the process.
+import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
+import * as tls from 'node:tls';
 
+import { messageOf } from './errors.js';
+import { readTlsOptions } from './tool-tls.js';
 import { ToolProcess, type ToolOutput } from './wasm/kafka_shore.js';
 
 /** Returns false if there is no such tool. Otherwise the process ends when the tool does. */
 export function runTool(name: string, words: string[]): boolean {
   const { stdin, stdout } = process;
-  const tool = ToolProcess.start(name, words, Boolean(stdin.isTTY && stdout.isTTY), readFileSync);
+  const tool = ToolProcess.start(name, words, Boolean(stdin.isTTY && stdout.isTTY), readFileSync, randomBytes(32));
   if (tool) new ToolDriver(tool).start();
   return tool !== undefined;
 }
@@ -73,7 +77,7 @@ class ToolDriver {
   #execute(output: ToolOutput): void {
     switch (output.type) {
       case 'dial':
-        this.#connect(output.socket, output.host, output.port);
+        this.#connect(output);
         break;
       case 'send':
         this.#sockets.get(output.socket)?.write(output.bytes);
@@ -95,17 +99,29 @@ class ToolDriver {
     }
   }
 
-  #connect(id: number, host: string, port: number): void {
-    const socket = connect({ host, port, noDelay: true, autoSelectFamily: true });
+  #connect({ socket: id, host, port, tls: configs }: Extract<ToolOutput, { type: 'dial' }>): void {
+    const options = { host, port, autoSelectFamily: true };
+    let socket: Socket;
+    try {
+      socket = configs ? tls.connect({ ...options, ...readTlsOptions(configs, host) }) : connect(options);
+    } catch (error) {
+      this.#tool.refused(id, messageOf(error));
+      return;
+    }
+    socket.setNoDelay();
     this.#sockets.set(id, socket);
-    this.#forward(socket, 'connect', () => this.#tool.connected(id));
+    this.#forward(socket, configs ? 'secureConnect' : 'connect', () => this.#tool.connected(id));
     this.#forward(socket, 'data', (bytes: Buffer) => this.#tool.receive(id, bytes));
     this.#forward(socket, 'close', () => {
       this.#sockets.delete(id);
       this.#tool.disconnected(id);
     });
     // Node emits 'close' after each error.
-    socket.on('error', () => undefined);
+    this.#forward(socket, 'error', (error: NodeJS.ErrnoException & { reason?: string }) => {
+      // Errors of the network have a system call, except for a reset during the handshake.
+      const isOfTls = configs && error.syscall === undefined && error.code !== 'ECONNRESET' && !('errors' in error);
+      if (isOfTls) this.#tool.refused(id, error.reason ?? error.message);
+    });
   }
 
   /** Flushes the socket first: with acks=0, the last request may not have left yet. */

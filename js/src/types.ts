@@ -1,5 +1,6 @@
 import type { Kafka } from './kafka/kafka.js';
-import type { KafkaConfig } from './kafka/types/config.js';
+import type { AclEntry } from './kafka/types/admin.js';
+import type { KafkaConfig, SASLOptions } from './kafka/types/config.js';
 import type { CoreFailedError } from './errors.js';
 import type { ApiName } from './generated/actions.js';
 import type { IHeaders } from './kafka/types/common.js';
@@ -25,6 +26,8 @@ export interface CreateOptions {
    * stores, the size of the cache, by default 256 MiB.
    */
   readonly memoryBytes?: number;
+  /** Logins, TLS and ACLs. By default, the cluster has none of them. */
+  readonly security?: SecurityOptions;
   /**
    * Makes a cluster in `memory://` and its own clients deterministic: a program that waits only for them gets the same
    * ids, times and order of events in each run. The clock starts at 2026-01-01T00:00:00Z.
@@ -35,6 +38,63 @@ export interface CreateOptions {
    * code of the first call; a later call with other code fails.
    */
   readonly wasm?: WasmSource;
+}
+
+/** How a cluster is secured. The methods of `KafkaShore` need no login and no ACLs. */
+export interface SecurityOptions {
+  /** Passwords by user name. Clients must log in with PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512. */
+  readonly users?: Readonly<Record<string, string>>;
+  /** Denies everything that no ACL allows. An array has the initial ACLs, such as those of `neededAcls`. */
+  readonly acls?: boolean | readonly AclEntry[];
+  /** The names of the users to which ACLs do not apply. By default none. */
+  readonly superUsers?: readonly string[];
+  /** Clients must use TLS. `true` creates a CA and certificates. Only the ports of `listen` really encrypt. */
+  readonly tls?: boolean | TlsOptions;
+  /**
+   * Clients must use TLS with a certificate, and each of these names gets one. Without a login, the principal is
+   * `User:CN=NAME`.
+   */
+  readonly clientCertificates?: readonly string[];
+  /** Clients can log in with any OAUTHBEARER token. Signatures are not checked, so each can claim to be any user. */
+  readonly oauthWithoutSignatureCheck?: boolean;
+}
+
+/** The contents of PEM files. */
+export interface TlsOptions {
+  /** The certificate chain of the brokers. */
+  readonly cert: string | Uint8Array;
+  /** Its private key, not encrypted. */
+  readonly key: string | Uint8Array;
+  /** The CA of `cert`. The brokers also accept client certificates of this CA. */
+  readonly ca?: string | Uint8Array;
+}
+
+export interface ClientSettingsOptions {
+  /** By default `scram-sha-512` if the user has a password. */
+  readonly mechanism?: 'plain' | 'scram-sha-256' | 'scram-sha-512' | 'oauthbearer';
+  /** A name from the config `listeners`. By default the first. */
+  readonly listener?: string;
+}
+
+/** What a client needs to connect. It includes the user's password and key. */
+export interface ClientSettings {
+  /** For `new Kafka` of this package and of kafkajs. */
+  readonly kafkajs: {
+    brokers: string[];
+    ssl?: true | { ca?: string; cert?: string; key?: string };
+    sasl?: SASLOptions;
+  };
+  /** For librdkafka, and the clients that are built on it. */
+  readonly librdkafka: Record<string, string>;
+  readonly java: Record<string, string>;
+}
+
+/** The smallest set of ACLs that allows what clients have tried, sorted by principal. */
+export interface NeededAcls {
+  /** For `security.acls` and `createAcls`. */
+  readonly acls: AclEntry[];
+  /** The `kafka-acls` command for each ACL. Append `--bootstrap-server` and `--command-config`. */
+  readonly commands: string[];
 }
 
 /** The option `socketFactory` of kafkajs. */
@@ -71,10 +131,15 @@ export interface HttpPortOptions {
   readonly host?: string;
   /** The host names that clients may use beside the local ones, such as the name of a container. */
   readonly allowedHosts?: readonly string[];
+  /** For HTTP Basic authentication. A cluster with logins or ACLs needs them, or the port would be a way around those. */
+  readonly credentials?: { readonly user: string; readonly password: string };
 }
 
 export interface ListenOptions {
-  /** By default 0: any free port. With several brokers, the port of the first one; the others use consecutive ports. */
+  /**
+   * By default that of the config `listeners`, or else 0: any free port, for all listeners. With several brokers, the
+   * port of the first one; the others use consecutive ports.
+   */
   readonly port?: number;
   /** The address to listen on. By default 127.0.0.1, which other machines cannot reach. */
   readonly host?: string;
@@ -256,7 +321,7 @@ export interface BrokerControl {
   start(): void;
 }
 
-/** An open TCP port of a cluster, or one for each of its brokers. */
+/** An open TCP port of a cluster, or one for each listener and broker. `host` and `port` are those of the first. */
 export interface Listener {
   readonly host: string;
   readonly port: number;

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import net from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -27,6 +27,8 @@ async function start(...args) {
   ]);
   const [, broker, cluster, data] = /^shore ready: (\S+) cluster=(\S+) data=(.*)\n$/.exec(line);
   return {
+    child,
+    address: broker,
     cluster,
     data,
     client: kafka({ brokers: [broker], socketFactory: () => undefined }, { socketFactory: undefined }),
@@ -64,6 +66,34 @@ test('the broker serves clients over TCP, stores a directory and stops cleanly o
   const [record] = await consume(second.client, 'group', 'orders', 1);
   assert.equal(String(record.value), 'kept');
   assert.deepEqual(await second.stop(), [0, '']);
+});
+
+test('a secured broker prints the settings for clients, and the tools connect with them', async (context) => {
+  const args = '--port 0 --tls --user alice:hunter2 --topic t:1 --schema-registry 0';
+  const acls = '--acls';
+  const broker = await start(...`${args} ${acls}`.split(' '));
+  context.after(() => broker.child.kill());
+  const words = Object.fromEntries(broker.data.split(' ').map((word) => word.split('=')));
+  const listTopics = (file) =>
+    run('kafka-topics', '--bootstrap-server', broker.address, '--command-config', file, '--list');
+  assert.match(listTopics(words['command-config']).stdout, /^t$/m);
+  const withoutCa = join(base, 'without-ca.properties');
+  writeFileSync(withoutCa, readFileSync(words['command-config'], 'utf8').replace(/^ssl.*/gm, ''));
+  const refused = listTopics(withoutCa);
+  assert.match(refused.stdout + refused.stderr, /SSL handshake failed/);
+
+  const subjects = `${words['schema-registry']}/subjects`;
+  assert.equal((await fetch(subjects)).status, 401);
+  assert.equal(
+    (await fetch(subjects, { headers: { Authorization: `Basic ${btoa(words['http-auth'])}` } })).status,
+    200,
+  );
+
+  const [code, log] = await broker.stop();
+  assert.equal(code, 0);
+  assert.match(log, /Java:.*librdkafka:.*kafkajs:.*User:alice and User:schema-registry may do everything/s);
+  assert.doesNotMatch(log, /hunter2/);
+  assert.ok(!existsSync(words.ca) && !existsSync(words['command-config']));
 });
 
 // crates/cli has the tests of the parser itself.

@@ -40,6 +40,19 @@ test('a tour through the documentation of kafkajs compiles with both packages, a
   assert.match(project.run('tour.cjs'), /the tour is over/);
 });
 
+test('the settings and ACLs of a secured cluster have the types that kafkajs takes', () => {
+  compile(
+    'security.mts',
+    `import { Kafka } from 'kafkajs';
+    import { KafkaShore, type SecurityOptions } from 'kafka-shore';
+    const security: SecurityOptions = { users: { a: 'b' }, tls: { cert: Buffer.from(''), key: '' } };
+    const shore = await KafkaShore.create({ security });
+    const { acls } = await shore.neededAcls('a');
+    await new Kafka(shore.clientSettings('a', { mechanism: 'plain' }).kafkajs).admin().createAcls({ acl: acls });
+    await KafkaShore.create({ security: { ...security, acls } });`,
+  );
+});
+
 test('the sample in the README of kafkajs runs', () => {
   const [, sample] = /```javascript\n(.*?)```/s.exec(read('../node_modules/kafkajs/README.md'));
   // Its consumer never disconnects.

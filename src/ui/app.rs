@@ -40,6 +40,7 @@ pub enum PageView {
     Topics,
     Topic(AttrValue),
     Schemas,
+    Security,
 }
 
 #[derive(PartialEq, Properties)]

@@ -72,7 +72,8 @@ pub fn Bar(props: &BarProps) -> Html {
         (cluster, cluster_name, !is_learning && view == PageView::Cluster),
         (Route::Learn, "Learn", is_learning),
         (current.clone().topics(), "Topics", matches!(view, PageView::Topics | PageView::Topic(_))),
-        (current.schemas(), "Schemas", view == PageView::Schemas),
+        (current.clone().schemas(), "Schemas", view == PageView::Schemas),
+        (current.security(), "Security", view == PageView::Security),
     ];
     html! {
         <header class="bar">

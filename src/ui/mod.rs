@@ -24,6 +24,7 @@ mod panel;
 mod record_text;
 mod router;
 mod schemas;
+mod security;
 mod site;
 mod stage;
 mod time;

@@ -42,6 +42,10 @@ pub enum Route {
     LessonTopic { name: String, topic: String },
     #[at("/learn/:name/schemas")]
     LessonSchemas { name: String },
+    #[at("/learn/:name/security")]
+    LessonSecurity { name: String },
+    #[at("/security")]
+    Security,
     #[at("/schemas")]
     Schemas,
     #[at("/topics")]
@@ -57,6 +61,8 @@ pub enum Route {
     SharedTopic { brokers: i32, script: String, topic: String },
     #[at("/shared/:brokers/:script/schemas")]
     SharedSchemas { brokers: i32, script: String },
+    #[at("/shared/:brokers/:script/security")]
+    SharedSecurity { brokers: i32, script: String },
     /// A recorded run in URL-safe base64, or the name of one that was opened from a file.
     #[at("/run/:run")]
     Run { run: String },
@@ -66,20 +72,27 @@ pub enum Route {
     RunTopic { run: String, topic: String },
     #[at("/run/:run/schemas")]
     RunSchemas { run: String },
+    #[at("/run/:run/security")]
+    RunSecurity { run: String },
 }
 
 impl Route {
     /// The route that shows the brokers of the same cluster.
     pub fn cluster(self) -> Self {
         match self {
-            Self::Topics | Self::Topic { .. } | Self::Schemas => Self::Sandbox,
-            Self::LessonTopics { name } | Self::LessonTopic { name, .. } | Self::LessonSchemas { name } => {
-                Self::Lesson { name }
-            }
+            Self::Topics | Self::Topic { .. } | Self::Schemas | Self::Security => Self::Sandbox,
+            Self::LessonTopics { name }
+            | Self::LessonTopic { name, .. }
+            | Self::LessonSchemas { name }
+            | Self::LessonSecurity { name } => Self::Lesson { name },
             Self::SharedTopics { brokers, script }
             | Self::SharedTopic { brokers, script, .. }
-            | Self::SharedSchemas { brokers, script } => Self::Shared { brokers, script },
-            Self::RunTopics { run } | Self::RunTopic { run, .. } | Self::RunSchemas { run } => Self::Run { run },
+            | Self::SharedSchemas { brokers, script }
+            | Self::SharedSecurity { brokers, script } => Self::Shared { brokers, script },
+            Self::RunTopics { run }
+            | Self::RunTopic { run, .. }
+            | Self::RunSchemas { run }
+            | Self::RunSecurity { run } => Self::Run { run },
             route => route,
         }
     }
@@ -115,6 +128,16 @@ impl Route {
         }
     }
 
+    /// The users, ACLs and quotas of the same cluster.
+    pub fn security(self) -> Self {
+        match self.cluster() {
+            Self::Lesson { name } => Self::LessonSecurity { name },
+            Self::Shared { brokers, script } => Self::SharedSecurity { brokers, script },
+            Self::Run { run } => Self::RunSecurity { run },
+            _ => Self::Security,
+        }
+    }
+
     pub fn view(&self) -> PageView {
         match self {
             Self::Topics | Self::LessonTopics { .. } | Self::SharedTopics { .. } | Self::RunTopics { .. } => {
@@ -126,6 +149,9 @@ impl Route {
             | Self::RunTopic { topic, .. } => PageView::Topic(topic.clone().into()),
             Self::Schemas | Self::LessonSchemas { .. } | Self::SharedSchemas { .. } | Self::RunSchemas { .. } => {
                 PageView::Schemas
+            }
+            Self::Security | Self::LessonSecurity { .. } | Self::SharedSecurity { .. } | Self::RunSecurity { .. } => {
+                PageView::Security
             }
             _ => PageView::Cluster,
         }

@@ -18,6 +18,7 @@ use super::learn::challenge::{pane_tabs, system_card};
 use super::motion::Motion;
 use super::panel::Panel;
 use super::schemas::schemas;
+use super::security::security;
 use super::stage::{Stage, rolling_restart};
 use super::time::TimeBar;
 use super::toolbar::toolbar;
@@ -91,6 +92,7 @@ fn main_region(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
         PageView::Topics => ("Topics", "topics-region", topics(app, None)),
         PageView::Topic(name) => ("Topics", "topics-region", topics(app, Some(name))),
         PageView::Schemas => ("Schemas", "topics-region", schemas(app, None)),
+        PageView::Security => ("Security", "topics-region", security(app, None)),
     };
     html! { <section key={label} {class} aria-label={label}>{ content }</section> }
 }

@@ -11,7 +11,9 @@ use shore_lesson::challenge::{Challenge, Change, Prepared};
 use shore_lesson::incident::{Incident, IncidentStart};
 use shore_lesson::{Lesson, Play};
 use shore_sim::layout::{Layout, base_config, on_localhost};
-use shore_sim::{Action, Disk, DiskFault, DiskModel, Event, NodeAction, RACK_CONFIG, ScriptLine, World, parse_script};
+use shore_sim::{
+    Action, Disk, DiskFault, DiskModel, Event, NodeAction, RACK_CONFIG, ScriptLine, World, configure_node, parse_script,
+};
 use shore_view::capture::{Observer, restore, share};
 use shore_view::demo;
 use shore_view::examples::Example;
@@ -150,6 +152,7 @@ fn start_stored(Opened { mirror, layout, .. }: &Opened, is_full: bool) -> Result
             }
             _ => None,
         }));
+        configure_node(&mut config, &actions);
         let disk = Disk::Files(disk_model(is_full), mirror.disk(config.node_id));
         world.boot(config, disk);
     }

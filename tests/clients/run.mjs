@@ -16,6 +16,8 @@ import { startWithFaults } from './faults.mjs';
 
 const HERE = fileURLToPath(new URL('.', import.meta.url));
 const TIMEOUT_S = 300;
+const SECURITY_OPTIONS =
+  '--client-certificate alice --user alice:secret --oauth-without-signature-check --acls --topic secured';
 
 /**
  * @typedef {object} Toolchain
@@ -89,9 +91,11 @@ const JAVA = {
 const CLIENTS = {
   kafkajs: [NODE, 'kafkajs/lifecycle.mjs'],
   'kafkajs-transactions': [NODE, 'kafkajs/transactions.mjs'],
+  'kafkajs-security': [NODE, 'kafkajs/security.mjs'],
   'confluent-kafka': [PYTHON, 'confluent-kafka/lifecycle.py'],
   'confluent-kafka-transactions': [PYTHON, 'confluent-kafka/transactions.py'],
   'confluent-kafka-faults': [PYTHON, 'confluent-kafka/faults.py'],
+  'confluent-kafka-security': [PYTHON, 'confluent-kafka/security.py'],
   'confluent-kafka-old': [PYTHON, 'confluent-kafka/old_versions.py'],
   'kafka-node': [NODE, 'kafka-node/lifecycle.mjs'],
   'kafka-node-program': [NODE, 'kafka-node/program.mjs'],
@@ -100,6 +104,7 @@ const CLIENTS = {
   'registry-python': [PYTHON, 'registry-python/schemas.py'],
   java: [JAVA, 'java/Lifecycle.java'],
   'java-transactions': [JAVA, 'java/Transactions.java'],
+  'java-security': [JAVA, 'java/Security.java'],
   'java-tools': [JAVA, 'java/Tools.java'],
   'java-log': [JAVA, 'java/LogFiles.java', () => [join(TARGET, 'debug/examples/compaction')]],
   'java-directory': [JAVA, 'java/Directory.java', () => [SHORE]],
@@ -145,6 +150,7 @@ async function runClient([toolchain, program, args = () => []], bootstrap, failo
     ...process.env,
     BOOTSTRAP: bootstrap ?? broker.address,
     REGISTRY: broker?.registry ?? process.env.REGISTRY,
+    TLS: broker?.data ? join(broker.data, 'tls') : process.env.TLS,
     CLIENT_HOME: installDir,
     KEYS: join(HERE, 'keys.json'),
   };
@@ -167,6 +173,7 @@ async function runClient([toolchain, program, args = () => []], bootstrap, failo
 function startBrokerFor(program, failover) {
   if (failover) return startCluster();
   if (program.startsWith('registry-')) return startWithRegistry();
+  if (/\/security\./i.test(program)) return startShore({}, SECURITY_OPTIONS.split(' '));
   return program.includes('/faults') ? startWithFaults() : startShore({});
 }
 

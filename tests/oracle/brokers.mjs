@@ -33,6 +33,15 @@ const CONFIGS = {
   'max.connections': 10000,
   'queued.max.request.bytes': 268435456,
 };
+/** The session lifetime on the listener REAUTH. */
+export const REAUTH_MS = 2000;
+/** The JAAS config of each SASL mechanism. */
+const LOGIN_MODULES = {
+  PLAIN: 'plain.PlainLoginModule required user_alice="alice-secret" user_bob="bob-secret"',
+  'SCRAM-SHA-256': 'scram.ScramLoginModule required',
+  'SCRAM-SHA-512': 'scram.ScramLoginModule required',
+  OAUTHBEARER: 'oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="broker"',
+};
 const CLUSTER_ID = 'kafkashoreAAAAAAAAAAAw';
 /** The ids of the brokers and controllers of a cluster, as `shore serve` chooses them. */
 const NODES = [1, 2, 3];
@@ -55,7 +64,8 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.e
 
 /**
  * @typedef {{name: string, address: string, port: number, cluster?: string, controller?: number, data: string, logs:
- * string, lag: number, stop: () => Promise<number | null>, log: () => string}} Broker
+ * string, saslPorts?: Record<string, number>, lag: number, stop: () => Promise<number | null>, log: () =>
+ * string}} Broker
  */
 
 /**
@@ -71,10 +81,55 @@ export async function startShore(configs = COMMON, more = [], data = mkdtempSync
   const port = await freePort();
   // The recorded responses of Apache Kafka have this host.
   const options = ['--port', port, '--advertise', `127.0.0.1:${port}`, ...more];
-  return serve(1, data, [
-    ...options,
-    ...Object.entries(configs).flatMap(([key, value]) => ['--config', `${key}=${value}`]),
-  ]);
+  return serve(1, data, [...options, ...configOptions(configs)]);
+}
+
+/** An authorizer that denies only what an ACL covers, so that clients need no logins. */
+export const OPEN_AUTHORIZER = {
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'allow.everyone.if.no.acl.found': true,
+};
+
+const configOptions = (configs) => Object.entries(configs).flatMap(([key, value]) => ['--config', `${key}=${value}`]);
+
+/** Starts a node for `secure` transcripts. @returns {Promise<Broker>} */
+export async function startSecureShore() {
+  const { configs, ...ports } = await secureNode();
+  const started = await serve(
+    1,
+    mkdtempSync(join(tmpdir(), 'shore-oracle-')),
+    configOptions({ ...COMMON, ...configs }),
+  );
+  return { ...started, ...ports, address: `127.0.0.1:${ports.port}` };
+}
+
+/** Starts a node for `secure` transcripts. @returns {Promise<Broker>} */
+export async function startSecureKafka(version) {
+  const { configs, ...ports } = await secureNode();
+  return { ...(await runKafka(version, { ...combinedNode(ports.controller), ...configs }, ports)), ...ports };
+}
+
+/** Returns the ports and configs of a node with an authorizer, on which only the SASL listeners have ordinary users. */
+async function secureNode() {
+  const [port, controller, sasl, reauth] = await Promise.all(Array.from({ length: 4 }, freePort));
+  const advertised = `PLAINTEXT://127.0.0.1:${port},SASL://127.0.0.1:${sasl},REAUTH://127.0.0.1:${reauth}`;
+  const configs = {
+    listeners: `${advertised},CONTROLLER://127.0.0.1:${controller}`,
+    'advertised.listeners': advertised,
+    'listener.security.protocol.map':
+      'PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL:SASL_PLAINTEXT,REAUTH:SASL_PLAINTEXT',
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users': 'User:ANONYMOUS',
+    'sasl.enabled.mechanisms': Object.keys(LOGIN_MODULES).join(),
+    'listener.name.reauth.connections.max.reauth.ms': REAUTH_MS,
+  };
+  for (const listener of ['sasl', 'reauth']) {
+    for (const [mechanism, module] of Object.entries(LOGIN_MODULES)) {
+      const name = `listener.name.${listener}.${mechanism.toLowerCase()}.sasl.jaas.config`;
+      configs[name] = `org.apache.kafka.common.security.${module};`;
+    }
+  }
+  return { configs, port, controller, saslPorts: { sasl, reauth } };
 }
 
 /** Starts a broker that joins the cluster of a controller, or restarts an earlier one. */
@@ -87,14 +142,13 @@ export async function joinWithShore(id, controller, { port, data } = {}) {
 export async function startCluster(configs = {}) {
   const ports = await Promise.all(NODES.map(freePort));
   const brokers = ports.flatMap((port, at) => ['--broker', `${at + 1}:${port}`]);
-  const all = Object.entries({ ...SESSIONS, ...configs }).flatMap(([key, value]) => ['--config', `${key}=${value}`]);
   const started = await serve(1, mkdtempSync(join(tmpdir(), 'shore-oracle-')), [
     '--listen',
     '127.0.0.1',
     ...brokers,
     '--controller-port',
     0,
-    ...all,
+    ...configOptions({ ...SESSIONS, ...configs }),
     '--actions',
     '-',
   ]);
@@ -137,14 +191,14 @@ async function serve(id, data, options) {
 /** @returns {Promise<Broker>} */
 export async function startKafka(version, configs = {}) {
   const controller = await freePort();
-  const properties = {
-    'node.id': 1,
-    'process.roles': 'broker,controller',
-    'controller.quorum.voters': `1@127.0.0.1:${controller}`,
-    ...configs,
-  };
-  return runKafka(version, properties, { controller });
+  return runKafka(version, { ...combinedNode(controller), ...configs }, { controller });
 }
+
+const combinedNode = (controller) => ({
+  'node.id': 1,
+  'process.roles': 'broker,controller',
+  'controller.quorum.voters': `1@127.0.0.1:${controller}`,
+});
 
 /** Starts three Apache Kafka brokers, and three controllers in one process. @returns {Promise<Cluster>} */
 export async function startKafkaCluster(version, configs = {}) {

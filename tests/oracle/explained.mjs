@@ -67,6 +67,21 @@ export const EXPLAINED = [
     when: (kafka, ours) => kafka?.length < ours?.length,
   },
   {
+    name: 'a fetch session of another principal',
+    // Apache Kafka lets everybody who knows its id use a session, and names its topics in the errors.
+    request: /^Fetch 12 by nobody$/,
+    path: /^(errorCode|sessionId|responses)$/,
+    when: (kafka, ours) =>
+      ours === 'FETCH_SESSION_ID_NOT_FOUND' || (ours === undefined && (kafka === 'session#1' || kafka.length === 2)),
+  },
+  {
+    name: "the leader's address in an error for a follower",
+    // Apache Kafka sends it only to consumers.
+    request: /^Fetch 18 by ClusterAction:cluster$/,
+    path: /^nodeEndpoints$/,
+    when: (kafka) => kafka === undefined,
+  },
+  {
     name: 'aborted transactions of a partition that is deleted while a Fetch waits',
     // Our list is empty instead of null. Clients treat both alike.
     request: /^Fetch \d+ as (gone|deleted)$/,
@@ -115,6 +130,20 @@ export const EXPLAINED = [
     // Our texts are our own.
     request: /^DescribeConfigs/,
     path: /\.documentation$/,
+  },
+  {
+    name: 'a request that interrupts a SASL exchange',
+    // Both close the connection. Apache Kafka first sends an error response, which no client waits for.
+    request: /^Heartbeat/,
+    path: /^$/,
+    when: (kafka, ours) => kafka?.errorCode === 'ILLEGAL_SASL_STATE' && ours === 'closed',
+  },
+  {
+    name: 'a failed login has a response',
+    // Apache Kafka has none for an unknown mechanism in a re-authentication, or for a token of another scheme.
+    request: /^Sasl/,
+    path: /^$/,
+    when: (kafka, ours) => kafka === 'closed' && /^(SASL_AUTHENTICATION_FAILED|UNSUPPORTED_SASL)/.test(ours?.errorCode),
   },
   {
     name: 'a repeated protocol in a JoinGroup request',

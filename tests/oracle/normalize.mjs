@@ -6,9 +6,12 @@
 //   times      during the run become `now`
 //   locations  ports, cluster id, directories and disk space become placeholders
 //   lists      of all topics or groups contain only those of the transcript, and are sorted if Apache Kafka has no order
+//   SASL       SCRAM nonces and signatures become placeholders, and token lifetimes are rounded to minutes
 //   errors     become their names, and records are decoded
 import { readRecords } from './batch.mjs';
+import { REAUTH_MS } from './brokers.mjs';
 import { errorName } from './errors.mjs';
+import { normalizeToken } from './sasl.mjs';
 import { defaultOf, ZERO_UUID } from './schema.mjs';
 
 const UUID_IN_TEXT = /[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}/g;
@@ -23,6 +26,7 @@ const PLACEHOLDERS = {
   totalBytes: () => 'bytes',
   usableBytes: () => 'bytes',
   finalizedFeaturesEpoch: () => 'epoch',
+  sessionLifetimeMs: (value) => (value <= 0 || value === REAUTH_MS ? value : `about ${Math.round(value / 60_000)} min`),
   brokerEpoch: (value) => (value >= 0 ? 'epoch' : value),
 };
 
@@ -34,6 +38,9 @@ const NUMBERED = { producerId: 'producer', sessionId: 'session' };
 
 /** Fields that depend on the length of the metadata log and on earlier elections. */
 const METADATA_LOG = /^DescribeQuorum\..*\.(leaderEpoch|highWatermark|logEndOffset)$/;
+
+const ACL_PATTERN = ['resourceType', 'resourceName', 'patternType'];
+const ACL_ENTRY = ['principal', 'host', 'operation', 'permissionType'];
 
 /**
  * Lists in the order of a hash map in Apache Kafka, by API and path. They are sorted by these fields, or by the items.
@@ -73,6 +80,13 @@ const UNORDERED = {
   'OffsetFetch.topics': 'name',
   'OffsetFetch.groups.topics': 'name',
   'DescribeUserScramCredentials.results': 'user',
+  'DescribeUserScramCredentials.results.credentialInfos': 'mechanism',
+  'SaslHandshake.mechanisms': '',
+  'ShareFetch.responses': 'topicId',
+  'AlterUserScramCredentials.results': 'user',
+  'DescribeAcls.resources': ACL_PATTERN,
+  'DescribeAcls.resources.acls': ACL_ENTRY,
+  'DeleteAcls.filterResults.matchingAcls': [...ACL_PATTERN, ...ACL_ENTRY],
   'ElectLeaders.replicaElectionResults': 'topic',
   'AddPartitionsToTxn.resultsByTransaction': 'transactionalId',
   'AddPartitionsToTxn.resultsByTransaction.topicResults': 'name',
@@ -131,6 +145,7 @@ export class Normalizer {
     this.ports = new Map(nodes.map(({ id, port }) => [port, `port${id}`]));
     const controllers = broker.nodes ? broker.controllers : [broker.controller];
     for (const [at, port] of controllers.entries()) this.ports.set(port, `controller${broker.nodes ? at + 1 : ''}`);
+    for (const [name, port] of Object.entries(broker.saslPorts ?? {})) this.ports.set(port, name);
     this.counts = {};
     this.literal = new Set();
   }
@@ -202,6 +217,7 @@ export class Normalizer {
     if (PLACEHOLDERS[field.name]) return PLACEHOLDERS[field.name](value, this.broker);
     if (['errorCode', 'partitionErrorCode', 'acknowledgeErrorCode'].includes(field.name)) return errorName(value);
     if (field.name === 'memberId' && BASE64_UUID.test(value)) return this.label('id', value);
+    if (field.name === 'authBytes') return normalizeToken(this.request.authBytes, value);
     if (METADATA_LOG.test(path)) return 'offset';
     if (NUMBERED[field.name]) return this.numbered(field.name, value);
     switch (field.item) {
@@ -259,6 +275,8 @@ export class Normalizer {
       const short = /^[0-9a-f]{32}$/.test(generated) && Buffer.from(generated, 'hex').toString('base64url');
       if (short) out = out.replaceAll(short, label);
     }
+    // Apache Kafka describes a denied request with its connection id and with addresses of Java objects.
+    out = out.replace(/^Request .*(needs \w+ permission\.)$/, 'Request (description) $1');
     out = out.replace(/-?\d{13,}/g, (number) => timePlaceholder(BigInt(number)) ?? number);
     for (const [port, name] of this.ports) out = out.replaceAll(`127.0.0.1:${port}`, `127.0.0.1:${name}`);
     return out.replaceAll(this.broker.data, 'dir');

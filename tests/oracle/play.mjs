@@ -4,16 +4,16 @@ import { CLOSED, Connection, NOTHING } from './connection.mjs';
 import { errorName } from './errors.mjs';
 import { Normalizer } from './normalize.mjs';
 import { resolve } from './notation.mjs';
+import { aclsOf } from './permissions.mjs';
+import { bearer, normalizeToken, salted, scramFinal } from './sasl.mjs';
 import { decodeResponse, encodeRequest, framed, Writer } from './schema.mjs';
-import { maxRetries, settle, shouldRetry } from './settle.mjs';
-
-/** The principal of a client without authentication, as brokers encode it. */
-const ANONYMOUS = Buffer.from('\0\0\x05User\x0aANONYMOUS\0\0');
+import { createAcls, maxRetries, settle, shouldRetry } from './settle.mjs';
 
 /** @returns {Promise<{label: string, response: unknown}[]>} one for each step with a response */
 export async function play(transcript, broker, apis) {
   const player = new Player(transcript, broker, apis);
   try {
+    await player.grantPermissions(transcript.steps);
     for (const step of transcript.steps) await player[step.kind](step);
     return player.responses;
   } catch (error) {
@@ -40,17 +40,45 @@ class Player {
     };
   }
 
-  /** Returns the connection with this name to a node, by default the first one. */
-  connection({ conn, node = 1 }) {
-    const name = `${conn} ${node}`;
+  /** Creates the ACLs of all users in advance, so that the broker settles only once. */
+  async grantPermissions(steps) {
+    const users = new Set(steps.map((step) => step.user).filter(Boolean));
+    const acls = [...users].flatMap((user) => aclsOf(user, this.prefix));
+    if (acls.length > 0) await createAcls(this.broker, this.apis, acls);
+  }
+
+  /** Returns the connection of a step. It is logged in if the step has a user. */
+  async connection(step) {
+    const name = connectionName(step);
     const existing = this.connections[name];
     if (existing && !existing.closed) return existing;
-    const address =
-      node === 'controller'
-        ? `127.0.0.1:${this.broker.controller}`
-        : (this.broker.nodes?.[node - 1] ?? this.broker).address;
-    this.connections[name] = new Connection(address);
-    return this.connections[name];
+    const connection = new Connection(this.address(nodeOf(step)));
+    this.connections[name] = connection;
+    if (step.user && !step.isForwarded) await this.logIn(connection, step.user);
+    return connection;
+  }
+
+  /** `node` is the id of a broker or the name of a listener. */
+  address(node) {
+    if (typeof node === 'number') return (this.broker.nodes?.[node - 1] ?? this.broker).address;
+    const port = node === 'controller' ? this.broker.controller : this.broker.saslPorts?.[node];
+    if (!port) throw new Error(`there is no listener ${node}; \`secure\` transcripts have sasl and reauth`);
+    return `127.0.0.1:${port}`;
+  }
+
+  /** Uses OAUTHBEARER, because an unsigned token can name any user without setup. */
+  async logIn(connection, user) {
+    const requests = [
+      [this.apis.SaslHandshake, { mechanism: 'OAUTHBEARER' }],
+      [this.apis.SaslAuthenticate, { authBytes: bearer({ sub: user }) }],
+    ];
+    for (const [api, body] of requests) {
+      connection.send(encodeRequest(api, api.max, 0, 'oracle', body));
+      const frame = await connection.next();
+      if (typeof frame === 'symbol' || decodeResponse(api, api.max, 0, frame).errorCode !== 0) {
+        throw new Error(`${api.name} has failed for ${user}`);
+      }
+    }
   }
 
   async request(step) {
@@ -59,12 +87,12 @@ class Player {
     const body = resolve(step.body, this.scope);
     this.normalizer.noteRequest(body);
     const send = async () => {
-      const connection = this.connection(step);
+      const connection = await this.connection(step);
       connection.correlation += 1;
       const { correlation } = connection;
       const client = step.client === undefined ? 'oracle' : step.client;
       const request = encodeRequest(api, step.version, correlation, client, body, step.skipsMissingFields);
-      connection.send(step.isForwarded ? this.wrap(request, correlation) : request);
+      connection.send(step.isForwarded ? this.wrap(request, correlation, step.user) : request);
       if (step.api === 'Produce' && body.acks === 0) return undefined;
       const frame = await connection.next();
       // Later requests on this connection would get no response either.
@@ -85,10 +113,10 @@ class Player {
   }
 
   /** Puts a request into an envelope, like a broker that forwards it. */
-  wrap(request, correlation) {
+  wrap(request, correlation, user = 'ANONYMOUS') {
     const envelope = {
       requestData: request.subarray(4),
-      requestPrincipal: ANONYMOUS,
+      requestPrincipal: principal(user),
       clientHostAddress: Buffer.from([127, 0, 0, 1]),
     };
     return encodeRequest(this.apis.Envelope, 0, correlation, 'oracle', envelope);
@@ -122,17 +150,24 @@ class Player {
 
   async raw(step) {
     const { frame, bytes } = resolve(step.body, this.scope);
-    const connection = this.connection(step);
-    connection.send(bytes ?? framed(frame));
-    const response = await connection.next();
-    this.responses.push({
-      label: 'raw',
-      response: typeof response === 'symbol' ? response.description : { bytes: Buffer.from(response) },
-    });
+    const connection = await this.connection(step);
+    connection.send(bytes ?? framed(Buffer.from(frame)));
+    this.recordFrame(step, frame, await connection.next());
   }
 
-  async close({ conn }) {
-    this.connections[`${conn} 1`]?.end();
+  /** Waits for a frame without sending one. Unlike the other steps, it does not open a closed connection again. */
+  async read(step) {
+    this.recordFrame(step, '', await this.connections[connectionName(step)].next());
+  }
+
+  recordFrame({ label, as }, sent, frame) {
+    if (typeof frame === 'symbol') return void this.responses.push({ label, response: frame.description });
+    if (as) this.scope.responses[as] = { bytes: frame };
+    this.responses.push({ label, response: { bytes: normalizeToken(sent, frame) } });
+  }
+
+  async close(step) {
+    this.connections[connectionName(step)]?.end();
   }
 
   async kill({ node }) {
@@ -146,6 +181,22 @@ class Player {
   async wait({ ms }) {
     await new Promise((resolve) => setTimeout(resolve, ms));
   }
+}
+
+const nodeOf = ({ node, user }) => node ?? (user ? 'sasl' : 1);
+const connectionName = (step) => [step.conn, nodeOf(step), step.user].join();
+
+/** Encodes the principal of a user as brokers do in an Envelope. */
+function principal(user) {
+  const out = new Writer();
+  out.integer(0, 2); // version
+  for (const part of ['User', user]) {
+    out.length(Buffer.byteLength(part), true);
+    out.raw(part);
+  }
+  out.integer(0, 1); // not authenticated by a delegation token
+  out.unsigned(0); // no tagged fields
+  return out.done();
 }
 
 // ---- Functions for transcripts ----
@@ -164,6 +215,9 @@ const FEATURES = {
 const CALLS = {
   batch,
   messages,
+  bearer,
+  salted,
+  scramFinal,
   repeat: (text, count) => String(text).repeat(count),
   join: (...parts) => parts.join(''),
   bytes: (text) => Buffer.from(String(text)),

@@ -12,7 +12,16 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import * as responses from './responses.mjs';
-import { COMMON, kafkaMissing, startCluster, startKafka, startKafkaCluster, startShore } from './brokers.mjs';
+import {
+  COMMON,
+  kafkaMissing,
+  startCluster,
+  startKafka,
+  startKafkaCluster,
+  startSecureKafka,
+  startSecureShore,
+  startShore,
+} from './brokers.mjs';
 import { compare, format } from './compare.mjs';
 import { uncovered } from './coverage.mjs';
 import { atOnce } from '../programs.mjs';
@@ -29,6 +38,17 @@ const CONCURRENCY = 12;
 const CHEAP_GROUPS_AT_ONCE = 6;
 /** In a cluster, leaders change only as the transcripts demand. */
 const CLUSTER = { ...COMMON, 'auto.leader.rebalance.enable': false };
+/** How each side starts the brokers for each `setup` of a transcript. */
+const SHORE = {
+  single: () => startShore(COMMON, ['--controller-port', 0]),
+  secure: startSecureShore,
+  cluster: () => startCluster(CLUSTER),
+};
+const KAFKA = {
+  single: startKafka,
+  secure: startSecureKafka,
+  cluster: (version) => startKafkaCluster(version, CLUSTER),
+};
 
 function load(names) {
   const files = readdirSync(`${HERE}transcripts`)
@@ -88,22 +108,24 @@ async function withBroker(start, transcripts) {
 }
 
 /**
- * Groups the transcripts by Apache Kafka version. Plays each group to a new broker, or to three for `cluster`
- * transcripts. If brokers are cheap, the groups run at the same time, and each `alone` transcript is a group.
+ * Groups the transcripts by Apache Kafka version and setup, and plays each group to new brokers. If brokers are cheap,
+ * the groups run at the same time, and each `alone` transcript is a group. A `secure` one always is, because it would
+ * see the ACLs of the others.
  *
  * @returns {Promise<{results: Map<string, object[] | Error>, versions: Record<number, [number, number]>}>}
  */
-async function playByKafkaVersion(transcripts, start, startThreeBrokers, { areBrokersCheap = false } = {}) {
+async function playByKafkaVersion(transcripts, start, { areBrokersCheap = false } = {}) {
   const groups = new Map();
   for (const transcript of transcripts) {
-    const { kafkaVersion, isCluster, alone, name } = transcript;
-    const key = [kafkaVersion, Boolean(isCluster), areBrokersCheap && alone ? name : ''].join();
+    const { kafkaVersion, setup, alone, name } = transcript;
+    const hasOwnBroker = alone && (areBrokersCheap || setup === 'secure');
+    const key = [kafkaVersion, setup, hasOwnBroker ? name : ''].join();
     groups.set(key, [...(groups.get(key) ?? []), transcript]);
   }
   const all = { results: new Map(), versions: {} };
   await atOnce(areBrokersCheap ? CHEAP_GROUPS_AT_ONCE : 1, [...groups.values()], async (group) => {
-    const [{ kafkaVersion, isCluster }] = group;
-    const { results, versions } = await withBroker(() => (isCluster ? startThreeBrokers : start)(kafkaVersion), group);
+    const [{ kafkaVersion, setup }] = group;
+    const { results, versions } = await withBroker(() => start[setup](kafkaVersion), group);
     for (const [name, result] of results) all.results.set(name, result);
     all.versions = versions;
   });
@@ -181,25 +203,14 @@ async function main(args) {
     for (const { name, text } of transcripts) console.log(`# ${name}\n${text}`);
     return true;
   }
-  const { results: ours, versions } = await playByKafkaVersion(
-    transcripts,
-    () => startShore(COMMON, ['--controller-port', 0]),
-    () => startCluster(CLUSTER),
-    { areBrokersCheap: true },
-  );
+  const { results: ours, versions } = await playByKafkaVersion(transcripts, SHORE, { areBrokersCheap: true });
   if (flags.includes('--show')) return show(ours);
   const report = new Report();
   if (ours.has('the broker itself')) report.fail('shore', ours.get('the broker itself').message);
   const live = !flags.includes('--committed');
   if (live && kafkaMissing()) throw new Error(`${kafkaMissing()}; \`--committed\` compares with recorded responses`);
   const kafka = live
-    ? (
-        await playByKafkaVersion(
-          transcripts,
-          (version) => startKafka(version),
-          (version) => startKafkaCluster(version, CLUSTER),
-        )
-      ).results
+    ? (await playByKafkaVersion(transcripts, KAFKA)).results
     : new Map(transcripts.map((transcript) => [transcript.name, recordedResponses(transcript)]));
   for (const transcript of transcripts) {
     report.transcript(transcript.name, kafka.get(transcript.name), ours.get(transcript.name));

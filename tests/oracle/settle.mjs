@@ -12,7 +12,15 @@ const LOADING = [14, 16];
 
 const MEMBER_ID_REQUIRED = 79;
 
-const CONFIG_CHANGES = ['AlterConfigs', 'IncrementalAlterConfigs', 'UpdateFeatures', 'AlterClientQuotas'];
+const CONFIG_CHANGES = [
+  'AlterConfigs',
+  'IncrementalAlterConfigs',
+  'UpdateFeatures',
+  'AlterClientQuotas',
+  'CreateAcls',
+  'DeleteAcls',
+  'AlterUserScramCredentials',
+];
 const CHANGES = [
   ...CONFIG_CHANGES,
   'CreateTopics',
@@ -112,6 +120,14 @@ export async function settle(broker, apis, step, body, response) {
   if (CONFIG_CHANGES.includes(step.api)) await waitForMetadata(broker, apis);
   if (broker.nodes) await waitForReplication(broker, apis);
   await pause(broker.lag);
+}
+
+/** Creates ACLs outside of the transcript, and waits until they apply. */
+export async function createAcls(broker, apis, creations) {
+  const response = await call(broker, apis, 'CreateAcls', { creations });
+  const failed = response.results.find(({ errorCode }) => errorCode !== 0);
+  if (failed) throw new Error(`CreateAcls has failed: ${line(failed)}`);
+  await settle(broker, apis, { api: 'CreateAcls' }, {}, response);
 }
 
 async function metadata(broker, apis, names) {

@@ -1,24 +1,28 @@
 // Parses transcripts. README.md describes their notation.
 import { parseFields } from './notation.mjs';
 import { errorCode } from './errors.mjs';
+import { matrixUsers } from './permissions.mjs';
 
 /**
  * @typedef {object} Step
- * @property {'request'|'awaitResponse'|'close'|'wait'|'kill'|'start'|'raw'} kind
+ * @property {'request'|'awaitResponse'|'close'|'wait'|'kill'|'start'|'raw'|'read'} kind
  * @property {string} label  the name of the step in the file of responses
  */
 
 /** The version of Apache Kafka for transcripts without `referee`. */
 export const REFERENCE = '4.3.1';
 
-/** @returns {{name: string, text: string, alone: boolean, isCluster: boolean, kafkaVersion: string, steps: Step[]}} */
+/**
+ * @returns {{name: string, text: string, alone: boolean, setup: 'single'|'secure'|'cluster', kafkaVersion: string,
+ * steps: Step[]}}
+ */
 export function parseTranscript(name, text) {
-  const transcript = { name, text, alone: false, isCluster: false, kafkaVersion: REFERENCE, steps: [] };
+  const transcript = { name, text, alone: false, setup: 'single', kafkaVersion: REFERENCE, steps: [] };
   for (const { head, body, at, skipsMissingFields } of stanzas(repeat(text))) {
     try {
       const [first, ...words] = head.split(/\s+/);
       if (first === 'alone') transcript.alone = true;
-      else if (first === 'cluster') transcript.isCluster = true;
+      else if (first === 'cluster' || first === 'secure') transcript.setup = first;
       else if (first === 'referee') transcript.kafkaVersion = words[0];
       else transcript.steps.push(...steps(first, words, body, skipsMissingFields));
     } catch (error) {
@@ -67,35 +71,48 @@ const DIRECTIVES = {
   start: (node) => ({ node: Number(node) }),
 };
 
+/** The kinds of steps with frames that are not requests. A `token` has its own label for explained.mjs. */
+const FRAME_STEPS = { raw: 'raw', token: 'raw', read: 'read' };
+
 function steps(first, words, body, skipsMissingFields) {
   if (first in DIRECTIVES) return [{ kind: first, label: [first, ...words].join(' '), ...DIRECTIVES[first](words[0]) }];
-  const options = readOptions(first === 'raw' ? words : words.slice(1));
-  if (first === 'raw') return [{ kind: 'raw', label: 'raw', ...options, body: parseFields(body) }];
-  const [from, to = from] = words[0].split('-').map(Number);
-  if (!(to >= from)) throw new Error('an API needs a version or a range of versions: 0-5');
-  return Array.from({ length: to - from + 1 }, (_, index) => {
-    const version = from + index;
-    const fields = parseFields(body.replaceAll('%v', version));
-    return {
+  const kind = FRAME_STEPS[first];
+  const { users = [undefined], ...options } = readOptions(kind ? words : words.slice(1));
+  if (kind) return users.map((user) => ({ kind, label: first, user, ...options, body: parseFields(body) }));
+  const versions = words[0].split(',').flatMap(readRange);
+  return versions.flatMap((version) =>
+    users.map((user) => ({
       kind: 'request',
-      label: `${first} ${version}`,
+      label: `${first} ${version}${user ? ` by ${user}` : ''}`,
       api: first,
       version,
-      skipsMissingFields: skipsMissingFields || to > from,
+      user,
+      skipsMissingFields: skipsMissingFields || versions.length > 1,
       ...options,
-      body: fields,
-    };
-  });
+      body: parseFields(body.replaceAll('%v', version)),
+    })),
+  );
 }
 
-/** `@conn`, `on NODE`, `on controller`, `forwarded`, `as NAME`, `later`, `client ID`, `again ERROR...`. */
+function readRange(text) {
+  const [from, to = from] = text.split('-').map(Number);
+  if (!(to >= from)) throw new Error('an API needs a version or a range of versions: 0-5');
+  return Array.from({ length: to - from + 1 }, (_, index) => from + index);
+}
+
+/**
+ * `@conn`, `on NODE`, `on LISTENER`, `forwarded`, `by USER,...`, `needs PERMISSIONS`, `as NAME`, `later`, `client ID`,
+ * `again ERROR...`.
+ */
 function readOptions(words) {
   const options = { conn: '@main', again: [] };
   const rest = [...words];
   while (rest.length > 0) {
     const word = rest.shift();
     if (word.startsWith('@')) options.conn = word;
-    else if (word === 'on') options.node = rest[0] === 'controller' ? rest.shift() : Number(rest.shift());
+    else if (word === 'on') options.node = /^\d/.test(rest[0]) ? Number(rest.shift()) : rest.shift();
+    else if (word === 'by') options.users = rest.shift().split(',');
+    else if (word === 'needs') options.users = matrixUsers(rest.shift());
     else if (word === 'forwarded') Object.assign(options, { node: 'controller', isForwarded: true });
     else if (word === 'as') options.as = rest.shift();
     else if (word === 'later') options.later = true;

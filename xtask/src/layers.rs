@@ -128,9 +128,12 @@ const BROKER_PARTS: &[&str] = &[
     "coordinator",
     "controller",
     "replica_manager",
+    "quota",
     "env",
     "quorum",
+    "security",
     "replica",
+    "rate",
     "config",
 ];
 

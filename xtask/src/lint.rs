@@ -40,6 +40,7 @@ const DUPLICATES: &[(&str, &str)] = &[
     ("syn", "macros of yew use 1, of pin-project 2, of serde 3; we ship none of them"),
     ("thiserror", "gloo uses 1, postcard 2"),
     ("thiserror-impl", "as thiserror"),
+    ("windows-sys", "ring uses 0.52, the others 0.61"),
 ];
 
 pub fn run(_: &[String]) -> Outcome {

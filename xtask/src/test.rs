@@ -263,7 +263,7 @@ fn unit() -> Outcome {
 /// These tests mostly wait for downloads and timers, so two groups of them run at once.
 fn clients() -> Outcome {
     // These sessions need no Java.
-    let sessions = "cluster console features groups offsets streams three-brokers three-controllers three-reassign topics tutorials";
+    let sessions = "acls cluster console features groups offsets streams three-brokers three-controllers three-reassign topics tutorials";
     let selection = format!("shore-tools:{}", sessions.replace(' ', " shore-tools:"));
     let programs =
         native::script("tests/clients/run.mjs kafkajs confluent-kafka confluent-kafka-faults kafka-node-program")?;

@@ -124,6 +124,7 @@ impl<S: Store> Node<S> {
             cache_bytes,
             memory_ceiling_bytes: None,
             seed: 1,
+            secret: Default::default(),
         };
         let mut world = World::new(1);
         world.boot(config, Disk::External);

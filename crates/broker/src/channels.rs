@@ -7,13 +7,17 @@
 //! Requests to the controller survive a broken connection: they are sent again until their deadline, like those of
 //! Apache Kafka's brokers. Any other request is lost if the connection breaks while the request is in flight, or if the
 //! connection cannot be opened.
+//!
+//! On a listener with SASL, a connection logs in before its first request, and again before its session expires.
 
 use std::collections::VecDeque;
+use std::fmt;
 
 use bytes::{Bytes, BytesMut};
 use shore_base::{ConnId, Duration, Instant, SmallMap};
 use shore_wire::frame;
 use shore_wire::messages::KafkaRequest;
+use shore_wire::security::sasl::{Authenticator, Login, SaslRequest, Step};
 
 /// The receiver of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -24,6 +28,16 @@ pub(crate) enum Destination {
     Voter(i32),
     /// A broker.
     Node(i32),
+}
+
+impl fmt::Display for Destination {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Controller => f.write_str("the active controller"),
+            Self::Voter(id) => write!(f, "controller {id}"),
+            Self::Node(id) => write!(f, "broker {id}"),
+        }
+    }
 }
 
 /// Requests in different lanes do not wait for each other.
@@ -111,6 +125,11 @@ pub(crate) enum ChannelOutput {
     Disconnect {
         conn: ConnId,
     },
+    /// Only the first of consecutive failures is reported.
+    LoginFailed {
+        to: Destination,
+        reason: String,
+    },
 }
 
 type Key = (Destination, Lane);
@@ -124,6 +143,10 @@ pub(crate) struct Channels<T> {
     next_correlation_id: i32,
     outputs: VecDeque<ChannelOutput>,
     completions: VecDeque<Completion<T>>,
+    /// `None` if the inter-broker listener has no SASL.
+    broker_authenticator: Option<Authenticator>,
+    /// `None` if the controllers' listener has no SASL.
+    controller_authenticator: Option<Authenticator>,
 }
 
 #[derive(Clone, Debug)]
@@ -133,9 +156,14 @@ struct Channel<T> {
     requests: VecDeque<Outgoing<T>>,
     /// The number of consecutive connection failures.
     failures: u32,
+    /// Set in the state `LoggingIn`.
+    login: Option<Login>,
+    /// From this time on, the open connection has to log in before it sends a request.
+    login_due: Option<Instant>,
+    has_failed_login: bool,
 }
 
-/// Closed -> Connecting -> Idle <-> Busy. A broken connection leads back to Closed.
+/// Closed -> Connecting -> Idle <-> Busy, or Idle <-> LoggingIn. A broken connection leads back to Closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
     /// The next connection may be opened at this time.
@@ -146,6 +174,10 @@ enum State {
         conn: ConnId,
     },
     Idle {
+        conn: ConnId,
+    },
+    /// A SASL request is in flight.
+    LoggingIn {
         conn: ConnId,
     },
     /// The first request is in flight.
@@ -159,7 +191,9 @@ impl State {
     fn conn(self) -> Option<ConnId> {
         match self {
             Self::Closed { .. } => None,
-            Self::Connecting { conn } | Self::Idle { conn } | Self::Busy { conn, .. } => Some(conn),
+            Self::Connecting { conn } | Self::Idle { conn } | Self::LoggingIn { conn } | Self::Busy { conn, .. } => {
+                Some(conn)
+            }
         }
     }
 }
@@ -167,8 +201,11 @@ impl State {
 const INITIAL_BACKOFF: Duration = Duration::from_millis(50);
 const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
-impl<T> Default for Channels<T> {
-    fn default() -> Self {
+/// The part of a session's lifetime after which the connection logs in again.
+const REAUTHENTICATION_PERCENT: u32 = 85;
+
+impl<T> Channels<T> {
+    pub fn new(broker_authenticator: Option<Authenticator>, controller_authenticator: Option<Authenticator>) -> Self {
         Self {
             channels: SmallMap::new(),
             owners: SmallMap::new(),
@@ -176,23 +213,34 @@ impl<T> Default for Channels<T> {
             next_correlation_id: 0,
             outputs: VecDeque::new(),
             completions: VecDeque::new(),
+            broker_authenticator,
+            controller_authenticator,
         }
     }
-}
 
-impl<T> Channels<T> {
     pub fn send(&mut self, now: Instant, request: Outgoing<T>) {
         let key = (request.to, request.lane);
-        let closed = || Channel { state: State::Closed { retry_at: now }, requests: VecDeque::new(), failures: 0 };
+        let closed = || Channel {
+            state: State::Closed { retry_at: now },
+            requests: VecDeque::new(),
+            failures: 0,
+            login: None,
+            login_due: None,
+            has_failed_login: false,
+        };
         self.channels.entry(key).or_insert_with(closed).requests.push_back(request);
         self.advance_channel(now, key);
     }
 
     pub fn opened(&mut self, now: Instant, conn: ConnId) {
         let Some(&key) = self.owners.get(&conn) else { return };
+        let needs_login = self.authenticator(key.0).is_some();
         if let Some(channel) = self.channels.get_mut(&key) {
             channel.state = State::Idle { conn };
-            channel.failures = 0;
+            channel.login_due = needs_login.then_some(now);
+            if !needs_login {
+                channel.failures = 0;
+            }
         }
         self.advance_channel(now, key);
     }
@@ -200,6 +248,9 @@ impl<T> Channels<T> {
     pub fn handle_response(&mut self, now: Instant, conn: ConnId, response: Bytes) {
         let Some(&key) = self.owners.get(&conn) else { return };
         let Some(channel) = self.channels.get_mut(&key) else { return };
+        if let Some(login) = channel.login.take() {
+            return self.continue_login(now, key, conn, login, response);
+        }
         let State::Busy { correlation_id, .. } = channel.state else { return };
         if frame::response_correlation_id(&response) != Some(correlation_id) {
             return self.disconnect(now, key);
@@ -211,17 +262,56 @@ impl<T> Channels<T> {
         self.advance_channel(now, key);
     }
 
+    fn authenticator(&mut self, to: Destination) -> Option<&mut Authenticator> {
+        match to {
+            Destination::Node(_) => self.broker_authenticator.as_mut(),
+            Destination::Controller | Destination::Voter(_) => self.controller_authenticator.as_mut(),
+        }
+    }
+
+    fn continue_login(&mut self, now: Instant, key: Key, conn: ConnId, mut login: Login, response: Bytes) {
+        let Some(authenticator) = self.authenticator(key.0) else { return };
+        let step = authenticator.handle_response(&mut login, response);
+        let Some(channel) = self.channels.get_mut(&key) else { return };
+        match step {
+            Ok(Step::Send(request)) => self.send_login_request(key, conn, login, &request),
+            Ok(Step::Done { session_lifetime }) => {
+                channel.state = State::Idle { conn };
+                channel.failures = 0;
+                channel.has_failed_login = false;
+                channel.login_due = session_lifetime.map(|lifetime| now + lifetime / 100 * REAUTHENTICATION_PERCENT);
+                self.send_next_request(key, conn);
+            }
+            Err(error) => {
+                if !std::mem::replace(&mut channel.has_failed_login, true) {
+                    self.outputs.push_back(ChannelOutput::LoginFailed { to: key.0, reason: error.message });
+                }
+                self.outputs.push_back(ChannelOutput::Disconnect { conn });
+                self.closed(now, conn);
+            }
+        }
+    }
+
+    fn send_login_request(&mut self, key: Key, conn: ConnId, login: Login, request: &SaslRequest) {
+        let Some(channel) = self.channels.get_mut(&key) else { return };
+        channel.state = State::LoggingIn { conn };
+        channel.login = Some(login);
+        let frame = request.encode(0, "node").expect("a SASL request has no invalid fields");
+        self.outputs.push_back(ChannelOutput::Send { conn, frame: frame.body() });
+    }
+
     /// The connection broke, or could not be opened.
     pub fn closed(&mut self, now: Instant, conn: ConnId) {
         let Some(key) = self.owners.remove(&conn) else { return };
         let Some(channel) = self.channels.get_mut(&key) else { return };
         let lost = match channel.state {
-            State::Connecting { .. } => channel.requests.len(),
+            State::Connecting { .. } | State::LoggingIn { .. } => channel.requests.len(),
             State::Busy { .. } => 1,
             State::Idle { .. } | State::Closed { .. } => 0,
         };
         let backoff = INITIAL_BACKOFF.saturating_mul(1 << channel.failures.min(5)).min(MAX_BACKOFF);
         channel.failures += 1;
+        channel.login = None;
         channel.state = State::Closed { retry_at: now + backoff };
         if key.0 != Destination::Controller {
             self.completions.extend(channel.requests.drain(..lost).map(Completion::lost));
@@ -266,7 +356,9 @@ impl<T> Channels<T> {
     /// Connects if the backoff has expired, or sends the next request if the connection is idle.
     fn advance_channel(&mut self, now: Instant, key: Key) {
         let Some(channel) = self.channels.get_mut(&key) else { return };
-        let Some(request) = channel.requests.front() else { return };
+        if channel.requests.is_empty() {
+            return;
+        }
         match channel.state {
             State::Closed { retry_at } if retry_at <= now => {
                 let conn = ConnId(self.next_conn);
@@ -275,15 +367,22 @@ impl<T> Channels<T> {
                 channel.state = State::Connecting { conn };
                 self.outputs.push_back(ChannelOutput::Dial { conn, to: key.0 });
             }
-            State::Idle { conn } => {
-                let correlation_id = self.next_correlation_id;
-                self.next_correlation_id = correlation_id.wrapping_add(1) & i32::MAX;
-                channel.state = State::Busy { conn, correlation_id };
-                self.outputs
-                    .push_back(ChannelOutput::Send { conn, frame: request.with_correlation_id(correlation_id) });
+            State::Idle { conn } if channel.login_due.is_some_and(|due| due <= now) => {
+                let Some((login, request)) = self.authenticator(key.0).map(|client| client.begin()) else { return };
+                self.send_login_request(key, conn, login, &request);
             }
-            State::Closed { .. } | State::Connecting { .. } | State::Busy { .. } => {}
+            State::Idle { conn } => self.send_next_request(key, conn),
+            State::Closed { .. } | State::Connecting { .. } | State::LoggingIn { .. } | State::Busy { .. } => {}
         }
+    }
+
+    fn send_next_request(&mut self, key: Key, conn: ConnId) {
+        let Some(channel) = self.channels.get_mut(&key) else { return };
+        let Some(request) = channel.requests.front() else { return };
+        let correlation_id = self.next_correlation_id;
+        self.next_correlation_id = correlation_id.wrapping_add(1) & i32::MAX;
+        channel.state = State::Busy { conn, correlation_id };
+        self.outputs.push_back(ChannelOutput::Send { conn, frame: request.with_correlation_id(correlation_id) });
     }
 
     /// Fails the requests whose deadline has passed, and opens connections whose backoff is over.
@@ -295,13 +394,13 @@ impl<T> Channels<T> {
             let Some(channel) = self.channels.get_mut(&key) else { continue };
             let is_expired = |request: &Outgoing<T>| request.deadline <= now;
             // The response may still come, so the connection cannot be used any more.
-            let is_stuck =
-                matches!(channel.state, State::Busy { .. }) && channel.requests.front().is_some_and(is_expired);
+            let is_stuck = matches!(channel.state, State::Busy { .. } | State::LoggingIn { .. })
+                && channel.requests.front().is_some_and(is_expired);
             let (expired, pending): (VecDeque<_>, VecDeque<_>) = channel.requests.drain(..).partition(is_expired);
             channel.requests = pending;
             self.completions.extend(expired.into_iter().map(Completion::lost));
             if is_stuck {
-                let State::Busy { conn, .. } = channel.state else { continue };
+                let Some(conn) = channel.state.conn() else { continue };
                 // The expired request is already removed. In `Busy`, `closed` would fail the next one too.
                 channel.state = State::Idle { conn };
                 self.disconnect(now, key);
@@ -349,7 +448,7 @@ mod tests {
 
     impl Fixture {
         fn new() -> Self {
-            Self { channels: Channels::default(), now: Instant::ZERO }
+            Self { channels: Channels::new(None, None), now: Instant::ZERO }
         }
 
         fn send(&mut self, to: Destination, number: u32, timeout_ms: u64) {
@@ -376,6 +475,7 @@ mod tests {
                     ChannelOutput::Dial { conn, .. } => format!("dial{}", conn.0),
                     ChannelOutput::Send { conn, .. } => format!("send{}", conn.0),
                     ChannelOutput::Disconnect { conn } => format!("disconnect{}", conn.0),
+                    ChannelOutput::LoginFailed { reason, .. } => reason,
                 });
             }
             while let Some(Completion { request, response }) = self.channels.next_completion() {

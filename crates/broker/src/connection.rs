@@ -13,6 +13,7 @@ use shore_wire::frame::Frame;
 
 use crate::node_config::Role;
 use crate::request::{RequestContext, RequestId};
+use crate::security::authentication::Authentication;
 
 /// The maximum number of Produce requests that a connection serves together.
 const MAX_PIPELINED: usize = 64;
@@ -34,9 +35,13 @@ pub(crate) struct Connections {
 #[derive(Clone)]
 struct Connection {
     role: Role,
-    client_host: Arc<str>,
+    authentication: Authentication,
     is_client: bool,
+    /// Whether the client is throttled, so that its requests have to wait.
+    is_muted: bool,
     waiting: VecDeque<Bytes>,
+    /// The memory of `waiting`.
+    waiting_bytes: usize,
     /// Oldest first.
     in_service: VecDeque<InService>,
 }
@@ -67,7 +72,6 @@ pub(crate) struct Next {
     pub id: RequestId,
     pub conn: ConnId,
     pub role: Role,
-    pub client_host: Arc<str>,
     pub frame: Bytes,
 }
 
@@ -86,7 +90,7 @@ pub struct ConnectionView {
 impl Connection {
     /// Whether the connection has another request and can serve it now.
     fn can_serve_next(&self) -> bool {
-        let Some(next) = self.waiting.front() else { return false };
+        let Some(next) = self.waiting.front().filter(|_| !self.is_muted) else { return false };
         let pipelined = || {
             next.starts_with(&PRODUCE_KEY)
                 && self.in_service.iter().all(|request| request.is_produce && !request.is_blocking)
@@ -98,20 +102,31 @@ impl Connection {
 
 impl Connections {
     /// Opens a connection. The requests of clients have to wait until the broker is ready.
-    pub fn open(&mut self, conn: ConnId, role: Role, client_host: &str, is_client: bool) {
-        let client_host = client_host.into();
+    pub fn open(&mut self, conn: ConnId, role: Role, authentication: Authentication, is_client: bool) {
         let waiting = VecDeque::new();
         let in_service = VecDeque::new();
-        self.all.insert(conn, Connection { role, client_host, is_client, waiting, in_service });
+        self.all.insert(
+            conn,
+            Connection { role, authentication, is_client, is_muted: false, waiting, waiting_bytes: 0, in_service },
+        );
     }
 
     pub fn has(&self, conn: ConnId) -> bool {
         self.all.contains_key(&conn)
     }
 
+    pub fn authentication(&self, conn: ConnId) -> Option<&Authentication> {
+        Some(&self.all.get(&conn)?.authentication)
+    }
+
+    pub fn authentication_mut(&mut self, conn: ConnId) -> Option<&mut Authentication> {
+        Some(&mut self.all.get_mut(&conn)?.authentication)
+    }
+
     /// Queues a request. Does nothing if the connection is closed.
     pub fn push(&mut self, conn: ConnId, frame: Bytes) {
         if let Some(connection) = self.all.get_mut(&conn) {
+            connection.waiting_bytes += memory_of(&frame);
             connection.waiting.push_back(frame);
             if connection.waiting.len() == 1 {
                 self.queue(conn);
@@ -136,15 +151,15 @@ impl Connections {
                 continue;
             };
             let frame = connection.waiting.pop_front().expect("a request is waiting");
+            connection.waiting_bytes -= memory_of(&frame);
             self.next_request += 1;
             let id = RequestId(self.next_request);
             let is_produce = frame.starts_with(&PRODUCE_KEY);
             connection.in_service.push_back(InService { id, is_produce, is_blocking: false, ctx: None, end: None });
             self.owners.insert(id, conn);
             let role = connection.role;
-            let client_host = connection.client_host.clone();
             self.queue(conn);
-            return Some(Next { id, conn, role, client_host, frame });
+            return Some(Next { id, conn, role, frame });
         }
         None
     }
@@ -161,6 +176,19 @@ impl Connections {
         let Some((conn, in_service)) = self.in_service(request) else { return };
         in_service.is_blocking = is_blocking;
         self.queue(conn);
+    }
+
+    /// Returns whether the connection is open.
+    pub fn set_muted(&mut self, conn: ConnId, is_muted: bool) -> bool {
+        let Some(connection) = self.all.get_mut(&conn) else { return false };
+        connection.is_muted = is_muted;
+        self.queue(conn);
+        true
+    }
+
+    /// The memory of the requests that wait because the connection is muted.
+    pub fn muted_bytes(&self, conn: ConnId) -> usize {
+        self.all.get(&conn).filter(|connection| connection.is_muted).map_or(0, |connection| connection.waiting_bytes)
     }
 
     fn in_service(&mut self, request: RequestId) -> Option<(ConnId, &mut InService)> {
@@ -202,10 +230,15 @@ impl Connections {
         let view = |(&conn, connection): (&ConnId, &Connection)| ConnectionView {
             conn,
             role: connection.role,
-            client_host: connection.client_host.clone(),
+            client_host: connection.authentication.session().host.clone(),
             waiting: connection.waiting.len(),
             is_serving: !connection.in_service.is_empty(),
         };
         self.all.iter().map(view).collect()
     }
+}
+
+/// Includes an estimate of the overhead, which matters for small requests.
+fn memory_of(frame: &Bytes) -> usize {
+    frame.len() + 64
 }

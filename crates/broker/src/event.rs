@@ -7,6 +7,8 @@ use shore_log::{CleanableRange, Cleaned};
 use shore_wire::api::ApiKey;
 use shore_wire::error::ErrorCode;
 use shore_wire::records::metadata::MetadataRecord;
+use shore_wire::security::Principal;
+use shore_wire::security::acl::{Acl, Operation, ResourceType};
 
 use crate::group::event::GroupEvent;
 use crate::share::ShareEvent;
@@ -21,6 +23,22 @@ pub enum Event {
     RequestReceived { conn: ConnId, api: ApiKey, version: i16, correlation_id: i32, client_id: String, bytes: usize },
     /// The node passed a response to its host.
     ResponseSent { conn: ConnId, api: ApiKey, version: i16, correlation_id: i32, bytes: usize },
+    /// A connection has failed to authenticate, and closes. `user` is the name that its client has claimed.
+    LoginFailed { conn: ConnId, user: Option<String>, reason: String },
+    /// A request has lacked a permission. `deny_acl` is set if a DENY ACL is the reason. For a request that a broker has
+    /// forwarded, `conn` is that broker's connection to the controller.
+    AccessDenied {
+        conn: ConnId,
+        api: ApiKey,
+        principal: Principal,
+        operation: Operation,
+        resource_type: ResourceType,
+        resource_name: String,
+        deny_acl: Option<Box<Acl>>,
+    },
+    /// A client has exceeded a quota, such as `producer_byte_rate`, so the node mutes its connection. For the limits on
+    /// new connections, the principal is anonymous and the client id is empty.
+    Throttled { conn: ConnId, principal: Principal, client_id: String, quota: &'static str, millis: u32 },
     /// This broker began a leader epoch of a partition.
     BecameLeader { topic: Arc<str>, partition: i32, leader_epoch: i32, start_offset: i64, high_watermark: i64 },
     /// This broker no longer leads a partition.

@@ -12,10 +12,12 @@ use shore_wire::records::metadata::{
     ClientQuotaRecord, ConfigRecord, EndPoint, MetadataRecord, PartitionChangeRecord, PartitionRecord,
     RegisterBrokerRecord, RegisterControllerRecord, SupportedFeature,
 };
+use shore_wire::security::scram::{ScramCredential, ScramMechanism};
 
 use crate::config::alter::{BROKER, GROUP, TOPIC};
 use crate::config::{ConfigMap, Dynamic};
 use crate::features::{KRAFT_VERSION, METADATA_VERSION};
+use crate::security::acls::Acls;
 
 /// The state of the cluster at one offset of the metadata log.
 #[derive(Clone, Debug, Default)]
@@ -31,6 +33,10 @@ pub(crate) struct MetadataImage {
     configs: BTreeMap<(i8, String), ConfigMap>,
     /// By entity and name of the quota, such as `producer_byte_rate`.
     pub quotas: BTreeMap<(QuotaEntity, String), f64>,
+    /// Shared with the `Access` of a request, while its handler runs.
+    pub acls: Arc<Acls>,
+    /// By user and mechanism.
+    pub scram_credentials: BTreeMap<(String, ScramMechanism), ScramCredential>,
     pub next_producer_id: i64,
     /// The value of the last control record that lists the voters.
     voters: Option<Vec<u8>>,
@@ -99,21 +105,7 @@ impl MetadataImage {
                     apply_partition_change(partition, change);
                 }
             }
-            MetadataRecord::Config(config) => {
-                let resource = (config.resource_type, config.resource_name.clone());
-                let configs = self.configs.entry(resource.clone()).or_default();
-                match &config.value {
-                    Some(value) => {
-                        configs.insert(config.name.clone(), value.clone());
-                    }
-                    None => {
-                        configs.remove(&config.name);
-                    }
-                }
-                if configs.is_empty() {
-                    self.configs.remove(&resource);
-                }
-            }
+            MetadataRecord::Config(config) => self.apply_config(config),
             MetadataRecord::RemoveTopic { topic_id } => {
                 if let Some(topic) = self.topics.remove(topic_id) {
                     self.names.remove(&topic.name);
@@ -154,7 +146,27 @@ impl MetadataImage {
             MetadataRecord::RegisterController(record) => {
                 self.controllers.insert(record.controller_id, record.clone());
             }
+            MetadataRecord::AccessControlEntry { id, acl } => Arc::make_mut(&mut self.acls).insert(*id, acl),
+            MetadataRecord::RemoveAccessControlEntry { id } => Arc::make_mut(&mut self.acls).remove(*id),
+            MetadataRecord::UserScramCredential { name, credential } => {
+                self.scram_credentials.insert((name.clone(), credential.mechanism), credential.clone());
+            }
+            MetadataRecord::RemoveUserScramCredential { name, mechanism } => {
+                self.scram_credentials.remove(&(name.clone(), *mechanism));
+            }
             MetadataRecord::NoOp => {}
+        }
+    }
+
+    fn apply_config(&mut self, config: &ConfigRecord) {
+        let resource = (config.resource_type, config.resource_name.clone());
+        let configs = self.configs.entry(resource.clone()).or_default();
+        match &config.value {
+            Some(value) => configs.insert(config.name.clone(), value.clone()),
+            None => configs.remove(&config.name),
+        };
+        if configs.is_empty() {
+            self.configs.remove(&resource);
         }
     }
 
@@ -168,6 +180,8 @@ impl MetadataImage {
             topics,
             configs,
             quotas,
+            acls,
+            scram_credentials,
             next_producer_id,
             names: _,
             voters: _,
@@ -201,10 +215,17 @@ impl MetadataImage {
                 value: Some(value),
             })
         });
+        let acls = acls.with_ids().map(|(id, acl)| MetadataRecord::AccessControlEntry { id, acl: acl.clone() });
+        let users = scram_credentials.iter().map(|((name, _), credential)| MetadataRecord::UserScramCredential {
+            name: name.clone(),
+            credential: credential.clone(),
+        });
+        let security = acls.chain(users);
         let producer_ids =
             MetadataRecord::ProducerIds { broker_id: -1, broker_epoch: -1, next_producer_id: *next_producer_id };
         let producer_ids = Some(producer_ids).filter(|_| *next_producer_id > 0);
-        features.chain(brokers).chain(controllers).chain(topics).chain(configs).chain(quotas).chain(producer_ids)
+        let nodes = brokers.chain(controllers);
+        features.chain(nodes).chain(topics).chain(configs).chain(quotas).chain(producer_ids).chain(security)
     }
 
     /// The types and values of the control records of a snapshot.
@@ -308,9 +329,9 @@ impl MetadataImage {
         partition.replicas.iter().copied().filter(is_offline).collect()
     }
 
-    /// Returns the address of a broker.
-    pub fn end_point(&self, broker: i32) -> Option<&EndPoint> {
-        self.brokers.get(&broker)?.end_points.first()
+    /// Returns the address of a broker's listener.
+    pub fn end_point(&self, broker: i32, listener: &str) -> Option<&EndPoint> {
+        self.brokers.get(&broker)?.end_point(listener)
     }
 
     pub fn live_brokers(&self) -> impl Iterator<Item = (i32, &BrokerRegistration)> {
@@ -319,6 +340,10 @@ impl MetadataImage {
 }
 
 impl BrokerRegistration {
+    pub fn end_point(&self, listener: &str) -> Option<&EndPoint> {
+        self.end_points.iter().find(|end_point| end_point.name == listener)
+    }
+
     fn record(&self, broker_id: i32) -> RegisterBrokerRecord {
         let Self { epoch, incarnation_id, end_points, features, rack, fenced, in_controlled_shutdown, log_dirs } =
             self.clone();

@@ -22,10 +22,13 @@ mod outgoing;
 mod pattern;
 mod protocol;
 mod quorum;
+mod quota;
+mod rate;
 mod replica;
 mod replica_manager;
 mod reply;
 mod request;
+mod security;
 pub mod share;
 mod share_state;
 mod topic_name;
@@ -35,13 +38,19 @@ pub mod txn;
 pub mod view;
 
 pub use broker::{apis_markdown, served_apis};
+pub use config::STANDARD_AUTHORIZER;
 pub use config::{
     broker_config_default, broker_config_names, configs_markdown, group_config_default, topic_config_default,
 };
+pub use node::access_log::MAX_NEEDED_ACLS;
 pub use node::{Input, Node, Output};
 pub use node_config::{
     CONTROLLERS, ConfigError, Durability, NodeAddress, NodeConfig, Role, UnknownDurability, check_static_configs,
     default_configs, node_directory,
 };
+pub use security::listeners::{Listener, ListenerId, configured_listeners, listener_config};
+pub use security::options::SecurityOptions;
+pub use security::policy::ClientCertificates;
+pub use security::{NODE_SUBJECT, NODE_USER, Origin, Peer, host_principal, issued_credentials};
 pub use topic_name::is_internal as is_internal_topic;
 pub use view::NodeView;

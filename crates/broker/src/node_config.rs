@@ -5,8 +5,10 @@ use std::str::FromStr;
 
 use shore_base::{Collect, NodeId, Random, Uuid};
 use shore_log::storage::FileName;
+use shore_wire::security::Secret;
 
 use crate::config::Settings;
+use crate::security::listeners::{configured_listeners, listener_configs};
 
 /// The config of a node.
 #[derive(Clone, Debug)]
@@ -17,7 +19,7 @@ pub struct NodeConfig {
     pub cluster_id: Uuid,
     /// The directory of the node's files, such as `n1/d0`.
     pub directory: FileName,
-    /// The host name at which clients and other brokers reach this broker.
+    /// The host name at which clients reach the first listener of this broker.
     pub advertised_host: String,
     /// The port that belongs to `advertised_host`.
     pub advertised_port: u16,
@@ -34,6 +36,9 @@ pub struct NodeConfig {
     pub memory_ceiling_bytes: Option<u64>,
     /// The seed of all random values, such as ids. Each node of a cluster needs a seed of its own.
     pub seed: u64,
+    /// The source of salts, nonces and the passwords that the host gives to its nodes and applications. It is the same
+    /// for all nodes of a world.
+    pub secret: Secret,
 }
 
 /// The two roles that a node can have.
@@ -129,21 +134,17 @@ impl NodeConfig {
 
     /// The static configs, completed from the other fields.
     pub(crate) fn server_properties(&self) -> BTreeMap<String, String> {
-        let host = if self.advertised_host.contains(':') {
-            format!("[{}]", self.advertised_host)
-        } else {
-            self.advertised_host.clone()
-        };
         let mut properties = self.static_configs.clone();
+        let [listeners, advertised_listeners] = listener_configs(&self.listeners());
+        if properties.contains_key("listeners") {
+            properties.extend([listeners]);
+        }
+        properties.extend([advertised_listeners]);
         if !properties.contains_key("broker.id") {
             properties.entry("node.id".to_owned()).or_insert_with(|| self.node_id.0.to_string());
         }
-        for (name, value) in [
-            ("advertised.listeners", format!("PLAINTEXT://{host}:{}", self.advertised_port)),
-            ("controller.listener.names", "CONTROLLER".to_owned()),
-            ("process.roles", "broker,controller".to_owned()),
-        ] {
-            properties.entry(name.to_owned()).or_insert(value);
+        for (name, value) in [("controller.listener.names", "CONTROLLER"), ("process.roles", "broker,controller")] {
+            properties.entry(name.to_owned()).or_insert_with(|| value.to_owned());
         }
         if let Some(ceiling) = self.memory_ceiling_bytes {
             // Only whole segments can be deleted, so each must be a small part of the ceiling.
@@ -189,7 +190,7 @@ shore_base::message_error! {
 
 /// Returns an error if a host cannot start its nodes with these static configs.
 pub fn check_static_configs(configs: &BTreeMap<String, String>) -> Result<(), ConfigError> {
-    refuse_host_configs(configs)?;
+    check_host_configs(configs)?;
     match configs.get("controller.quorum.voters").filter(|voters| voters.contains(',')) {
         Some(voters) => Err(ConfigError(format!(
             "controller.quorum.voters cannot be {voters}: the host starts the controllers and sets this config"
@@ -198,17 +199,17 @@ pub fn check_static_configs(configs: &BTreeMap<String, String>) -> Result<(), Co
     }
 }
 
-pub(crate) fn refuse_host_configs(configs: &BTreeMap<String, String>) -> Result<(), String> {
-    match HOST_CONFIGS.iter().find(|name| configs.contains_key(**name)) {
-        Some(name) => {
-            Err(format!("{name} cannot be set as a config: the host has options for addresses and directories"))
-        }
-        None => Ok(()),
+/// Checks the configs that concern the host: its directories and its listeners.
+pub(crate) fn check_host_configs(configs: &BTreeMap<String, String>) -> Result<(), String> {
+    if let Some(name) = HOST_CONFIGS.iter().find(|name| configs.contains_key(**name)) {
+        return Err(format!("{name} cannot be set as a config: the host has an option for the directory"));
     }
+    configured_listeners(configs)?;
+    Ok(())
 }
 
 /// Configs of Apache Kafka that are options of the host here.
-const HOST_CONFIGS: [&str; 5] = ["advertised.listeners", "listeners", "log.dir", "log.dirs", "metadata.log.dir"];
+const HOST_CONFIGS: [&str; 3] = ["log.dir", "log.dirs", "metadata.log.dir"];
 
 /// How safely a record must be stored before it is acknowledged and consumers can read it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

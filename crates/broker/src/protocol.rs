@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 
 use shore_wire::error::ErrorCode;
 use shore_wire::frame;
-use shore_wire::messages::StrBytes;
+use shore_wire::messages::{ApiVersionsRequest, StrBytes};
 
 use crate::limits::truncate;
 
 pub(crate) use shore_wire::uuid::{from_wire, to_wire};
+
+pub(crate) const MAX_API_VERSIONS_VERSION: i16 = 4;
 
 /// An error code, and the message for responses that have one.
 #[derive(Clone, Debug)]
@@ -57,4 +59,15 @@ pub(crate) fn merge_by_key<T, K: Ord>(items: Vec<T>, key: impl Fn(&T) -> K, merg
 /// message can exceed if it quotes the request.
 pub(crate) fn text(string: &str) -> StrBytes {
     StrBytes::from(truncate(string, frame::MAX_STRING_BYTES))
+}
+
+/// Whether a client's software name and version are both valid: letters, digits, dots and dashes, with a letter or
+/// digit at both ends.
+pub(crate) fn has_valid_software_name(request: &ApiVersionsRequest) -> bool {
+    [&request.client_software_name, &request.client_software_version].iter().all(|name| {
+        let name = name.as_bytes();
+        let ends = [name.first(), name.last()];
+        ends.iter().all(|end| end.is_some_and(u8::is_ascii_alphanumeric))
+            && name.iter().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.'))
+    })
 }

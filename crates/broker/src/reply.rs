@@ -1,19 +1,26 @@
 //! Requests to the controller's listener, and where their responses go.
 
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use bytes::Bytes;
+use shore_base::ConnId;
 use shore_wire::api::ApiKey;
-use shore_wire::codec::{DecodeError, Writer};
+use shore_wire::codec::{DecodeError, Reader, Writer};
 use shore_wire::error::ErrorCode;
 use shore_wire::frame::{self, Frame};
 use shore_wire::messages::{
     AllocateProducerIdsResponse, AlterPartitionResponse, AssignReplicasToDirsResponse, BrokerHeartbeatResponse,
-    BrokerRegistrationResponse, EnvelopeRequest, EnvelopeResponse, KafkaResponse,
+    BrokerRegistrationResponse, EnvelopeRequest, EnvelopeResponse, KafkaResponse, StrBytes,
 };
+use shore_wire::security::Principal;
 
 use crate::connection::End;
+use crate::controller::apis;
 use crate::request::RequestId;
+use crate::security::Session;
+use crate::security::acls::Acls;
+use crate::security::authorizer::{Access, Authorizer, Operation, Resource};
 
 /// Where the response of a request goes, and in which version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,36 +44,69 @@ pub(crate) struct Received {
     pub api: ApiKey,
     pub body: Bytes,
     pub reply_to: ReplyTo,
+    pub conn: ConnId,
+    pub client_id: StrBytes,
+    /// The client. For a forwarded request, it has the principal and the host from the envelope.
+    pub session: Arc<Session>,
+    /// The broker that has forwarded the request.
+    forwarder: Option<Arc<Session>>,
 }
 
 impl Received {
     /// Reads the header of a request, and takes a forwarded request out of its envelope. On failure, returns the error
     /// response or the reason to close the connection.
-    pub fn read(request: RequestId, frame: &Bytes) -> Result<Self, End> {
+    pub fn read(request: RequestId, conn: ConnId, session: &Arc<Session>, frame: &Bytes) -> Result<Self, End> {
         let close = |error: DecodeError| End::Close(error.to_string());
-        let outer = Self::read_header(request, frame, None).map_err(close)?;
-        if outer.api != ApiKey::Envelope {
-            return Ok(outer);
+        let (api, client_id, body, reply_to) = read_header(request, frame, None).map_err(close)?;
+        if api != ApiKey::Envelope {
+            return Ok(Self { api, body, reply_to, conn, client_id, session: session.clone(), forwarder: None });
         }
-        let ReplyTo { version, correlation_id, .. } = outer.reply_to;
-        let contents: EnvelopeRequest = frame::decode_request(outer.body, version).map_err(close)?;
+        let ReplyTo { version, correlation_id, .. } = reply_to;
+        let contents: EnvelopeRequest = frame::decode_request(body, version).map_err(close)?;
         let envelope = Envelope { version, correlation_id };
-        match Self::read_header(request, &contents.request_data, Some(envelope)) {
-            _ if contents.request_principal.is_none() => Err(ErrorCode::PrincipalDeserializationFailure),
-            _ if ![4, 16].contains(&contents.client_host_address.len()) => Err(ErrorCode::InvalidRequest),
-            Ok(inner) if NEVER_FORWARDED.contains(&inner.api) => Err(ErrorCode::InvalidRequest),
-            inner => inner.map_err(|_| ErrorCode::UnsupportedVersion),
+        let principal = contents.request_principal.and_then(|bytes| decode_principal(&bytes).ok());
+        let principal = principal.ok_or_else(|| envelope.refuse(ErrorCode::PrincipalDeserializationFailure))?;
+        let host = decode_host(&contents.client_host_address);
+        let host = host.ok_or_else(|| envelope.refuse(ErrorCode::InvalidRequest))?.to_string().into();
+        let (api, client_id, body, reply_to) = read_header(request, &contents.request_data, Some(envelope))
+            .map_err(|_| envelope.refuse(ErrorCode::UnsupportedVersion))?;
+        if NEVER_FORWARDED.contains(&api) {
+            return Err(envelope.refuse(ErrorCode::InvalidRequest));
         }
-        .map_err(|error| envelope.refuse(error))
+        let client = Session { principal, host, ..Session::clone(session) };
+        Ok(Self { api, body, reply_to, conn, client_id, session: Arc::new(client), forwarder: Some(session.clone()) })
     }
 
-    fn read_header(request: RequestId, frame: &Bytes, envelope: Option<Envelope>) -> Result<Self, DecodeError> {
-        let (head, body) = frame::decode_request_head(frame)?;
-        let api = ApiKey::from_key(head.api_key).ok_or(DecodeError::UnknownApiKey(head.api_key))?;
-        let version = head.api_version;
-        let correlation_id = head.correlation_id;
-        Ok(Self { api, body, reply_to: ReplyTo { request, version, correlation_id, envelope } })
+    /// Checks the sender of an envelope, and then what the whole request needs. Returns the access for the remaining
+    /// checks, and the response if the request is denied.
+    pub fn authorize(
+        &self,
+        authorizer: &Authorizer,
+        acls: Option<&Arc<Acls>>,
+    ) -> Result<(Access, Option<End>), DecodeError> {
+        let to = self.reply_to;
+        if let Some((forwarder, envelope)) = self.forwarder.as_ref().zip(to.envelope) {
+            let mut access = authorizer.access(acls, forwarder, self.conn, ApiKey::Envelope);
+            if let Err(error) = access.check(Operation::ClusterAction, Resource::CLUSTER) {
+                return Ok((access, Some(envelope.refuse(error))));
+            }
+        }
+        let api = apis::find(self.api).ok_or(DecodeError::UnknownApiKey(self.api.key()))?;
+        let mut access = authorizer.access(acls, &self.session, self.conn, self.api);
+        let denial = api.requirements.check(&mut access, to.version, to.correlation_id, &self.body)?;
+        Ok((access, denial.map(|frame| End::Response(to.wrap(frame)))))
     }
+}
+
+fn read_header(
+    request: RequestId,
+    frame: &Bytes,
+    envelope: Option<Envelope>,
+) -> Result<(ApiKey, StrBytes, Bytes, ReplyTo), DecodeError> {
+    let (head, body) = frame::decode_request_head(frame)?;
+    let api = ApiKey::from_key(head.api_key).ok_or(DecodeError::UnknownApiKey(head.api_key))?;
+    let reply_to = ReplyTo { request, version: head.api_version, correlation_id: head.correlation_id, envelope };
+    Ok((api, head.client_id.unwrap_or_default(), body, reply_to))
 }
 
 /// The controller APIs that nodes call directly, never on behalf of a client.
@@ -146,11 +186,11 @@ impl Envelope {
 }
 
 /// Puts the request of a client into an envelope for the controller.
-pub(crate) fn envelope(request: Bytes, client_host: &str) -> EnvelopeRequest {
+pub(crate) fn envelope(request: Bytes, client: &Session) -> EnvelopeRequest {
     let mut envelope = EnvelopeRequest::default();
     envelope.request_data = request;
-    envelope.request_principal = Some(anonymous());
-    envelope.client_host_address = match client_host.trim_start_matches('/').parse() {
+    envelope.request_principal = Some(encode_principal(&client.principal));
+    envelope.client_host_address = match client.host.trim_start_matches('/').parse() {
         Ok(IpAddr::V6(address)) => Bytes::copy_from_slice(&address.octets()),
         Ok(IpAddr::V4(address)) => Bytes::copy_from_slice(&address.octets()),
         Err(_) => Bytes::from_static(&[127, 0, 0, 1]),
@@ -158,13 +198,32 @@ pub(crate) fn envelope(request: Bytes, client_host: &str) -> EnvelopeRequest {
     envelope
 }
 
-/// The principal of clients without authentication, in Kafka's default format.
-fn anonymous() -> Bytes {
-    let mut principal = Writer::new();
-    principal.i16(0);
-    principal.compact_string("User");
-    principal.compact_string("ANONYMOUS");
-    principal.bool(false);
-    principal.no_tagged_fields();
-    principal.into_bytes()
+fn decode_host(address: &[u8]) -> Option<IpAddr> {
+    <[u8; 4]>::try_from(address).map(IpAddr::from).or_else(|_| <[u8; 16]>::try_from(address).map(IpAddr::from)).ok()
+}
+
+const PRINCIPAL_VERSION: i16 = 0;
+
+/// Kafka's default format.
+fn encode_principal(principal: &Principal) -> Bytes {
+    let mut writer = Writer::new();
+    writer.i16(PRINCIPAL_VERSION);
+    writer.compact_string(principal.kind());
+    writer.compact_string(principal.name());
+    // Whether the client has used a delegation token.
+    writer.bool(false);
+    writer.no_tagged_fields();
+    writer.into_bytes()
+}
+
+fn decode_principal(bytes: &[u8]) -> Result<Principal, DecodeError> {
+    let mut reader = Reader::new(bytes);
+    let version = reader.i16()?;
+    if version != PRINCIPAL_VERSION {
+        return Err(DecodeError::Invalid { what: "version of a principal", value: version.into() });
+    }
+    let principal = Principal::new(reader.compact_string()?, reader.compact_string()?);
+    reader.bool()?;
+    reader.skip_tagged_fields()?;
+    Ok(principal)
 }

@@ -9,6 +9,8 @@ use shore_wire::codec::DecodeError;
 use shore_wire::frame::{self, Frame};
 use shore_wire::messages::{KafkaRequest, KafkaResponse, StrBytes};
 
+use crate::security::Session;
+
 /// The id of a request. It is never used twice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RequestId(pub u64);
@@ -22,11 +24,12 @@ pub(crate) struct RequestContext {
     pub api_version: i16,
     pub correlation_id: i32,
     pub client_id: Option<StrBytes>,
-    /// The client's address, such as `127.0.0.1`.
-    pub client_host: Arc<str>,
+    pub session: Arc<Session>,
     pub received_at: Instant,
     /// Whether the request has already waited for missing topics. It must not wait again.
     pub has_waited: bool,
+    /// For the response of a Produce or ShareFetch request that has exceeded its quota when it arrived.
+    pub throttle_ms: i32,
 }
 
 impl RequestContext {

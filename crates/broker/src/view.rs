@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use shore_base::{NodeId, Uuid};
 use shore_log::{AbortedTransaction, BatchHeader, SegmentInfo};
+use shore_wire::security::scram::ScramMechanism;
 
 pub use crate::connection::ConnectionView;
 use crate::group::GroupView;
@@ -139,10 +140,27 @@ pub struct TopicConfigView {
     pub documentation: &'static str,
 }
 
+/// A user with SCRAM credentials.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UserView {
+    pub name: String,
+    pub mechanisms: Vec<ScramMechanism>,
+}
+
 /// The state of a node's writes to its store.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StoreView {
     pub is_writing: bool,
     /// The reason why the last write failed.
     pub failing: Option<String>,
+}
+
+/// A client quota.
+#[derive(Clone, Debug, PartialEq)]
+pub struct QuotaView {
+    /// Pairs of a kind (`client-id`, `user` or `ip`) and a name, sorted by kind. `None` is the default entity.
+    pub entity: Vec<(String, Option<String>)>,
+    /// Such as `producer_byte_rate`.
+    pub name: String,
+    pub value: f64,
 }

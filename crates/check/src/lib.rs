@@ -60,6 +60,7 @@
 //! | 47 | Retention deletes only committed records, oldest first |
 //! | 48 | Compaction keeps the last record of each key, and the memory ceiling does too |
 //! | 49 | Deleted records stay deleted, and no fetch returns them |
+//! | 51 | A client without the permission writes nothing |
 //! | 53 | Kafka Streams loses no input, and with exactly-once counts each one once |
 //! | 54 | The same seed gives the same run |
 //! | 55 | The cluster becomes idle after all faults are repaired |
@@ -69,7 +70,7 @@
 //! | 59 | Change data capture loses no change, and the bucket has each offset once |
 //!
 //! Other invariants have no number: producers give up only if they must, and ListOffsets returns the ends of the log.
-//! Missing numbers are reserved, for example 50 to 52 for quotas, ACLs and share groups.
+//! Missing numbers are reserved, for example 50 and 52 for quotas and share groups.
 //!
 //! # What the invariants do not cover
 //!

@@ -1,15 +1,21 @@
 //! The command line of `shore serve` and `npx kafka-shore`: its options, help and errors. The hosts do the printing.
 
+mod client_settings;
+mod listeners;
 mod options;
+mod security;
 #[cfg(test)]
 mod tests;
 mod values;
 
+use clap::error::{ContextKind, ContextValue};
 use clap::{CommandFactory, FromArgMatches};
 use shore_tools::TOOLS;
 
 pub use clap::error::{Error, ErrorKind};
+pub use client_settings::{ClientFiles, ClientSettings};
 pub use options::{ServeArgs, ServeOptions};
+pub use security::TlsFiles;
 
 /// The program that serves the cluster. Each rejects the few options that it cannot support.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,6 +29,7 @@ pub enum Host {
 const AFTER_HELP: &str = "\
 Once clients can connect, the program prints `shore ready: HOST:PORT cluster=ID data=memory` (or the
 directory). With several brokers, the line has their addresses, separated by commas.
+Further listeners follow as `listener.NAME=HOST:PORT`.
 Ctrl-C and SIGTERM stop the cluster cleanly; a second signal ends the process at once.
 
 Exit codes:
@@ -37,7 +44,8 @@ Exit codes:
 impl Host {
     /// Parses the arguments after the command's name. clap also returns `--help` and `--version` as errors.
     pub fn parse(self, args: &[String]) -> Result<ServeOptions, Error> {
-        let matches = self.command().no_binary_name(true).try_get_matches_from(args)?;
+        let matches = self.command().no_binary_name(true).try_get_matches_from(args);
+        let matches = matches.map_err(|error| hide_password(error, args))?;
         self.validate(ServeArgs::from_arg_matches(&matches)?)
     }
 
@@ -64,4 +72,15 @@ impl Host {
             Self::Npm => command.name("kafka-shore").version(env!("CARGO_PKG_VERSION")).after_help(self.after_help()),
         }
     }
+}
+
+/// Removes an unexpected argument from an error if it may be a password, as in `--user alice secret`.
+pub fn hide_password(mut error: Error, args: &[String]) -> Error {
+    let has_password =
+        args.iter().any(|arg| ["--user", "--http-auth", "--config"].iter().any(|name| arg.starts_with(name)));
+    let is_value = error.get(ContextKind::InvalidArg).is_some_and(|arg| !arg.to_string().starts_with('-'));
+    if error.kind() == ErrorKind::UnknownArgument && has_password && is_value {
+        error.insert(ContextKind::InvalidArg, ContextValue::String("[hidden, as it may be a password]".to_owned()));
+    }
+    error
 }

@@ -6,9 +6,12 @@ use std::path::PathBuf;
 
 use clap::Parser;
 use shore_base::{Collect, NodeId};
-use shore_broker::Durability;
+use shore_broker::{ClientCertificates, Durability, Listener, Role, SecurityOptions};
 use shore_tools::rest::Credentials;
+use shore_wire::security::{Password, SecurityProtocol};
 
+use crate::listeners::{self, Addresses, DEFAULT_PORT};
+use crate::security::{SecurityArgs, TlsFiles};
 use crate::values::{
     ListenAddress, durability_parser, parse_address, parse_broker, parse_bytes, parse_config, parse_count,
     parse_credentials, parse_host_port, parse_port, parse_topic,
@@ -20,9 +23,9 @@ use crate::{AFTER_HELP, Host};
 #[derive(Parser)]
 #[command(args_override_self = true, after_help = AFTER_HELP)]
 pub struct ServeArgs {
-    /// The port to listen on; 0 picks a free one
-    #[arg(long, default_value_t = 9092, value_parser = parse_port)]
-    port: u16,
+    /// The port to listen on; 0 picks a free one [default: 9092]
+    #[arg(long, value_parser = parse_port)]
+    port: Option<u16>,
 
     /// The IP address to listen on; `shore serve` accepts several
     /// [default: 127.0.0.1, and in `shore serve` also ::1]
@@ -80,6 +83,9 @@ pub struct ServeArgs {
     #[arg(long = "topic", value_name = "NAME:PARTITIONS", value_parser = parse_topic, allow_hyphen_values = true)]
     topics: Vec<(String, u32)>,
 
+    #[command(flatten)]
+    security: SecurityArgs,
+
     /// Read actions from standard input, one per line, such as `kill-node node=2`
     /// or `cut-link from=outside to=2`, and print `ok` or `error: REASON` for each
     /// when it is done, or after 60 s. Then the next action begins
@@ -91,18 +97,19 @@ pub struct ServeArgs {
     #[arg(long, value_name = "PORT", value_parser = parse_port, verbatim_doc_comment)]
     http: Option<u16>,
 
-    /// The credentials for --http [default: random ones, which the ready line shows]
-    #[arg(long, value_name = "USER:PASSWORD", value_parser = parse_credentials, requires = "http")]
-    #[arg(allow_hyphen_values = true)]
-    http_auth: Option<Credentials>,
+    /// The credentials for --http. --schema-registry and --connect need them too
+    /// if the cluster has logins or ACLs, or if --http is missing
+    /// [default: random ones, which the ready line shows]
+    #[arg(long, value_name = "USER:PASSWORD", allow_hyphen_values = true, verbatim_doc_comment)]
+    http_auth: Option<String>,
 
-    /// Serve a schema registry with Confluent's API on this port, without a
-    /// login; 0 picks a free one
+    /// Serve a schema registry with Confluent's API on this port; 0 picks a
+    /// free one
     #[arg(long, value_name = "PORT", value_parser = parse_port, verbatim_doc_comment)]
     schema_registry: Option<u16>,
 
-    /// Run a worker of Kafka Connect, and serve its REST API on this port, without
-    /// a login; 0 picks a free one
+    /// Run a worker of Kafka Connect, and serve its REST API on this port;
+    /// 0 picks a free one
     #[arg(long, value_name = "PORT", value_parser = parse_port, verbatim_doc_comment)]
     connect: Option<u16>,
 
@@ -117,8 +124,8 @@ pub struct ServeArgs {
     allowed_hosts: Vec<String>,
 
     /// Set a broker config, as in server.properties; can be repeated
-    #[arg(long = "config", value_name = "KEY=VALUE", value_parser = parse_config)]
-    configs: Vec<(String, String)>,
+    #[arg(long = "config", value_name = "KEY=VALUE")]
+    configs: Vec<String>,
 }
 
 /// The validated options, with their defaults filled in.
@@ -126,6 +133,11 @@ pub struct ServeArgs {
 pub struct ServeOptions {
     /// The port of the first broker. 0 picks a free one.
     pub port: u16,
+    /// The listeners of the first broker, and then that of the first controller if other processes may connect to it.
+    /// Port 0 picks a free one, and the advertised port 0 means the real one. An empty host means `listen`.
+    pub listeners: Vec<Listener>,
+    /// Whether `--config` has `listeners`.
+    pub has_own_listeners: bool,
     /// Empty for localhost. [`Host::Npm`] gets at most one.
     pub listen: Vec<IpAddr>,
     /// A host name to listen on instead. Only [`Host::Npm`] gets one.
@@ -136,8 +148,6 @@ pub struct ServeOptions {
     pub brokers: Vec<(NodeId, u16)>,
     /// A controller of the external cluster that the brokers join.
     pub join: Option<(String, u16)>,
-    /// The port of the first controller, if other processes may connect to the controllers.
-    pub controller_port: Option<u16>,
     /// `None` keeps the cluster in memory.
     pub data: Option<PathBuf>,
     /// Always `Memory` without `data`.
@@ -146,6 +156,13 @@ pub struct ServeOptions {
     pub memory_ceiling: u64,
     /// Unique names, each with its number of partitions.
     pub topics: Vec<(String, u32)>,
+    /// Already a part of `configs`.
+    pub security: SecurityOptions,
+    /// Unique names with their passwords. The host creates these users at each start.
+    pub users: Vec<(String, Password)>,
+    /// The names for which the host issues client certificates.
+    pub client_certificates: Vec<String>,
+    pub tls_files: TlsFiles,
     /// Broker configs, which the host still has to check.
     pub configs: BTreeMap<String, String>,
     /// Whether to read actions from standard input.
@@ -154,6 +171,8 @@ pub struct ServeOptions {
     pub http_port: Option<u16>,
     /// `None` lets the host choose random ones.
     pub http_credentials: Option<Credentials>,
+    /// Whether the schema registry and Kafka Connect need the credentials too, and not only the REST proxy.
+    pub protects_all_http_ports: bool,
     /// `None` without `--schema-registry`.
     pub registry_port: Option<u16>,
     /// `None` without `--connect`.
@@ -169,6 +188,17 @@ impl ServeOptions {
     pub fn has_broker(&self, id: NodeId) -> bool {
         self.brokers.iter().any(|(broker, _)| *broker == id)
     }
+
+    /// Whether ACLs are on.
+    pub fn has_authorizer(&self) -> bool {
+        self.configs.get("authorizer.class.name").is_some_and(|class| !class.trim().is_empty())
+    }
+
+    fn has_authentication(&self) -> bool {
+        self.listeners.iter().any(|Listener { name, protocol, .. }| {
+            protocol.has_sasl() || ClientCertificates::of(&self.configs, name, *protocol) != ClientCertificates::Ignored
+        })
+    }
 }
 
 impl ServeArgs {
@@ -177,8 +207,29 @@ impl ServeArgs {
             Host::Native => self.check_native_support()?,
             Host::Npm => self.check_npm_support()?,
         }
+        let security = self.security.validate(self.schema_registry.is_some())?;
+        let configs: Vec<_> = self.configs.iter().map(|text| parse_config(text)).collect::<Result<_, _>>()?;
+        let configs = configs.into_iter().collect_map();
+        let has_own_listeners = configs.contains_key("listeners");
+        let mut configs = security.options.merge_configs(self.port.unwrap_or(DEFAULT_PORT), configs)?;
+        let addresses = Addresses {
+            port: self.port,
+            controller_port: self.controller_port,
+            advertise: self.advertise.as_ref(),
+            has_listen: !self.listen.is_empty(),
+            has_join: self.join.is_some(),
+        };
+        let listeners = listeners::resolve(&configs, &addresses)?;
+        security.check_listeners(&listeners)?;
+        if host == Host::Npm && listeners.iter().any(|listener| listener.role == Role::Controller) {
+            return Err("the npm package does not support a port for the controller; use `shore serve`".to_owned());
+        }
+        let port = listeners[0].port;
+        if configs.contains_key("advertised.listeners") {
+            configs.entry("listeners".to_owned()).or_insert_with(|| format!("PLAINTEXT://:{port}"));
+        }
         let brokers = match self.broker_count {
-            Some(count) => consecutive_brokers(count, self.port)?,
+            Some(count) => consecutive_brokers(count, port)?,
             None => self.brokers,
         };
         let mut ids = BTreeSet::new();
@@ -191,6 +242,10 @@ impl ServeArgs {
         if self.join.is_some() && brokers.is_empty() {
             return Err("--join needs --broker ID:PORT with an id that the cluster does not have".to_owned());
         }
+        if self.join.is_some() && listeners::controller_listener(&configs)?.protocol != SecurityProtocol::Plaintext {
+            let way_out = "give it CONTROLLER:PLAINTEXT in --config listener.security.protocol.map";
+            return Err(format!("--join supports only a controller without TLS and SASL; {way_out}"));
+        }
         let has_data = self.data.is_some();
         let durability = self.durability.unwrap_or(if has_data { Durability::Written } else { Durability::Memory });
         if !has_data && durability != Durability::Memory {
@@ -200,30 +255,42 @@ impl ServeArgs {
         if !has_http_port && (self.http_listen.is_some() || !self.allowed_hosts.is_empty()) {
             return Err("--http-listen and --allow-host need --http, --schema-registry or --connect".to_owned());
         }
+        if !has_http_port && self.http_auth.is_some() {
+            return Err("--http-auth needs --http, --schema-registry or --connect".to_owned());
+        }
         let mut allowed_hosts = self.allowed_hosts;
         let own_address = self.http_listen.filter(|address| !address.is_unspecified());
         allowed_hosts.extend(own_address.map(|address| SocketAddr::new(address, 0).to_string()));
-        Ok(ServeOptions {
-            port: self.port,
+        let mut options = ServeOptions {
+            port,
+            listeners,
+            has_own_listeners,
             listen: self.listen.iter().filter_map(ListenAddress::ip).collect(),
             listen_name: self.listen.iter().find_map(ListenAddress::name).map(str::to_owned),
             advertise: self.advertise,
             brokers,
             join: self.join,
-            controller_port: self.controller_port,
             data: self.data,
             durability,
             memory_ceiling: self.memory_ceiling.unwrap_or(if has_data { 256 << 20 } else { 1 << 30 }),
             topics,
-            configs: self.configs.into_iter().collect_map(),
+            security: security.options,
+            users: security.users,
+            client_certificates: security.client_certificates,
+            tls_files: security.tls_files,
+            configs,
             reads_actions: self.actions.is_some(),
             http_port: self.http,
-            http_credentials: self.http_auth,
+            http_credentials: self.http_auth.as_deref().map(parse_credentials).transpose()?,
+            protects_all_http_ports: self.http_auth.is_some() && self.http.is_none(),
             registry_port: self.schema_registry,
             connect_port: self.connect,
             http_listen: self.http_listen.unwrap_or(Ipv4Addr::LOCALHOST.into()),
             allowed_hosts,
-        })
+        };
+        // Otherwise these ports would be a way around the logins and the ACLs.
+        options.protects_all_http_ports |= options.has_authorizer() || options.has_authentication();
+        Ok(options)
     }
 
     fn check_native_support(&self) -> Result<(), String> {

@@ -79,14 +79,88 @@ fn errors_name_the_invalid_value_and_what_is_expected() {
         ("--broker 1", "'1' for '--broker <ID:PORT>': expected an id and a port"),
         ("--broker 101:9092", "'101:9092' for '--broker <ID:PORT>': expected a broker id from 0 to 100"),
         ("--broker 1:9092 --broker 1:9093", "--broker 1 is given twice; give each broker its own id"),
+        ("--port 1 --config listeners=SSL://:2", "leave out --port, or use --port 0 for free ones"),
+        ("--advertise a:1 --config listeners=PLAINTEXT://:1,SSL://:2", "--advertise is for a single listener"),
+        ("--listen ::1 --config listeners=SSL://a:2", "leave out --listen"),
+        ("--controller-port 1 --config listeners=SSL://:2,CONTROLLER://:3", "leave out --controller-port"),
+        ("--config listeners=", "--config listeners is empty"),
         ("--actions faults", "'faults' for '--actions <->'\n  [possible values: -]"),
         ("--topic orders:10000", "at most 9999 partitions"),
         ("--topic orders:0", "'orders:0' for '--topic <NAME:PARTITIONS>': expected a name and at least 1"),
-        ("--config retention", "'retention' for '--config <KEY=VALUE>': expected a key and a value"),
+        ("--config retention", "--config needs a key and a value"),
+        ("--http-auth a:b", "--http-auth needs --http, --schema-registry or --connect"),
+        ("--user a:b --user a:c", "--user a is given twice"),
+        ("--user zoë:b", "a name of ASCII characters"),
+        ("--user shore-broker:b", "this name is reserved"),
+        ("--user ANONYMOUS:b", "this name is reserved"),
+        ("--client-certificate shore-broker", "this name is reserved"),
+        ("--client-certificate ../a", "--client-certificate needs a name of up to 64 letters"),
+        ("--acls", "ACLs need clients with names"),
+        ("--user a:b --acls --super-user User:a", "without `User:`"),
+        ("--tls-cert a.pem", "--tls-key <FILE>"),
+        ("--tls --config listeners=PLAINTEXT://:1", "has no listener with SSL or SASL_SSL"),
+        ("--user a:b --config listeners=SSL://:1", "has no listener with SASL"),
+        ("--tls --broker 1:1 --join a:1", "--join supports only a controller without TLS and SASL"),
     ];
     for (line, message) in cases {
         let error = serve(line).unwrap_err();
         assert!(error.contains(message), "{line}: {error}");
+    }
+}
+
+#[test]
+fn no_error_quotes_a_password() {
+    let lines = [
+        "--user hunter2",
+        "--user :hunter2",
+        "--user alice hunter2",
+        "--user ANONYMOUS:hunter2",
+        "--usr=alice:hunter2",
+        "--http 0 --http-auth hunter2",
+        "--config =hunter2",
+        "--config sasl.jaas.config=Module password=hunter2",
+    ];
+    for line in lines {
+        let error = serve(line).unwrap_err();
+        assert!(!error.contains("hunter2"), "{error}");
+    }
+}
+
+#[test]
+fn the_security_options_become_configs_below_those_of_the_user() {
+    let cases = [
+        ("--tls --port 1", "listeners", "SSL://:1"),
+        ("--user a:b:c", "listeners", "SASL_PLAINTEXT://:9092"),
+        ("--tls-cert a --tls-key b --oauth-without-signature-check", "listeners", "SASL_SSL://:9092"),
+        ("--user a:b --config sasl.enabled.mechanisms=PLAIN", "sasl.enabled.mechanisms", "PLAIN"),
+        ("--user a:b --user c:d --acls", "super.users", "User:a;User:shore-broker"),
+        ("--user a:b --acls --super-user c", "super.users", "User:c;User:shore-broker"),
+        ("--user a:b --acls --config super.users=User:c", "super.users", "User:c;User:a;User:shore-broker"),
+        ("--client-certificate a --acls", "super.users", "User:CN=a;User:CN=shore-broker"),
+        (
+            "--client-certificate a --config listeners=B://:1 --config listener.security.protocol.map=B:SSL",
+            "listener.name.b.ssl.client.auth",
+            "required",
+        ),
+    ];
+    for (line, name, value) in cases {
+        assert_eq!(serve(line).unwrap().configs[name], value, "{line}");
+    }
+}
+
+#[test]
+fn all_http_ports_need_credentials_if_the_cluster_does() {
+    let cases = [
+        ("", false),
+        ("--tls", false),
+        ("--http 0 --http-auth a:b", false),
+        ("--http-auth a:b", true),
+        ("--user a:b", true),
+        ("--tls --config ssl.client.auth=requested", true),
+        ("--config authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", true),
+    ];
+    for (line, expected) in cases {
+        assert_eq!(serve(&format!("--connect 0 {line}")).unwrap().protects_all_http_ports, expected, "{line}");
     }
 }
 
@@ -112,6 +186,7 @@ fn a_host_rejects_what_only_the_other_supports_and_names_the_way_out() {
         (Host::Npm, "--broker 1:9092", "--broker; use --brokers COUNT"),
         (Host::Npm, "--broker 1:9092 --join a:1", "--join; use `shore serve`"),
         (Host::Npm, "--controller-port 0", "--controller-port; use `shore serve`"),
+        (Host::Npm, "--config listeners=PLAINTEXT://:1,CONTROLLER://:2", "the controller; use `shore serve`"),
         (Host::Npm, "--memory-ceiling 0", "--memory-ceiling 0; use a larger size"),
     ];
     for (host, line, message) in cases {

@@ -41,8 +41,10 @@ pub(crate) fn parse_port(text: &str) -> Result<u16, &'static str> {
 }
 
 pub(crate) fn parse_credentials(text: &str) -> Result<Credentials, &'static str> {
-    let (user, password) =
-        text.split_once(':').filter(|(_, password)| !password.is_empty()).ok_or("expected USER:PASSWORD")?;
+    let (user, password) = text
+        .split_once(':')
+        .filter(|(_, password)| !password.is_empty())
+        .ok_or("--http-auth needs a user and a password, such as admin:secret")?;
     Ok(Credentials { user: user.to_owned(), password: password.to_owned() })
 }
 
@@ -103,6 +105,6 @@ pub(crate) fn parse_topic(text: &str) -> Result<(String, u32), &'static str> {
 
 pub(crate) fn parse_config(text: &str) -> Result<(String, String), &'static str> {
     let config = text.split_once('=').filter(|(key, _)| !key.is_empty());
-    let (key, value) = config.ok_or("expected a key and a value, such as num.partitions=3")?;
+    let (key, value) = config.ok_or("--config needs a key and a value, such as num.partitions=3")?;
     Ok((key.to_owned(), value.to_owned()))
 }

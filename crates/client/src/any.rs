@@ -1,6 +1,7 @@
 //! A client of any kind, for owners that have several.
 
 use shore_base::Instant;
+use shore_wire::security::sasl::Credentials;
 
 use crate::{Admin, AdminEvent, Consumer, ConsumerEvent, Input, Output, Producer, ProducerEvent, Reports};
 
@@ -63,6 +64,24 @@ impl AnyClient {
             Self::Producer(producer) => producer.is_closed(),
             Self::Consumer(consumer) => consumer.is_closed(),
             Self::Admin(_) => true,
+        }
+    }
+
+    /// Uses these credentials for all later logins and re-authentications, for example a refreshed token.
+    pub fn set_credentials(&mut self, credentials: Credentials) {
+        match self {
+            Self::Producer(producer) => producer.set_credentials(credentials),
+            Self::Consumer(consumer) => consumer.set_credentials(credentials),
+            Self::Admin(admin) => admin.set_credentials(credentials),
+        }
+    }
+
+    /// While a broker throttles the client because of a quota: the end of the longest throttle.
+    pub fn throttled_until(&self) -> Option<Instant> {
+        match self {
+            Self::Producer(producer) => producer.throttled_until(),
+            Self::Consumer(consumer) => consumer.throttled_until(),
+            Self::Admin(admin) => admin.throttled_until(),
         }
     }
 

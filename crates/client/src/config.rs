@@ -1,8 +1,13 @@
 //! Configs that all clients share. The defaults are those of Kafka's Java clients.
 
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
 use core::time::Duration;
 use shore_base::Random;
 use shore_wire::api::ApiKey;
+use shore_wire::security::sasl::Credentials;
+use shore_wire::security::{Password, Secret};
 
 /// The configs that producers, consumers and admin clients share.
 #[derive(Clone, Debug)]
@@ -26,6 +31,24 @@ pub struct ClientConfig {
     pub newest_versions: Vec<(ApiKey, i16)>,
     /// A producer reports the [`SendProgress`](crate::SendProgress) of its records.
     pub tracks_records: bool,
+    /// Set for the security protocols SSL and SASL_SSL.
+    pub tls: Option<Arc<TlsConfig>>,
+    /// Set for the security protocols SASL_PLAINTEXT and SASL_SSL.
+    pub sasl: Option<Credentials>,
+    /// Each login reports [`NeedsCredentials`](crate::ReportKind::NeedsCredentials) after its handshake, and waits
+    /// until the owner has set credentials and woken the client. This is for tokens that expire.
+    pub asks_for_credentials: bool,
+    /// The source of nonces and salts, together with the seed. It is this client's own.
+    pub secret: Secret,
+}
+
+/// The TLS settings of a client. The client only passes them to its host.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct TlsConfig {
+    /// Java's `ssl.*` configs, for a host with real connections.
+    pub properties: BTreeMap<String, Password>,
+    /// The subject of the client's certificate, for connections within a world, which only models TLS.
+    pub subject: Option<String>,
 }
 
 impl Default for ClientConfig {
@@ -43,6 +66,10 @@ impl Default for ClientConfig {
             allow_auto_create_topics: true,
             newest_versions: Vec::new(),
             tracks_records: false,
+            tls: None,
+            sasl: None,
+            asks_for_credentials: false,
+            secret: Secret::default(),
         }
     }
 }

@@ -24,6 +24,8 @@ pub enum ClientError {
     BadResponse(String),
     /// The owner aborted the transaction.
     Aborted,
+    /// A login has failed with this error code, or a TLS handshake without one. Trying again does not help.
+    Authentication { code: Option<i16>, message: String },
 }
 
 impl ClientError {
@@ -34,12 +36,27 @@ impl ClientError {
         ErrorCode::from_code(code).map_or(Self::UnknownCode(code), Self::Broker)
     }
 
-    /// The Kafka error code, if this is a `Broker` error.
+    /// The Kafka error code, if a broker has sent one.
     pub fn code(&self) -> Option<ErrorCode> {
         match self {
             Self::Broker(code) => Some(*code),
+            Self::Authentication { code, .. } => ErrorCode::from_code((*code)?),
             _ => None,
         }
+    }
+
+    /// Whether the client lacks an ACL.
+    pub fn is_denial(&self) -> bool {
+        use ErrorCode::*;
+        matches!(
+            self,
+            Self::Broker(
+                TopicAuthorizationFailed
+                    | GroupAuthorizationFailed
+                    | ClusterAuthorizationFailed
+                    | TransactionalIdAuthorizationFailed
+            )
+        )
     }
 }
 
@@ -55,6 +72,8 @@ impl fmt::Display for ClientError {
             }
             Self::BadResponse(reason) => write!(f, "malformed response: {reason}"),
             Self::Aborted => f.write_str("the transaction was aborted"),
+            Self::Authentication { code: None, message } => write!(f, "SSL handshake failed: {message}"),
+            Self::Authentication { message, .. } => f.write_str(message),
         }
     }
 }

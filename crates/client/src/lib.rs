@@ -14,11 +14,12 @@ mod error;
 mod io;
 mod network;
 mod producer;
+mod security;
 
 pub use admin::{Admin, AdminEvent, AdminRequest, AnyCall, Call, CallId, CallOptions, Outcome, Response, Route, calls};
 pub use any::{AnyClient, AnyEvent};
 pub use cluster::{CONTROLLER_ENDPOINT, Cluster, Partition, Topic, TopicPartition};
-pub use config::{Backoff, ClientConfig};
+pub use config::{Backoff, ClientConfig, TlsConfig};
 pub use consumer::{
     Acknowledgement, Assignor, Commit, ConsumedRecord, Consumer, ConsumerConfig, ConsumerEvent, GroupMetadata,
     GroupProtocol, Isolation, OffsetReset, Records,
@@ -30,3 +31,4 @@ pub use producer::{
     Acks, Producer, ProducerConfig, ProducerEvent, Record, SendError, SendId, SendOptions, SendProgress,
     TransactionCall, TransactionError, TransactionState, Undelivered, key_hash,
 };
+pub use security::SecurityConfigError;

@@ -48,6 +48,8 @@ pub(crate) struct RunningApp {
     /// The clients that are actors of their own.
     pub client_actors: SmallMap<ClientId, ActorId>,
     pub is_stopping: bool,
+    /// The application acts for the host's user, so it needs no login and no ACLs.
+    pub acts_for_host: bool,
     /// The last problem that was logged.
     pub last_problem: String,
     pub successor: Option<Arc<dyn AnyAction>>,
@@ -208,6 +210,7 @@ impl Body {
             files,
             client_actors: SmallMap::new(),
             is_stopping: false,
+            acts_for_host: false,
             last_problem: String::new(),
             successor: None,
             process,

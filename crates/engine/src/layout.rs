@@ -167,6 +167,7 @@ pub fn base_config(cluster_id: Uuid, brokers: usize, seed: u64) -> NodeConfig {
         cache_bytes: u64::MAX,
         memory_ceiling_bytes: None,
         seed,
+        secret: Default::default(),
     }
 }
 

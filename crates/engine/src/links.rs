@@ -8,7 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use core::time::Duration;
 use shore_app::ClientId;
 use shore_base::{ConnId, Instant, NodeId, Random, SmallMap};
-use shore_broker::Role;
+use shore_broker::{ListenerId, Peer};
+use shore_client::TlsConfig;
+use shore_wire::security::SecurityProtocol;
 
 use crate::actor::ActorId;
 use crate::event::{Direction, EventId};
@@ -29,7 +31,7 @@ pub(crate) enum Endpoint {
 pub(crate) struct Connection {
     pub node: NodeId,
     /// The listener that the client connected to.
-    pub role: Role,
+    pub listener: ListenerId,
     pub client: Client,
     /// The client has closed its side. The node may not have noticed yet.
     pub is_client_closed: bool,
@@ -50,9 +52,37 @@ pub(crate) enum Client {
     /// The host's own connection. It has no link, so link faults do not affect it.
     Host,
     /// A client outside the world.
-    External { address: String },
+    External(Peer),
     /// An actor or a node of the world. Its connection runs over the links of `link_owner`.
-    Inside { endpoint: Endpoint, local_id: LocalId, link_owner: Endpoint },
+    Inside { endpoint: Endpoint, local_id: LocalId, link_owner: Endpoint, transport: Transport },
+}
+
+/// Whether a client of the world uses TLS. The world only models it: nothing is encrypted.
+#[derive(Clone, Debug)]
+pub(crate) enum Transport {
+    Plaintext,
+    /// With the subject of the client's certificate, if it has one.
+    Tls(Option<String>),
+    /// The client uses what the listener needs.
+    Matching,
+    /// The same, for a client that acts for the host's user.
+    Host,
+}
+
+impl Transport {
+    pub fn of_client(tls: Option<&TlsConfig>) -> Self {
+        tls.map_or(Self::Plaintext, |tls| Self::Tls(tls.subject.clone()))
+    }
+
+    /// Why a client cannot connect to a listener with this protocol.
+    pub fn mismatch(&self, protocol: SecurityProtocol) -> Option<String> {
+        let client = match self {
+            Self::Plaintext if protocol.has_tls() => "does not use TLS",
+            Self::Tls(_) if !protocol.has_tls() => "uses TLS",
+            _ => return None,
+        };
+        Some(format!("the client {client}, but the listener needs security.protocol={protocol}"))
+    }
 }
 
 /// How an actor or a node identifies one of its connections. Each client numbers its connections separately.
@@ -127,11 +157,11 @@ impl Links {
         ConnId(self.next_conn - 1)
     }
 
-    pub fn open(&mut self, (node, role): (NodeId, Role), client: Client) -> ConnId {
+    pub fn open(&mut self, (node, listener): (NodeId, ListenerId), client: Client) -> ConnId {
         let conn = self.new_conn();
         let connection = Connection {
             node,
-            role,
+            listener,
             client,
             is_client_closed: false,
             is_node_closed: false,
@@ -190,7 +220,7 @@ impl Links {
     pub fn is_direct(&self, connection: &Connection) -> bool {
         match connection.client {
             Client::Host => true,
-            Client::External { .. } => !self.has_had_faults,
+            Client::External(_) => !self.has_had_faults,
             Client::Inside { .. } => false,
         }
     }
@@ -324,7 +354,7 @@ impl Connection {
     fn endpoints(&self) -> Option<(Endpoint, Endpoint)> {
         match self.client {
             Client::Host => None,
-            Client::External { .. } => Some((Endpoint::External, Endpoint::Node(self.node))),
+            Client::External(_) => Some((Endpoint::External, Endpoint::Node(self.node))),
             Client::Inside { link_owner, .. } => Some((link_owner, Endpoint::Node(self.node))),
         }
     }

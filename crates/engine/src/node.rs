@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use shore_base::{ConnId, Duration, Instant, Random, WallTime};
-use shore_broker::{ConfigError, Durability, Node, NodeConfig, Role};
+use shore_broker::{ConfigError, Durability, ListenerId, Node, NodeConfig, Role};
 use shore_log::memory::MemoryStore;
 use shore_log::storage::StoreCall;
+use shore_wire::security::SecurityProtocol;
 
 use crate::action::ActionError;
 use crate::disk::{Completion, Disk, DiskFault, ExternalDisk, ModelDisk, Submission};
@@ -103,15 +104,24 @@ impl NodeSlot {
     }
 
     /// The listener at an address, if it is one of this node's.
-    pub fn listener(&self, host: &str, port: u16) -> Option<Role> {
+    pub fn listener(&self, host: &str, port: u16) -> Option<ListenerId> {
         let config = &self.config;
-        let is_own_host =
-            host == config.advertised_host || (host, &*config.advertised_host) == ("127.0.0.1", "localhost");
-        if self.is_broker() && is_own_host && port == config.advertised_port {
-            return Some(Role::Broker);
+        let is_at_address = |listener: &shore_broker::Listener| {
+            let own_host = &*listener.advertised_host;
+            port == listener.advertised_port && (host == own_host || (host, own_host) == ("127.0.0.1", "localhost"))
+        };
+        if let Some(index) = config.listeners().iter().position(is_at_address).filter(|_| self.is_broker()) {
+            return Some(ListenerId::Broker(index as u8));
         }
         let voter = config.voters().into_iter().find(|voter| voter.id == config.node_id)?;
-        ((&*voter.host, voter.port) == (host, port)).then_some(Role::Controller)
+        ((&*voter.host, voter.port) == (host, port)).then_some(ListenerId::Controller)
+    }
+
+    pub fn protocol(&self, listener: ListenerId) -> SecurityProtocol {
+        match listener {
+            ListenerId::Broker(index) => self.config.listeners()[usize::from(index)].protocol,
+            ListenerId::Controller => self.config.controller_listener().1,
+        }
     }
 
     /// Starts the node. Each start has a seed of its own, so it generates new ids. Fails if the config
@@ -120,7 +130,9 @@ impl NodeSlot {
         self.incarnation += 1;
         let mut config = self.config.clone();
         if let Some(address) = self.advertised.clone() {
-            (config.advertised_host, config.advertised_port) = address;
+            let mut listeners = config.listeners();
+            (listeners[0].advertised_host, listeners[0].advertised_port) = address;
+            config.set_listeners(&listeners);
         }
         if self.incarnation > 1 {
             config.seed = Random::stream(config.seed ^ u64::from(self.incarnation), "life").next_u64();
@@ -287,6 +299,7 @@ mod tests {
             cache_bytes: 1 << 20,
             memory_ceiling_bytes: None,
             seed: 1,
+            secret: Default::default(),
         }
     }
 

@@ -28,6 +28,7 @@ pub fn node_config(seed: u64, durability: Durability) -> NodeConfig {
         cache_bytes: 64 << 20,
         memory_ceiling_bytes: None,
         seed,
+        secret: Default::default(),
     }
 }
 

@@ -1,18 +1,19 @@
 //! A cluster and its connections to external clients.
 
 use std::cell::RefCell;
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::rc::Rc;
 
 use bytes::Bytes;
 use js_sys::Uint8Array;
 use shore_app::{HttpRequest, HttpResponse};
 use shore_base::{ConnId, Duration, NodeId, Random, SmallMap, WallTime};
-use shore_broker::Role;
+use shore_broker::{ListenerId, Peer};
 use shore_history::recording::Setup;
 use shore_sim::{Action, ApplicationFailure, LinkAction, ParseActionError, Ticket, World, WorldOutput};
 use shore_web::host::Host;
 use shore_wire::frame::Frame;
+use shore_wire::security::acl::Acl;
 use tsify::Ts;
 use wasm_bindgen::prelude::*;
 
@@ -20,6 +21,7 @@ use crate::clients::ClientEvent;
 use crate::connection::Connection;
 use crate::options::NodeOptions;
 use crate::panics;
+use crate::security::max_login_frame_bytes;
 use crate::store::{Applications, Store};
 use crate::values::{from_js, to_js};
 
@@ -66,6 +68,7 @@ extern "C" {
 pub struct Cluster {
     callbacks: Rc<ClusterCallbacks>,
     pub(crate) state: RefCell<State>,
+    pub(crate) needed_acls: RefCell<BTreeSet<Acl>>,
 }
 
 #[derive(Default)]
@@ -84,10 +87,12 @@ pub struct State {
     connections: SmallMap<u32, Connection>,
     /// Maps the world's connection ids to those of JavaScript.
     connection_ids: SmallMap<ConnId, u32>,
+    /// For each listener. `None` if it needs no login.
+    max_login_frame_bytes: Vec<Option<usize>>,
 }
 
 enum Input {
-    Connect { connection: u32, broker: NodeId, address: String },
+    Connect { connection: u32, broker: NodeId, listener: u8, peer: Peer },
     Receive { connection: u32, bytes: Bytes },
     Disconnect { connection: u32 },
 }
@@ -113,7 +118,7 @@ impl Cluster {
     #[wasm_bindgen(constructor)]
     pub fn new(callbacks: ClusterCallbacks) -> Self {
         panics::install_hook();
-        Self { callbacks: Rc::new(callbacks), state: RefCell::default() }
+        Self { callbacks: Rc::new(callbacks), state: RefCell::default(), needed_acls: RefCell::default() }
     }
 
     /// Starts the nodes on an idle store. `wall` sets the wall clock, in milliseconds since 1970. Fails if an option is
@@ -129,7 +134,9 @@ impl Cluster {
         let options: NodeOptions = from_js(options)?;
         let has_seed = options.seed.is_some();
         let is_sealed = options.is_sealed;
+        let is_audited = options.is_audited;
         let nodes = options.node_configs(&store)?;
+        self.state.borrow_mut().max_login_frame_bytes = nodes.last().map(max_login_frame_bytes).unwrap_or_default();
         if is_sealed {
             let seed = nodes[0].seed;
             let wall = WallTime::from_millis(wall as i64);
@@ -141,6 +148,9 @@ impl Cluster {
         let mut world = World::new(nodes[0].seed);
         world.set_wall(WallTime::from_millis(wall as i64));
         world.load_applications(applications.0);
+        if is_audited {
+            world.audit_access();
+        }
         // In-process links have no latency.
         let no_latency = LinkAction::SetLatency { of: None, latency: Duration::ZERO, jitter: Duration::ZERO };
         world.act(Action::Link(no_latency))?;
@@ -276,13 +286,15 @@ impl Cluster {
 
     /// Drops the nodes, their connections and all queued input. The store is left as it is.
     pub fn kill(&self) {
+        self.collect_needed_acls();
         self.state.take();
     }
 
-    /// Opens a connection to a broker. `address` is the client's address. The caller assigns connection ids and never
-    /// reuses one.
-    pub fn connect(&self, connection: u32, broker: i32, address: String) {
-        self.state.borrow_mut().inputs.push(Input::Connect { connection, broker: NodeId(broker), address });
+    /// Opens a connection to the listener of a broker with this index. `address` is the client's address, and `subject`
+    /// is that of its verified certificate. The caller assigns connection ids and never reuses one.
+    pub fn connect(&self, connection: u32, broker: i32, listener: u8, address: &str, subject: Option<String>) {
+        let peer = Peer { certificate: subject, ..Peer::outside(address) };
+        self.state.borrow_mut().inputs.push(Input::Connect { connection, broker: NodeId(broker), listener, peer });
     }
 
     /// Receives a chunk of a client's byte stream. It need not end at a frame boundary.
@@ -376,11 +388,12 @@ impl State {
 
     fn process_input(&mut self, input: Input) {
         match input {
-            Input::Connect { connection, broker, address } => {
+            Input::Connect { connection, broker, listener, peer } => {
                 let Some(host) = &mut self.host else { return };
-                let conn = host.world().connect_client((broker, Role::Broker), &address);
+                let conn = host.world().connect_client((broker, ListenerId::Broker(listener)), peer);
+                let max_login_frame_bytes = self.max_login_frame_bytes[usize::from(listener)];
                 self.connection_ids.insert(conn, connection);
-                self.connections.insert(connection, Connection::new(conn));
+                self.connections.insert(connection, Connection::new(conn, max_login_frame_bytes));
             }
             Input::Receive { connection, bytes } => {
                 self.update(connection, |client, host| client.receive(bytes, host.world()));

@@ -1,14 +1,17 @@
 //! Parses the command line of `npx kafka-shore` for `js/src/cli.ts`.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use shore_broker::Durability;
-use shore_cli::{ErrorKind, Host};
+use shore_cli::{ClientFiles, ClientSettings, ErrorKind, Host};
+use shore_wire::security::SecurityProtocol;
+use shore_wire::security::sasl::Mechanism;
 use tsify::{Ts, Tsify};
 use wasm_bindgen::prelude::*;
 
-use crate::values::to_js;
+use crate::values::{from_js, to_js};
 
 #[wasm_bindgen(js_name = parseCommandLine)]
 pub fn parse_command_line(args: Vec<String>) -> Ts<Command> {
@@ -54,6 +57,13 @@ pub struct ServeOptions {
     allowed_hosts: Vec<String>,
     http_port: Option<u16>,
     http_credentials: Option<HttpCredentials>,
+    protects_all_http_ports: bool,
+    /// Names and passwords.
+    users: Vec<(String, String)>,
+    client_certificates: Vec<String>,
+    tls_cert: Option<String>,
+    tls_key: Option<String>,
+    tls_ca: Option<String>,
 }
 
 #[derive(Serialize, Tsify)]
@@ -65,12 +75,14 @@ struct HttpCredentials {
 impl From<shore_cli::ServeOptions> for ServeOptions {
     fn from(options: shore_cli::ServeOptions) -> Self {
         let credentials = options.http_credentials;
+        let text_of = |path: PathBuf| path.display().to_string();
+        let (tls_cert, tls_key) = options.tls_files.certificate_and_key.unzip();
         Self {
             port: options.port,
             listen: options.listen.first().map(ToString::to_string).or(options.listen_name),
             advertise: options.advertise,
             broker_count: (!options.brokers.is_empty()).then_some(options.brokers.len() as u16),
-            data: options.data.map(|path| path.display().to_string()),
+            data: options.data.map(text_of),
             durability: match options.durability {
                 Durability::Memory => "memory",
                 Durability::Written => "written",
@@ -86,6 +98,52 @@ impl From<shore_cli::ServeOptions> for ServeOptions {
             allowed_hosts: options.allowed_hosts,
             http_port: options.http_port,
             http_credentials: credentials.map(|given| HttpCredentials { user: given.user, password: given.password }),
+            protects_all_http_ports: options.protects_all_http_ports,
+            users: options.users.into_iter().map(|(name, password)| (name, password.expose().to_owned())).collect(),
+            client_certificates: options.client_certificates,
+            tls_cert: tls_cert.map(text_of),
+            tls_key: tls_key.map(text_of),
+            tls_ca: options.tls_files.ca.map(text_of),
         }
     }
+}
+
+/// The settings that `shore serve` prints for the clients of a listener.
+#[wasm_bindgen(js_name = describeClientSettings)]
+pub fn describe_client_settings(listener: Ts<SecuredListener>) -> Result<Ts<DescribedSettings>, String> {
+    let listener: SecuredListener = from_js(listener)?;
+    let mechanisms: Vec<_> = listener.mechanisms.iter().filter_map(|name| Mechanism::from_name(name).ok()).collect();
+    let settings = ClientSettings {
+        brokers: listener.brokers,
+        protocol: SecurityProtocol::from_name(&listener.protocol).ok_or("there is no such protocol")?,
+        files: ClientFiles { ca: listener.ca.map(PathBuf::from), keystore: listener.keystore.map(PathBuf::from) },
+        mechanism: ClientSettings::choose_mechanism(&mechanisms),
+        user: listener.user.as_deref().unwrap_or("USER"),
+    };
+    let properties = settings.java(listener.password.as_deref()).join("\n") + "\n";
+    Ok(to_js(&DescribedSettings { text: settings.describe(), properties }))
+}
+
+#[derive(Deserialize, Tsify)]
+pub struct SecuredListener {
+    brokers: Vec<String>,
+    protocol: String,
+    mechanisms: Vec<String>,
+    #[tsify(optional)]
+    user: Option<String>,
+    #[tsify(optional)]
+    password: Option<String>,
+    /// The path of a PEM file, like `keystore`.
+    #[tsify(optional)]
+    ca: Option<String>,
+    #[tsify(optional)]
+    keystore: Option<String>,
+}
+
+#[derive(Serialize, Tsify)]
+pub struct DescribedSettings {
+    /// For the log, without the password.
+    text: String,
+    /// The file for `--command-config`.
+    properties: String,
 }

@@ -22,6 +22,8 @@ pub struct Connection {
     in_flight: VecDeque<Request>,
     in_flight_bytes: usize,
     is_muted: bool,
+    /// Set until the client has logged in. Only one frame is in flight until then, because the next may follow the login.
+    max_login_frame_bytes: Option<usize>,
 }
 
 struct Request {
@@ -30,13 +32,14 @@ struct Request {
 }
 
 impl Connection {
-    pub fn new(conn: ConnId) -> Self {
+    pub fn new(conn: ConnId, max_login_frame_bytes: Option<usize>) -> Self {
         Self {
             conn,
             splitter: FrameSplitter::new(MAX_REQUEST_BYTES),
             in_flight: VecDeque::new(),
             in_flight_bytes: 0,
             is_muted: false,
+            max_login_frame_bytes,
         }
     }
 
@@ -65,9 +68,14 @@ impl Connection {
 
     /// Passes complete requests to the world.
     fn forward(&mut self, world: &mut World) -> Result<(), String> {
+        self.max_login_frame_bytes.take_if(|_| world.is_authenticated(self.conn));
         while self.has_room() {
-            let Some(frame) = self.splitter.next().map_err(|error| error.to_string())? else { break };
-            let request = Request { bytes: frame.len(), expects_response: !is_fire_and_forget(&frame) };
+            let Some(frame) = self.splitter.next().map_err(|error| error.to_string())? else {
+                return self.check_incomplete_frame();
+            };
+            // A frame of a login can be a bare SASL token, which has no header.
+            let expects_response = self.max_login_frame_bytes.is_some() || !is_fire_and_forget(&frame);
+            let request = Request { bytes: frame.len(), expects_response };
             // A request without a response is done when the request before it is done, or at once.
             if request.expects_response || !self.in_flight.is_empty() {
                 self.in_flight_bytes += request.bytes;
@@ -78,8 +86,19 @@ impl Connection {
         Ok(())
     }
 
+    /// The node checks the size of complete frames.
+    fn check_incomplete_frame(&self) -> Result<(), String> {
+        match self.max_login_frame_bytes {
+            Some(max) if self.splitter.buffered() > max => {
+                Err(format!("a frame before the login exceeds {max} bytes (sasl.server.max.receive.size)"))
+            }
+            _ => Ok(()),
+        }
+    }
+
     fn has_room(&self) -> bool {
-        self.in_flight.len() < MAX_IN_FLIGHT && self.in_flight_bytes < MAX_IN_FLIGHT_BYTES
+        let max_in_flight = if self.max_login_frame_bytes.is_some() { 1 } else { MAX_IN_FLIGHT };
+        self.in_flight.len() < max_in_flight && self.in_flight_bytes < MAX_IN_FLIGHT_BYTES
     }
 
     fn pop(&mut self) {

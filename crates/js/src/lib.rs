@@ -9,6 +9,7 @@ mod explore;
 mod options;
 mod panics;
 mod remote;
+mod security;
 mod store;
 mod tool;
 mod values;

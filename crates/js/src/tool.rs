@@ -6,7 +6,7 @@ use bytes::Bytes;
 use js_sys::{Function, Uint8Array};
 use serde::Serialize;
 use serde_bytes::ByteBuf;
-use shore_base::{ConnId, Instant, WallTime};
+use shore_base::{Collect, ConnId, Instant, WallTime};
 use shore_client::{ClientConfig, Input, Output};
 use shore_tools::rest::http::Access;
 use shore_tools::rest::{Credentials, HttpRequest};
@@ -16,6 +16,7 @@ use shore_wire::frame::FrameSplitter;
 use tsify::{Ts, Tsify};
 use wasm_bindgen::prelude::*;
 
+use crate::options::read_secret;
 use crate::values::to_js;
 
 #[wasm_bindgen]
@@ -29,13 +30,31 @@ pub struct ToolProcess {
 
 #[derive(Serialize, Tsify)]
 #[serde(tag = "type", rename_all = "camelCase")]
+#[tsify(missing_as_null, hashmap_as_object)]
 pub enum ToolOutput {
-    Dial { socket: u32, host: String, port: u16 },
-    Send { socket: u32, bytes: ByteBuf },
-    Close { socket: u32 },
-    Stdout { bytes: ByteBuf },
-    Stderr { bytes: ByteBuf },
-    Exit { status: u8 },
+    /// With TLS, `tls` has the client's `ssl.*` configs.
+    Dial {
+        socket: u32,
+        host: String,
+        port: u16,
+        tls: Option<BTreeMap<String, String>>,
+    },
+    Send {
+        socket: u32,
+        bytes: ByteBuf,
+    },
+    Close {
+        socket: u32,
+    },
+    Stdout {
+        bytes: ByteBuf,
+    },
+    Stderr {
+        bytes: ByteBuf,
+    },
+    Exit {
+        status: u8,
+    },
 }
 
 const MAX_RESPONSE_BYTES: usize = 1 << 30;
@@ -57,9 +76,16 @@ pub fn check_http_sender(
 
 #[wasm_bindgen]
 impl ToolProcess {
-    /// Returns `undefined` if there is no such tool. `read_file` returns bytes or throws.
-    pub fn start(name: &str, words: Vec<String>, is_interactive: bool, read_file: &Function) -> Option<Self> {
-        let client = ClientConfig { seed: entropy(), ..ClientConfig::default() };
+    /// Returns `undefined` if there is no such tool. `read_file` returns bytes or throws. `secret` has 32 random bytes.
+    pub fn start(
+        name: &str,
+        words: Vec<String>,
+        is_interactive: bool,
+        read_file: &Function,
+        secret: &[u8],
+    ) -> Option<Self> {
+        let secret = read_secret(secret).expect("the caller passes 32 bytes");
+        let client = ClientConfig { seed: entropy(), secret, ..ClientConfig::default() };
         let environment = Environment {
             now: now(),
             wall: WallTime::from_millis(js_sys::Date::now() as i64),
@@ -119,6 +145,13 @@ impl ToolProcess {
         }
     }
 
+    /// Reports that the TLS handshake of a socket has failed.
+    pub fn refused(&mut self, socket: u32, reason: String) {
+        if let Some((client, conn, _)) = self.sockets.remove(&socket) {
+            self.process.handle(now(), client, Input::Refused { conn, reason });
+        }
+    }
+
     #[wasm_bindgen(js_name = wantsInput)]
     pub fn wants_input(&self) -> bool {
         self.process.wants_input()
@@ -165,10 +198,13 @@ impl ToolProcess {
             self.sockets.iter().find(|(_, socket)| (socket.0, socket.1) == (client, conn)).map(|(number, _)| *number)
         };
         match output {
-            Output::Dial { conn, host, port } => {
+            Output::Dial { conn, host, port, tls } => {
                 self.last_socket += 1;
                 self.sockets.insert(self.last_socket, (client, conn, FrameSplitter::new(MAX_RESPONSE_BYTES)));
-                Some(ToolOutput::Dial { socket: self.last_socket, host, port })
+                let tls = tls.map(|tls| {
+                    tls.properties.iter().map(|(name, value)| (name.clone(), value.expose().to_owned())).collect_map()
+                });
+                Some(ToolOutput::Dial { socket: self.last_socket, host, port, tls })
             }
             Output::Send { conn, frame } => {
                 Some(ToolOutput::Send { socket: find(conn)?, bytes: ByteBuf::from(frame.into_bytes()) })

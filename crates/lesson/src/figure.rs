@@ -22,6 +22,16 @@ pub enum Figure {
     Schemas,
     /// The Flow view.
     Flow(FlowFocus),
+    Security(SecurityPart),
+}
+
+/// A table of the Security screen.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum SecurityPart {
+    Listeners,
+    Users,
+    Acls,
+    Quotas,
 }
 
 /// What the Flow view shows: the cluster, or the application with an id.
@@ -66,6 +76,7 @@ pub(crate) fn is_part(name: &str) -> bool {
     ["lost", "retry", "log", "response", "deleted", "oldest", "active", "stream-time", "arrival", "dropped"]
         .contains(&name)
         || ["plain", "avro", "protobuf", "json", "compatibility", "difference", "rejection"].contains(&name)
+        || ["listeners", "users", "acls", "quotas"].contains(&name)
         || ApiKey::ALL.iter().any(|api| api.name() == name)
 }
 
@@ -80,6 +91,10 @@ impl Figure {
             ["flow", id, "time"] => Ok(Some(Self::Flow(FlowFocus::Time(id.to_owned(), 0)))),
             ["flow", id, "tasks"] => Ok(Some(Self::Flow(FlowFocus::Tasks(id.to_owned())))),
             ["schemas"] => Ok(Some(Self::Schemas)),
+            ["security", "listeners"] => Ok(Some(Self::Security(SecurityPart::Listeners))),
+            ["security", "users"] => Ok(Some(Self::Security(SecurityPart::Users))),
+            ["security", "acls"] => Ok(Some(Self::Security(SecurityPart::Acls))),
+            ["security", "quotas"] => Ok(Some(Self::Security(SecurityPart::Quotas))),
             ["rebalances"] => Ok(Some(Self::Rebalances)),
             ["assignment", group] => Ok(Some(Self::Assignment(group.to_owned()))),
             ["segments", topic] => Ok(Some(Self::Segments(topic.to_owned()))),
@@ -88,7 +103,7 @@ impl Figure {
             ["sequence", ref options @ ..] => Ok(Some(Self::Sequence(SequenceFilter::parse(options)?))),
             _ => Err(
                 "write none, flow, rebalances, schemas, \"assignment GROUP\", \"segments TOPIC\", \"bytes TOPIC\", \
-                      \"subject NAME\" or \"sequence from=shop api=Produce last=3\""
+                      \"subject NAME\", \"security acls\" or \"sequence from=shop api=Produce last=3\""
                     .to_owned(),
             ),
         }

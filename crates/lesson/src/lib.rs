@@ -36,7 +36,7 @@ mod topologies;
 
 pub use client_settings::{ClientSettings, Library, Spelling};
 pub use course::{Chapter, Course, CourseError, Entry, Question, Term};
-pub use figure::{Figure, FlowFocus, SequenceFilter};
+pub use figure::{Figure, FlowFocus, SecurityPart, SequenceFilter};
 pub use kind::Kind;
 pub use lesson::{ConfigNote, Header, Lesson, LessonText, StepText, TaskText, split_detail};
 pub use play::{NotPermitted, Page, Play, Progress, ProgressReport, Solver};

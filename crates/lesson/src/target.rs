@@ -114,7 +114,10 @@ impl Drawer {
 }
 
 /// Buttons and fields that a task can highlight, as `control:NAME`.
-const BUTTONS: [&str; 26] = [
+const BUTTONS: [&str; 29] = [
+    "add-acl",
+    "add-user",
+    "add-quota",
     "add-connector",
     "sql",
     "add-producer",

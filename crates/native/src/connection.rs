@@ -2,16 +2,16 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::net::{Shutdown, SocketAddr};
+use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use mio::net::TcpStream;
 use shore_wire::frame::is_fire_and_forget;
 
 use crate::buffers::Buffers;
 use crate::inbound::{Inbound, Progress, ReadError};
 use crate::outbound::Outbound;
+use crate::stream::Stream;
 
 /// Backpressure: reading pauses while a connection has this many requests in flight.
 const MAX_IN_FLIGHT: usize = 100;
@@ -25,7 +25,7 @@ const READ_BUDGET_BYTES: usize = 4 << 20;
 pub const FIRST_REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub struct Connection {
-    pub socket: TcpStream,
+    pub stream: Stream,
     pub peer: SocketAddr,
     inbound: Inbound,
     outbound: Outbound,
@@ -48,9 +48,9 @@ enum FirstRequest {
 }
 
 impl Connection {
-    pub fn new(socket: TcpStream, peer: SocketAddr, max_frame: usize, now: Instant) -> Self {
+    pub fn new(stream: Stream, peer: SocketAddr, max_frame: usize, now: Instant) -> Self {
         Self {
-            socket,
+            stream,
             peer,
             inbound: Inbound::new(max_frame),
             outbound: Outbound::default(),
@@ -63,6 +63,15 @@ impl Connection {
         }
     }
 
+    /// Limits the connection to one frame of this size at a time. `None` lifts the limit, after the login.
+    pub fn set_login_limit(&mut self, max_frame: Option<usize>) {
+        self.inbound.max_login_frame = max_frame;
+    }
+
+    pub fn is_logging_in(&self) -> bool {
+        self.inbound.max_login_frame.is_some()
+    }
+
     /// Passes as many requests to `handle` as the limits allow. Call it again while [`Connection::has_more_to_read`].
     pub fn receive(&mut self, buffers: &Buffers, now: Instant, mut handle: impl FnMut(Bytes)) -> Result<(), ReadError> {
         let mut budget = READ_BUDGET_BYTES;
@@ -72,13 +81,14 @@ impl Connection {
                 budget = budget.saturating_sub(frame.len() + 4);
                 self.last_active = now;
                 self.first_request = FirstRequest::Complete;
-                self.in_flight.begin(&frame);
+                // A bare SASL token can look like anything, and always has a response.
+                self.in_flight.begin(frame.len(), self.is_logging_in() || !is_fire_and_forget(&frame));
                 handle(frame);
             }
             if self.inbound.has_ready() || !self.can_receive() || !self.readable || self.is_read_closed || budget == 0 {
                 return Ok(());
             }
-            match self.inbound.read(&mut self.socket, buffers)? {
+            match self.inbound.read(&mut self.stream, buffers)? {
                 Progress::Some if matches!(self.first_request, FirstRequest::NotStarted) => {
                     self.first_request = FirstRequest::Started(now)
                 }
@@ -95,8 +105,9 @@ impl Connection {
     }
 
     fn can_receive(&self) -> bool {
+        let max_in_flight = if self.is_logging_in() { 1 } else { MAX_IN_FLIGHT };
         self.outbound.bytes() < MAX_UNSENT_BYTES
-            && self.in_flight.requests.len() < MAX_IN_FLIGHT
+            && self.in_flight.requests.len() < max_in_flight
             && self.in_flight.bytes < MAX_IN_FLIGHT_BYTES
     }
 
@@ -108,9 +119,9 @@ impl Connection {
 
     /// Sends as much as the socket accepts.
     pub fn send(&mut self, now: Instant) -> io::Result<()> {
-        if self.writable && self.outbound.bytes() > 0 {
+        if self.writable && self.has_unsent() {
             let before = self.outbound.bytes();
-            self.writable = self.outbound.write(&mut self.socket)?;
+            self.writable = self.outbound.write(&mut self.stream)?;
             if self.outbound.bytes() < before {
                 self.last_active = now;
             }
@@ -118,11 +129,13 @@ impl Connection {
         Ok(())
     }
 
+    fn has_unsent(&self) -> bool {
+        self.outbound.bytes() > 0 || self.stream.has_unsent()
+    }
+
     /// Whether the client has closed its side and has received all responses.
     pub fn is_done(&self) -> bool {
-        self.is_read_closed
-            && !self.inbound.has_ready()
-            && (self.in_flight.requests.is_empty() && self.outbound.bytes() == 0)
+        self.is_read_closed && !self.inbound.has_ready() && self.in_flight.requests.is_empty() && !self.has_unsent()
     }
 
     /// The reason to close the connection, if the client has exceeded a time limit. The reason is empty if it is not
@@ -151,11 +164,15 @@ impl Connection {
     pub fn request_bytes(&self) -> BufferedBytes {
         let in_flight = self.in_flight.bytes;
         let incomplete = self.inbound.incomplete_bytes();
-        BufferedBytes { in_flight, incomplete, unsent: self.outbound.bytes() }
+        let unsent = self.outbound.bytes();
+        if self.is_logging_in() {
+            return BufferedBytes { logins: in_flight + incomplete, unsent, ..BufferedBytes::default() };
+        }
+        BufferedBytes { in_flight, incomplete, unsent, logins: 0 }
     }
 
     pub fn close(self, buffers: &Buffers) {
-        let _ = self.socket.shutdown(Shutdown::Both);
+        self.stream.close();
         self.inbound.release(buffers);
     }
 }
@@ -169,6 +186,8 @@ pub struct BufferedBytes {
     pub incomplete: usize,
     /// Responses that the client has not read yet.
     pub unsent: usize,
+    /// The requests of clients that have not logged in. They count separately, so that they cannot displace others.
+    pub logins: usize,
 }
 
 impl BufferedBytes {
@@ -177,6 +196,7 @@ impl BufferedBytes {
         self.in_flight = self.in_flight + after.in_flight - before.in_flight;
         self.incomplete = self.incomplete + after.incomplete - before.incomplete;
         self.unsent = self.unsent + after.unsent - before.unsent;
+        self.logins = self.logins + after.logins - before.logins;
     }
 }
 
@@ -193,8 +213,8 @@ struct Request {
 }
 
 impl InFlight {
-    fn begin(&mut self, frame: &[u8]) {
-        let request = Request { bytes: frame.len(), expects_response: !is_fire_and_forget(frame) };
+    fn begin(&mut self, bytes: usize, expects_response: bool) {
+        let request = Request { bytes, expects_response };
         // The node does not report when it has finished an acks=0 request. So such a request counts as in flight only
         // while an earlier request does.
         if request.expects_response || !self.requests.is_empty() {
@@ -237,7 +257,8 @@ mod tests {
         let (socket, address) = listener.accept().unwrap();
         socket.set_nonblocking(true).unwrap();
         let now = Instant::now();
-        let mut connection = Connection::new(TcpStream::from_std(socket), address, 1 << 20, now);
+        let mut connection =
+            Connection::new(Stream::new(mio::net::TcpStream::from_std(socket), None), address, 1 << 20, now);
         let mut send = |bytes: &[u8], at: Instant, connection: &mut Connection| {
             peer.write_all(bytes).unwrap();
             connection.readable = true;
@@ -262,10 +283,10 @@ mod tests {
         let acks_1 = produce(1);
         let acks_0 = produce(0);
         let mut in_flight = InFlight::default();
-        in_flight.begin(&acks_0);
+        in_flight.begin(acks_0.len(), !is_fire_and_forget(&acks_0));
         assert!(in_flight.requests.is_empty());
         for frame in [&acks_1, &acks_0, &acks_0, &acks_1] {
-            in_flight.begin(frame);
+            in_flight.begin(frame.len(), !is_fire_and_forget(frame));
         }
         in_flight.end();
         assert_eq!(in_flight.requests.len(), 1);

@@ -64,6 +64,10 @@ impl Directory {
         &self.path
     }
 
+    pub fn is_of_apache_kafka(&self) -> bool {
+        self.path.join("meta.properties").exists()
+    }
+
     /// Returns the location of a node's files. A new directory gets the cluster id `new_id`.
     pub fn owner(&self, new_id: Uuid, node_id: NodeId) -> Result<Owner, Failure> {
         if let Some(text) = self.read_meta_properties()? {

@@ -21,6 +21,9 @@ const MAX_ALLOCATION_FACTOR: usize = 16;
 
 pub struct Inbound {
     max_frame: usize,
+    /// Set until the client has logged in. Frames then have this limit, and are read one at a time, because the next one
+    /// may follow the login.
+    pub max_login_frame: Option<usize>,
     /// An incomplete frame.
     partial: Option<PartialFrame>,
     /// Complete frames. Nothing more is read while there are any.
@@ -50,6 +53,7 @@ pub enum Progress {
 #[derive(Debug)]
 pub enum ReadError {
     Length(i32),
+    LoginLength(usize),
     Http,
     Tls,
     Io(io::Error),
@@ -59,8 +63,13 @@ impl fmt::Display for ReadError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Length(len) => write!(f, "the client announced a request of {len} bytes"),
+            Self::LoginLength(len) => {
+                write!(f, "the client announced {len} bytes before its login (sasl.server.max.receive.size)")
+            }
             Self::Http => f.write_str("the client speaks HTTP, not Kafka's protocol"),
-            Self::Tls => f.write_str("the client speaks TLS, but the listener is PLAINTEXT"),
+            Self::Tls => {
+                f.write_str("the client speaks TLS, but the listener does not; turn it off in the client, or use --tls")
+            }
             Self::Io(error) => write!(f, "{error}"),
         }
     }
@@ -68,7 +77,14 @@ impl fmt::Display for ReadError {
 
 impl Inbound {
     pub fn new(max_frame: usize) -> Self {
-        Self { max_frame, partial: None, ready: VecDeque::new(), read_size: MIN_BUFFER_SIZE, last_large_frame: 0 }
+        Self {
+            max_frame,
+            max_login_frame: None,
+            partial: None,
+            ready: VecDeque::new(),
+            read_size: MIN_BUFFER_SIZE,
+            last_large_frame: 0,
+        }
     }
 
     pub fn take(&mut self) -> Option<Bytes> {
@@ -109,7 +125,9 @@ impl Inbound {
                 Ok(Progress::End)
             }
             Ok(count) => {
-                self.adapt_read_size(count, end - filled);
+                if self.max_login_frame.is_none() {
+                    self.adapt_read_size(count, end - filled);
+                }
                 self.split_frames(buffer, filled + count, buffers)?;
                 Ok(Progress::Some)
             }
@@ -132,9 +150,10 @@ impl Inbound {
     fn read_end(&self, buffer: &[u8], filled: usize) -> usize {
         let frame = match length_at(buffer, 0, filled) {
             Some(len) => 4 + len as usize,
+            None if self.max_login_frame.is_some() => 4,
             None => self.last_large_frame,
         };
-        if frame >= LARGE_FRAME_SIZE { frame.min(buffer.len()) } else { buffer.len() }
+        if frame >= LARGE_FRAME_SIZE || self.max_login_frame.is_some() { frame.min(buffer.len()) } else { buffer.len() }
     }
 
     fn adapt_read_size(&mut self, count: usize, requested: usize) {
@@ -151,6 +170,9 @@ impl Inbound {
         let mut start = 0;
         while let Some(len) = length_at(&buffer, start, filled) {
             let len = check_length(len, &buffer[start..start + 4], self.max_frame)?;
+            if self.max_login_frame.is_some_and(|max| len > max) {
+                return Err(ReadError::LoginLength(len));
+            }
             if filled - start < 4 + len {
                 break;
             }
@@ -267,11 +289,31 @@ mod tests {
     }
 
     #[test]
+    fn before_the_login_frames_are_small_and_read_one_at_a_time() {
+        let bytes = stream(&[vec![1; 10], vec![2; 11], vec![3; 11]]);
+        let mut socket = ChunkedSocket { bytes: &bytes, chunk_size: usize::MAX };
+        let mut inbound = Inbound::new(100);
+        let mut next = |limit| {
+            inbound.max_login_frame = limit;
+            while !inbound.has_ready() {
+                inbound.read(&mut socket, &Buffers::default())?;
+            }
+            Ok(std::iter::from_fn(|| inbound.take()).count())
+        };
+        assert!(matches!(next(Some(10)), Ok(1)));
+        assert!(matches!(next(Some(11)), Ok(1)));
+        assert!(matches!(next(Some(10)), Err(ReadError::LoginLength(11))));
+    }
+
+    #[test]
     fn other_protocols_and_bad_lengths_are_rejected_at_once() {
         let cases: [(&[u8], &str); 6] = [
             (b"GET / HTTP/1.1\r\n", "the client speaks HTTP, not Kafka's protocol"),
             (b"POST /x", "the client speaks HTTP, not Kafka's protocol"),
-            (&[0x16, 0x03, 0x01, 0x02, 0x00], "the client speaks TLS, but the listener is PLAINTEXT"),
+            (
+                &[0x16, 0x03, 0x01, 0x02, 0x00],
+                "the client speaks TLS, but the listener does not; turn it off in the client, or use --tls",
+            ),
             (&[0xff; 8], "the client announced a request of -1 bytes"),
             (&[0x7f, 0xff, 0xff, 0xff], "the client announced a request of 2147483647 bytes"),
             (&[0, 0, 4, 1], "the client announced a request of 1025 bytes"),

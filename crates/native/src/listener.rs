@@ -9,8 +9,8 @@ use mio::net::TcpListener;
 const MAX_RETRIES: usize = 20;
 
 /// Listens on the same port of all addresses. Without addresses, listens on 127.0.0.1 and, if the machine has it, on
-/// ::1.
-pub fn listen(addresses: &[IpAddr], port: u16) -> Result<Vec<TcpListener>, String> {
+/// ::1. Errors name `option` as the way to choose another port.
+pub fn listen(addresses: &[IpAddr], port: u16, option: &str) -> Result<Vec<TcpListener>, String> {
     let mut result = try_listen(addresses, port);
     for _ in 0..MAX_RETRIES {
         match &result {
@@ -21,11 +21,14 @@ pub fn listen(addresses: &[IpAddr], port: u16) -> Result<Vec<TcpListener>, Strin
         }
     }
     result.map_err(|(address, error)| match error.kind() {
-        ErrorKind::AddrInUse => format!("port {} is in use; choose another with --port", address.port()),
+        ErrorKind::AddrInUse => format!("port {} is in use; choose another with {option}", address.port()),
         ErrorKind::PermissionDenied => {
-            format!("port {} needs more privileges; choose one above 1023 with --port", address.port())
+            format!("port {} needs more privileges; choose one above 1023 with {option}", address.port())
         }
-        ErrorKind::AddrNotAvailable => format!("--listen {} is not an address of this machine", address.ip()),
+        ErrorKind::AddrNotAvailable => {
+            let option = if option.starts_with("--config") { option } else { "--listen" };
+            format!("{option} {} is not an address of this machine", address.ip())
+        }
         _ => format!("cannot listen on {address}: {error}"),
     })
 }

@@ -22,9 +22,15 @@ mod join;
 mod listener;
 mod outbound;
 mod peer;
+mod ports;
+mod private_directory;
+mod security;
 mod serve;
 mod store;
+mod stream;
 mod supervisor;
+#[cfg_attr(not(feature = "tls"), path = "no_tls.rs")]
+mod tls;
 mod tool;
 
 #[global_allocator]
@@ -61,7 +67,7 @@ fn main() -> ExitCode {
             ExitCode::from,
         );
     }
-    match Cli::parse().command {
+    match Cli::try_parse().unwrap_or_else(|error| shore_cli::hide_password(error, &words).exit()).command {
         None => print(Cli::command().render_help().to_string().as_bytes()),
         Some(Command::Completions { shell }) => {
             // `generate` panics if it cannot write, as in `shore completions bash | head`.

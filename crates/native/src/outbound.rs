@@ -42,7 +42,10 @@ impl Outbound {
             }
         }
         self.slices.clear();
-        Ok(true)
+        match socket.flush() {
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(false),
+            result => result.map(|()| true),
+        }
     }
 
     fn advance(&mut self, mut written: usize) {

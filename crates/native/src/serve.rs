@@ -11,7 +11,7 @@ use std::time::Duration;
 use mio::Poll;
 use shore_base::{Instant, NodeId, Random, Uuid};
 use shore_broker::{
-    CONTROLLERS, Node, NodeAddress, NodeConfig, Role, check_static_configs, default_configs, node_directory,
+    CONTROLLERS, ListenerId, Node, NodeAddress, NodeConfig, Role, check_static_configs, default_configs, node_directory,
 };
 use shore_cli::ServeOptions;
 use shore_client::calls::NewTopic;
@@ -19,6 +19,7 @@ use shore_sim::layout::{FIRST_BROKER, choose_controllers, fixed_node_configs};
 use shore_sim::{CONNECT_SERVICE, Disk, World};
 use shore_tools::rest::Credentials;
 use shore_tools::rest::http::Access;
+use shore_wire::security::Secret;
 
 use crate::actions::Actions;
 use crate::application_files::ApplicationFiles;
@@ -27,8 +28,10 @@ use crate::directory::{Directory, Owner};
 use crate::host::{Host, Limits, Listeners, Resources};
 use crate::http::{Http, Service};
 use crate::join::ExternalCluster;
+use crate::ports::{self, Port};
+use crate::security::{self, Security};
 use crate::store::Store;
-use crate::{clock, join, listener, log_line, supervisor};
+use crate::{clock, join, log_line, supervisor};
 
 /// The default node id.
 pub const NODE: NodeId = FIRST_BROKER;
@@ -38,13 +41,8 @@ const DEFAULT_LIMITS: [(&str, &str); 3] =
     [("connections.max.idle.ms", "600000"), ("max.connections", "10000"), ("queued.max.request.bytes", "268435456")];
 
 /// Configs that `--config` rejects, and the option to use instead.
-const UNSUPPORTED_CONFIGS: [(&str, &str); 5] = [
-    ("advertised.listeners", "--advertise"),
-    ("listeners", "--port and --listen"),
-    ("log.dir", "--data"),
-    ("log.dirs", "--data"),
-    ("metadata.log.dir", "--data"),
-];
+const UNSUPPORTED_CONFIGS: [(&str, &str); 3] =
+    [("log.dir", "--data"), ("log.dirs", "--data"), ("metadata.log.dir", "--data")];
 
 /// Why the process ends with an error.
 #[derive(Debug)]
@@ -91,16 +89,9 @@ pub fn run(options: &ServeOptions) -> Result<(), Failure> {
     let (cluster, listeners) = Cluster::open(options, directory, &brokers)?;
     let credentials = options.http_credentials.clone().unwrap_or_else(|| Credentials {
         user: "shore".to_owned(),
-        password: format!("{:016x}{:016x}", random_seed(), random_seed()),
+        password: random_secret().0[..16].iter().map(|byte| format!("{byte:02x}")).collect(),
     });
     let mut resources = open_resources(options, &cluster, listeners, limits, &credentials)?;
-    let mut listen_addresses = options.listen.iter().chain([&options.http_listen]);
-    if let Some(public_address) = listen_addresses.find(|address| !address.is_loopback()) {
-        log_line(format_args!(
-            "listening on {public_address} without authentication or encryption: \
-             everybody who can connect can read and write"
-        ));
-    }
     let nodes = cluster.node_configs(options, configs)?;
     for node in &nodes {
         Node::new(node.clone(), Instant::ZERO, clock::wall()).map_err(|error| Failure::Usage(error.into()))?;
@@ -109,7 +100,13 @@ pub fn run(options: &ServeOptions) -> Result<(), Failure> {
         directory.save_brokers(&cluster.broker_ids())?;
     }
 
-    let ready_line = ready_line(options, &cluster, &resources.http, &credentials);
+    // Apache Kafka refuses a log directory with a folder that is not a partition.
+    let own_directory = directory.filter(|directory| !directory.is_of_apache_kafka()).map(Directory::path);
+    let broker = nodes.last().expect("a cluster has a broker");
+    resources.security = Security::new(options, &cluster.ports, broker, own_directory).map_err(Failure::Usage)?;
+    security::log_access(options, &cluster.ports);
+
+    let ready_line = ready_line(options, &cluster, &resources, &credentials);
     let ready = move || {
         let _ = std::io::stdout().write_all(ready_line.as_bytes());
     };
@@ -125,6 +122,8 @@ struct Cluster {
     owner: Option<Owner>,
     /// The cluster of `--join`.
     external: Option<ExternalCluster>,
+    ports: Vec<Port>,
+    /// The addresses of the first listener.
     brokers: Vec<NodeAddress>,
     controller_ids: Vec<NodeId>,
     /// Empty without `--controller-port`.
@@ -151,16 +150,12 @@ impl Cluster {
         if let (Some(directory), Some(owner), Some(cluster)) = (directory, &owner, &external) {
             check_joining_directory(directory, owner.cluster_id, cluster.cluster_id)?;
         }
-        let (mut listeners, addresses) = listen(options, Role::Broker, brokers)?;
         let controller_ids = if external.is_some() { Vec::new() } else { controllers(directory, brokers)? };
-        let controller_ports: Vec<_> = match options.controller_port {
-            Some(port) => controller_ids.iter().enumerate().map(|(index, id)| (*id, nth_port(port, index))).collect(),
-            None => Vec::new(),
-        };
-        let (controller_listeners, controller_addresses) = listen(options, Role::Controller, &controller_ports)?;
-        listeners.extend(controller_listeners);
+        let (ports, listeners) = ports::open(options, brokers, &controller_ids)?;
+        let brokers = advertised(&ports, ListenerId::FIRST);
+        let controller_addresses = advertised(&ports, ListenerId::Controller);
         let id = owner.as_ref().map_or(new_cluster_id, |owner| owner.cluster_id);
-        Ok((Self { id, seed, owner, external, brokers: addresses, controller_ids, controller_addresses }, listeners))
+        Ok((Self { id, seed, owner, external, ports, brokers, controller_ids, controller_addresses }, listeners))
     }
 
     fn broker_ids(&self) -> Vec<NodeId> {
@@ -186,18 +181,25 @@ impl Cluster {
             cache_bytes: if is_in_memory { u64::MAX } else { options.memory_ceiling },
             memory_ceiling_bytes: is_in_memory.then_some(options.memory_ceiling),
             seed: self.seed,
+            secret: random_secret(),
         };
-        match &self.external {
+        let mut nodes = match &self.external {
             Some(ExternalCluster { controllers, .. }) => {
                 if let Some(id) = controllers.iter().map(|node| node.id).find(|id| options.has_broker(*id)) {
                     return Err(Failure::Usage(format!("--broker {id}: a controller of the cluster has this id")));
                 }
-                Ok(base.join(&self.brokers, controllers))
+                base.join(&self.brokers, controllers)
             }
             // Other processes can join through these listeners, so the cluster may grow.
-            None if options.controller_port.is_some() => Ok(base.cluster(&self.brokers, &self.controller_addresses)),
-            None => Ok(fixed_node_configs(base, &self.brokers, &self.controller_ids)),
+            None if !self.controller_addresses.is_empty() => base.cluster(&self.brokers, &self.controller_addresses),
+            None => fixed_node_configs(base, &self.brokers, &self.controller_ids),
+        };
+        for node in &mut nodes {
+            let own = self.ports.iter().filter(|port| port.node == node.node_id && port.id.role() == Role::Broker);
+            let listeners: Vec<_> = own.map(|port| port.listener.clone()).collect();
+            node.set_listeners(&listeners);
         }
+        Ok(nodes)
     }
 }
 
@@ -234,9 +236,10 @@ fn open_resources(
     let stop = stop_on_signal(waker.clone()).map_err(Failure::Crash)?;
     let actions = options.reads_actions.then(|| Actions::from_stdin(waker.clone())).transpose().map_err(crash)?;
     let mut http = Http::new();
+    let shared_credentials = options.protects_all_http_ports.then(|| credentials.clone());
     let services = [
-        (options.registry_port, shore_registry::NAME, "schema-registry", None),
-        (options.connect_port, CONNECT_SERVICE, "connect", None),
+        (options.registry_port, shore_registry::NAME, "schema-registry", shared_credentials.clone()),
+        (options.connect_port, CONNECT_SERVICE, "connect", shared_credentials),
         (options.http_port, "rest", "http", Some(credentials.clone())),
     ];
     for (port, name, option, credentials) in services {
@@ -256,6 +259,7 @@ fn open_resources(
     let mut resources = Resources::new(poll, listeners, store, buffers, stop, limits).map_err(crash)?;
     resources.actions = actions;
     resources.http = http;
+    resources.users.clone_from(&options.users);
     resources.needs_connect_worker = options.connect_port.is_some();
     if let Some(directory) = &options.data {
         let files = ApplicationFiles::read(directory, options.durability).map_err(Failure::Directory)?;
@@ -264,14 +268,22 @@ fn open_resources(
     Ok(resources)
 }
 
-fn ready_line(options: &ServeOptions, cluster: &Cluster, http: &Http, credentials: &Credentials) -> String {
+fn ready_line(options: &ServeOptions, cluster: &Cluster, resources: &Resources, credentials: &Credentials) -> String {
     let data = options.data.as_ref().map_or("memory".to_owned(), |path| path.display().to_string());
     let mut line = format!("shore ready: {} cluster={} data={data}", join_addresses(&cluster.brokers), cluster.id);
-    if options.controller_port.is_some() {
+    for port in cluster.ports.iter().filter(|port| port.node == cluster.brokers[0].id) {
+        if matches!(port.id, ListenerId::Broker(1..)) {
+            let addresses = join_addresses(&advertised(&cluster.ports, port.id));
+            line += &format!(" listener.{}={addresses}", port.listener.name);
+        }
+    }
+    line += &resources.security.ready_words;
+    if !cluster.controller_addresses.is_empty() {
         line += &format!(" controllers={}", join_addresses(&cluster.controller_addresses));
     }
-    line += &http.addresses;
-    if options.http_port.is_some() && options.http_credentials.is_none() {
+    line += &resources.http.addresses;
+    let has_protected_port = options.protects_all_http_ports && !resources.http.addresses.is_empty();
+    if (options.http_port.is_some() || has_protected_port) && options.http_credentials.is_none() {
         line += &format!(" http-auth={}:{}", credentials.user, credentials.password);
     }
     line + "\n"
@@ -370,26 +382,9 @@ fn check_joining_directory(directory: &Directory, stored_id: Uuid, joined_id: Uu
     Err(Failure::Directory(format!("{path}: {problem}; leave out --join, or use an empty directory")))
 }
 
-/// Opens the ports of nodes. Also returns their advertised addresses.
-fn listen(
-    options: &ServeOptions,
-    role: Role,
-    nodes: &[(NodeId, u16)],
-) -> Result<(Listeners, Vec<NodeAddress>), Failure> {
-    let mut listeners = Vec::new();
-    let mut addresses = Vec::new();
-    for (index, &(id, port)) in nodes.iter().enumerate() {
-        let opened = listener::listen(&options.listen, port).map_err(Failure::Listen)?;
-        let port = opened[0].local_addr().map_err(|error| Failure::Listen(error.to_string()))?.port();
-        let (host, port) = match &options.advertise {
-            Some((host, first)) if role == Role::Broker => (host.clone(), first.saturating_add(index as u16)),
-            Some((host, _)) => (host.clone(), port),
-            None => (listener::advertised_host(&options.listen), port),
-        };
-        listeners.extend(opened.into_iter().map(|listener| ((id, role), listener)));
-        addresses.push(NodeAddress { id, host, port });
-    }
-    Ok((listeners, addresses))
+/// The addresses of one listener on all nodes.
+fn advertised(ports: &[Port], id: ListenerId) -> Vec<NodeAddress> {
+    ports.iter().filter(|port| port.id == id).map(Port::advertised).collect()
 }
 
 /// Runs nodes until they are stopped. Restarts them from their store after a crash.
@@ -462,8 +457,12 @@ fn stop_on_signal(waker: Arc<mio::Waker>) -> Result<Arc<AtomicBool>, String> {
     Ok(stop)
 }
 
-/// Returns a random seed without a dependency: the standard library seeds `RandomState` from the operating system.
 pub fn random_seed() -> u64 {
-    use std::hash::{BuildHasher, RandomState};
-    RandomState::new().hash_one(clock::wall())
+    u64::from_le_bytes(*random_secret().0.first_chunk().expect("a secret has 32 bytes"))
+}
+
+pub fn random_secret() -> Secret {
+    let mut secret = Secret::default();
+    getrandom::getrandom(&mut secret.0).expect("the operating system has random numbers");
+    secret
 }

@@ -9,12 +9,12 @@ use std::sync::mpsc::{Receiver, TryRecvError, sync_channel};
 use bytes::Bytes;
 use mio::{Events, Interest, Poll, Token, Waker};
 use shore_base::{ConnId, Instant};
-use shore_client::{ClientConfig, Input, Output};
+use shore_client::{ClientConfig, Input, Output, TlsConfig};
 use shore_tools::{ClientId, ClientOutput, Environment, FileError, Files, Process, ProcessOutput, Tool};
 
 use crate::buffers::Buffers;
-use crate::clock;
 use crate::peer::Peer;
+use crate::{clock, tls};
 
 const WAKER: Token = Token(usize::MAX);
 
@@ -25,6 +25,9 @@ struct Driver {
     peers: HashMap<Token, (ClientId, ConnId, Peer)>,
     next_token: usize,
     buffers: Buffers,
+    /// The TLS settings of the last connection, so that their files are read once.
+    tls: Option<(Arc<TlsConfig>, tls::Client)>,
+    has_logged_tls_hint: bool,
     /// Odd while a write to the standard output is in progress.
     write_steps: Arc<AtomicU32>,
     has_io_error: bool,
@@ -35,7 +38,11 @@ pub fn run(tool: &'static Tool, arguments: &[String]) -> io::Result<u8> {
     let environment = Environment {
         now: Instant::ZERO,
         wall: clock::wall(),
-        client: ClientConfig { seed: crate::serve::random_seed(), ..ClientConfig::default() },
+        client: ClientConfig {
+            seed: crate::serve::random_seed(),
+            secret: crate::serve::random_secret(),
+            ..ClientConfig::default()
+        },
         controllers: Vec::new(),
         is_interactive: io::stdin().is_terminal() && io::stdout().is_terminal(),
     };
@@ -53,6 +60,8 @@ pub fn run(tool: &'static Tool, arguments: &[String]) -> io::Result<u8> {
         peers: HashMap::new(),
         next_token: 0,
         buffers: Buffers::default(),
+        tls: None,
+        has_logged_tls_hint: false,
         write_steps,
         has_io_error: false,
     };
@@ -115,29 +124,37 @@ impl Driver {
         let find =
             |conn| self.peers.iter().find(|(_, peer)| (peer.0, peer.1) == (client, conn)).map(|(token, _)| *token);
         match output {
-            Output::Dial { conn, host, port } => {
+            Output::Dial { conn, host, port, tls } => {
                 self.next_token += 1;
                 let token = Token(self.next_token);
-                let register = |mut peer: Peer| {
-                    self.poll
-                        .registry()
-                        .register(&mut peer.socket, token, Interest::READABLE | Interest::WRITABLE)
-                        .map(|()| peer)
-                };
-                match Peer::connect(&host, port).and_then(register) {
+                match self.dial(token, &host, port, tls) {
                     Ok(peer) => drop(self.peers.insert(token, (client, conn, peer))),
-                    Err(_) => self.process.handle(self.now(), client, Input::Closed { conn }),
+                    Err(error) => self.report_closed(client, conn, &error),
                 }
             }
             Output::Send { conn, frame } => {
                 let Some(token) = find(conn) else { return };
-                if self.peers.get_mut(&token).is_some_and(|(.., peer)| peer.send_frame(&frame).is_err()) {
-                    self.close(token);
+                // The next event of the socket reports an error too, after a TLS alert that may explain it.
+                if let Some((.., peer)) = self.peers.get_mut(&token) {
+                    let _ = peer.send_frame(&frame);
                 }
             }
             Output::Disconnect { conn } => drop(find(conn).and_then(|token| self.peers.remove(&token))),
             Output::Event(_) => {}
         }
+    }
+
+    fn dial(&mut self, token: Token, host: &str, port: u16, config: Option<Arc<TlsConfig>>) -> io::Result<Peer> {
+        if let Some(config) = &config
+            && self.tls.as_ref().is_none_or(|(last, _)| last != config)
+        {
+            let client = tls::Client::of_tool(config).map_err(|error| io::Error::new(ErrorKind::InvalidData, error))?;
+            self.tls = Some((config.clone(), client));
+        }
+        let tls = config.and(self.tls.as_ref()).map(|(_, client)| client);
+        let mut peer = Peer::connect(host, port, tls, &self.buffers)?;
+        self.poll.registry().register(&mut peer.stream.socket, token, Interest::READABLE | Interest::WRITABLE)?;
+        Ok(peer)
     }
 
     /// Passes the next bytes, an error or the end of standard input to the tool. Returns whether it passed anything.
@@ -169,27 +186,34 @@ impl Driver {
             let Some((client, conn, peer)) = self.peers.get_mut(&event.token()) else { continue };
             let conn = *conn;
             let mut responses = Vec::new();
-            let opened = peer.finish_connecting();
-            let stays_open = opened.is_ok()
-                && peer.send().is_ok()
-                && matches!(peer.receive(&self.buffers, &mut responses), Ok(true));
-            let connected = matches!(opened, Ok(true)).then_some(Input::Connected { conn });
+            let (has_opened, result) = peer.handle_event(&self.buffers, &mut responses);
+            let connected = has_opened.then_some(Input::Connected { conn });
             for input in connected.into_iter().chain(responses.into_iter().map(|frame| Input::Response { conn, frame }))
             {
                 self.process.handle(now, *client, input);
             }
-            if !stays_open {
-                self.close(event.token());
+            if let Err(error) = result
+                && let Some((client, conn, _)) = self.peers.remove(&event.token())
+            {
+                self.report_closed(client, conn, &error);
             }
         }
         self.process.wake(now);
         Ok(())
     }
 
-    fn close(&mut self, token: Token) {
-        if let Some((client, conn, _)) = self.peers.remove(&token) {
-            self.process.handle(self.now(), client, Input::Closed { conn });
+    fn report_closed(&mut self, client: ClientId, conn: ConnId, error: &io::Error) {
+        // As in Java, the client retries, because the broker may just be stopping.
+        if error.kind() == ErrorKind::UnexpectedEof && !core::mem::replace(&mut self.has_logged_tls_hint, true) {
+            crate::log_line(format_args!(
+                "the broker has closed the connection in the TLS handshake; does it use TLS?"
+            ));
         }
+        let input = match error.kind() {
+            ErrorKind::InvalidData => Input::Refused { conn, reason: error.to_string() },
+            _ => Input::Closed { conn },
+        };
+        self.process.handle(self.now(), client, input);
     }
 }
 

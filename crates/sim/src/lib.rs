@@ -13,11 +13,13 @@ mod start;
 mod world;
 
 pub use action::{
-    Action, AdminAction, ClientAction, ConnectAction, FormatName, RecordSpec, RegistryAction, TerminalAction, reference,
+    Action, AdminAction, ClientAction, ConnectAction, FormatName, RecordSpec, RegistryAction, SecurityAction,
+    TerminalAction, configure_node, reference,
 };
 pub use apps::ClientSpec;
 pub use apps::consumer::{CommitTime, ConsumerSpec, OnError};
 pub use apps::generator::Generator;
+pub use apps::login::Login;
 pub use apps::processor::ProcessorSpec;
 pub use apps::producer::ProducerSpec;
 pub use apps::streams::StreamsSpec;

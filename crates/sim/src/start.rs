@@ -36,7 +36,7 @@ impl World {
         let start_time = self.now();
         for ScriptLine { at, action } in script {
             self.run_for((start_time + *at).since(self.now()), &mut on_events)?;
-            let fail = |reason: ActionError| format!("{action}: {reason}");
+            let fail = |reason: ActionError| format!("{}: {reason}", action.without_password());
             let Some(id) = self.act(action.clone()).map_err(fail)? else { continue };
             let end = self.now() + TIMEOUT;
             while self.now() < end && !self.is_paused() {

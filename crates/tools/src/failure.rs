@@ -4,6 +4,7 @@
 use shore_client::{ClientError, Outcome};
 use shore_wire::error::ErrorCode;
 
+use crate::java::join;
 use crate::options::Tool;
 use crate::process::Io;
 
@@ -48,6 +49,7 @@ pub(crate) enum ErrorStyle {
     Topics,
     Uncaught,
     Configs,
+    Acls,
     StreamsReset,
     /// The tools for "consumer" and "share" groups exit with 0 after most errors.
     Groups(&'static str),
@@ -124,9 +126,25 @@ impl Failure {
             ErrorCode::NonEmptyGroup => "GroupNotEmpty".to_owned(),
             ErrorCode::CorruptMessage => "CorruptRecord".to_owned(),
             ErrorCode::KafkaStorageError => "KafkaStorage".to_owned(),
+            ErrorCode::SaslAuthenticationFailed => "SaslAuthentication".to_owned(),
             code => format!("{code:?}").replace("Exception", "").replace("AuthorizationFailed", "Authorization"),
         };
-        Self { code: Some(code), ..Self::new(&format!("org.apache.kafka.common.errors.{name}Exception"), message) }
+        let hint = security_hint(code).map(str::to_owned);
+        Self {
+            code: Some(code),
+            hint,
+            ..Self::new(&format!("org.apache.kafka.common.errors.{name}Exception"), message)
+        }
+    }
+
+    /// Names the topics of a denial, as Java's producer and consumer do.
+    pub fn with_topics(self, topics: &[String]) -> Self {
+        match self.code {
+            Some(ErrorCode::TopicAuthorizationFailed) if !topics.is_empty() => {
+                Self { message: format!("Not authorized to access topics: [{}]", topics.join(", ")), ..self }
+            }
+            _ => self,
+        }
     }
 
     pub fn wrapped(self) -> Self {
@@ -144,8 +162,8 @@ impl Failure {
 
     /// Whether [`Self::format`] begins with the label `Error`.
     fn is_labelled(&self, style: ErrorStyle) -> bool {
-        use ErrorStyle::{Configs, ErrorAndTrace, Groups, Prefix, Topics};
-        let adds_label = matches!(style, ErrorAndTrace | Prefix(_) | Topics | Configs | Groups(_));
+        use ErrorStyle::{Acls, Configs, ErrorAndTrace, Groups, Prefix, Topics};
+        let adds_label = matches!(style, ErrorAndTrace | Prefix(_) | Topics | Configs | Acls | Groups(_));
         self.has_own_label || (adds_label && !self.class.is_empty())
     }
 
@@ -171,14 +189,51 @@ impl Failure {
             ErrorStyle::Prefix(prefix) => on_stderr(format!("{prefix}{}\n", self.message)),
             ErrorStyle::Topics => on_stdout(format!("Error while executing topic command : {}\n", self.message)),
             ErrorStyle::Uncaught => on_stderr(format!("Exception in thread \"main\" {trace}")),
+            ErrorStyle::Acls => on_stdout(format!("Error while executing ACL command: {message}\n{trace}\n")),
             ErrorStyle::Configs => {
-                on_stderr(format!("Error while executing config command with args '{}'\n{trace}", words.join(" ")))
+                let words = join(words.iter().map(|word| hide_secrets(word)), " ");
+                on_stderr(format!("Error while executing config command with args '{words}'\n{trace}"))
             }
             ErrorStyle::Groups(kind) => {
                 (format!("\nError: Executing {kind} group command failed due to {message}\n"), trace)
             }
         }
     }
+}
+
+/// Kafka's tool repeats its arguments with their passwords. This one leaves out the rest of such an argument.
+fn hide_secrets(word: &str) -> String {
+    let names = ["password=", "jaas.config=", "keystore.key=", "secret="];
+    match names.iter().filter_map(|name| Some(word.find(name)? + name.len())).min() {
+        Some(end) => format!("{}[hidden]", &word[..end]),
+        None => word.to_owned(),
+    }
+}
+
+fn security_hint(code: ErrorCode) -> Option<&'static str> {
+    Some(match code {
+        ErrorCode::SaslAuthenticationFailed => {
+            "Check the user name and the password. With SCRAM, the user needs a credential for this mechanism."
+        }
+        ErrorCode::UnsupportedSaslMechanism => "Set sasl.mechanism to one of the enabled mechanisms.",
+        ErrorCode::IllegalSaslState => "Set security.protocol to PLAINTEXT or SSL, or use another listener.",
+        ErrorCode::TopicAuthorizationFailed => {
+            "The user lacks an ACL for the topic. kafka-acls --list --topic NAME --resource-pattern-type match shows \
+             who has one."
+        }
+        ErrorCode::GroupAuthorizationFailed => {
+            "The user lacks an ACL for the group. A consumer needs Read on its group, in addition to its topics."
+        }
+        ErrorCode::TransactionalIdAuthorizationFailed => {
+            "The user lacks an ACL for the transactional id. A producer needs Write on it."
+        }
+        ErrorCode::ClusterAuthorizationFailed => {
+            "The user lacks an ACL for the cluster. An idempotent producer also gets this error if it may write to no \
+             topic."
+        }
+        ErrorCode::SecurityDisabled => "This cluster has no ACLs, because authorizer.class.name is not set.",
+        _ => return None,
+    })
 }
 
 impl From<&Outcome> for Failure {
@@ -196,6 +251,13 @@ impl From<ClientError> for Failure {
             )
             .with_hint("This address belongs to a broker. Use --bootstrap-server."),
             ClientError::Broker(code) => Self::of_code(code, code.message()),
+            ClientError::Authentication { code: Some(code), message } => {
+                Self::of_code(ErrorCode::from_code(code).unwrap_or(ErrorCode::SaslAuthenticationFailed), message)
+            }
+            ClientError::Authentication { code: None, .. } => {
+                Self::new("org.apache.kafka.common.errors.SslAuthenticationException", error.to_string())
+                    .with_hint("Check that the listener uses TLS, and check the ssl.* configs.")
+            }
             ClientError::Timeout(what) => Self::of_code(ErrorCode::RequestTimedOut, format!("Timed out ({what}).")),
             ClientError::Unsupported(_) => Self::of_code(ErrorCode::UnsupportedVersion, error.to_string())
                 .with_hint("This node lacks the feature. kafka-broker-api-versions lists what a broker supports."),

@@ -28,7 +28,7 @@ pub use shore_app::{ClientId, ClientOutput, Environment};
 pub const KAFKA_VERSION: &str = "4.3.1";
 
 /// All command-line tools. [`find_tool`] finds one by its name.
-pub const TOOLS: [&Tool; 22] = [
+pub const TOOLS: [&Tool; 23] = [
     &admin::topics::TOOL,
     &streaming::console_producer::TOOL,
     &streaming::console_consumer::TOOL,
@@ -36,6 +36,7 @@ pub const TOOLS: [&Tool; 22] = [
     &streaming::console_consumer::SHARE_TOOL,
     &admin::share_groups::TOOL,
     &admin::configs::TOOL,
+    &admin::acls::TOOL,
     &admin::get_offsets::TOOL,
     &admin::groups::TOOL,
     &admin::delete_records::TOOL,

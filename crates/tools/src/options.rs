@@ -4,6 +4,7 @@ use core::str::FromStr;
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use shore_wire::security::Secret;
 
 use crate::KAFKA_VERSION;
 use crate::failure::{ErrorStyle, Failure, Stop};
@@ -27,6 +28,8 @@ pub struct Tool {
     pub(crate) renamed: (&'static [(&'static str, &'static str)], &'static str),
     /// The files that the tool needs although no `FILE` option names them.
     pub(crate) implied_files: fn(&Args) -> Vec<String>,
+    /// Whether the script asks for confirmation, for which it reads the standard input.
+    pub(crate) asks: fn(&Args) -> bool,
     pub(crate) errors: ErrorStyle,
     pub(crate) run: Run,
 }
@@ -56,6 +59,8 @@ pub(crate) struct Args {
     files: BTreeMap<String, Result<Bytes, FileError>>,
     /// Seeds the random choices of a script, which must be the same in each of its executions.
     pub seed: u64,
+    /// The source of salts, together with the seed.
+    pub secret: Secret,
 }
 
 const CLUSTER_OPTIONS: &str = "
@@ -84,6 +89,7 @@ impl Tool {
         unsupported: &[],
         renamed: (&[], ""),
         implied_files: |_| Vec::new(),
+        asks: |_| false,
         errors: ErrorStyle::Trace,
         run: Run::Script(|_, _| Ok(())),
     };
@@ -130,6 +136,7 @@ impl Args {
             given: Vec::new(),
             files: BTreeMap::new(),
             seed: io.environment.client.seed,
+            secret: io.environment.client.secret,
         };
         let mut rest = words.iter().peekable();
         let mut stray = None;

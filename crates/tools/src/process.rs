@@ -24,6 +24,7 @@ pub struct Process {
     status: Option<u8>,
     has_exited: bool,
     next_warning: Instant,
+    has_protocol_hint: bool,
 }
 
 /// An output of a process, which the host must handle.
@@ -143,7 +144,7 @@ impl Process {
             scanned: 0,
             is_stdin_closed: false,
         };
-        Self { job: None, io, status: None, has_exited: false, next_warning: Instant::ZERO }
+        Self { job: None, io, status: None, has_exited: false, next_warning: Instant::ZERO, has_protocol_hint: false }
     }
 
     /// The clients that the tool has open.
@@ -294,6 +295,11 @@ impl Process {
 
     /// The clients try again until their timeout, which is a long time to wait without an explanation.
     fn warn_about_connections(&mut self) {
+        let hint = self.io.clients.all().find_map(|client| client.reports().hint);
+        if let Some(hint) = hint.filter(|_| !self.has_protocol_hint) {
+            self.has_protocol_hint = true;
+            self.io.print_hint(hint);
+        }
         let reports = self.io.clients.all().flat_map(|client| {
             client.reports().level = ReportLevel::Failures;
             client.reports().take()
@@ -308,7 +314,7 @@ impl Process {
                 &format!("Connection to node {node} ({address}) could not be established. Node may not be available."),
             );
             let brokers = &self.io.environment.client.bootstrap;
-            if is_first && report.node.is_none_or(|node| node < 0) && !brokers.is_empty() {
+            if is_first && hint.is_none() && report.node.is_none_or(|node| node < 0) && !brokers.is_empty() {
                 let all = java::join(brokers.iter().map(|(host, port)| format!("{host}:{port}")), ",");
                 self.io.print_hint(&format!(
                     "No broker is running at {address}. Press Ctrl+C, and use --bootstrap-server {all}"

@@ -24,12 +24,12 @@ const CONTROLLERS: &str = "--bootstrap-controller";
 pub(crate) struct Properties(pub BTreeMap<String, String>);
 
 impl Properties {
-    /// Parses a properties file. Of Java's escapes it knows line continuations and `\t`.
+    /// Parses a properties file. Of Java's escapes, it lacks those for Unicode.
     pub fn parse(text: &str) -> Self {
         let text = text.replace("\\\r\n", "").replace("\\\n", "");
         let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with(['#', '!']));
         let pairs = lines.map(|line| line.split_once(['=', ':']).unwrap_or((line, "")));
-        Self(pairs.map(|(key, value)| (key.trim().to_owned(), value.trim().replace("\\t", "\t"))).collect_map())
+        Self(pairs.map(|(key, value)| (key.trim().to_owned(), unescape(value.trim()))).collect_map())
     }
 
     /// The file of one option, overridden by the `KEY=VALUE` pairs of another.
@@ -116,12 +116,6 @@ impl Properties {
     }
 
     pub fn client_config(&mut self, client_id: &str, io: &mut Io) -> Result<ClientConfig, Stop> {
-        if let Some(protocol) = self.take("security.protocol").filter(|name| !name.eq_ignore_ascii_case("PLAINTEXT")) {
-            return Err(Failure::terse(format!(
-                "security.protocol={protocol} is not supported; use a PLAINTEXT listener"
-            ))
-            .into());
-        }
         let connects_to_controllers = self.0.contains_key(CONTROLLERS);
         let servers = self.take(CONTROLLERS).or(self.take("bootstrap.servers"));
         let resolve = if connects_to_controllers { resolve_controller } else { resolve };
@@ -133,6 +127,8 @@ impl Properties {
             client_id: self.name("client.id")?.unwrap_or_else(|| client_id.to_owned()),
             ..io.environment.client.clone()
         };
+        config.set_security(&self.0).map_err(|error| Failure::new(CONFIG_EXCEPTION, error.to_string()))?;
+        self.0.retain(|name, _| !ClientConfig::is_security_property(name));
         // Timers of no length would keep a simulated clock from advancing.
         let positive = |time: Duration| time.max(Duration::from_millis(1));
         set(&mut config.request_timeout, self.millis("request.timeout.ms")?.map(positive));
@@ -254,6 +250,35 @@ const CONSUMER_GROUP_CONFIGS: [&str; 6] = [
 ];
 
 const CONFIG_EXCEPTION: &str = "org.apache.kafka.common.config.ConfigException";
+
+fn unescape(value: &str) -> String {
+    // Two `\u` escapes can form one character.
+    let mut units = Vec::new();
+    let mut characters = value.chars();
+    while let Some(mut character) = characters.next() {
+        if character == '\\' {
+            let rest = characters.as_str();
+            if let Some(unit) = rest.strip_prefix('u').and_then(|hex| u16::from_str_radix(hex.get(..4)?, 16).ok()) {
+                units.push(unit);
+                characters = rest[5..].chars();
+                continue;
+            }
+            character = match characters.next() {
+                Some('t') => '\t',
+                Some('n') => '\n',
+                Some('r') => '\r',
+                Some('u') => {
+                    units.push(b'\\'.into());
+                    'u'
+                }
+                Some(other) => other,
+                None => break,
+            };
+        }
+        units.extend_from_slice(character.encode_utf16(&mut [0; 2]));
+    }
+    String::from_utf16_lossy(&units)
+}
 
 fn invalid(key: &str, value: &str, reason: &str) -> Stop {
     Failure::new(CONFIG_EXCEPTION, format!("Invalid value {value} for configuration {key}: {reason}")).into()

@@ -22,6 +22,8 @@ pub(crate) type ToolScript = fn(&Args, &mut Script) -> Result<(), Stop>;
 pub(crate) struct Script<'a> {
     /// The responses that this execution has not used yet.
     recorded: &'a [Recorded],
+    /// The user's confirmations that this execution has not used yet.
+    confirmations: &'a [bool],
     new_calls: Vec<AnyCall>,
     /// The wall clock when the last used response arrived.
     pub wall_millis: i64,
@@ -45,6 +47,7 @@ pub(crate) struct Journal {
     options: CallOptions,
     started_millis: i64,
     recorded: Vec<Recorded>,
+    confirmations: Vec<bool>,
     /// The index in `recorded` for each call that has no response yet.
     pending: SmallMap<CallId, usize>,
     written_pieces: usize,
@@ -94,6 +97,12 @@ impl Script<'_> {
         recorded.iter().map(reply).collect()
     }
 
+    /// Asks the user, and returns whether the reply is `y`. Only for a tool that [asks](crate::Tool::asks).
+    pub fn confirm(&mut self, question: &str) -> Result<bool, Stop> {
+        self.print(question);
+        self.confirmations.split_off_first().copied().ok_or(Stop::Waiting)
+    }
+
     pub fn print(&mut self, line: impl AsRef<str>) {
         self.write(&[line.as_ref(), "\n"].concat());
     }
@@ -133,7 +142,14 @@ impl<M> Reply<M> {
 
 impl Journal {
     pub fn new(wall_millis: i64, options: CallOptions) -> Self {
-        Self { options, started_millis: wall_millis, recorded: Vec::new(), pending: SmallMap::new(), written_pieces: 0 }
+        Self {
+            options,
+            started_millis: wall_millis,
+            recorded: Vec::new(),
+            confirmations: Vec::new(),
+            pending: SmallMap::new(),
+            written_pieces: 0,
+        }
     }
 
     /// Records a response if it belongs to this script.
@@ -154,6 +170,7 @@ impl Journal {
         }
         let mut execution = Script {
             recorded: &self.recorded,
+            confirmations: &self.confirmations,
             new_calls: Vec::new(),
             wall_millis: self.started_millis,
             output: Vec::new(),
@@ -218,6 +235,16 @@ impl Job for ScriptJob {
         };
         let result = match self.journal.execute(|script| (self.script)(&self.args, script), write) {
             Ok(result) => result,
+            Err(calls) if calls.is_empty() && self.journal.pending.is_empty() => match io.read_line() {
+                Some(reply) => {
+                    self.journal.confirmations.push(reply.eq_ignore_ascii_case(b"y"));
+                    return self.run(io);
+                }
+                None if io.is_at_end_of_input() => {
+                    Err(Failure::terse("The input has ended without a reply. Use --force in a script.").into())
+                }
+                None => return None,
+            },
             Err(calls) => match self.admin.map_or_else(|| self.open_admin(io), Ok) {
                 Ok(admin) => {
                     self.journal.send(io.clients.admin(admin), io.now, calls);
@@ -233,5 +260,9 @@ impl Job for ScriptJob {
         if let AnyEvent::Admin(event) = event {
             self.journal.record(&event, io.wall_millis());
         }
+    }
+
+    fn reads_input(&self) -> bool {
+        (self.args.tool.asks)(&self.args)
     }
 }

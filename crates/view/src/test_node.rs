@@ -21,6 +21,7 @@ pub fn world() -> World {
         cache_bytes: 1 << 20,
         memory_ceiling_bytes: None,
         seed: 3,
+        secret: Default::default(),
     };
     world.boot(config, Disk::Model(DiskModel::default()));
     world

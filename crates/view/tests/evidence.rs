@@ -671,12 +671,14 @@ fn a_cluster_that_was_down_keeps_its_topics_and_can_be_started() {
     }
 }
 
-fn boot_nodes(brokers: i32, disk: impl Fn(NodeId) -> Disk) -> World {
+/// The nodes get the configs that the actions name.
+fn boot_nodes(brokers: i32, actions: &[Action], disk: impl Fn(NodeId) -> Disk) -> World {
     let mut world = World::new(1);
     world.keep_ledger();
     let layout = Layout::new(brokers);
     let base = base_config(Uuid([1; 16]), brokers as usize, 1);
-    for config in fixed_node_configs(base, &layout.addresses(on_localhost), &layout.controllers) {
+    for mut config in fixed_node_configs(base, &layout.addresses(on_localhost), &layout.controllers) {
+        shore_sim::configure_node(&mut config, actions);
         let disk = disk(config.node_id);
         world.boot(config, disk);
     }
@@ -688,11 +690,12 @@ struct Cluster(Timeline<Observer>);
 impl Cluster {
     /// Each action is followed by some seconds.
     fn run(brokers: i32, script: &[(&str, u64)]) -> Self {
-        let mut world = boot_nodes(brokers, |_| Disk::Model(DiskModel::default()));
+        let actions: Vec<Action> = script.iter().map(|(action, _)| action.parse().expect("an action")).collect();
+        let mut world = boot_nodes(brokers, &actions, |_| Disk::Model(DiskModel::default()));
         world.start(&[], |_, _| {}).expect("the nodes start");
         let mut timeline = Timeline::new(world, Observer::default(), u64::MAX, || 0);
-        for (action, seconds) in script {
-            timeline.input(Input::Act(action.parse().expect("an action"))).expect("a valid action");
+        for (action, (_, seconds)) in actions.into_iter().zip(script) {
+            timeline.input(Input::Act(action)).expect("a valid action");
             timeline.advance(timeline.world().now() + Duration::from_secs(*seconds));
         }
         Self(timeline)
@@ -702,7 +705,7 @@ impl Cluster {
     fn reload(&self, brokers: i32) -> Self {
         let old = self.0.world();
         let disk = |node| Disk::Files(DiskModel::default(), old.files_of(node).unwrap().clone());
-        let mut world = boot_nodes(brokers, disk);
+        let mut world = boot_nodes(brokers, &[], disk);
         world.load_applications(old.save_applications_with_pending_work());
         let restore::Resumed { observer, errors, .. } =
             restore::resume(&mut world, restore::actions(old)).expect("the nodes start");

@@ -1,4 +1,4 @@
-//! Kafka's protocol: frames, messages, record batches, checksums and compression.
+//! Kafka's protocol: frames, messages, record batches, checksums, compression and SASL.
 //!
 //! Nothing here does I/O. Malformed input causes an error, but never a panic or an allocation that is out of proportion
 //! to the size of the input.
@@ -16,4 +16,5 @@ pub mod message_set;
 pub mod messages;
 pub mod records;
 mod removed_api_versions;
+pub mod security;
 pub mod uuid;

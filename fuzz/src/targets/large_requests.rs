@@ -7,7 +7,7 @@
 use std::cell::LazyCell;
 use std::time::Duration;
 
-use shore_broker::Role;
+use shore_broker::ListenerId;
 use shore_broker::served_apis;
 use shore_wire::api::ApiKey;
 use shore_wire::messages::describe_configs_request::DescribeConfigsResource;
@@ -36,7 +36,7 @@ pub fn run(mut bytes: &[u8]) {
             let (api, frame) = generate(&mut bytes, server.view(), configs);
             let is_served = served_apis().any(|(served, _)| served == api);
             let is_for_controller = !is_served || choice >= 224 || (api == ApiKey::Fetch && choice >= 128);
-            let conn = server.connect_to(if is_for_controller { Role::Controller } else { Role::Broker });
+            let conn = server.connect_to(if is_for_controller { ListenerId::Controller } else { ListenerId::FIRST });
             server.send(conn, frame);
             server.advance(Duration::from_millis([0, 10, 1_000, 0, 0, 10, 0, 20_000][usize::from(choice % 8)]));
         }

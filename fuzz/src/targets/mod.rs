@@ -5,6 +5,7 @@ mod connect;
 mod decompress;
 mod frames;
 mod large_requests;
+mod logins;
 mod records_of_internal_logs;
 mod recovery;
 mod request_head_and_bodies;
@@ -30,6 +31,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("frames", frames::run),
     ("http_requests", tools::http_requests),
     ("large_requests", large_requests::run),
+    ("logins", logins::run),
     ("records_of_internal_logs", records_of_internal_logs::run),
     ("recovery", recovery::run),
     ("request_head_and_bodies", request_head_and_bodies::run),

@@ -6,7 +6,7 @@
 use std::cell::LazyCell;
 use std::time::Duration;
 
-use shore_broker::Role;
+use shore_broker::ListenerId;
 use shore_wire::messages::{MetadataRequest, MetadataResponse};
 
 use crate::server::Server;
@@ -18,7 +18,7 @@ thread_local! {
 pub fn run(bytes: &[u8]) {
     let Some((&chunk_size, stream)) = bytes.split_first() else { return };
     let mut server = BOOTED.with(|booted| (**booted).clone());
-    server.send_stream(Role::Broker, stream, usize::from(chunk_size) * 16 + 1);
+    server.send_stream(ListenerId::FIRST, stream, usize::from(chunk_size) * 16 + 1);
     server.advance(Duration::from_secs(45));
     let metadata = server.request::<_, MetadataResponse>(12, &MetadataRequest::default());
     assert!(metadata.brokers.len() == 1);

@@ -5,7 +5,7 @@
 use std::cell::LazyCell;
 use std::time::Duration;
 
-use shore_broker::Role;
+use shore_broker::ListenerId;
 
 use crate::server::Server;
 
@@ -16,7 +16,7 @@ thread_local! {
 pub fn run(bytes: &[u8]) {
     let Some((&chunk_size, stream)) = bytes.split_first() else { return };
     let mut server = BOOTED.with(|booted| (**booted).clone());
-    server.send_stream(Role::Controller, stream, usize::from(chunk_size) * 16 + 1);
+    server.send_stream(ListenerId::Controller, stream, usize::from(chunk_size) * 16 + 1);
     server.advance(Duration::from_secs(20));
     server.restart_and_check(chunk_size % 2 == 0);
 }

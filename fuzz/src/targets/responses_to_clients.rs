@@ -214,7 +214,7 @@ impl<'a> Link<'a> {
     fn handle_output<C: Client>(&mut self, client: &mut C, output: Output<C::Event>, event: &mut impl FnMut(C::Event)) {
         let now = self.server.now;
         match output {
-            Output::Dial { conn, host, port } if (&*host, port) == ("localhost", 9092) => {
+            Output::Dial { conn, host, port, .. } if (&*host, port) == ("localhost", 9092) => {
                 self.connections.insert(conn, self.server.connect());
                 client.handle(now, Input::Connected { conn });
             }

@@ -28,7 +28,7 @@ import { Injector } from './injector.js';
 import { formatLine, type Line } from './run-log.js';
 import { RunTimeoutError, Watchdog } from './watchdog.js';
 
-export interface ExploreOptions extends Pick<CreateOptions, 'config' | 'wasm'> {
+export interface ExploreOptions extends Pick<CreateOptions, 'config' | 'security' | 'wasm'> {
   /** By default 100. The first run has no faults. */
   readonly runs?: number;
   /** From 1 to 16, by default 3. */
@@ -202,6 +202,7 @@ class Search {
       simulatedTimeout: MILLIS,
       directory: NAME,
       config: OBJECT,
+      security: OBJECT,
       wasm: OBJECT,
     });
     for (const kind of options.faults ?? []) checkName('fault', kind, Object.keys(KINDS));
@@ -361,9 +362,9 @@ class Search {
   }
 
   async #runOnce({ seed, faults }: Run, { keepsRecord = false } = {}): Promise<RunResult> {
-    const { brokers = 3, config, wasm } = this.#options;
+    const { brokers = 3, config, security, wasm } = this.#options;
     const configs = { ...CLUSTER_CONFIG, 'min.insync.replicas': brokers >= 3 ? 2 : 1, ...config };
-    const { shore, host, discard } = await KafkaShore.seal({ brokers, seed, config: configs, wasm });
+    const { shore, host, discard } = await KafkaShore.seal({ brokers, seed, config: configs, security, wasm });
     const activity = host.activity!;
     const injector = new Injector(host, faults);
     activity.observer = injector;

@@ -3,6 +3,8 @@ import type {
   AdminCall,
   CallOutcome,
   ClusterDescription,
+  DeletedAcls,
+  FoundAcl,
   GroupOffset,
   Reassignment,
   ResourceConfigs,
@@ -18,7 +20,7 @@ import {
   ResourcePatternTypes,
 } from './constants.js';
 import * as errors from './errors.js';
-import { errorOf, notImplemented, throwFirst } from './failures.js';
+import { errorOf, throwFirst } from './failures.js';
 import { BEGINNING, END, byTopic, fromOffsets } from './offsets.js';
 import { afterRetries } from './retry.js';
 import type { Session } from './session.js';
@@ -26,6 +28,7 @@ import type {
   AclFilter,
   Admin,
   ConfigEntries,
+  DescribeAclResource,
   GroupOffsets,
   GroupOverview,
   IResourceConfigEntry,
@@ -275,21 +278,32 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
   }
 
   async createAcls({ acl }: Options<'createAcls'>) {
-    return this.#callAuthorizer({
-      type: 'createAcls',
-      acls: readArray('acl', acl, 1).map((entry) => readAcl(entry, false)),
-    });
+    const acls = readArray('acl', acl, 1).map((entry) => readAcl(entry, false));
+    throwFirst(await this.#alter({ type: 'createAcls', acls }));
+    return true;
   }
 
   async describeAcls(filter: AclFilter) {
-    return this.#callAuthorizer({ type: 'describeAcls', filter: readAcl(filter, true) });
+    const found = await this.session.call<FoundAcl[]>({ type: 'describeAcls', filter: readAcl(filter, true) });
+    const resources = new Map<string, DescribeAclResource>();
+    for (const { resourceType, resourceName, resourcePatternType, ...acl } of found) {
+      const key = `${resourceType} ${resourcePatternType} ${resourceName}`;
+      if (!resources.has(key)) resources.set(key, { resourceType, resourceName, resourcePatternType, acls: [] });
+      resources.get(key)!.acls.push(acl);
+    }
+    return { resources: [...resources.values()], errorCode: ErrorCode.NONE, throttleTime: 0 };
   }
 
   async deleteAcls({ filters }: Options<'deleteAcls'>) {
-    return this.#callAuthorizer({
-      type: 'deleteAcls',
-      acls: readArray('filters', filters, 1).map((filter) => readAcl(filter, true)),
-    });
+    const acls = readArray('filters', filters, 1).map((filter) => readAcl(filter, true));
+    const results = await this.session.call<DeletedAcls[]>({ type: 'deleteAcls', acls });
+    throwFirst(results);
+    const success = { errorCode: ErrorCode.NONE };
+    const filterResponses = results.map(({ acls }) => ({
+      ...success,
+      matchingAcls: acls.map((acl) => ({ ...success, ...acl })),
+    }));
+    return { filterResponses, throttleTime: 0 };
   }
 
   #alter(call: AdminCall, timeout = DEFAULT_TIMEOUT): Promise<CallOutcome[]> {
@@ -308,12 +322,6 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
   readonly #wrapMissingTopic = (error: errors.KafkaJSProtocolError): never => {
     throw error.type === 'UNKNOWN_TOPIC_OR_PARTITION' ? afterRetries(error, this.session.context.retry) : error;
   };
-
-  /** Always throws the broker's error, because the broker has no authorizer. */
-  async #callAuthorizer(call: AdminCall): Promise<never> {
-    throwFirst(await this.#alter(call));
-    throw notImplemented('The response of an authorizer');
-  }
 
   async #waitForLeaders(names: string[], timeout: number): Promise<void> {
     const hasLeaders = ({ error, partitions }: TopicDescription) =>

@@ -99,6 +99,13 @@ export class CoreClient {
     if (!this.failure) this.host.abortClient(this.id);
   }
 
+  /** Like `abort`, with this error for all calls. */
+  fail(error: Error): void {
+    if (this.failure) return;
+    this.failure = error;
+    this.host.abortClient(this.id);
+  }
+
   /** Waits for the pending calls, and closes the client. */
   async close(): Promise<void> {
     this.#isClosing = true;

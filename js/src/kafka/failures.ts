@@ -1,7 +1,7 @@
 // Creates the errors that these clients throw.
 import { ErrorCode } from '../error-codes.js';
 import type { Failure, StartResult } from '../wasm/kafka_shore.js';
-import { KafkaJSError, KafkaJSNotImplemented, KafkaJSProtocolError } from './errors.js';
+import { KafkaJSError, KafkaJSNotImplemented, KafkaJSProtocolError, KafkaJSSASLAuthenticationError } from './errors.js';
 
 /** kafkajs has older names for some errors. It also sends older requests, for which brokers choose older codes. */
 const AS_IN_KAFKAJS: Readonly<Record<string, { type: string; code?: number }>> = {
@@ -18,6 +18,8 @@ const AS_IN_KAFKAJS: Readonly<Record<string, { type: string; code?: number }>> =
 /** @internal */
 export function errorOf({ code, type, message, isRetriable: retriable }: Failure): KafkaJSError {
   if (type === null) return new KafkaJSError(message, { retriable });
+  if (type === 'SASL_AUTHENTICATION_FAILED')
+    return new KafkaJSSASLAuthenticationError(`SASL authentication failed: ${message}`);
   const reason = Object.assign(new Error(message), { code, type, retriable }, AS_IN_KAFKAJS[type]);
   return new KafkaJSProtocolError(reason);
 }

@@ -66,7 +66,7 @@ export function kafkaOf(config: Partial<KafkaConfig>, host: ClusterHost): Kafka 
 }
 
 /**
- * Creates a session for the package's own admin calls.
+ * Creates a session for the admin calls of a client without `ssl` and `sasl`.
  *
  * @internal
  */
@@ -74,6 +74,16 @@ export function sessionOf(host: ClusterHost, clientId = 'kafka-shore'): Session 
   const kafka = kafkaOf({ clientId }, host);
   const context = factories.get(kafka)!.create('Admin', {});
   return new Session(context, ADMIN_EVENTS);
+}
+
+/**
+ * Creates a session for the package's own admin calls, which need no login and no ACLs.
+ *
+ * @internal
+ */
+export function hostSessionOf(host: ClusterHost): Session {
+  const context = factories.get(kafkaOf({ clientId: 'kafka-shore' }, host))!.create('Admin', {});
+  return new Session({ ...context, credentials: undefined }, ADMIN_EVENTS);
 }
 
 /**
@@ -138,7 +148,6 @@ class ContextFactory {
   readonly #offsetListeners: Context['offsetListeners'] = new Set();
 
   constructor(config: Partial<KafkaConfig>) {
-    // `ssl` and `sasl` have no effect, so that a production config runs unchanged.
     if (config.socketFactory) throw notImplemented("The option 'socketFactory'");
     this.config = config;
     this.logger = createLogger(config.logLevel ?? logLevel.INFO, config.logCreator);
@@ -157,6 +166,7 @@ class ContextFactory {
         metadataMaxAge: readNumber('metadataMaxAge', clientConfig.metadataMaxAge ?? 300_000),
         allowAutoTopicCreation: kind !== 'Admin' && Boolean(clientConfig.allowAutoTopicCreation ?? true),
       },
+      credentials: { ssl: this.config.ssl, sasl: this.config.sasl },
       retry: readRetry({ ...retry, ...clientConfig.retry }),
       logger: this.logger.namespace(kind),
       offsetListeners: this.#offsetListeners,

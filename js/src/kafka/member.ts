@@ -7,6 +7,7 @@ import type { CoreClient } from './core-client.js';
 import { errorOf } from './failures.js';
 import { byTopic, toAssignment, toOffsets } from './offsets.js';
 import { decodeRecords, type FetchedRecords } from './records.js';
+import { afterRetries } from './retry.js';
 import type { Session } from './session.js';
 import type { Assigner, Cluster } from './types/assigners.js';
 import type { TopicPartition, TopicPartitions } from './types/common.js';
@@ -244,9 +245,13 @@ export class Member {
       case 'committed':
         this.#client!.settle(this.#completedCommits++, event.error && errorOf(event.error));
         break;
-      case 'failed':
-        this.#fail(errorOf(event.error));
+      case 'failed': {
+        const error = errorOf(event.error);
+        // In kafkajs, a denied fetch passes through the consumer's retrier.
+        const isWrapped = event.error.type === 'TOPIC_AUTHORIZATION_FAILED';
+        this.#fail(isWrapped ? afterRetries(error, this.#session.context.retry) : error);
         break;
+      }
       case 'closed':
         this.#fail(this.#client!.failure!);
         break;

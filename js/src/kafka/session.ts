@@ -10,6 +10,7 @@ import { CoreClient, LazyClient } from './core-client.js';
 import type { EventNames, Payloads } from './events.js';
 import { throwFirst } from './failures.js';
 import type { Logger } from './logger.js';
+import { fetchToken, readLogin, type Credentials } from './login.js';
 import { maxRequestTime, totalRetryTime } from './retry.js';
 import type { GroupDescription, TopicPartition } from './types/common.js';
 import type { InstrumentationEvent } from './types/events.js';
@@ -18,7 +19,10 @@ import type { InstrumentationEvent } from './types/events.js';
 export interface Context {
   /** For messages: `consumer`, `producer` or `admin client`. */
   readonly kind: string;
+  /** The session sets `login` before it opens a client, because it depends on the cluster. */
   readonly options: core.ClientOptions;
+  /** Missing if the session makes the package's own calls, which need no login. */
+  readonly credentials: Credentials | undefined;
   readonly retry: core.Retry;
   readonly logger: Logger;
   /** The running consumers of the `Kafka` listen here for offsets that its transactions commit. */
@@ -52,7 +56,9 @@ export class Session {
   readonly #names: EventNames;
   readonly #listeners = new Map<string | undefined, readonly Listener[]>();
   readonly #clients = new Set<CoreClient>();
-  readonly #admin = new LazyClient(() => this.open((cluster) => cluster.openAdmin(this.context.options)));
+  readonly #admin = new LazyClient(() => this.open((cluster) => this.#openAdmin(cluster)));
+  /** The clients for which `oauthBearerProvider` is running. */
+  readonly #awaitingToken = new Set<CoreClient>();
   /** Stays the same until the next `connect`, so that a client whose cluster has closed does not start another one. */
   #host: ClusterHost | undefined;
   #eventCount = 0;
@@ -154,11 +160,14 @@ export class Session {
     open: (cluster: core.Cluster) => number,
     listener?: (event: core.ClientEvent) => void,
   ): CoreClient {
+    const { credentials, options, retry } = this.context;
+    options.login = credentials && readLogin(host.security, credentials, retry);
     const client: CoreClient = new CoreClient(host, this.context.retry, open, {
       clientId: this.context.options.clientId,
       kind: this.context.kind,
       listener: (event) => {
         if (event.type === 'closed') this.#clients.delete(client);
+        if (event.type === 'needsToken') void this.#provideToken(client);
         this.#emitNetworkEvent(event);
         listener?.(event);
       },
@@ -243,6 +252,24 @@ export class Session {
       createdAt: request.sentAt,
       pendingDuration: 0,
     };
+  }
+
+  #openAdmin(cluster: core.Cluster): number {
+    return this.context.credentials ? cluster.openAdmin(this.context.options) : cluster.openDirectAdmin();
+  }
+
+  /** One token serves all logins of the client that wait for it. */
+  async #provideToken(client: CoreClient): Promise<void> {
+    if (this.#awaitingToken.has(client)) return;
+    this.#awaitingToken.add(client);
+    try {
+      const token = await client.host.waitInRealTime(fetchToken(this.context.credentials!));
+      client.useIfOpen((cluster, id) => cluster.provideToken(id, token));
+    } catch (error) {
+      client.fail((error as Error | undefined) || new Error('oauthBearerProvider has failed'));
+    } finally {
+      this.#awaitingToken.delete(client);
+    }
   }
 
   #foreignClientError({ name }: ServiceProcess): Error {

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use shore_base::Duration;
 use shore_lesson::Control;
 use shore_sim::{
-    Acks, Action, AdminAction, Assignor, ClientSpec, Codec, CommitTime, ConsumerSpec, GroupProtocol, Isolation,
+    Acks, Action, AdminAction, Assignor, ClientSpec, Codec, CommitTime, ConsumerSpec, GroupProtocol, Isolation, Login,
     OnError, ProcessorSpec, ProducerSpec, Rate, TransactionSpec,
 };
 use shore_view::demo;
@@ -17,6 +17,7 @@ use yew::prelude::*;
 use super::frame::{Form, Frame, Input, OnSubmit, folded_settings};
 use super::records::TopicField;
 use super::schemas::schema_field;
+use super::security::{LoginFields, read_login};
 use super::use_preset;
 use crate::ui::context::use_ui;
 use crate::ui::elements::suggestion;
@@ -48,7 +49,7 @@ pub fn AddProducer(props: &TopicsProps) -> Html {
         <Frame title="Add a producer" action="Add" {onsubmit}>
             <TopicField topics={props.topics.clone()} selected={Rc::from(&*defaults.topic)} />
             { common_producer_fields(&defaults) }
-            { folded_settings(defaults.format.is_some(), html! {
+            { folded_settings(defaults.format.is_some() || defaults.login != Login::default(), html! {
                 <>
                     { other_producer_fields(&defaults) }
                     <label class="field"><span>{ "Transactional id" }</span>
@@ -80,6 +81,7 @@ fn other_producer_fields(spec: &ProducerSpec) -> Html {
     let idempotence = [(ON, ON), (OFF, OFF)];
     html! {
         <>
+            <LoginFields login={spec.login.clone()} />
             { format_fields(spec) }
             <label class="field"><span>{ "Different keys" }</span>
                 <Input kind="number" name="keys" min="0" max="1000000" value={spec.keys.to_string()} />
@@ -194,6 +196,7 @@ fn read_producer(form: &Form, old: &ProducerSpec) -> ProducerSpec {
             .into_iter()
             .find(|codec| codec.name() == form.text("compression"))
             .unwrap_or(old.compression),
+        login: read_login(form, &old.login),
         ..old.clone()
     }
 }
@@ -209,6 +212,9 @@ pub(super) fn select_field(
     choices: &[(&'static str, &'static str)],
     selected: &str,
 ) -> Html {
+    // Without a selected option, the browser would show the one that Yew inserts first, which is the last.
+    let is_known = choices.iter().any(|(value, _)| *value == selected);
+    let selected = choices.first().filter(|_| !is_known).map_or(selected, |(value, _)| *value);
     html! {
         <label class="field"><span>{ label }</span>
             <select {name}>
@@ -525,6 +531,7 @@ fn consumer_fields(spec: &ConsumerSpec, assignor_choices: &[&'static str]) -> Ht
     };
     html! {
         <>
+            <LoginFields login={spec.login.clone()} />
             // An empty schema field matters least, so it comes last.
             if spec.schema.is_some() { { schema.clone() } }
             <div class="pair">
@@ -653,6 +660,7 @@ fn read_consumer(form: &Form, old: &ConsumerSpec) -> ConsumerSpec {
             .iter()
             .find(|(name, ..)| *name == on_error)
             .map_or(old.on_error, |(_, policy, _)| *policy),
+        login: read_login(form, &old.login),
         ..old.clone()
     }
 }

@@ -9,6 +9,7 @@ mod frame;
 mod help;
 mod records;
 mod schemas;
+mod security;
 mod share;
 mod share_group;
 mod storage;
@@ -30,6 +31,7 @@ use self::clients::{
 use self::frame::{Confirm, Frame};
 use self::help::Help;
 use self::records::{DeleteRecords, SendRecord};
+use self::security::IsSecured;
 use self::share::ShareDialog;
 use self::share_group::ShareGroupConfigs;
 use self::topics::{AddPartitions, EditConfigs, NewTopic, Reassign};
@@ -56,7 +58,9 @@ pub fn dialogs(ui: &Ui, app: &App) -> Html {
     html! {
         <ContextProvider<Pending> context={pending}>
             <ContextProvider<Rc<[Action]>> context={presets}>
-                { content(ui, dialog, app) }
+                <ContextProvider<IsSecured> context={IsSecured(app.screen.is_secured)}>
+                    { content(ui, dialog, app) }
+                </ContextProvider<IsSecured>>
             </ContextProvider<Rc<[Action]>>>
         </ContextProvider<Pending>>
     }
@@ -102,6 +106,9 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
             html! { <Reassign topic={topic.clone()} partition={*partition} {replicas} {brokers} /> }
         }
         Dialog::NewSchema(draft) => schemas::new_schema(draft),
+        Dialog::NewAcl => html! { <security::NewAcl /> },
+        Dialog::NewUser => html! { <security::NewUser /> },
+        Dialog::NewQuota => html! { <security::NewQuota /> },
         Dialog::Connector(None) => {
             let [tables, taken_names] = ["table:", "connector:"].map(|prefix| app.flow.node_names(prefix));
             html! { <connect::NewConnector {topics} {tables} {taken_names} /> }

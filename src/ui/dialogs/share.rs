@@ -31,6 +31,11 @@ pub fn ShareDialog(props: &ShareProps) -> Html {
                 { embed_code("HTML that embeds this lesson", &lesson) }
             }
             if let Some(share) = &props.share {
+                if share.has_password {
+                    <p class="failing" role="alert">
+                        { "This run seems to contain a password. Everybody who gets a link can read it." }
+                    </p>
+                }
                 <h3>{ "This run" }</h3>
                 { match &share.run {
                     Ok(recording) => recorded_run(recording),
@@ -38,9 +43,9 @@ pub fn ShareDialog(props: &ShareProps) -> Html {
                 } }
                 <h3>{ "A new cluster like this one" }</h3>
                 <p>
-                    { "It has the same topics, simulated clients, node faults and tables, \
+                    { "It has the same topics, simulated clients, ACLs, quotas, node faults and tables, \
                        the connectors of running workers, and the running Kafka Streams code. \
-                       It lacks your programs and commands, records, schemas, history, broker configs, quotas, \
+                       It lacks your programs and commands, records, schemas, history, dynamic broker configs, users, \
                        clock drift, and client or request faults. " }
                     { "Its replicas may be on other brokers, so a fault may have a different effect." }
                 </p>

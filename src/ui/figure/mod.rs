@@ -17,6 +17,7 @@ pub use self::sequence::sequence_diagram;
 use super::context::Ui;
 use super::schemas::bytes::Formats;
 use super::schemas::schemas;
+use super::security::security;
 
 const REFRESH_MILLIS: u64 = 200;
 
@@ -28,6 +29,7 @@ pub fn figure(ui: &Ui, app: &App, figure: &Figure) -> Html {
         Figure::Assignment(group) => assignment::figure(&app.screen, group),
         Figure::Sequence(filter) => sequence_diagram(app, filter.clone(), false),
         Figure::Subject(name) => schemas(app, Some(name.clone())),
+        Figure::Security(part) => security(app, Some(*part)),
         Figure::Bytes(topic) => html! {
             <Formats topic={topic.clone()} samples={app.samples.clone()} refresh={app.refresh_key(REFRESH_MILLIS)} />
         },

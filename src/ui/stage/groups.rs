@@ -15,6 +15,7 @@ use crate::ui::context::use_ui;
 use crate::ui::elements::{counter, on_toggle};
 use crate::ui::icons::{self, icon};
 use crate::ui::record_text;
+use crate::ui::security::client_access;
 
 #[derive(PartialEq, Properties)]
 pub struct GroupProps {
@@ -162,6 +163,7 @@ fn MemberCard(props: &MemberProps) -> Html {
             if member.settings.contains("isolation=read_committed") {
                 <p class="small muted target"><code>{ "read_committed" }</code></p>
             }
+            { client_access(&member.access) }
             if let Some(error) = &member.last_error {
                 <p class="small failing">{ error.clone() }</p>
             }

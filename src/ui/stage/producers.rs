@@ -12,6 +12,7 @@ use yew::prelude::*;
 
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::elements::counter;
+use crate::ui::security::client_access;
 
 #[derive(PartialEq, Properties)]
 pub struct ProducerProps {
@@ -41,6 +42,7 @@ pub fn ProducerCard(props: &ProducerProps) -> Html {
             if !producer.topic.is_empty() {
                 <p class="small muted target">{ "to " }<code>{ producer.topic.clone() }</code></p>
             }
+            { client_access(&producer.access) }
             { record_counts(&ui, producer) }
             { buffer_state(producer) }
             if let Some(transactions) = &producer.transactions {

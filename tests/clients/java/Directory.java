@@ -11,18 +11,22 @@ import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.acl.*;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.resource.*;
 import org.apache.kafka.common.serialization.*;
 import org.apache.kafka.tools.DumpLogSegments;
 
 /**
  * Apache Kafka and kafka-shore alternate on one log directory: Apache Kafka, kafka-shore until it is killed,
- * kafka-shore again, and Apache Kafka again. Each finds everything that was written before. DumpLogSegments reads the
- * files of kafka-shore. Two groups keep their members throughout, and our tools print the same about them as Kafka's.
+ * kafka-shore again, and Apache Kafka again. Each finds everything that was written before, including ACLs and users.
+ * DumpLogSegments reads the files of kafka-shore. Two groups keep their members throughout, and our tools print the same
+ * about them as Kafka's.
  */
 public class Directory {
     static final int PARTITIONS = 3;
     static final String GROUP = "readers";
+    static final String AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     static final ConfigResource CONFIGS = new ConfigResource(ConfigResource.Type.TOPIC, "plain");
 
     /** The values that the topics must contain. `atomic` has committed transactions only. */
@@ -75,6 +79,7 @@ public class Directory {
         write("theirs");
         find("theirs");
         commit(1);
+        continueUsers(0);
         ShareGroups.create(address, "jobs", 10);
         continueGroups(0);
         liveGroups = describeLiveGroups();
@@ -94,10 +99,32 @@ public class Directory {
         write(name);
         find("after " + name);
         commit(number + 1);
+        continueUsers(number);
         continueGroups(number);
         // A coordinator with another metadata hash would begin a new epoch.
         var described = describeLiveGroups();
         check(described.equals(liveGroups), name + ": the groups were\n" + liveGroups + "\nand are\n" + described);
+    }
+
+    /** Finds a user and an ACL of each earlier phase, and adds those of this one. */
+    static void continueUsers(int phase) throws Exception {
+        var credential = new ScramCredentialInfo(ScramMechanism.SCRAM_SHA_512, 5000);
+        try (var admin = admin()) {
+            var acls = admin.describeAcls(AclBindingFilter.ANY).values().get();
+            var users = admin.describeUserScramCredentials().all().get();
+            check(acls.size() == phase && users.size() == phase, "phase " + phase + " has " + acls + " and " + users);
+            for (int earlier = 0; earlier < phase; earlier++) {
+                check(acls.contains(aclOf(earlier)), "the ACLs are " + acls);
+                check(users.get("user" + earlier).credentialInfos().equals(List.of(credential)), "the users are " + users);
+            }
+            admin.createAcls(List.of(aclOf(phase))).all().get();
+            admin.alterUserScramCredentials(List.of(new UserScramCredentialUpsertion("user" + phase, credential, "secret"))).all().get();
+        }
+    }
+
+    static AclBinding aclOf(int phase) {
+        return new AclBinding(new ResourcePattern(ResourceType.TOPIC, "pla", PatternType.PREFIXED),
+            new AccessControlEntry("User:user" + phase, "*", AclOperation.READ, AclPermissionType.ALLOW));
     }
 
     static void startLiveMembers() {
@@ -311,6 +338,7 @@ public class Directory {
                 "listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT"));
             settings.putAll(Map.of("share.coordinator.state.topic.replication.factor", 1,
                 "share.coordinator.state.topic.min.isr", 1, "share.coordinator.state.topic.num.partitions", 4));
+            settings.putAll(Map.of("authorizer.class.name", AUTHORIZER, "super.users", "User:ANONYMOUS"));
             return settings;
         }
     }
@@ -332,7 +360,8 @@ public class Directory {
         private final Process process;
 
         Shore(String binary) throws Exception {
-            process = new ProcessBuilder(binary, "serve", "--data", data.toString(), "--port", address.split(":")[1])
+            process = new ProcessBuilder(binary, "serve", "--data", data.toString(), "--port", address.split(":")[1],
+                    "--config", "authorizer.class.name=" + AUTHORIZER, "--config", "super.users=User:ANONYMOUS")
                 .redirectError(ProcessBuilder.Redirect.INHERIT).start();
             Runtime.getRuntime().addShutdownHook(new Thread(process::destroyForcibly));
             var line = process.inputReader().readLine();

@@ -1,5 +1,6 @@
 // The tests in test/integration of kafka-python. The others need no broker.
 import { join } from 'node:path';
+import { OPEN_AUTHORIZER } from '../../oracle/brokers.mjs';
 import { run } from '../../programs.mjs';
 
 export { install } from './install.mjs';
@@ -17,7 +18,8 @@ export const three =
   /^admin::(?!.*(acls|alter_replica|create_partitions|delete_records$))|^consumer::test_(consumer|group|heartbeat|kafka_consumer_offsets(?!.*old)|kafka_consumer__)|^producer::.*(None|idempotent|transactional)/;
 
 /** Some tests use session timeouts of three seconds. */
-export const settings = { default: { 'num.partitions': 4, 'group.min.session.timeout.ms': 1000 } };
+const CONFIGS = { 'num.partitions': 4, 'group.min.session.timeout.ms': 1000 };
+export const settings = { default: CONFIGS, authorizer: { ...CONFIGS, ...OPEN_AUTHORIZER } };
 
 const pytest = (dir) => [
   join(dir, 'venv/bin/python'),
@@ -34,8 +36,9 @@ export function tests(dir) {
     .filter((line) => line.includes('::'))
     .map((id) => {
       const name = id.replace(`${FOLDER}/test_`, '').replace('_integration.py', '');
+      const setting = name.includes('acls') ? 'authorizer' : 'default';
       // The tests of transactions share a transactional id and a topic, so they pass only one after the other.
-      return { name, id, alone: name.includes('transactional') };
+      return { name, id, setting, alone: name.includes('transactional') };
     });
 }
 
@@ -60,7 +63,6 @@ export function verdict(_, { code, signal, out }) {
 
 /** Why tests fail or are skipped with both brokers. */
 export const notes = {
-  'admin::test_create_describe_delete_acls': 'needs an authorizer',
   'admin::test_create_partitions': 'uses broker 0, but the broker has id 1',
   'ssl::TestSSLConnection::test_ssl_handshake': 'needs TLS',
   'ssl::TestSSLConnection::test_legacy_kafka_client_ssl': 'needs TLS',

@@ -8,9 +8,10 @@ export function file(name) {
   return `${SESSIONS}${name}.txt`;
 }
 
-const OUR_TOOLS = `topics console-producer console-consumer consumer-groups configs get-offsets groups delete-records
-  leader-election reassign-partitions metadata-quorum features cluster log-dirs transactions broker-api-versions dump-log
-  producer-perf-test consumer-perf-test console-share-consumer share-groups streams-application-reset`.split(/\s+/);
+const OUR_TOOLS = `acls topics console-producer console-consumer consumer-groups configs get-offsets groups
+  delete-records leader-election reassign-partitions metadata-quorum features cluster log-dirs transactions broker-api-versions
+  dump-log producer-perf-test consumer-perf-test console-share-consumer share-groups
+  streams-application-reset`.split(/\s+/);
 
 export function isOurTool(command) {
   return OUR_TOOLS.includes(command.split(' ')[0].replace('kafka-', ''));
@@ -59,6 +60,7 @@ function normalizeLine(line) {
   // Java's sets of options and maps of quotas and credentials have another order in each run.
   if (line.startsWith('| Option ')) line = line.replace(/\[[a-z-]+\](, \[[a-z-]+\])+/g, sortList);
   if (/^\| (Quota|SCRAM credential) configs /.test(line)) line = line.replace(/(?<= are ).*/, sortList);
+  if (line.startsWith('| ResourceType ')) line = line.replace(/(?<=\[).*(?=\]$)/, sortList);
   return line.replace(/\b(N|TIME|CONTROLLER|ID) +\t/g, '$1\t').trimEnd();
 }
 
@@ -76,7 +78,20 @@ export function normalized(session) {
   }
   // Apache Kafka lists observers in the order of a hash map.
   const observers = kept.filter((line) => line.endsWith('Observer')).sort();
-  return kept.map((line) => (line.endsWith('Observer') ? observers.shift() : line)).join('\n');
+  return sortAcls(kept.map((line) => (line.endsWith('Observer') ? observers.shift() : line)).join('\n'));
+}
+
+/** `kafka-acls` prints resources and their entries in the order of hash maps. */
+function sortAcls(session) {
+  const entry = /\(principal=.*/g;
+  const resource = /\| (?:Adding|Current) ACLs .*\n(?:\| +\t.*\n)+\|\n/g;
+  const sortMatches = (text, pattern) => {
+    const sorted = text.match(pattern).sort();
+    return text.replace(pattern, () => sorted.shift());
+  };
+  return session
+    .replace(resource, (text) => sortMatches(text, entry))
+    .replace(new RegExp(`(?:${resource.source})+`, 'g'), (text) => sortMatches(text, resource));
 }
 
 /** Returns the commands of a session with their input and output, and the reasons for expected differences. */

@@ -3,6 +3,7 @@ import { readdirSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { OPEN_AUTHORIZER } from '../../oracle/brokers.mjs';
 import { run } from '../../programs.mjs';
 import { compare, file, isOurTool, SESSIONS } from './session.mjs';
 
@@ -23,6 +24,7 @@ const names = readdirSync(SESSIONS)
 export const settings = Object.fromEntries(
   names.map((name) => [name, isCluster(name) ? { 'auto.leader.rebalance.enable': false } : {}]),
 );
+settings.acls = OPEN_AUTHORIZER;
 
 export function install(dir) {
   run(dir, 'mvn', [

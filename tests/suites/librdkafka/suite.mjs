@@ -2,7 +2,7 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
-import { kafkaJars } from '../../oracle/brokers.mjs';
+import { kafkaJars, OPEN_AUTHORIZER } from '../../oracle/brokers.mjs';
 
 export { install } from './install.mjs';
 
@@ -14,7 +14,12 @@ export const limit = 180;
 
 /** The configs of librdkafka's own test clusters. */
 const CLUSTER = { 'num.partitions': 4, 'group.initial.rebalance.delay.ms': 3000 };
-export const settings = { default: CLUSTER, noautocreate: { ...CLUSTER, 'auto.create.topics.enable': false } };
+export const settings = {
+  default: CLUSTER,
+  noautocreate: { ...CLUSTER, 'auto.create.topics.enable': false },
+  authorizer: { ...CLUSTER, ...OPEN_AUTHORIZER },
+};
+const NEEDS_AUTHORIZER = /^(0081.*Acls|0109|0115|0119)/;
 
 /** Tests that also run on three brokers: quick ones about brokers, groups, offsets and transactions. */
 export const three =
@@ -57,7 +62,8 @@ export function allTests(dir) {
       });
     }
   }
-  return [...found.values()].flatMap((test) => splitIntoSubtests(test, dir));
+  const all = [...found.values()].flatMap((test) => splitIntoSubtests(test, dir));
+  return all.map((test) => (NEEDS_AUTHORIZER.test(test.name) ? { ...test, setting: 'authorizer' } : test));
 }
 
 /** Returns the subtests of a test that calls others, or the test itself. */
@@ -98,7 +104,7 @@ export function command(test, bootstrap, dir) {
     ...part,
     ...tools,
     ...test.env,
-    TEST_SCENARIO: test.setting,
+    TEST_SCENARIO: test.setting === 'authorizer' ? 'default' : test.setting,
     TEST_KAFKA_VERSION: '4.3.1',
     CI: '',
   };
@@ -129,18 +135,10 @@ export function verdict(test, { code, signal, out }) {
 /** Time limits in seconds for tests that repeat themselves with many options. */
 const LIMITS = { u_multiple_subscription_changes: 600 };
 
-const ACLS = 'needs an authorizer';
-
 /** Why tests fail or are skipped with both brokers. */
 export const notes = {
   '0005_order on three brokers': 'the producer is not idempotent, so a retry can change the order',
   '0064_interceptors': 'needs a build of librdkafka with OpenSSL',
-  '0081_admin: CreateAcls': ACLS,
-  '0081_admin: DescribeAcls': ACLS,
-  '0081_admin: DeleteAcls': ACLS,
-  '0109_auto_create_topics': ACLS,
-  '0115_producer_auth': ACLS,
-  '0119_consumer_auth': ACLS,
 };
 
 /** Why tests fail that pass with Apache Kafka. */

@@ -11,6 +11,7 @@ use super::k44_incremental_alter_configs::PreparedAlteration;
 use crate::channels::{Destination, Lane, Outgoing};
 use crate::env::{BrokerOutput, Env};
 use crate::outgoing::Purpose;
+use crate::quota::CONTROLLER_MUTATION_RATE;
 use crate::reply::envelope;
 use crate::request::{RequestContext, RequestId, Served};
 
@@ -70,7 +71,7 @@ impl Forwarder {
         alteration: Option<PreparedAlteration>,
     ) -> Served {
         self.parked.insert(ctx.id, Forwarded { ctx: ctx.clone(), alteration });
-        let request = envelope(request.body(), &ctx.client_host);
+        let request = envelope(request.body(), &ctx.session);
         env.send((Destination::Controller, Lane::Forwarding), ENVELOPE_VERSION, &request, Purpose::Forwarded(ctx.id));
         Served::Parked
     }
@@ -90,6 +91,9 @@ impl Forwarder {
                 env.output(BrokerOutput::Retry(sent));
             }
             Some((Some(ErrorCode::None), Some(response))) => relay_response(env, forwarded, response),
+            Some((Some(ErrorCode::ClusterAuthorizationFailed), _)) => {
+                env.close(id, "this broker may not forward requests; add its principal to super.users".to_owned());
+            }
             _ => env.close(id, "the controller did not respond".to_owned()),
         }
     }
@@ -102,6 +106,8 @@ impl Forwarder {
 
 /// Relays the controller's response to the client.
 fn relay_response(env: &mut Env, Forwarded { ctx, alteration }: Forwarded, response: Bytes) {
+    // The controller measures the mutations, but only this broker can mute the client.
+    env.throttle(&ctx, CONTROLLER_MUTATION_RATE, frame::throttle_time_ms(ctx.api, ctx.api_version, &response));
     let frame = match alteration {
         Some(alteration) => alteration.complete(&ctx, response),
         None => Ok(Frame::from_body(response)),

@@ -37,6 +37,7 @@ use crate::protocol::{from_wire, text};
 use crate::replica::{Awaits, PartitionId, Waiter};
 use crate::replica_manager::{ReplicaManager, Replicas};
 use crate::request::{RequestContext, RequestId, Served};
+use crate::security::authorizer::{Access, Operation, Resource};
 use crate::topic_name;
 
 /// Only this client may write to internal topics. Kafka uses it to repair them.
@@ -78,26 +79,28 @@ struct Slot {
     is_complete: bool,
 }
 
+#[expect(clippy::too_many_arguments, reason = "the table passes each part of the broker")]
 pub(crate) fn handle(
     env: &mut Env,
     manager: &mut ReplicaManager,
     verifier: &mut Verifier,
     produces: &mut Produces,
     unverified_produces: &mut UnverifiedProduces,
+    access: &mut Access,
     ctx: RequestContext,
     body: Bytes,
 ) -> Result<Served, DecodeError> {
     let request: ProduceRequest = ctx.decode(body)?;
-    if let Some((error, message)) = request_error(&request) {
+    if let Some((error, message)) = request_error(access, &request) {
         return Ok(refuse_all(&ctx, &request, error, message.as_deref()));
     }
     if let Some(message) = manager.retention.memory_refusal(env, &mut manager.replicas) {
         // Like a full disk. The error is retriable, because compaction or replication can make room.
         return Ok(refuse_all(&ctx, &request, ErrorCode::KafkaStorageError, Some(&message)));
     }
-    Ok(match transactional_batches(env, &ctx, &request) {
+    Ok(match transactional_batches(env, access, &ctx, &request) {
         Ok(batches) if batches.is_empty() => {
-            produce(env, &mut manager.replicas, produces, ctx, &request, &Verified::new())
+            produce(env, &mut manager.replicas, produces, access, ctx, &request, &Verified::new())
         }
         Ok(_) => unverified_produces.verify(
             env,
@@ -115,6 +118,7 @@ pub(super) fn produce(
     env: &mut Env,
     replicas: &mut Replicas,
     produces: &mut Produces,
+    access: &mut Access,
     ctx: RequestContext,
     request: &ProduceRequest,
     verified: &Verified,
@@ -128,7 +132,7 @@ pub(super) fn produce(
     };
     let mut first_error = None;
     for data in &request.topic_data {
-        let topic = find_topic(env, &parked.ctx, &data.name, from_wire(data.topic_id));
+        let topic = find_topic(env, access, &parked.ctx, &data.name, from_wire(data.topic_id));
         let mut topic_response = TopicProduceResponse::default();
         if parked.ctx.has_topic_ids() {
             topic_response.topic_id = data.topic_id;
@@ -256,7 +260,7 @@ fn append(
 
 /// Returns the error that fails the whole request, if any. As in Kafka, the check ends at the first partition with a
 /// transactional batch.
-fn request_error(request: &ProduceRequest) -> Option<(ErrorCode, Option<String>)> {
+fn request_error(access: &mut Access, request: &ProduceRequest) -> Option<(ErrorCode, Option<String>)> {
     let partitions = request.topic_data.iter().flat_map(|topic| &topic.partition_data);
     for records in partitions.filter_map(|partition| partition.records.as_deref()) {
         let Some(length) = records.get(8..12).map(|bytes| i32::from_be_bytes(bytes.try_into().expect("four"))) else {
@@ -271,7 +275,9 @@ fn request_error(request: &ProduceRequest) -> Option<(ErrorCode, Option<String>)
             return Some((ErrorCode::CorruptMessage, Some(format!("Invalid magic found in record: {magic}"))));
         }
         if BatchView::parse(records).is_ok_and(|batch| batch.is_transactional()) {
-            return request.transactional_id.is_none().then_some((ErrorCode::TransactionalIdAuthorizationFailed, None));
+            let id = request.transactional_id.as_deref().ok_or(ErrorCode::TransactionalIdAuthorizationFailed);
+            let allowed = id.and_then(|id| access.check(Operation::Write, Resource::transactional_id(id)));
+            return allowed.err().map(|error| (error, None));
         }
     }
     None
@@ -382,7 +388,8 @@ fn add_current_leaders(image: &MetadataImage, ctx: &RequestContext, response: &m
             }
         }
     }
-    for (id, end_point) in leaders.into_iter().filter_map(|id| Some((id, image.end_point(id)?))) {
+    for (id, end_point) in leaders.into_iter().filter_map(|id| Some((id, image.end_point(id, &ctx.session.listener)?)))
+    {
         let mut node = NodeEndpoint::default();
         node.node_id = id;
         node.host = text(&end_point.host);
@@ -411,6 +418,7 @@ fn refuse_all(ctx: &RequestContext, request: &ProduceRequest, error: ErrorCode, 
         return Served::Close(format!("{} for a request with acks=0", error.name()));
     }
     let mut response = ProduceResponse::default();
+    response.throttle_time_ms = ctx.throttle_ms;
     for data in request.topic_data.iter().filter(|data| !data.partition_data.is_empty()) {
         let mut topic = TopicProduceResponse::default();
         topic.name = data.name.clone();
@@ -424,11 +432,19 @@ fn refuse_all(ctx: &RequestContext, request: &ProduceRequest, error: ErrorCode, 
     Served::Response(ctx.encode_response(&response))
 }
 
-/// Finds a topic by name or by id, whichever the request version has.
-pub(super) fn find_topic(env: &Env, ctx: &RequestContext, name: &StrBytes, id: Uuid) -> Result<Uuid, ErrorCode> {
+/// Finds a topic to which the client may write, by name or by id, whichever the request version has.
+pub(super) fn find_topic(
+    env: &Env,
+    access: &mut Access,
+    ctx: &RequestContext,
+    name: &StrBytes,
+    id: Uuid,
+) -> Result<Uuid, ErrorCode> {
     if ctx.has_topic_ids() {
-        return if env.metadata.topics.contains_key(&id) { Ok(id) } else { Err(ErrorCode::UnknownTopicId) };
+        let topic = env.metadata.topics.get(&id).ok_or(ErrorCode::UnknownTopicId)?;
+        return access.check(Operation::Write, Resource::topic(&topic.name)).map(|()| id);
     }
+    access.check(Operation::Write, Resource::topic(name))?;
     env.metadata.topic_id(name.as_str()).ok_or(ErrorCode::UnknownTopicOrPartition)
 }
 
@@ -504,6 +520,7 @@ impl ParkedProduce {
     fn into_response(self, env: &Env) -> Frame {
         let mut response = ProduceResponse::default();
         response.responses = self.topics;
+        response.throttle_time_ms = self.ctx.throttle_ms;
         if self.ctx.api_version >= CURRENT_LEADER_VERSION {
             add_current_leaders(&env.metadata, &self.ctx, &mut response);
         }

@@ -17,10 +17,12 @@ use shore_wire::messages::FetchRequest;
 use crate::env::Env;
 use crate::replica_manager::{ReplicaManager, error_result};
 use crate::request::{RequestContext, Served};
+use crate::security::authorizer::Access;
 
 pub(crate) fn handle(
     env: &mut Env,
     manager: &mut ReplicaManager,
+    access: &mut Access,
     ctx: RequestContext,
     body: Bytes,
 ) -> Result<Served, DecodeError> {
@@ -28,7 +30,7 @@ pub(crate) fn handle(
     if !matches!(request.isolation_level, 0 | 1) {
         return Ok(Served::Response(refuse_all(&ctx, &request, ErrorCode::UnknownServerError)));
     }
-    manager.fetch(env, ctx, &request);
+    manager.fetch(env, access, ctx, &request);
     Ok(Served::Parked)
 }
 

@@ -15,7 +15,8 @@ use shore_log::{Log, Lookup, SegmentInfo, TimestampOffset};
 use shore_wire::codec::{DecodeError, Reader, Writer};
 use shore_wire::error::ErrorCode;
 use shore_wire::frame;
-use shore_wire::messages::list_offsets_request::ListOffsetsPartition;
+use shore_wire::message;
+use shore_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use shore_wire::messages::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use shore_wire::messages::{ListOffsetsRequest, ListOffsetsResponse};
 
@@ -23,6 +24,7 @@ use crate::env::{Env, LoadFor};
 use crate::replica::{Partition, PartitionId};
 use crate::replica_manager::{ReplicaManager, Replicas};
 use crate::request::{RequestContext, RequestId, Served};
+use crate::security::authorizer::{Access, Operation, Resource};
 
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
@@ -57,11 +59,12 @@ pub(crate) fn handle(
     env: &mut Env,
     manager: &mut ReplicaManager,
     offset_lookups: &mut OffsetLookups,
+    access: &mut Access,
     ctx: RequestContext,
     body: Bytes,
 ) -> Result<Served, DecodeError> {
     if ctx.api_version == 0 {
-        return list_segments(env, &manager.replicas, &ctx, &body);
+        return list_segments(env, &manager.replicas, access, &ctx, &body);
     }
     let request: ListOffsetsRequest = ctx.decode(body)?;
     if ctx.api_version >= 2 && !matches!(request.isolation_level, 0 | 1) {
@@ -72,7 +75,7 @@ pub(crate) fn handle(
         ))));
     }
     let parked = ParkedListOffsets { ctx, request };
-    match list_offsets(env, &manager.replicas, &parked) {
+    match list_offsets(env, &manager.replicas, access, &parked) {
         Ok(response) => Ok(Served::Response(parked.ctx.encode_response(&response))),
         Err(ranges) => {
             offset_lookups.park(env, manager, parked, ranges);
@@ -83,6 +86,12 @@ pub(crate) fn handle(
 
 /// The response if the whole request fails.
 fn refuse_all(version: i16, request: &ListOffsetsRequest, error: ErrorCode) -> ListOffsetsResponse {
+    message!(ListOffsetsResponse {
+        topics: request.topics.iter().map(|topic| refuse_topic(version, topic, error)).collect()
+    })
+}
+
+fn refuse_topic(version: i16, topic: &ListOffsetsTopic, error: ErrorCode) -> ListOffsetsTopicResponse {
     let refuse = |requested: &ListOffsetsPartition| {
         let mut partition = ListOffsetsPartitionResponse::default();
         partition.partition_index = requested.partition_index;
@@ -94,14 +103,10 @@ fn refuse_all(version: i16, request: &ListOffsetsRequest, error: ErrorCode) -> L
         }
         partition
     };
-    let mut response = ListOffsetsResponse::default();
-    for topic in &request.topics {
-        let mut topic_response = ListOffsetsTopicResponse::default();
-        topic_response.name = topic.name.clone();
-        topic_response.partitions = topic.partitions.iter().map(refuse).collect();
-        response.topics.push(topic_response);
-    }
-    response
+    message!(ListOffsetsTopicResponse {
+        name: topic.name.clone(),
+        partitions: topic.partitions.iter().map(refuse).collect()
+    })
 }
 
 /// The ranges that must be loaded, each with its partition.
@@ -124,7 +129,7 @@ impl OffsetLookups {
 
     pub fn resume(&mut self, env: &mut Env, manager: &mut ReplicaManager, request: RequestId) {
         let Some(parked) = self.parked.remove(&request) else { return };
-        match list_offsets(env, &manager.replicas, &parked) {
+        match list_offsets(env, &manager.replicas, &mut env.access(&parked.ctx), &parked) {
             Ok(response) => env.respond(request, parked.ctx.encode_response(&response)),
             Err(ranges) => self.park(env, manager, parked, ranges),
         }
@@ -147,12 +152,22 @@ impl OffsetLookups {
     }
 }
 
-fn list_offsets(env: &Env, replicas: &Replicas, parked: &ParkedListOffsets) -> Result<ListOffsetsResponse, Loads> {
+fn list_offsets(
+    env: &Env,
+    replicas: &Replicas,
+    access: &mut Access,
+    parked: &ParkedListOffsets,
+) -> Result<ListOffsetsResponse, Loads> {
     let mut response = ListOffsetsResponse::default();
     let mut loads = Vec::new();
+    let mut denied = Vec::new();
     // The isolation level applies only to consumers.
     let is_read_committed = parked.request.isolation_level == 1 && parked.request.replica_id == CONSUMER;
     for topic in &parked.request.topics {
+        if let Err(error) = access.check(Operation::Describe, Resource::topic(&topic.name)) {
+            denied.push(refuse_topic(parked.ctx.api_version, topic, error));
+            continue;
+        }
         let id = env.metadata.topic_id(topic.name.as_str());
         let mut topic_response = ListOffsetsTopicResponse::default();
         topic_response.name = topic.name.clone();
@@ -202,6 +217,7 @@ fn list_offsets(env: &Env, replicas: &Replicas, parked: &ParkedListOffsets) -> R
             response.topics.push(topic_response);
         }
     }
+    response.topics.append(&mut denied);
     if loads.is_empty() { Ok(response) } else { Err(loads) }
 }
 
@@ -257,7 +273,13 @@ fn find_offset(partition: &Partition, replica: i32, is_read_committed: bool, tim
 }
 
 /// Serves version 0. Its messages are decoded and encoded here, because they differ from all later versions.
-fn list_segments(env: &Env, replicas: &Replicas, ctx: &RequestContext, body: &Bytes) -> Result<Served, DecodeError> {
+fn list_segments(
+    env: &Env,
+    replicas: &Replicas,
+    access: &mut Access,
+    ctx: &RequestContext,
+    body: &Bytes,
+) -> Result<Served, DecodeError> {
     let mut reader = Reader::new(body);
     let mut writer = Writer::new();
     // The replica id of consumers is -1. They may only read up to the high watermark.
@@ -266,7 +288,8 @@ fn list_segments(env: &Env, replicas: &Replicas, ctx: &RequestContext, body: &By
     writer.array_len(topics);
     for _ in 0..topics {
         let name = reader.string()?;
-        let topic = env.metadata.topic_id(name).ok_or(ErrorCode::UnknownTopicOrPartition);
+        let allowed = access.check(Operation::Describe, Resource::topic(name));
+        let topic = allowed.and(env.metadata.topic_id(name).ok_or(ErrorCode::UnknownTopicOrPartition));
         writer.string(name);
         let partitions = reader.array_len()?;
         writer.array_len(partitions);

@@ -15,17 +15,21 @@ use shore_wire::messages::metadata_response::{
 };
 use shore_wire::messages::{MetadataRequest, MetadataResponse};
 
-use super::operations::{CLUSTER_OPERATIONS, NO_OPERATIONS, TOPIC_OPERATIONS};
 use super::topic_creation::TopicCreator;
 use crate::env::Env;
 use crate::image::{MetadataImage, Topic};
 use crate::protocol::{from_wire, text, to_wire};
 use crate::request::{RequestContext, Served};
+use crate::security::authorizer::{Access, Operation, Resource};
 use crate::topic_name;
+
+/// The authorized operations if the request does not ask for them.
+const NO_OPERATIONS: i32 = i32::MIN;
 
 pub(crate) fn handle(
     env: &mut Env,
     topic_creator: &mut TopicCreator,
+    access: &mut Access,
     ctx: RequestContext,
     body: Bytes,
 ) -> Result<Served, DecodeError> {
@@ -34,15 +38,15 @@ pub(crate) fn handle(
     if let Some(refusal) = topic_id_error_response(version, &request) {
         return Ok(Served::Response(ctx.encode_response(&refusal)));
     }
-    let missing = topics_to_create(env, &request);
-    if !missing.is_empty() && !ctx.has_waited {
-        return Ok(topic_creator.create_and_wait(env, ctx, &body, missing));
+    let (creatable, uncreatable) = topics_to_create(env, access, &request);
+    if !creatable.is_empty() && !ctx.has_waited {
+        return Ok(topic_creator.create_and_wait(env, ctx, &body, creatable));
     }
     let mut response = MetadataResponse::default();
     // librdkafka forgets the brokers that are not listed. After an empty list, it never connects again.
     let own = env.metadata.brokers.get(&env.id()).filter(|_| env.metadata.live_brokers().next().is_none());
     for (id, registration) in env.metadata.live_brokers().chain(own.map(|own| (env.id(), own))) {
-        let Some(end_point) = registration.end_points.first() else { continue };
+        let Some(end_point) = registration.end_point(&ctx.session.listener) else { continue };
         let mut node = MetadataResponseBroker::default();
         node.node_id = id;
         node.host = text(&end_point.host);
@@ -61,9 +65,9 @@ pub(crate) fn handle(
     }
     if (8..=10).contains(&version) {
         let requested = request.include_cluster_authorized_operations;
-        response.cluster_authorized_operations = if requested { CLUSTER_OPERATIONS } else { NO_OPERATIONS };
+        response.cluster_authorized_operations = if requested { access.cluster_operations() } else { NO_OPERATIONS };
     }
-    response.topics = topics(env, version, &request);
+    response.topics = topics(env, access, version, &request, &uncreatable);
     Ok(Served::Response(ctx.encode_response(&response)))
 }
 
@@ -79,7 +83,7 @@ fn topic_id_error_response(version: i16, request: &MetadataRequest) -> Option<Me
         10..12 if has_unnamed_topic || !is_by_name => ErrorCode::InvalidRequest,
         _ => return None,
     };
-    let describer = TopicDescriber { image: None, version, with_operations: false };
+    let describer = TopicDescriber { image: None, version };
     let mut response = MetadataResponse::default();
     response.topics = requested
         .iter()
@@ -93,51 +97,87 @@ fn topic_id_error_response(version: i16, request: &MetadataRequest) -> Option<Me
     Some(response)
 }
 
-/// The missing topics that both the broker and the request allow to be created.
-fn topics_to_create(env: &Env, request: &MetadataRequest) -> Vec<String> {
+/// The missing topics that both the broker and the request allow to be created: those that the client may create, and
+/// those that it may only describe.
+fn topics_to_create<'a>(
+    env: &Env,
+    access: &mut Access,
+    request: &'a MetadataRequest,
+) -> (Vec<String>, BTreeSet<&'a str>) {
+    let mut creatable = Vec::new();
+    let mut uncreatable = BTreeSet::new();
     let requested = request.topics.as_deref().unwrap_or_default();
     let is_by_id = requested.iter().any(|topic| from_wire(topic.topic_id) != Uuid::ZERO);
     if is_by_id || !request.allow_auto_topic_creation || !env.settings.flag("auto.create.topics.enable") {
-        return Vec::new();
+        return (creatable, uncreatable);
     }
     let names = requested.iter().filter_map(|topic| topic.name.as_ref()).map(|name| name.as_str());
-    let is_creatable = |name: &&str| env.metadata.topic_id(name).is_none() && topic_name::check(name).is_ok();
-    names.filter(is_creatable).map(str::to_owned).collect()
-}
-
-fn topics(env: &Env, version: i16, request: &MetadataRequest) -> Vec<MetadataResponseTopic> {
-    let with_operations = request.include_topic_authorized_operations;
-    let describer = TopicDescriber { image: Some(&env.metadata), version, with_operations };
-    let all = || env.metadata.named_topics().map(|(_, id, topic)| describer.topic(id, topic)).collect();
-    let Some(requested) = &request.topics else { return all() };
-    if version == 0 && requested.is_empty() {
-        return all();
-    }
-    let ids: BTreeSet<Uuid> =
-        requested.iter().map(|topic| from_wire(topic.topic_id)).filter(|&id| id != Uuid::ZERO).collect_set();
-    if !ids.is_empty() {
-        let by_id = |id| match env.metadata.topics.get(&id) {
-            Some(topic) => describer.topic(id, topic),
-            None => describer.without_partitions(None, id, ErrorCode::UnknownTopicId),
-        };
-        return ids.into_iter().map(by_id).collect();
-    }
-    let mut seen = BTreeSet::new();
-    let mut described = Vec::with_capacity(requested.len());
-    for name in requested.iter().filter_map(|topic| topic.name.as_ref()).map(|name| name.as_str()) {
-        if !seen.insert(name) {
+    for name in names.filter(|name| env.metadata.topic_id(name).is_none()) {
+        if !access.allows(Operation::Describe, Resource::topic(name)) {
             continue;
         }
-        match env.metadata.topic(name) {
-            Some((id, topic)) => described.push(describer.topic(id, topic)),
-            None if topic_name::check(name).is_err() => {
-                described.push(describer.without_partitions(Some(name), Uuid::ZERO, ErrorCode::InvalidTopicException));
-            }
-            None => {
-                described.push(describer.without_partitions(Some(name), Uuid::ZERO, ErrorCode::UnknownTopicOrPartition))
-            }
+        let may_create_all = access.allows(Operation::Create, Resource::CLUSTER);
+        if access.check_unless(may_create_all, Operation::Create, Resource::topic(name)).is_err() {
+            uncreatable.insert(name);
+        } else if topic_name::check(name).is_ok() {
+            creatable.push(name.to_owned());
         }
     }
+    (creatable, uncreatable)
+}
+
+/// As in Kafka, denied topics come last.
+fn topics(
+    env: &Env,
+    access: &mut Access,
+    version: i16,
+    request: &MetadataRequest,
+    uncreatable: &BTreeSet<&str>,
+) -> Vec<MetadataResponseTopic> {
+    let describer = TopicDescriber { image: Some(&env.metadata), version };
+    let requested = request.topics.as_deref().unwrap_or_default();
+    let ids: BTreeSet<Uuid> =
+        requested.iter().map(|topic| from_wire(topic.topic_id)).filter(|&id| id != Uuid::ZERO).collect_set();
+    let mut described = Vec::with_capacity(requested.len());
+    let mut denied = Vec::new();
+    if request.topics.is_none() || (version == 0 && requested.is_empty()) {
+        let is_visible = |name: &str| access.allows(Operation::Describe, Resource::topic(name));
+        let visible = env.metadata.named_topics().filter(|(name, ..)| is_visible(name));
+        described.extend(visible.map(|(_, id, topic)| describer.topic(id, topic)));
+    }
+    for &id in &ids {
+        let Some(topic) = env.metadata.topics.get(&id) else {
+            described.push(describer.without_partitions(None, id, ErrorCode::UnknownTopicId));
+            continue;
+        };
+        match access.check(Operation::Describe, Resource::topic(&topic.name)) {
+            Ok(()) => described.push(describer.topic(id, topic)),
+            Err(error) => denied.push(describer.without_partitions(None, id, error)),
+        }
+    }
+    let mut seen = BTreeSet::new();
+    let names = requested.iter().filter(|_| ids.is_empty()).filter_map(|topic| topic.name.as_deref());
+    for name in names.filter(|&name| seen.insert(name)) {
+        let failure = |error| describer.without_partitions(Some(name), Uuid::ZERO, error);
+        match (access.check(Operation::Describe, Resource::topic(name)), env.metadata.topic(name)) {
+            (Err(error), _) => {
+                let mut topic = failure(error);
+                topic.is_internal = false;
+                denied.push(topic);
+            }
+            (_, Some((id, topic))) => described.push(describer.topic(id, topic)),
+            _ if uncreatable.contains(name) => denied.push(failure(ErrorCode::TopicAuthorizationFailed)),
+            _ if topic_name::check(name).is_err() => described.push(failure(ErrorCode::InvalidTopicException)),
+            _ => described.push(failure(ErrorCode::UnknownTopicOrPartition)),
+        }
+    }
+    for topic in described.iter_mut().filter(|_| version >= 8 && request.include_topic_authorized_operations) {
+        // Kafka does not check permissions for an unknown id, but does for an unknown name.
+        if let Some(name) = &topic.name {
+            topic.topic_authorized_operations = access.operations(Resource::topic(name));
+        }
+    }
+    described.append(&mut denied);
     described
 }
 
@@ -146,7 +186,6 @@ struct TopicDescriber<'a> {
     /// `None` if only errors are described.
     image: Option<&'a MetadataImage>,
     version: i16,
-    with_operations: bool,
 }
 
 impl TopicDescriber<'_> {
@@ -195,9 +234,7 @@ impl TopicDescriber<'_> {
         if self.version >= 1 {
             topic.is_internal = name.is_some_and(topic_name::is_internal);
         }
-        // Kafka does not check permissions for an unknown id, but does for an unknown name.
-        let has_operations = self.version >= 8 && self.with_operations && name.is_some();
-        topic.topic_authorized_operations = if has_operations { TOPIC_OPERATIONS } else { NO_OPERATIONS };
+        topic.topic_authorized_operations = NO_OPERATIONS;
         topic
     }
 }

@@ -18,24 +18,32 @@ use crate::group::commit::{TOPIC_ID_VERSION, adapt_commit_response};
 use crate::group::{Caller, ClusterMetadata, GroupCoordinator, Groups, add_commit_result};
 use crate::replica_manager::Replicas;
 use crate::request::{RequestContext, Served};
+use crate::security::authorizer::{Access, Operation, Resource};
 
 pub(crate) fn handle(
     env: &mut Env,
     replicas: &mut Replicas,
     groups: &mut Coordinator<Groups>,
+    access: &mut Access,
     ctx: RequestContext,
     body: Bytes,
 ) -> Result<Served, DecodeError> {
     if ctx.api_version == 0 {
-        let response = without_zookeeper(&ctx.decode(body)?, env);
+        let response = without_zookeeper(&ctx.decode(body)?, access, env);
         return Ok(Served::Response(ctx.encode_response(&response)));
     }
-    call_group_coordinator::<OffsetCommitRequest>(env, replicas, groups, ctx, body)
+    call_group_coordinator::<OffsetCommitRequest>(env, replicas, groups, access, ctx, body)
 }
 
-/// Rejects unknown topics and partitions, and passes the others to the coordinator.
+/// Rejects unknown or denied topics and partitions, and passes the others to the coordinator.
 impl GroupRequest for OffsetCommitRequest {
-    fn handle(mut self, groups: &mut GroupCoordinator, caller: &Caller<'_>, topics: &dyn ClusterMetadata) {
+    fn handle(
+        mut self,
+        groups: &mut GroupCoordinator,
+        caller: &Caller<'_>,
+        access: &mut Access,
+        topics: &dyn ClusterMetadata,
+    ) {
         let mut response = OffsetCommitResponse::default();
         for topic in &mut self.topics {
             let topic_error = if caller.version >= TOPIC_ID_VERSION {
@@ -54,6 +62,10 @@ impl GroupRequest for OffsetCommitRequest {
                     }
                     None => Some(ErrorCode::UnknownTopicOrPartition),
                 }
+            };
+            let topic_error = match topic_error {
+                Some(ErrorCode::UnknownTopicId) => topic_error,
+                _ => access.check(Operation::Read, Resource::topic(&topic.name)).err().or(topic_error),
             };
             let name = topic.name.clone();
             let id = topic.topic_id;
@@ -79,17 +91,26 @@ impl GroupRequest for OffsetCommitRequest {
 }
 
 /// Handles version 0, which cannot commit anything without ZooKeeper.
-fn without_zookeeper(request: &OffsetCommitRequest, topics: &dyn ClusterMetadata) -> OffsetCommitResponse {
+fn without_zookeeper(
+    request: &OffsetCommitRequest,
+    access: &mut Access,
+    topics: &dyn ClusterMetadata,
+) -> OffsetCommitResponse {
     let has_partition = |topic: &OffsetCommitRequestTopic| {
-        topic.partitions.iter().any(|partition| topics.has_partition(&topic.name, partition.partition_index))
+        access.allows(Operation::Read, Resource::topic(&topic.name))
+            && topic.partitions.iter().any(|partition| topics.has_partition(&topic.name, partition.partition_index))
     };
     // Apache Kafka only notices that ZooKeeper is missing if one of the partitions exists.
     let has_known_partition = request.topics.iter().any(has_partition);
     let error = if has_known_partition { ErrorCode::UnsupportedVersion } else { ErrorCode::UnknownTopicOrPartition };
     let mut response = OffsetCommitResponse::default();
     for topic in &request.topics {
+        let denial = access.check(Operation::Read, Resource::topic(&topic.name)).err();
+        let error = denial.unwrap_or(error);
         // A topic without partitions is only in the response if it is unknown, or if another partition exists.
-        if topic.partitions.is_empty() && (has_known_partition || !topics.has_partition(&topic.name, 0)) {
+        if topic.partitions.is_empty()
+            && (denial.is_some() || has_known_partition || !topics.has_partition(&topic.name, 0))
+        {
             let mut topic_response = OffsetCommitResponseTopic::default();
             topic_response.name = topic.name.clone();
             response.topics.push(topic_response);

@@ -20,18 +20,20 @@ use crate::group::{Caller, ClusterMetadata, GroupCoordinator, Groups};
 use crate::limits::check_repeats;
 use crate::replica_manager::Replicas;
 use crate::request::{RequestContext, Served};
+use crate::security::authorizer::Access;
 
 pub(crate) fn handle(
     env: &mut Env,
     replicas: &mut Replicas,
     groups: &mut Coordinator<Groups>,
+    access: &mut Access,
     ctx: RequestContext,
     body: Bytes,
 ) -> Result<Served, DecodeError> {
     if ctx.api_version == 0 {
         return Ok(Served::Response(ctx.encode_response(&without_zookeeper(ctx.decode(body)?))));
     }
-    call_group_coordinator::<OffsetFetchRequest>(env, replicas, groups, ctx, body)
+    call_group_coordinator::<OffsetFetchRequest>(env, replicas, groups, access, ctx, body)
 }
 
 impl GroupRequest for OffsetFetchRequest {
@@ -47,7 +49,13 @@ impl GroupRequest for OffsetFetchRequest {
         check_repeats(topics.flat_map(|topic| topic.partition_indexes.iter().map(|index| (index, topic.name.as_str()))))
     }
 
-    fn handle(mut self, groups: &mut GroupCoordinator, caller: &Caller<'_>, topics: &dyn ClusterMetadata) {
+    fn handle(
+        mut self,
+        groups: &mut GroupCoordinator,
+        caller: &Caller<'_>,
+        access: &mut Access,
+        topics: &dyn ClusterMetadata,
+    ) {
         if caller.version < BATCH_VERSION {
             self.groups = vec![as_group(&mut self)];
         }
@@ -57,7 +65,7 @@ impl GroupRequest for OffsetFetchRequest {
                 topic.name = topics.topic_name(id).map(StrBytes::from).unwrap_or_default();
             }
         }
-        groups.fetch_offsets(caller, &self, topics);
+        groups.fetch_offsets(caller, access, &self, topics);
     }
 }
 

@@ -15,44 +15,60 @@ use crate::env::Env;
 use crate::image::MetadataImage;
 use crate::protocol::text;
 use crate::request::{RequestContext, Served};
+use crate::security::authorizer::{Access, Operation, Resource};
 
 const BATCH_VERSION: i16 = 4;
 const SHARE_VERSION: i16 = 6;
 
-/// The key type of share groups.
+/// The key types.
+const GROUP: i8 = 0;
+const TRANSACTION: i8 = 1;
 const SHARE: i8 = 2;
 
 /// Finds coordinators. The first request for a type of coordinator creates its topic, and waits until the topic exists.
 pub(crate) fn handle(
     env: &mut Env,
     topic_creator: &mut TopicCreator,
+    access: &mut Access,
     ctx: RequestContext,
     body: Bytes,
 ) -> Result<Served, DecodeError> {
     let request: FindCoordinatorRequest = ctx.decode(body.clone())?;
-    let has_keys = match request.key_type {
-        SHARE => ctx.api_version >= SHARE_VERSION && request.coordinator_keys.iter().any(|key| is_share_key(key)),
-        _ => ctx.api_version < BATCH_VERSION || !request.coordinator_keys.is_empty(),
-    };
+    let keys =
+        if ctx.api_version < BATCH_VERSION { std::slice::from_ref(&request.key) } else { &request.coordinator_keys };
+    let checked: Vec<_> = keys.iter().map(|key| check_key(access, ctx.api_version, request.key_type, key)).collect();
     let missing = topic_of(request.key_type).filter(|topic| env.metadata.topic_id(topic.name).is_none());
     if let Some(missing) = missing
-        && has_keys
+        && checked.iter().any(Result::is_ok)
         && !ctx.has_waited
     {
         return Ok(topic_creator.create_and_wait(env, ctx, &body, vec![missing.name.to_owned()]));
     }
-    Ok(Served::Response(ctx.encode_response(&build_response(ctx.api_version, &request, &env.metadata))))
+    let find = |(key, checked)| find(request.key_type, key, checked, &ctx.session.listener, &env.metadata);
+    let coordinators = keys.iter().zip(checked).map(find).collect();
+    Ok(Served::Response(ctx.encode_response(&build_response(ctx.api_version, coordinators))))
 }
 
-fn build_response(version: i16, request: &FindCoordinatorRequest, image: &MetadataImage) -> FindCoordinatorResponse {
+fn check_key(access: &mut Access, version: i16, key_type: i8, key: &str) -> Result<(), ErrorCode> {
+    match key_type {
+        GROUP => access.check(Operation::Describe, Resource::group(key)),
+        TRANSACTION => access.check(Operation::Describe, Resource::transactional_id(key)),
+        SHARE if version >= SHARE_VERSION => {
+            access.check(Operation::ClusterAction, Resource::CLUSTER)?;
+            if is_share_key(key) { Ok(()) } else { Err(ErrorCode::InvalidRequest) }
+        }
+        _ => Err(ErrorCode::InvalidRequest),
+    }
+}
+
+/// Before version 4, there is exactly one coordinator.
+fn build_response(version: i16, mut coordinators: Vec<CoordinatorResult>) -> FindCoordinatorResponse {
     let mut response = FindCoordinatorResponse::default();
     if version >= BATCH_VERSION {
-        for key in &request.coordinator_keys {
-            response.coordinators.push(find(version, request.key_type, key, image));
-        }
+        response.coordinators = coordinators;
         return response;
     }
-    let found = find(version, request.key_type, &request.key, image);
+    let found = coordinators.remove(0);
     response.error_code = found.error_code;
     if version >= 1 {
         let message = ErrorCode::from_code(found.error_code).unwrap_or(ErrorCode::UnknownServerError).message();
@@ -64,26 +80,32 @@ fn build_response(version: i16, request: &FindCoordinatorRequest, image: &Metada
     response
 }
 
-fn find(version: i16, key_type: i8, key: &StrBytes, image: &MetadataImage) -> CoordinatorResult {
+fn find(
+    key_type: i8,
+    key: &StrBytes,
+    checked: Result<(), ErrorCode>,
+    listener: &str,
+    image: &MetadataImage,
+) -> CoordinatorResult {
     let mut found = CoordinatorResult::default();
     found.key = key.clone();
     found.node_id = -1;
     found.port = -1;
-    let leader = match (topic_of(key_type), key_type) {
-        (_, SHARE) if version < SHARE_VERSION || !is_share_key(key) => Err(ErrorCode::InvalidRequest),
-        (Some(topic), _) => leader_for(topic, key, image).ok_or(ErrorCode::CoordinatorNotAvailable),
-        _ => {
-            found.error_message = Some(ErrorCode::InvalidRequest.message().into());
-            Err(ErrorCode::InvalidRequest)
-        }
-    };
-    match leader {
+    let topic = topic_of(key_type);
+    let leader = || leader_for(topic?, key, listener, image);
+    match checked.and_then(|()| leader().ok_or(ErrorCode::CoordinatorNotAvailable)) {
         Ok((id, host, port)) => {
             found.node_id = id;
             found.host = host;
             found.port = port;
         }
-        Err(error) => found.error_code = error.code(),
+        Err(error) => {
+            found.error_code = error.code();
+            // Kafka has a message only for errors that fail the whole request.
+            if topic.is_none() || error == ErrorCode::ClusterAuthorizationFailed {
+                found.error_message = Some(error.message().into());
+            }
+        }
     }
     found
 }
@@ -93,9 +115,14 @@ fn topic_of(key_type: i8) -> Option<&'static CoordinatorTopic> {
 }
 
 /// The id, host and port of the broker that coordinates a key.
-fn leader_for(topic: &CoordinatorTopic, key: &str, image: &MetadataImage) -> Option<(i32, StrBytes, i32)> {
+fn leader_for(
+    topic: &CoordinatorTopic,
+    key: &str,
+    listener: &str,
+    image: &MetadataImage,
+) -> Option<(i32, StrBytes, i32)> {
     let leader = topic.coordinator_of(image, key)?;
-    let end_point = image.end_point(leader)?;
+    let end_point = image.end_point(leader, listener)?;
     Some((leader, text(&end_point.host), end_point.port.into()))
 }
 
@@ -111,8 +138,10 @@ fn is_share_key(key: &str) -> bool {
 mod tests {
     use super::*;
 
-    const GROUP: i8 = 0;
-    const TRANSACTION: i8 = 1;
+    fn respond(version: i16, key_type: i8, key: &str) -> FindCoordinatorResponse {
+        let checked = check_key(&mut Access::default(), version, key_type, key);
+        build_response(version, vec![find(key_type, &key.into(), checked, "", &five_partitions())])
+    }
 
     /// Both topics have five partitions, whose leaders have consecutive ids. The first leader is not registered.
     fn five_partitions() -> MetadataImage {
@@ -158,14 +187,7 @@ mod tests {
             (4, -1, "g", 42, -1),
         ];
         for &(version, key_type, key, error, node) in cases {
-            let mut request = FindCoordinatorRequest::default();
-            request.key_type = key_type;
-            if version >= BATCH_VERSION {
-                request.coordinator_keys = vec![key.into()];
-            } else {
-                request.key = key.into();
-            }
-            let response = build_response(version, &request, &five_partitions());
+            let response = respond(version, key_type, key);
             let found = match response.coordinators.first() {
                 Some(found) => (found.error_code, found.node_id),
                 None => (response.error_code, response.node_id),
@@ -178,10 +200,7 @@ mod tests {
     fn responses_can_be_encoded_in_every_version() {
         for version in 0..=6 {
             for key in ["g", ""] {
-                let mut request = FindCoordinatorRequest::default();
-                request.key = key.into();
-                request.coordinator_keys = vec![key.into()];
-                let response = build_response(version, &request, &five_partitions());
+                let response = respond(version, GROUP, key);
                 shore_wire::frame::encode_response(1, version, &response)
                     .unwrap_or_else(|error| panic!("v{version}: {error}"));
             }

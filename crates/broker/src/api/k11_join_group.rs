@@ -8,9 +8,16 @@ use shore_wire::messages::JoinGroupRequest;
 
 use super::group_request::GroupRequest;
 use crate::group::{Caller, ClusterMetadata, GroupCoordinator};
+use crate::security::authorizer::Access;
 
 impl GroupRequest for JoinGroupRequest {
-    fn handle(mut self, groups: &mut GroupCoordinator, caller: &Caller<'_>, metadata: &dyn ClusterMetadata) {
+    fn handle(
+        mut self,
+        groups: &mut GroupCoordinator,
+        caller: &Caller<'_>,
+        _: &mut Access,
+        metadata: &dyn ClusterMetadata,
+    ) {
         if caller.version == 0 {
             self.rebalance_timeout_ms = self.session_timeout_ms;
         }

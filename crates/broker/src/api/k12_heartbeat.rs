@@ -6,9 +6,16 @@ use shore_wire::messages::HeartbeatRequest;
 
 use super::group_request::GroupRequest;
 use crate::group::{Caller, ClusterMetadata, GroupCoordinator};
+use crate::security::authorizer::Access;
 
 impl GroupRequest for HeartbeatRequest {
-    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, metadata: &dyn ClusterMetadata) {
+    fn handle(
+        self,
+        groups: &mut GroupCoordinator,
+        caller: &Caller<'_>,
+        _: &mut Access,
+        metadata: &dyn ClusterMetadata,
+    ) {
         groups.heartbeat(caller, &self, metadata);
     }
 }

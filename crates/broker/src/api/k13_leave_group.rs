@@ -8,9 +8,16 @@ use shore_wire::messages::leave_group_request::MemberIdentity;
 use super::group_request::GroupRequest;
 use crate::group::classic::leave::BATCH_VERSION;
 use crate::group::{Caller, ClusterMetadata, GroupCoordinator};
+use crate::security::authorizer::Access;
 
 impl GroupRequest for LeaveGroupRequest {
-    fn handle(mut self, groups: &mut GroupCoordinator, caller: &Caller<'_>, metadata: &dyn ClusterMetadata) {
+    fn handle(
+        mut self,
+        groups: &mut GroupCoordinator,
+        caller: &Caller<'_>,
+        _: &mut Access,
+        metadata: &dyn ClusterMetadata,
+    ) {
         if caller.version < BATCH_VERSION {
             let mut member = MemberIdentity::default();
             member.member_id = std::mem::take(&mut self.member_id);

@@ -8,9 +8,16 @@ use shore_wire::messages::SyncGroupRequest;
 use super::group_request::GroupRequest;
 use crate::group::classic::sync::PROTOCOL_VERSION;
 use crate::group::{Caller, ClusterMetadata, GroupCoordinator};
+use crate::security::authorizer::Access;
 
 impl GroupRequest for SyncGroupRequest {
-    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, metadata: &dyn ClusterMetadata) {
+    fn handle(
+        self,
+        groups: &mut GroupCoordinator,
+        caller: &Caller<'_>,
+        _: &mut Access,
+        metadata: &dyn ClusterMetadata,
+    ) {
         if caller.version >= PROTOCOL_VERSION && (self.protocol_type.is_none() || self.protocol_name.is_none()) {
             return groups.reject_sync(caller, ErrorCode::InconsistentGroupProtocol);
         }

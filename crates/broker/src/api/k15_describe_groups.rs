@@ -9,13 +9,14 @@ use shore_wire::messages::DescribeGroupsRequest;
 use super::group_request::GroupRequest;
 use crate::group::{Caller, ClusterMetadata, GroupCoordinator};
 use crate::limits::check_repeats;
+use crate::security::authorizer::Access;
 
 impl GroupRequest for DescribeGroupsRequest {
     fn check_limits(&self) -> Result<(), DecodeError> {
         check_repeats(self.groups.iter())
     }
 
-    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, _: &dyn ClusterMetadata) {
-        groups.describe_groups(caller, &self);
+    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, access: &mut Access, _: &dyn ClusterMetadata) {
+        groups.describe_groups(caller, access, &self);
     }
 }

@@ -6,9 +6,10 @@ use shore_wire::messages::ListGroupsRequest;
 
 use super::group_request::GroupRequest;
 use crate::group::{Caller, ClusterMetadata, GroupCoordinator};
+use crate::security::authorizer::Access;
 
 impl GroupRequest for ListGroupsRequest {
-    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, _: &dyn ClusterMetadata) {
-        groups.list_groups(caller, &self);
+    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, access: &mut Access, _: &dyn ClusterMetadata) {
+        groups.list_groups(caller, access, &self);
     }
 }

@@ -15,10 +15,10 @@ use shore_wire::messages::{ApiVersionsRequest, ApiVersionsResponse};
 
 use crate::env::Env;
 use crate::features::FEATURES;
-use crate::protocol::text;
+use crate::protocol::{MAX_API_VERSIONS_VERSION, has_valid_software_name, text};
 use crate::request::{RequestContext, Served};
 
-pub(crate) const MAX_VERSION: i16 = 4;
+pub(crate) const MAX_VERSION: i16 = MAX_API_VERSIONS_VERSION;
 
 pub(crate) fn handle(
     env: &Env,
@@ -81,15 +81,4 @@ fn version_range((key, versions): (ApiKey, Versions)) -> ApiVersion {
     range.min_version = versions.min;
     range.max_version = versions.max;
     range
-}
-
-/// Whether a client's software name and version are both valid: letters, digits, dots and dashes, with a letter or
-/// digit at both ends.
-fn has_valid_software_name(request: &ApiVersionsRequest) -> bool {
-    [&request.client_software_name, &request.client_software_version].iter().all(|name| {
-        let name = name.as_bytes();
-        let ends = [name.first(), name.last()];
-        ends.iter().all(|end| end.is_some_and(u8::is_ascii_alphanumeric))
-            && name.iter().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.'))
-    })
 }

@@ -15,6 +15,7 @@ use crate::event::Event;
 use crate::replica::PartitionId;
 use crate::replica_manager::Replicas;
 use crate::request::{RequestContext, RequestId, Served};
+use crate::security::authorizer::{Access, Operation, Resource};
 use crate::topic_name;
 
 /// The DeleteRecords requests that wait for followers.
@@ -45,6 +46,7 @@ pub(crate) fn handle(
     env: &mut Env,
     replicas: &mut Replicas,
     deletions: &mut Deletions,
+    access: &mut Access,
     ctx: RequestContext,
     body: Bytes,
 ) -> Result<Served, DecodeError> {
@@ -54,12 +56,14 @@ pub(crate) fn handle(
     let mut waiting = Vec::new();
     // As in Kafka, the response leaves out topics without partitions.
     for topic in request.topics.into_iter().filter(|topic| !topic.partitions.is_empty()) {
+        let allowed = access.check(Operation::Delete, Resource::topic(&topic.name));
         let mut result = DeleteRecordsTopicResult::default();
         for requested in &topic.partitions {
             let mut partition = DeleteRecordsPartitionResult::default();
             partition.partition_index = requested.partition_index;
             partition.low_watermark = -1;
-            match delete(env, replicas, &topic.name, requested.partition_index, requested.offset) {
+            match allowed.and_then(|()| delete(env, replicas, &topic.name, requested.partition_index, requested.offset))
+            {
                 Ok((id, start)) => {
                     partition.low_watermark = low_watermark(env, replicas, id).unwrap_or(start);
                     if partition.low_watermark < start {

@@ -14,6 +14,7 @@ use crate::coordinator::Coordinator;
 use crate::env::Env;
 use crate::replica_manager::Replicas;
 use crate::request::{RequestContext, RequestId, Served};
+use crate::security::authorizer::{Access, Operation, Resource};
 use crate::txn::Transactions;
 
 /// The InitProducerId requests that wait until the controller has allocated producer ids.
@@ -33,10 +34,18 @@ pub(crate) fn handle(
     replicas: &mut Replicas,
     transactions: &mut Coordinator<Transactions>,
     id_requests: &mut ProducerIdRequests,
+    access: &mut Access,
     ctx: RequestContext,
     body: Bytes,
 ) -> Result<Served, DecodeError> {
     let request: InitProducerIdRequest = ctx.decode(body)?;
+    let allowed = match &request.transactional_id {
+        Some(id) => access.check(Operation::Write, Resource::transactional_id(id)),
+        None => access.check_unless(access.may_write_some_topic(), Operation::IdempotentWrite, Resource::CLUSTER),
+    };
+    if let Err(error) = allowed {
+        return Ok(Served::Response(encode_response(&ctx, Err(error))));
+    }
     // A request has both an id and an epoch, or neither.
     if (request.producer_id == -1) != (request.producer_epoch == -1) {
         return Ok(Served::Response(encode_response(&ctx, Err(ErrorCode::InvalidRequest))));

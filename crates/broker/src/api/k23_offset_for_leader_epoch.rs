@@ -12,16 +12,26 @@ use crate::env::Env;
 use crate::replica::PartitionId;
 use crate::replica_manager::Replicas;
 use crate::request::{RequestContext, Served};
+use crate::security::authorizer::{Access, Operation, Resource};
 
-pub(crate) fn handle(env: &Env, replicas: &Replicas, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(
+    env: &Env,
+    replicas: &Replicas,
+    access: &mut Access,
+    ctx: RequestContext,
+    body: Bytes,
+) -> Result<Served, DecodeError> {
     let request: OffsetForLeaderEpochRequest = ctx.decode(body)?;
     let mut response = OffsetForLeaderEpochResponse::default();
+    let is_node = access.allows(Operation::ClusterAction, Resource::CLUSTER);
+    let mut denied = Vec::new();
     for topic in request.topics {
+        let allowed = access.check_unless(is_node, Operation::Describe, Resource::topic(&topic.topic));
         let mut result = OffsetForLeaderTopicResult::default();
         for requested in &topic.partitions {
             let mut partition = EpochEndOffset::default();
             partition.partition = requested.partition;
-            match end_of_epoch(env, replicas, &topic.topic, requested) {
+            match allowed.and_then(|()| end_of_epoch(env, replicas, &topic.topic, requested)) {
                 Ok((epoch, end)) => {
                     partition.leader_epoch = epoch;
                     partition.end_offset = end;
@@ -31,8 +41,9 @@ pub(crate) fn handle(env: &Env, replicas: &Replicas, ctx: RequestContext, body: 
             result.partitions.push(partition);
         }
         result.topic = topic.topic;
-        response.topics.push(result);
+        if allowed.is_ok() { response.topics.push(result) } else { denied.push(result) }
     }
+    response.topics.append(&mut denied);
     Ok(Served::Response(ctx.encode_response(&response)))
 }
 

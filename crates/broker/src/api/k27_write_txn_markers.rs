@@ -23,6 +23,7 @@ use crate::protocol::text;
 use crate::replica::{PartitionId, Waiter};
 use crate::replica_manager::Replicas;
 use crate::request::{RequestContext, RequestId, Served};
+use crate::security::authorizer::{Access, Operation, Resource};
 
 /// The WriteTxnMarkers requests that wait until their markers are durable.
 #[derive(Clone, Debug, Default)]
@@ -53,10 +54,13 @@ pub(crate) fn handle(
     replicas: &mut Replicas,
     groups: &mut Coordinator<Groups>,
     marker_writes: &mut MarkerWrites,
+    access: &mut Access,
     ctx: RequestContext,
     body: Bytes,
 ) -> Result<Served, DecodeError> {
     let request: WriteTxnMarkersRequest = ctx.decode(body)?;
+    let is_admin = access.allows(Operation::Alter, Resource::CLUSTER);
+    let allowed = access.check_unless(is_admin, Operation::ClusterAction, Resource::CLUSTER);
     let id = ctx.id;
     let mut writes = Vec::new();
     let mut slots = Vec::new();
@@ -65,8 +69,12 @@ pub(crate) fn handle(
             let name: Arc<str> = topic.name.as_str().into();
             for &partition in &topic.partition_indexes {
                 let partition_id = env.metadata.topic_id(&name).map(|topic| PartitionId { topic, partition });
-                let partition_id = partition_id.filter(|id| replicas.get(*id).is_some());
-                let error = if partition_id.is_some() { ErrorCode::None } else { ErrorCode::UnknownTopicOrPartition };
+                let partition_id = partition_id.filter(|id| allowed.is_ok() && replicas.get(*id).is_some());
+                let error = if partition_id.is_some() {
+                    ErrorCode::None
+                } else {
+                    allowed.err().unwrap_or(ErrorCode::UnknownTopicOrPartition)
+                };
                 if let Some(partition_id) = partition_id {
                     writes.push((marker, partition_id, slots.len()));
                 }

@@ -20,6 +20,7 @@ use crate::group::txn_commit::{adapt_txn_commit_response, add_partition, refuse_
 use crate::group::{Caller, Groups};
 use crate::replica_manager::Replicas;
 use crate::request::{RequestContext, RequestId, Served};
+use crate::security::authorizer::{Access, Operation, Resource};
 use crate::topic_name::OFFSETS_TOPIC;
 
 /// The TxnOffsetCommit requests that wait for the transaction coordinator.
@@ -37,19 +38,22 @@ struct UnverifiedCommit {
     guard: Option<VerificationGuard>,
 }
 
+#[expect(clippy::too_many_arguments, reason = "the table passes each part of the broker")]
 pub(crate) fn handle(
     env: &mut Env,
     replicas: &mut Replicas,
     groups: &mut Coordinator<Groups>,
     verifier: &mut Verifier,
     unverified_commits: &mut UnverifiedCommits,
+    access: &mut Access,
     ctx: RequestContext,
     body: Bytes,
 ) -> Result<Served, DecodeError> {
     let mut request: TxnOffsetCommitRequest = ctx.decode_detached(&body)?;
     let mut response = TxnOffsetCommitResponse::default();
     for topic in &mut request.topics {
-        let id = env.metadata.topic_id(&topic.name);
+        let denial = access.check(Operation::Read, Resource::topic(&topic.name)).err();
+        let id = env.metadata.topic_id(&topic.name).filter(|_| denial.is_none());
         let name = topic.name.clone();
         // The response has an unknown topic even if it has no partitions.
         if id.is_none() {
@@ -59,7 +63,7 @@ pub(crate) fn handle(
             let index = partition.partition_index;
             let exists = id.is_some_and(|id| env.metadata.partition(id, index).is_some());
             if !exists {
-                add_partition(&mut response, &name, index, ErrorCode::UnknownTopicOrPartition);
+                add_partition(&mut response, &name, index, denial.unwrap_or(ErrorCode::UnknownTopicOrPartition));
             }
             exists
         });

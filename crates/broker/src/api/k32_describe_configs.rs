@@ -23,12 +23,14 @@ use crate::image::MetadataImage;
 use crate::limits::check_repeats;
 use crate::protocol::text;
 use crate::request::{RequestContext, Served};
+use crate::security::authorizer::config_resource;
+use crate::security::authorizer::{Access, Operation};
 use crate::topic_name;
 
 /// The maximum number of non-topic resources in a request. Any name is a valid group, so there is no other bound.
 const MAX_OTHER_RESOURCES: usize = 10_000;
 
-pub(crate) fn handle(env: &Env, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(env: &Env, access: &mut Access, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: DescribeConfigsRequest = ctx.decode(body)?;
     check_repeats(request.resources.iter().map(|resource| (resource.resource_type, &resource.resource_name)))?;
     let is_other = |resource: &&DescribeConfigsResource| resource.resource_type != TOPIC;
@@ -37,7 +39,7 @@ pub(crate) fn handle(env: &Env, ctx: RequestContext, body: Bytes) -> Result<Serv
         return Err(DecodeError::Invalid { what: "number of resources", value: count as i64 });
     }
     let cluster = Cluster { image: &env.metadata, settings: &env.settings, node_id: env.id() };
-    Ok(Served::Response(ctx.encode_response(&describe(&cluster, &request))))
+    Ok(Served::Response(ctx.encode_response(&describe(&cluster, access, &request))))
 }
 
 /// The sources of configs.
@@ -72,16 +74,21 @@ struct Synonym {
     source: Source,
 }
 
-fn describe(cluster: &Cluster, request: &DescribeConfigsRequest) -> DescribeConfigsResponse {
+fn describe(cluster: &Cluster, access: &mut Access, request: &DescribeConfigsRequest) -> DescribeConfigsResponse {
     let mut response = DescribeConfigsResponse::default();
     let is_valid_type = |kind: i8| matches!(kind, TOPIC | BROKER | BROKER_LOGGER | CLIENT_METRICS | GROUP);
     let are_types_valid = request.resources.iter().all(|resource| is_valid_type(resource.resource_type));
+    let mut refused = Vec::new();
     for resource in &request.resources {
-        let entries = if are_types_valid {
-            entries(cluster, resource.resource_type, resource.resource_name.as_str())
+        let allowed = if are_types_valid {
+            access.check(Operation::DescribeConfigs, config_resource(resource.resource_type, &resource.resource_name))
         } else {
             // One unknown resource type fails the whole request.
-            Err((ErrorCode::InvalidRequest, ErrorCode::InvalidRequest.message().to_owned()))
+            Err(ErrorCode::InvalidRequest)
+        };
+        let entries = match allowed {
+            Ok(()) => entries(cluster, resource.resource_type, resource.resource_name.as_str()),
+            Err(error) => Err((error, error.message().to_owned())),
         };
         let mut result = DescribeConfigsResult::default();
         result.resource_type = resource.resource_type;
@@ -97,8 +104,9 @@ fn describe(cluster: &Cluster, request: &DescribeConfigsRequest) -> DescribeConf
                 result.error_message = Some(text(&message));
             }
         }
-        response.results.push(result);
+        if allowed.is_ok() { response.results.push(result) } else { refused.push(result) }
     }
+    response.results.append(&mut refused);
     response
 }
 

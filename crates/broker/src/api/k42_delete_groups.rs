@@ -4,9 +4,16 @@ use shore_wire::messages::DeleteGroupsRequest;
 
 use super::group_request::GroupRequest;
 use crate::group::{Caller, ClusterMetadata, GroupCoordinator};
+use crate::security::authorizer::Access;
 
 impl GroupRequest for DeleteGroupsRequest {
-    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, metadata: &dyn ClusterMetadata) {
-        groups.delete_groups(caller, &self, metadata);
+    fn handle(
+        self,
+        groups: &mut GroupCoordinator,
+        caller: &Caller<'_>,
+        access: &mut Access,
+        metadata: &dyn ClusterMetadata,
+    ) {
+        groups.delete_groups(caller, access, &self, metadata);
     }
 }

@@ -1,7 +1,8 @@
 //! AlterConfigs (key 33) and IncrementalAlterConfigs (key 44): change configs.
 //!
-//! The broker checks the configs of brokers. It forwards the resources without errors to the controller, which checks
-//! the other configs and stores the changes. The response has the results of both, in the order of the request.
+//! The broker checks the configs of brokers. It forwards the resources without errors to the controller, which
+//! authorizes them, checks the other configs and stores the changes.
+//! The response has the results of both, in the order of the request.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,6 +23,7 @@ use crate::controller::{Altered, ApiError, incremental_response, legacy_response
 use crate::env::Env;
 use crate::protocol::text;
 use crate::request::{RequestContext, Served};
+use crate::security::authorizer::{Access, Operation as AclOperation, Resource};
 
 /// A request after the checks of the broker.
 #[derive(Clone, Debug)]
@@ -34,11 +36,12 @@ pub(crate) struct PreparedAlteration {
 pub(crate) fn handle(
     env: &mut Env,
     forwarder: &mut Forwarder,
+    access: &mut Access,
     ctx: RequestContext,
     body: Bytes,
 ) -> Result<Served, DecodeError> {
     let mut request: IncrementalAlterConfigsRequest = ctx.decode(body)?;
-    let prepared = prepare(env, request.resources.iter().map(Alteration::from).collect());
+    let prepared = prepare(env, access, request.resources.iter().map(Alteration::from).collect());
     if !prepared.needs_controller() {
         return Ok(Served::Response(prepared.encode_response(&ctx)));
     }
@@ -49,11 +52,12 @@ pub(crate) fn handle(
 pub(crate) fn handle_legacy(
     env: &mut Env,
     forwarder: &mut Forwarder,
+    access: &mut Access,
     ctx: RequestContext,
     body: Bytes,
 ) -> Result<Served, DecodeError> {
     let mut request: AlterConfigsRequest = ctx.decode(body)?;
-    let prepared = prepare(env, request.resources.iter().map(Alteration::from).collect());
+    let prepared = prepare(env, access, request.resources.iter().map(Alteration::from).collect());
     if !prepared.needs_controller() {
         return Ok(Served::Response(prepared.encode_response(&ctx)));
     }
@@ -61,7 +65,7 @@ pub(crate) fn handle_legacy(
     Ok(forwarder.forward_part(env, &ctx, &request, prepared))
 }
 
-fn prepare(env: &Env, alterations: Vec<Alteration>) -> PreparedAlteration {
+fn prepare(env: &Env, access: &mut Access, alterations: Vec<Alteration>) -> PreparedAlteration {
     let mut counts = BTreeMap::new();
     for alteration in &alterations {
         *counts.entry((alteration.resource_type, alteration.resource_name.clone())).or_insert(0) += 1;
@@ -71,14 +75,14 @@ fn prepare(env: &Env, alterations: Vec<Alteration>) -> PreparedAlteration {
         let result = if is_duplicate {
             Err((ErrorCode::InvalidRequest, "Each resource must appear at most once.".to_owned()))
         } else {
-            check(env, &alteration)
+            check(env, access, &alteration)
         };
         (alteration, result)
     });
     PreparedAlteration { resources: resources.collect() }
 }
 
-fn check(env: &Env, alteration: &Alteration) -> Result<(), ApiError> {
+fn check(env: &Env, access: &mut Access, alteration: &Alteration) -> Result<(), ApiError> {
     let invalid = |message: String| Err((ErrorCode::InvalidRequest, message));
     let mut names = BTreeSet::new();
     if !alteration.changes.iter().all(|change| names.insert(&change.name)) {
@@ -96,7 +100,7 @@ fn check(env: &Env, alteration: &Alteration) -> Result<(), ApiError> {
     match alteration.resource_type {
         TOPIC | CLIENT_METRICS | GROUP => Ok(()),
         BROKER => check_broker(env, alteration),
-        BROKER_LOGGER if !alteration.replaces => check_loggers(env, alteration),
+        BROKER_LOGGER if !alteration.replaces => check_loggers(env, access, alteration),
         other => invalid(format!("Unknown resource type {other}")),
     }
 }
@@ -138,7 +142,8 @@ fn check_broker_id(env: &Env, name: &str) -> Result<(), ApiError> {
 }
 
 /// Rejects every change of a log level, because this broker has no loggers.
-fn check_loggers(env: &Env, alteration: &Alteration) -> Result<(), ApiError> {
+fn check_loggers(env: &Env, access: &mut Access, alteration: &Alteration) -> Result<(), ApiError> {
+    access.check(AclOperation::AlterConfigs, Resource::CLUSTER).map_err(|error| (error, String::new()))?;
     check_broker_id(env, &alteration.resource_name)?;
     match alteration.changes.first() {
         Some(change) => Err((ErrorCode::InvalidConfig, format!("Logger {} does not exist!", change.name))),

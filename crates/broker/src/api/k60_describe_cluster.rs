@@ -9,15 +9,15 @@ use shore_wire::error::ErrorCode;
 use shore_wire::messages::describe_cluster_response::DescribeClusterBroker;
 use shore_wire::messages::{DescribeClusterRequest, DescribeClusterResponse};
 
-use super::operations::CLUSTER_OPERATIONS;
 use crate::env::Env;
 use crate::protocol::text;
 use crate::request::{RequestContext, Served};
+use crate::security::authorizer::Access;
 
 const BROKER_ENDPOINT: i8 = 1;
 pub(crate) const CONTROLLER_ENDPOINT: i8 = 2;
 
-pub(crate) fn handle(env: &Env, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(env: &Env, access: &mut Access, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: DescribeClusterRequest = ctx.decode(body)?;
     if let Some(refusal) = refuse_endpoint_type(request.endpoint_type, BROKER_ENDPOINT) {
         return Ok(Served::Response(ctx.encode_response(&refusal)));
@@ -26,13 +26,13 @@ pub(crate) fn handle(env: &Env, ctx: RequestContext, body: Bytes) -> Result<Serv
     response.cluster_id = text(&env.node.cluster_id.to_string());
     response.controller_id = env.metadata.live_brokers().next().map_or(-1, |(id, _)| id);
     if request.include_cluster_authorized_operations {
-        response.cluster_authorized_operations = CLUSTER_OPERATIONS;
+        response.cluster_authorized_operations = access.cluster_operations();
     }
     for (&id, registration) in &env.metadata.brokers {
         if registration.fenced && !request.include_fenced_brokers {
             continue;
         }
-        let Some(end_point) = registration.end_points.first() else { continue };
+        let Some(end_point) = registration.end_point(&ctx.session.listener) else { continue };
         let mut described = DescribeClusterBroker::default();
         described.broker_id = id;
         described.host = text(&end_point.host);

@@ -12,9 +12,16 @@ use crate::protocol::text;
 use crate::replica::{Partition, PartitionId};
 use crate::replica_manager::Replicas;
 use crate::request::{RequestContext, Served};
+use crate::security::authorizer::{Access, Operation, Resource};
 use crate::topic_name;
 
-pub(crate) fn handle(env: &Env, replicas: &Replicas, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(
+    env: &Env,
+    replicas: &Replicas,
+    access: &mut Access,
+    ctx: RequestContext,
+    body: Bytes,
+) -> Result<Served, DecodeError> {
     let request: DescribeProducersRequest = ctx.decode(body)?;
     let topics = request.topics.iter();
     check_repeats(topics.flat_map(|topic| topic.partition_indexes.iter().map(|index| (index, topic.name.as_str()))))?;
@@ -24,10 +31,10 @@ pub(crate) fn handle(env: &Env, replicas: &Replicas, ctx: RequestContext, body: 
         topic.name = requested.name.clone();
         let id = match topic_name::check(&requested.name) {
             Err(message) => Err((ErrorCode::InvalidTopicException, message)),
-            Ok(()) => env.metadata.topic_id(&requested.name).ok_or_else(|| {
-                let error = ErrorCode::UnknownTopicOrPartition;
-                (error, error.message().to_owned())
-            }),
+            Ok(()) => access
+                .check(Operation::Read, Resource::topic(&requested.name))
+                .and(env.metadata.topic_id(&requested.name).ok_or(ErrorCode::UnknownTopicOrPartition))
+                .map_err(|error| (error, error.message().to_owned())),
         };
         for &index in &requested.partition_indexes {
             let mut partition = PartitionResponse::default();

@@ -8,14 +8,19 @@ use shore_wire::codec::DecodeError;
 use crate::coordinator::Coordinator;
 use crate::env::Env;
 use crate::request::{RequestContext, Served};
+use crate::security::authorizer::{Access, Operation, Resource};
 use crate::txn::Transactions;
 
 pub(crate) fn handle(
     env: &Env,
     transactions: &Coordinator<Transactions>,
+    access: &mut Access,
     ctx: RequestContext,
     body: Bytes,
 ) -> Result<Served, DecodeError> {
     let request = ctx.decode(body)?;
-    Ok(Served::Response(ctx.encode_response(&transactions.runtime().list(env.wall, &request))))
+    let mut response = transactions.runtime().list(env.wall, &request);
+    let is_visible = |id: &str| access.allows(Operation::Describe, Resource::transactional_id(id));
+    response.transaction_states.retain(|state| is_visible(&state.transactional_id));
+    Ok(Served::Response(ctx.encode_response(&response)))
 }

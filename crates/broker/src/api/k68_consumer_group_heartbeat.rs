@@ -7,9 +7,16 @@ use shore_wire::records::modern_group::GroupKind;
 
 use super::group_request::GroupRequest;
 use crate::group::{Caller, ClusterMetadata, GroupCoordinator};
+use crate::security::authorizer::Access;
 
 impl GroupRequest for ConsumerGroupHeartbeatRequest {
-    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, metadata: &dyn ClusterMetadata) {
-        groups.modern_heartbeat(caller, GroupKind::Consumer, &self, metadata);
+    fn handle(
+        self,
+        groups: &mut GroupCoordinator,
+        caller: &Caller<'_>,
+        access: &mut Access,
+        metadata: &dyn ClusterMetadata,
+    ) {
+        groups.modern_heartbeat(caller, access, GroupKind::Consumer, &self, metadata);
     }
 }

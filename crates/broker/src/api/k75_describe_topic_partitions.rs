@@ -13,19 +13,23 @@ use shore_wire::messages::describe_topic_partitions_response::{
 use shore_wire::messages::{DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse};
 use shore_wire::records::metadata::PartitionRecord;
 
-use super::operations::TOPIC_OPERATIONS;
 use crate::env::Env;
 use crate::image::MetadataImage;
 use crate::protocol::{text, to_wire};
 use crate::request::{RequestContext, Served};
+use crate::security::authorizer::{Access, Operation, Resource};
 use crate::topic_name;
 
-pub(crate) fn handle(env: &Env, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(env: &Env, access: &mut Access, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: DescribeTopicPartitionsRequest = ctx.decode(body)?;
-    Ok(Served::Response(ctx.encode_response(&describe(env, &request))))
+    Ok(Served::Response(ctx.encode_response(&describe(env, access, &request))))
 }
 
-fn describe(env: &Env, request: &DescribeTopicPartitionsRequest) -> DescribeTopicPartitionsResponse {
+fn describe(
+    env: &Env,
+    access: &mut Access,
+    request: &DescribeTopicPartitionsRequest,
+) -> DescribeTopicPartitionsResponse {
     let mut response = DescribeTopicPartitionsResponse::default();
     let is_all_topics = request.topics.is_empty();
     let (first_topic, first_partition) = match &request.cursor {
@@ -34,7 +38,7 @@ fn describe(env: &Env, request: &DescribeTopicPartitionsRequest) -> DescribeTopi
     };
     let existing = env.metadata.named_topics().map(|(name, ..)| &**name);
     let requested = request.topics.iter().map(|topic| topic.name.as_str());
-    let names: BTreeSet<&str> = if is_all_topics { existing.collect_set() } else { requested.collect_set() };
+    let mut names: BTreeSet<&str> = if is_all_topics { existing.collect_set() } else { requested.collect_set() };
     let is_cursor_invalid = request.cursor.is_some() && !is_all_topics && !names.contains(first_topic);
     if is_cursor_invalid || first_partition < 0 {
         response.topics = request
@@ -50,6 +54,17 @@ fn describe(env: &Env, request: &DescribeTopicPartitionsRequest) -> DescribeTopi
         response.topics = request.topics.iter().map(|topic| empty_topic(&topic.name, Uuid::ZERO, error)).collect();
         return response;
     }
+    let mut denied = Vec::new();
+    names.retain(|&name| {
+        if is_all_topics || name < first_topic {
+            return access.allows(Operation::Describe, Resource::topic(name));
+        }
+        let Err(error) = access.check(Operation::Describe, Resource::topic(name)) else { return true };
+        let mut topic = empty_topic(name, Uuid::ZERO, error);
+        topic.is_internal = false;
+        denied.push(topic);
+        false
+    });
     let limit = request.response_partition_limit.min(env.settings.int("max.request.partition.size.limit"));
     let mut remaining = usize::try_from(limit).unwrap_or(0).max(1);
     for &name in names.range(first_topic..) {
@@ -61,9 +76,8 @@ fn describe(env: &Env, request: &DescribeTopicPartitionsRequest) -> DescribeTopi
             if !is_all_topics {
                 let is_valid = topic_name::check(name).is_ok();
                 let unknown = ErrorCode::UnknownTopicOrPartition;
-                response
-                    .topics
-                    .push(error_topic(name, if is_valid { unknown } else { ErrorCode::InvalidTopicException }));
+                let error = if is_valid { unknown } else { ErrorCode::InvalidTopicException };
+                response.topics.push(empty_topic(name, Uuid::ZERO, error));
             }
             continue;
         };
@@ -72,7 +86,6 @@ fn describe(env: &Env, request: &DescribeTopicPartitionsRequest) -> DescribeTopi
         let page = &partitions[..remaining.min(partitions.len())];
         let mut described = empty_topic(name, id, ErrorCode::None);
         described.partitions = page.iter().map(|record| partition(&env.metadata, record)).collect();
-        described.topic_authorized_operations = TOPIC_OPERATIONS;
         response.topics.push(described);
         if page.len() < partitions.len() {
             response.next_cursor = Some(cursor(name, (first_partition + page.len()) as i32));
@@ -80,6 +93,11 @@ fn describe(env: &Env, request: &DescribeTopicPartitionsRequest) -> DescribeTopi
         }
         remaining -= page.len();
     }
+    for topic in &mut response.topics {
+        topic.topic_authorized_operations =
+            access.operations(Resource::topic(topic.name.as_deref().unwrap_or_default()));
+    }
+    response.topics.append(&mut denied);
     response
 }
 
@@ -88,12 +106,6 @@ fn cursor(topic: &str, partition: i32) -> Cursor {
     cursor.topic_name = text(topic);
     cursor.partition_index = partition;
     cursor
-}
-
-fn error_topic(name: &str, error: ErrorCode) -> DescribeTopicPartitionsResponseTopic {
-    let mut topic = empty_topic(name, Uuid::ZERO, error);
-    topic.topic_authorized_operations = TOPIC_OPERATIONS;
-    topic
 }
 
 fn empty_topic(name: &str, id: Uuid, error: ErrorCode) -> DescribeTopicPartitionsResponseTopic {

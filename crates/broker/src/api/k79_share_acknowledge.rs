@@ -20,22 +20,30 @@ use crate::protocol::{from_wire, text, to_wire};
 use crate::replica::PartitionId;
 use crate::replica_manager::ReplicaManager;
 use crate::request::{RequestContext, Served};
+use crate::security::authorizer::Access;
 use crate::share::manager::{ShareManager, ShareRequest, ShareResults};
 
 pub(crate) fn handle(
     env: &mut Env,
     manager: &mut ReplicaManager,
     shares: &mut ShareManager,
+    access: &mut Access,
     ctx: RequestContext,
     body: Bytes,
 ) -> Result<Served, DecodeError> {
-    let result = parse(env, &ctx, &ctx.decode(body)?).and_then(|request| shares.serve(env, manager, request));
+    let result =
+        parse(env, access, &ctx, &ctx.decode(body)?).and_then(|request| shares.serve(env, manager, access, request));
     let Err(error) = result else { return Ok(Served::Parked) };
     Ok(Served::Response(ctx.encode_response(&message!(ShareAcknowledgeResponse { error_code: error.code() }))))
 }
 
-fn parse(env: &Env, ctx: &RequestContext, request: &ShareAcknowledgeRequest) -> Result<ShareRequest, ErrorCode> {
-    let (group, holder) = identify(env, ctx, request.group_id.as_deref(), request.member_id.as_deref())?;
+fn parse(
+    env: &Env,
+    access: &mut Access,
+    ctx: &RequestContext,
+    request: &ShareAcknowledgeRequest,
+) -> Result<ShareRequest, ErrorCode> {
+    let (group, holder) = identify(env, access, ctx, request.group_id.as_deref(), request.member_id.as_deref())?;
     let mut acknowledgements = BTreeMap::new();
     for topic in &request.topics {
         for partition in &topic.partitions {
@@ -53,7 +61,7 @@ fn encode_response(env: &Env, request: &ShareRequest, results: ShareResults) -> 
     let mut endpoints = SmallMap::new();
     let partitions = results.into_iter().map(|(id, result)| {
         let error = result.acknowledgement_error.unwrap_or(ErrorCode::None.into());
-        let (leader_id, leader_epoch) = current_leader(env, id, &error, &mut endpoints);
+        let (leader_id, leader_epoch) = current_leader(env, &request.ctx, id, &error, &mut endpoints);
         let data = message!(PartitionData {
             partition_index: id.partition,
             error_code: error.code.code(),

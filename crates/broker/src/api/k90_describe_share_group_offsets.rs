@@ -31,6 +31,7 @@ use crate::outgoing::Purpose;
 use crate::protocol::{ResponseError, from_wire, text, to_wire};
 use crate::replica::PartitionId;
 use crate::request::{RequestContext, RequestId, Served};
+use crate::security::authorizer::{Access, Operation as AclOperation, Resource};
 use crate::share_state::{Job, Operation, Requester, StateRequest, StateResults};
 
 const LAG_VERSION: i16 = 1;
@@ -55,6 +56,7 @@ pub(crate) fn handle(
     env: &mut Env,
     groups: &mut Coordinator<Groups>,
     descriptions: &mut ShareDescriptions,
+    access: &mut Access,
     ctx: RequestContext,
     body: Bytes,
 ) -> Result<Served, DecodeError> {
@@ -65,11 +67,13 @@ pub(crate) fn handle(
     let mut description = Description { ctx, groups: Vec::new(), high_watermarks: BTreeMap::new(), missing };
     for (index, requested) in request.groups.iter().enumerate() {
         let mut group = message!(DescribedGroup { group_id: requested.group_id.clone() });
-        match list_topics(env, groups.runtime(), requested) {
+        match list_topics(env, groups.runtime(), access, requested) {
             Ok(topics) => group.topics = topics,
             Err(error) => {
                 group.error_code = error.code();
-                group.error_message = (error != ErrorCode::UnsupportedVersion).then(|| error.message().into());
+                group.error_message =
+                    (!matches!(error, ErrorCode::UnsupportedVersion | ErrorCode::GroupAuthorizationFailed))
+                        .then(|| error.message().into());
             }
         }
         let ids =
@@ -86,10 +90,16 @@ pub(crate) fn handle(
     Ok(Served::Parked)
 }
 
-fn list_topics(env: &Env, groups: &GroupCoordinator, group: &RequestedGroup) -> Result<Vec<DescribedTopic>, ErrorCode> {
+fn list_topics(
+    env: &Env,
+    groups: &GroupCoordinator,
+    access: &mut Access,
+    group: &RequestedGroup,
+) -> Result<Vec<DescribedTopic>, ErrorCode> {
     if !env.supports(GroupKind::Share) {
         return Err(ErrorCode::UnsupportedVersion);
     }
+    access.check(AclOperation::Describe, Resource::group(&group.group_id))?;
     let topic = |name: &str, numbers: &[i32]| {
         let partition = |&partition_index| message!(DescribedPartition { partition_index, start_offset: -1 });
         let topic_id = to_wire(env.metadata.topic_id(name).unwrap_or(Uuid::ZERO));
@@ -100,10 +110,32 @@ fn list_topics(env: &Env, groups: &GroupCoordinator, group: &RequestedGroup) -> 
         })
     };
     if let Some(topics) = &group.topics {
-        return Ok(topics.iter().map(|requested| topic(&requested.topic_name, &requested.partitions)).collect());
+        let mut allowed = Vec::new();
+        let mut denied = Vec::new();
+        for requested in topics {
+            let described = topic(&requested.topic_name, &requested.partitions);
+            match access.check(AclOperation::Describe, Resource::topic(&requested.topic_name)) {
+                Ok(()) => allowed.push(described),
+                Err(error) => denied.push(deny(described, error)),
+            }
+        }
+        allowed.append(&mut denied);
+        return Ok(allowed);
     }
     let topics = by_topic(groups.initialized_share_partitions(&group.group_id)?);
-    Ok(topics.iter().filter_map(|(id, numbers)| Some(topic(env.topic_name(*id)?, numbers))).collect())
+    let visible_name =
+        |id| env.topic_name(id).filter(|name| access.allows(AclOperation::Describe, Resource::topic(name)));
+    Ok(topics.iter().filter_map(|(id, numbers)| Some(topic(visible_name(*id)?, numbers))).collect())
+}
+
+/// Without its id, the topic gets no offsets.
+fn deny(mut topic: DescribedTopic, error: ErrorCode) -> DescribedTopic {
+    topic.topic_id = messages::Uuid::ZERO;
+    for partition in &mut topic.partitions {
+        partition.error_code = error.code();
+        partition.error_message = Some(error.message().into());
+    }
+    topic
 }
 
 impl ShareDescriptions {

@@ -13,21 +13,30 @@ use shore_wire::messages::{AlterShareGroupOffsetsRequest, AlterShareGroupOffsets
 use super::group_request::GroupRequest;
 use crate::group::{Caller, ClusterMetadata, FollowUp, GroupCoordinator, GroupResponse};
 use crate::protocol::{ResponseError, to_wire};
+use crate::security::authorizer::{Access, Operation, Resource};
 
 impl GroupRequest for AlterShareGroupOffsetsRequest {
-    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, metadata: &dyn ClusterMetadata) {
+    fn handle(
+        self,
+        groups: &mut GroupCoordinator,
+        caller: &Caller<'_>,
+        access: &mut Access,
+        metadata: &dyn ClusterMetadata,
+    ) {
         let mut response = AlterShareGroupOffsetsResponse::default();
         let mut offsets = BTreeMap::new();
         for topic in self.topics {
             let id = metadata.topic_id(&topic.topic_name).unwrap_or(Uuid::ZERO);
+            let allowed = access.check(Operation::Read, Resource::topic(&topic.topic_name));
             let mut partitions = Vec::new();
             for requested in topic.partitions {
                 let mut result = message!(PartitionResult { partition_index: requested.partition_index });
-                if metadata.has_partition(&topic.topic_name, requested.partition_index) {
+                if allowed.is_ok() && metadata.has_partition(&topic.topic_name, requested.partition_index) {
                     offsets.insert((id, requested.partition_index), requested.start_offset);
                 } else {
-                    result.error_code = ErrorCode::UnknownTopicOrPartition.code();
-                    result.error_message = Some(ErrorCode::UnknownTopicOrPartition.message().into());
+                    let error = allowed.err().unwrap_or(ErrorCode::UnknownTopicOrPartition);
+                    result.error_code = error.code();
+                    result.error_message = Some(error.message().into());
                 }
                 partitions.push(result);
             }

@@ -11,16 +11,31 @@ use super::group_request::GroupRequest;
 use crate::group::modern::share_state::StateChange;
 use crate::group::{Caller, ClusterMetadata, FollowUp, GroupCoordinator, GroupResponse};
 use crate::protocol::{ResponseError, to_wire};
+use crate::security::authorizer::{Access, Operation, Resource};
 
 impl GroupRequest for DeleteShareGroupOffsetsRequest {
-    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, metadata: &dyn ClusterMetadata) {
+    fn handle(
+        self,
+        groups: &mut GroupCoordinator,
+        caller: &Caller<'_>,
+        access: &mut Access,
+        metadata: &dyn ClusterMetadata,
+    ) {
         let deletable = match groups.deletable_share_topics(&self.group_id, metadata) {
             Ok(topics) => topics,
             Err(error) => return groups.fx.respond(caller.request, error_response(&error)),
         };
         let mut response = DeleteShareGroupOffsetsResponse::default();
         let mut deleted = BTreeSet::new();
+        let mut results = Vec::new();
         for topic in self.topics {
+            // As in Kafka, denied topics come first.
+            if let Err(error) = access.check(Operation::Read, Resource::topic(&topic.topic_name)) {
+                let error_message = Some(error.message().into());
+                let topic_name = topic.topic_name;
+                response.responses.push(message!(TopicResult { topic_name, error_code: error.code(), error_message }));
+                continue;
+            }
             let mut result = message!(TopicResult { topic_name: topic.topic_name });
             match metadata.topic_id(&result.topic_name) {
                 Some(id) if deletable.contains(&id) => {
@@ -35,8 +50,9 @@ impl GroupRequest for DeleteShareGroupOffsetsRequest {
                     result.error_message = Some(message.into());
                 }
             }
-            response.responses.push(result);
+            results.push(result);
         }
+        response.responses.append(&mut results);
         let then = FollowUp::Respond {
             request: caller.request,
             response: GroupResponse::DeleteShareOffsets(response),

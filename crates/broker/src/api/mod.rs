@@ -3,6 +3,7 @@
 //!
 //! Versions that Apache Kafka 4 removed get the same responses as from Apache Kafka 3.9.
 
+mod denials;
 pub(crate) mod forwarding;
 pub(crate) mod group_request;
 pub(crate) mod k00_produce;
@@ -28,13 +29,18 @@ pub(crate) mod k25_add_offsets_to_txn;
 pub(crate) mod k26_end_txn;
 pub(crate) mod k27_write_txn_markers;
 pub(crate) mod k28_txn_offset_commit;
+pub(crate) mod k29_describe_acls;
+pub(crate) mod k30_create_acls;
+pub(crate) mod k31_delete_acls;
 pub(crate) mod k32_describe_configs;
 pub(crate) mod k34_alter_replica_log_dirs;
 pub(crate) mod k35_describe_log_dirs;
+pub(crate) mod k38_delegation_tokens;
 pub(crate) mod k42_delete_groups;
 pub(crate) mod k44_incremental_alter_configs;
 pub(crate) mod k47_offset_delete;
 pub(crate) mod k48_describe_client_quotas;
+pub(crate) mod k50_describe_user_scram_credentials;
 pub(crate) mod k60_describe_cluster;
 pub(crate) mod k61_describe_producers;
 pub(crate) mod k65_describe_transactions;
@@ -51,7 +57,6 @@ pub(crate) mod k83_share_group_state;
 pub(crate) mod k90_describe_share_group_offsets;
 pub(crate) mod k91_alter_share_group_offsets;
 pub(crate) mod k92_delete_share_group_offsets;
-pub(crate) mod operations;
 pub(crate) mod produce_verification;
 pub(crate) mod security;
 pub(crate) mod share_request;

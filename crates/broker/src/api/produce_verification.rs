@@ -17,6 +17,7 @@ use crate::protocol::from_wire;
 use crate::replica::PartitionId;
 use crate::replica_manager::Replicas;
 use crate::request::{RequestContext, RequestId, Served};
+use crate::security::authorizer::Access;
 
 /// The state of partitions with transactional batches: a guard for the append, `None` if the transaction is already
 /// open in the partition, or an error.
@@ -48,7 +49,9 @@ impl UnverifiedProduces {
         mut parked: UnverifiedProduce,
     ) -> Served {
         let support = support(parked.ctx.api_version);
-        let batches = transactional_batches(env, &parked.ctx, &parked.request).unwrap_or_default();
+        // The handler has reported the checks already.
+        let access = &mut env.access(&parked.ctx);
+        let batches = transactional_batches(env, access, &parked.ctx, &parked.request).unwrap_or_default();
         let is_needed = support.adds_partitions() || env.settings.flag("transaction.partition.verification.enable");
         let mut partitions = Vec::new();
         let mut producer = None;
@@ -61,7 +64,7 @@ impl UnverifiedProduces {
             parked.verified.insert(batch.id, result.map_err(|error| (error, None)));
         }
         let Some((producer_id, producer_epoch)) = producer else {
-            return produce(env, replicas, produces, parked.ctx, &parked.request, &parked.verified);
+            return produce(env, replicas, produces, access, parked.ctx, &parked.request, &parked.verified);
         };
         let request = parked.ctx.id;
         let transactional_id = parked.request.transactional_id.clone().unwrap_or_default();
@@ -97,7 +100,8 @@ impl UnverifiedProduces {
             let Some(topic) = env.metadata.topic_id(&topic) else { continue };
             parked.verified.insert(PartitionId { topic, partition }, Err(append_error(error, support)));
         }
-        let served = produce(env, replicas, produces, parked.ctx, &parked.request, &parked.verified);
+        let access = &mut env.access(&parked.ctx);
+        let served = produce(env, replicas, produces, access, parked.ctx, &parked.request, &parked.verified);
         env.set_blocking(request, false);
         env.finish_request(request, served);
     }
@@ -138,6 +142,7 @@ pub(super) struct TransactionalBatch {
 /// Returns the transactional batches of a request. All of them must have the same producer.
 pub(super) fn transactional_batches(
     env: &Env,
+    access: &mut Access,
     ctx: &RequestContext,
     request: &ProduceRequest,
 ) -> Result<Vec<TransactionalBatch>, (ErrorCode, &'static str)> {
@@ -146,7 +151,7 @@ pub(super) fn transactional_batches(
         return Ok(found);
     }
     for data in &request.topic_data {
-        let Ok(topic) = find_topic(env, ctx, &data.name, from_wire(data.topic_id)) else { continue };
+        let Ok(topic) = find_topic(env, access, ctx, &data.name, from_wire(data.topic_id)) else { continue };
         let name = &env.metadata.topics[&topic].name;
         for partition in &data.partition_data {
             let records = partition.records.as_deref().unwrap_or_default();

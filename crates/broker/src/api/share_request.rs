@@ -13,6 +13,7 @@ use crate::protocol::ResponseError;
 use crate::replica::PartitionId;
 use crate::replica_manager::node_endpoint;
 use crate::request::RequestContext;
+use crate::security::authorizer::{Access, Operation, Resource};
 use crate::share::manager::ShareRequest;
 use crate::share::{Acknowledgement, Change, Holder};
 use crate::share_state::is_share_member_id;
@@ -23,6 +24,7 @@ const TYPES: [Change; 5] = [Change::Skipped, Change::Accepted, Change::Released,
 /// The group and the member of a request.
 pub(super) fn identify(
     env: &Env,
+    access: &mut Access,
     ctx: &RequestContext,
     group: Option<&str>,
     member: Option<&str>,
@@ -30,6 +32,7 @@ pub(super) fn identify(
     if !env.supports(GroupKind::Share) {
         return Err(ErrorCode::UnsupportedVersion);
     }
+    access.check(Operation::Read, Resource::group(group.ok_or(ErrorCode::InvalidRequest)?))?;
     let group = group.filter(|group| (1..=frame::MAX_STRING_BYTES).contains(&group.len()));
     let (group, member) = group.zip(member.filter(|id| is_share_member_id(id))).ok_or(ErrorCode::InvalidRequest)?;
     Ok((group.into(), Arc::new(Holder { member_id: member.into(), client_id: ctx.client_id().into() })))
@@ -62,6 +65,7 @@ pub(super) fn parse_acknowledgements<'a>(
 /// The id and the epoch of the leader that a response names after this error. Adds its address to `endpoints`.
 pub(super) fn current_leader(
     env: &Env,
+    ctx: &RequestContext,
     id: PartitionId,
     error: &ResponseError,
     endpoints: &mut SmallMap<i32, shore_wire::fetch::NodeEndpoint>,
@@ -69,7 +73,7 @@ pub(super) fn current_leader(
     let record =
         env.metadata.partition(id.topic, id.partition).filter(|_| error.code == ErrorCode::NotLeaderOrFollower);
     let Some(record) = record else { return (0, 0) };
-    if let Some(endpoint) = node_endpoint(env, record.leader) {
+    if let Some(endpoint) = node_endpoint(env, ctx, record.leader) {
         endpoints.insert(record.leader, endpoint);
     }
     (record.leader, record.leader_epoch)

@@ -30,11 +30,14 @@ impl Broker {
         request.broker_id = self.env.id();
         request.cluster_id = text(&self.env.node.cluster_id.to_string());
         request.incarnation_id = to_wire(self.env.registration.incarnation_id);
-        let mut listener = Listener::default();
-        listener.name = text("PLAINTEXT");
-        listener.host = text(&self.env.node.advertised_host);
-        listener.port = self.env.node.advertised_port;
-        request.listeners = vec![listener];
+        for listener in self.env.node.listeners() {
+            let mut advertised = Listener::default();
+            advertised.name = text(&listener.name);
+            advertised.host = text(&listener.advertised_host);
+            advertised.port = listener.advertised_port;
+            advertised.security_protocol = listener.protocol.code().into();
+            request.listeners.push(advertised);
+        }
         request.features = FEATURES
             .iter()
             .map(|feature| {

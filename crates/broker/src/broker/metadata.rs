@@ -54,6 +54,9 @@ impl Broker {
     }
 
     fn reconcile_topics(&mut self, topics: BTreeSet<Uuid>) {
+        if !topics.is_empty() {
+            self.manager.configure_throttles(&self.env);
+        }
         for topic in topics {
             self.manager.reconcile(&mut self.env, topic);
             self.handle_notices();

@@ -45,6 +45,7 @@ use crate::quorum::MetadataReplay;
 use crate::replica::Waiter;
 use crate::replica_manager::ReplicaManager;
 use crate::request::{RequestContext, RequestId};
+use crate::security::Session;
 use crate::share::manager::ShareManager;
 use crate::share::persister::Persister;
 use crate::share_state::{Requester, StateResults};
@@ -118,10 +119,10 @@ impl Broker {
         &mut self,
         id: RequestId,
         conn: ConnId,
-        client_host: &Arc<str>,
+        session: &Arc<Session>,
         request: &Bytes,
     ) -> Option<RequestContext> {
-        let (ctx, served) = apis::serve(self, id, conn, client_host, request);
+        let (ctx, served) = apis::serve(self, id, conn, session, request);
         self.env.finish_request(id, served);
         self.handle_notices();
         ctx

@@ -54,6 +54,7 @@ fn broker(topics: &[&str]) -> Broker {
         cache_bytes: 1 << 20,
         memory_ceiling_bytes: None,
         seed: 1,
+        secret: Default::default(),
     };
     let settings = Settings::new(BTreeMap::new()).expect("the defaults are valid");
     let disk = DiskState {

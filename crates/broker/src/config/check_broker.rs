@@ -6,6 +6,11 @@ use shore_base::Collect;
 use super::check::{check_kind, check_value};
 use super::{BrokerConfig, Dynamic, Kind, Settings, TOPIC_CONFIGS, TopicConfig, check_topic_configs, topic_value};
 
+/// The value of `authorizer.class.name` that turns ACLs on.
+pub const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+/// Apache Kafka's authorizer reads this config itself, so DescribeConfigs does not know it.
+const SUPER_USERS: &str = "super.users";
+
 /// The minimum size of a cleaner thread's dedupe buffer.
 const MIN_DEDUPE_BYTES: i64 = 1 << 20;
 
@@ -192,16 +197,14 @@ pub(super) fn check_startup_configs(settings: &Settings) -> Result<(), String> {
 /// Rejects configs that the node does not support.
 fn check_supported(settings: &Settings) -> Result<(), String> {
     let text = |name: &str| settings.string(name).unwrap_or_default().trim();
-    if text("security.inter.broker.protocol") != "PLAINTEXT" {
-        return requirement_failed(
-            "inter.broker.listener.name must be a listener name defined in advertised.listeners. The valid options \
-             based on currently configured listeners are PLAINTEXT",
-        );
+    if settings.static_value("listeners").is_none() && text("security.inter.broker.protocol") != "PLAINTEXT" {
+        return Err(unknown_inter_broker_listener("PLAINTEXT"));
     }
     let reject = |name: &str, message: &str| Err(format!("{name} cannot be {}: {message}", text(name)));
-    if !text("authorizer.class.name").is_empty() {
-        return reject("authorizer.class.name", "there is no authorization");
+    if !["", STANDARD_AUTHORIZER].contains(&text("authorizer.class.name")) {
+        return reject("authorizer.class.name", &format!("the only authorizer is {STANDARD_AUTHORIZER}"));
     }
+    check_super_users(settings)?;
     if settings.flag("remote.log.storage.system.enable") {
         return reject("remote.log.storage.system.enable", "tiered storage is not supported");
     }
@@ -255,6 +258,25 @@ fn requirement_failed(message: &str) -> Result<(), String> {
     Err(format!("requirement failed: {message}"))
 }
 
+pub(crate) fn super_users(settings: &Settings) -> impl Iterator<Item = &str> {
+    settings.static_value(SUPER_USERS).unwrap_or_default().split(';').map(str::trim).filter(|user| !user.is_empty())
+}
+
+fn check_super_users(settings: &Settings) -> Result<(), String> {
+    match super_users(settings).find(|user| !user.contains(':')) {
+        Some(user) => Err(format!("{SUPER_USERS} cannot contain {user}: write User:{user}, and separate users with ;")),
+        None => Ok(()),
+    }
+}
+
+/// Kafka's error if the listener for other brokers is not among those with these names.
+pub(crate) fn unknown_inter_broker_listener(names: &str) -> String {
+    format!(
+        "requirement failed: inter.broker.listener.name must be a listener name defined in advertised.listeners. The \
+         valid options based on currently configured listeners are {names}"
+    )
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -287,7 +309,8 @@ mod tests {
             (
                 "authorizer.class.name",
                 "org.example.Acls",
-                "authorizer.class.name cannot be org.example.Acls: there is no authorization",
+                "authorizer.class.name cannot be org.example.Acls: the only authorizer is \
+                 org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             ),
             (
                 "process.roles",

@@ -10,6 +10,9 @@ pub(crate) mod dynamic;
 mod group;
 mod topic;
 
+pub use check_broker::STANDARD_AUTHORIZER;
+pub(crate) use check_broker::{super_users, unknown_inter_broker_listener};
+
 use shore_base::Collect;
 use shore_log::{CleanupPolicy, Compression, LogConfig};
 use shore_wire::batch::TimestampType;

@@ -16,6 +16,8 @@ use crate::config::{check_broker_config, check_client_metrics, check_group_confi
 use crate::features::ELIGIBLE_LEADER_REPLICAS;
 use crate::protocol::text;
 use crate::reply::ReplyTo;
+use crate::security::authorizer::config_resource;
+use crate::security::authorizer::{Access, Operation};
 use crate::topic_name;
 
 const MAX_BROKER_NAME_BYTES: usize = 20;
@@ -27,19 +29,25 @@ pub(crate) struct Altered<'a> {
 }
 
 impl Controller {
-    pub(super) fn alter_configs(&mut self, to: ReplyTo, request: AlterConfigsRequest) {
+    pub(super) fn alter_configs(&mut self, to: ReplyTo, access: &mut Access, request: AlterConfigsRequest) {
         let alterations: Vec<Alteration> = request.resources.iter().map(Alteration::from).collect();
-        self.alter(to, &alterations, request.validate_only, legacy_response);
+        self.alter(to, access, &alterations, request.validate_only, legacy_response);
     }
 
-    pub(super) fn incremental_alter_configs(&mut self, to: ReplyTo, request: IncrementalAlterConfigsRequest) {
+    pub(super) fn incremental_alter_configs(
+        &mut self,
+        to: ReplyTo,
+        access: &mut Access,
+        request: IncrementalAlterConfigsRequest,
+    ) {
         let alterations: Vec<Alteration> = request.resources.iter().map(Alteration::from).collect();
-        self.alter(to, &alterations, request.validate_only, incremental_response);
+        self.alter(to, access, &alterations, request.validate_only, incremental_response);
     }
 
     fn alter<M: shore_wire::messages::KafkaResponse>(
         &mut self,
         to: ReplyTo,
+        access: &mut Access,
         alterations: &[Alteration],
         validate_only: bool,
         respond: fn(&[Altered]) -> M,
@@ -47,7 +55,11 @@ impl Controller {
         let mut records = Vec::new();
         let mut altered = Vec::with_capacity(alterations.len());
         for alteration in alterations {
-            let result = self.config_records(alteration).map(|mut changed| records.append(&mut changed));
+            let resource = config_resource(alteration.resource_type, &alteration.resource_name);
+            let allowed =
+                access.check(Operation::AlterConfigs, resource).map_err(|error| (error, error.message().to_owned()));
+            let changed = allowed.and_then(|()| self.config_records(alteration));
+            let result = changed.map(|mut changed| records.append(&mut changed));
             altered.push(Altered { alteration, result });
         }
         if let Err(error) = self.propose_atomically(&records, validate_only) {

@@ -9,13 +9,21 @@ use shore_wire::messages::{CreatePartitionsRequest, CreatePartitionsResponse};
 use shore_wire::records::metadata::MetadataRecord;
 
 use super::create_topics::duplicate_names;
+use super::mutation_quota::MutationQuota;
 use super::placement::partition_record;
 use super::{ApiError, Controller, MAX_RECORDS_PER_BATCH, STORAGE_ERROR, error_message};
 use crate::protocol::text;
 use crate::reply::ReplyTo;
+use crate::security::authorizer::{Access, Operation, Resource};
 
 impl Controller {
-    pub(super) fn create_partitions(&mut self, to: ReplyTo, request: CreatePartitionsRequest) {
+    pub(super) fn create_partitions(
+        &mut self,
+        to: ReplyTo,
+        access: &mut Access,
+        mut quota: MutationQuota,
+        request: CreatePartitionsRequest,
+    ) {
         let duplicates: BTreeSet<&str> = duplicate_names(request.topics.iter().map(|topic| topic.name.as_str()));
         let mut response = CreatePartitionsResponse::default();
         let mut failed = CreatePartitionsResponse::default();
@@ -32,12 +40,19 @@ impl Controller {
         }
         let mut records = Vec::new();
         for topic in request.topics.iter().filter(|topic| !duplicates.contains(topic.name.as_str())) {
-            let added = self.added_partitions(topic, MAX_RECORDS_PER_BATCH - records.len());
-            let added = added.map(|mut added| records.append(&mut added));
+            let allowed =
+                access.check(Operation::Alter, Resource::topic(&topic.name)).map_err(|error| (error, String::new()));
+            let added = allowed.and_then(|()| self.added_partitions(topic, MAX_RECORDS_PER_BATCH - records.len()));
+            let added = added.and_then(|mut added| {
+                quota.admit(&mut self.mutations, self.now, added.len())?;
+                records.append(&mut added);
+                Ok(())
+            });
             response.results.push(result(&topic.name, &added));
             let storage_error = added.and(Err((STORAGE_ERROR, STORAGE_ERROR.message().to_owned())));
             failed.results.push(result(&topic.name, &storage_error));
         }
+        response.throttle_time_ms = quota.throttle_ms;
         if let Err(error) = self.propose_atomically(&records, request.validate_only) {
             response.results = request.topics.iter().map(|topic| result(&topic.name, &Err(error.clone()))).collect();
             return self.respond(to, &response);

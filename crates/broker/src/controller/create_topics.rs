@@ -9,6 +9,7 @@ use shore_wire::messages::create_topics_response::{CreatableTopicConfigs, Creata
 use shore_wire::messages::{CreateTopicsRequest, CreateTopicsResponse};
 use shore_wire::records::metadata::{ConfigRecord, MetadataRecord};
 
+use super::mutation_quota::MutationQuota;
 use super::placement::partition_record;
 use super::{ApiError, Controller, MAX_RECORDS_PER_BATCH, STORAGE_ERROR, error_message, too_many_records};
 use crate::config::alter::TOPIC;
@@ -16,7 +17,10 @@ use crate::config::{ConfigMap, TOPIC_CONFIGS, check_topic_configs, topic_value};
 use crate::image::MetadataImage;
 use crate::protocol::{text, to_wire};
 use crate::reply::ReplyTo;
+use crate::security::authorizer::{Access, Operation, Resource};
 use crate::topic_name::{self, METADATA_TOPIC};
+
+const DENIED: &str = "Authorization failed.";
 
 /// A topic that passed all checks.
 struct NewTopic {
@@ -26,22 +30,40 @@ struct NewTopic {
 }
 
 impl Controller {
-    pub(super) fn create_topics(&mut self, to: ReplyTo, request: CreateTopicsRequest) {
+    pub(super) fn create_topics(
+        &mut self,
+        to: ReplyTo,
+        access: &mut Access,
+        mut quota: MutationQuota,
+        request: CreateTopicsRequest,
+    ) {
         let duplicates = duplicate_names(request.topics.iter().map(|topic| topic.name.as_str()));
-        if let Some(error) = self.request_error(&request, &duplicates) {
+        let may_create_all = access.allows(Operation::Create, Resource::CLUSTER);
+        let mut allowed = Vec::new();
+        let mut denied = Vec::new();
+        for topic in request.topics.iter().filter(|topic| !duplicates.contains(topic.name.as_str())) {
+            let is_exempt = may_create_all || topic.name.as_str() == METADATA_TOPIC;
+            match access.check_unless(is_exempt, Operation::Create, Resource::topic(&topic.name)) {
+                Ok(()) => allowed.push(topic),
+                Err(error) => denied.push(error_result(to.version, &topic.name, (error, DENIED.to_owned()))),
+            }
+        }
+        if let Some(error) = self.request_error(request.timeout_ms, &allowed) {
             return self.reject_topics(to, &request, &error);
         }
         let mut results = Vec::new();
         let mut records = Vec::new();
-        for topic in request.topics.iter().filter(|topic| !duplicates.contains(topic.name.as_str())) {
-            results.push(match self.check_new_topic(topic) {
+        for topic in allowed {
+            let checked = self.check_new_topic(topic);
+            let admit = |new: NewTopic| quota.admit(&mut self.mutations, self.now, new.placement.len()).map(|()| new);
+            results.push(match checked.and_then(admit) {
                 Ok(new) if records.len() + new.configs.len() + new.placement.len() >= MAX_RECORDS_PER_BATCH => {
                     return self.reject_topics(to, &request, &too_many_records());
                 }
                 Ok(new) => {
                     let id = self.new_topic_id();
                     records.extend(creation_records(&topic.name, id, &new, &self.image));
-                    self.success_result(to.version, &topic.name, id, &new)
+                    self.success_result(to.version, access, &topic.name, id, &new)
                 }
                 Err(error) => error_result(to.version, &topic.name, error),
             });
@@ -53,6 +75,7 @@ impl Controller {
                 (ErrorCode::InvalidRequest, "Duplicate topic name.".to_owned()),
             ));
         }
+        results.append(&mut denied);
         let mut failed = CreateTopicsResponse::default();
         failed.topics = results
             .iter()
@@ -63,6 +86,7 @@ impl Controller {
             .collect();
         let mut response = CreateTopicsResponse::default();
         response.topics = results;
+        response.throttle_time_ms = quota.throttle_ms;
         if let Err(error) = self.propose_atomically(&records, request.validate_only) {
             return self.reject_topics(to, &request, &error);
         }
@@ -77,10 +101,9 @@ impl Controller {
     }
 
     /// Returns an error if the whole request is invalid.
-    fn request_error(&self, request: &CreateTopicsRequest, duplicates: &BTreeSet<&str>) -> Option<ApiError> {
-        let mut topics = request.topics.iter().filter(|topic| !duplicates.contains(topic.name.as_str())).peekable();
-        topics.peek()?;
-        if request.timeout_ms <= 0 {
+    fn request_error(&self, timeout_ms: i32, topics: &[&CreatableTopic]) -> Option<ApiError> {
+        topics.first()?;
+        if timeout_ms <= 0 {
             // The request timed out before the controller could handle it.
             return Some((ErrorCode::RequestTimedOut, String::new()));
         }
@@ -89,7 +112,7 @@ impl Controller {
             (0, requested) => i64::from(requested.max(0)),
             (assigned, _) => assigned as i64,
         };
-        let exceeds_limit = topics.map(partitions).sum::<i64>() > MAX_RECORDS_PER_BATCH as i64;
+        let exceeds_limit = topics.iter().copied().map(partitions).sum::<i64>() > MAX_RECORDS_PER_BATCH as i64;
         let message = "Excessively large number of partitions per request.";
         exceeds_limit.then(|| (ErrorCode::PolicyViolation, message.to_owned()))
     }
@@ -167,21 +190,31 @@ impl Controller {
 
     fn new_topic_id(&mut self) -> Uuid {
         loop {
-            let id = Uuid::random(&mut self.topic_ids);
+            let id = Uuid::random(&mut self.ids);
             if !self.image.topics.contains_key(&id) {
                 return id;
             }
         }
     }
 
-    fn success_result(&self, version: i16, name: &str, id: Uuid, new: &NewTopic) -> CreatableTopicResult {
+    fn success_result(
+        &self,
+        version: i16,
+        access: &Access,
+        name: &str,
+        id: Uuid,
+        new: &NewTopic,
+    ) -> CreatableTopicResult {
         let mut result = CreatableTopicResult::default();
         result.name = text(name);
         result.error_message = None;
         if version >= 7 {
             result.topic_id = to_wire(id);
         }
-        if version >= 5 {
+        if version >= 5 && !access.allows(Operation::DescribeConfigs, Resource::topic(name)) {
+            result.topic_config_error_code = ErrorCode::TopicAuthorizationFailed.code();
+            result.configs = Some(Vec::new());
+        } else if version >= 5 {
             result.num_partitions = new.placement.len() as i32;
             result.replication_factor = new.placement[0].len() as i16;
             let dynamic = self.image.dynamic_configs(self.node.node_id.0);

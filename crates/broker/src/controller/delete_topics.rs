@@ -8,12 +8,20 @@ use shore_wire::messages::delete_topics_response::DeletableTopicResult;
 use shore_wire::messages::{DeleteTopicsRequest, DeleteTopicsResponse};
 use shore_wire::records::metadata::MetadataRecord;
 
+use super::mutation_quota::MutationQuota;
 use super::{Controller, MAX_RECORDS_PER_BATCH, STORAGE_ERROR, too_many_records};
 use crate::protocol::{from_wire, text, to_wire};
 use crate::reply::ReplyTo;
+use crate::security::authorizer::{Access, Operation, Resource};
 
 impl Controller {
-    pub(super) fn delete_topics(&mut self, to: ReplyTo, request: DeleteTopicsRequest) {
+    pub(super) fn delete_topics(
+        &mut self,
+        to: ReplyTo,
+        access: &mut Access,
+        mut quota: MutationQuota,
+        request: DeleteTopicsRequest,
+    ) {
         let mut results = Results { version: to.version, response: DeleteTopicsResponse::default() };
         if request.timeout_ms <= 0 {
             // The request timed out before the controller could handle it.
@@ -51,19 +59,30 @@ impl Controller {
             results.reject(None, id, ErrorCode::InvalidRequest, "Duplicate topic id.");
         }
         let mut deleted = BTreeMap::new();
+        let may_delete_all = access.allows(Operation::Delete, Resource::CLUSTER);
         for &id in &ids.unique {
             match self.image.topics.get(&id) {
                 Some(topic) => {
-                    deleted.insert(id, topic.name.to_string());
+                    match access.check_unless(may_delete_all, Operation::Delete, Resource::topic(&topic.name)) {
+                        Ok(()) => {
+                            deleted.insert(id, topic.name.to_string());
+                        }
+                        Err(error) => {
+                            let is_visible = access.allows(Operation::Describe, Resource::topic(&topic.name));
+                            results.reject(is_visible.then_some(&topic.name), id, error, error.message());
+                        }
+                    }
                 }
                 None => results.reject(None, id, ErrorCode::UnknownTopicId, ErrorCode::UnknownTopicId.message()),
             }
         }
         for name in &names.unique {
-            let Some(id) = self.image.topic_id(name) else {
-                let error = ErrorCode::UnknownTopicOrPartition;
-                results.reject(Some(name), Uuid::ZERO, error, error.message());
-                continue;
+            let id = match self.find_deletable_topic(access, may_delete_all, name) {
+                Ok(id) => id,
+                Err(error) => {
+                    results.reject(Some(name), Uuid::ZERO, error, error.message());
+                    continue;
+                }
             };
             if ids.duplicates.contains(&id) || deleted.insert(id, name.clone()).is_some() {
                 deleted.remove(&id);
@@ -79,12 +98,29 @@ impl Controller {
         let mut failed = results.clone();
         let mut records = Vec::new();
         for (&topic_id, name) in &deleted {
+            let partitions = self.image.topics[&topic_id].partitions.len();
+            if let Err((error, message)) = quota.admit(&mut self.mutations, self.now, partitions) {
+                results.reject(Some(name), topic_id, error, &message);
+                failed.reject(Some(name), topic_id, error, &message);
+                continue;
+            }
             records.push(MetadataRecord::RemoveTopic { topic_id });
             results.push(Some(name), topic_id, ErrorCode::None, None);
             failed.push(Some(name), topic_id, STORAGE_ERROR, Some(STORAGE_ERROR.message()));
         }
+        results.response.throttle_time_ms = quota.throttle_ms;
         self.propose(&records);
         self.respond_when_committed(to, &results.response, &failed.response);
+    }
+
+    /// A client learns that a topic is missing only if it may describe the topic.
+    fn find_deletable_topic(&self, access: &mut Access, may_delete_all: bool, name: &str) -> Result<Uuid, ErrorCode> {
+        let id = self.image.topic_id(name);
+        if id.is_some() {
+            access.check_unless(may_delete_all, Operation::Delete, Resource::topic(name))?;
+        }
+        access.check_unless(may_delete_all, Operation::Describe, Resource::topic(name))?;
+        id.ok_or(ErrorCode::UnknownTopicOrPartition)
     }
 }
 

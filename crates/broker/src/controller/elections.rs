@@ -120,7 +120,11 @@ fn has_preferred_leader(partition: &PartitionRecord) -> bool {
 }
 
 /// The response to a request that fails as a whole.
-fn refusal(version: i16, request: &ElectLeadersRequest, (error, message): &ApiError) -> ElectLeadersResponse {
+pub(crate) fn refusal(
+    version: i16,
+    request: &ElectLeadersRequest,
+    (error, message): &ApiError,
+) -> ElectLeadersResponse {
     let mut response = ElectLeadersResponse::default();
     if version >= 1 {
         response.error_code = error.code();

@@ -6,21 +6,26 @@
 
 mod alter_configs;
 mod alter_partition;
+pub(crate) mod apis;
 mod batches;
 mod best_replica;
 mod bootstrap;
 mod brokers;
+pub(crate) mod create_acls;
 mod create_partitions;
 mod create_topics;
+pub(crate) mod delete_acls;
 mod delete_topics;
 mod directories;
-mod elections;
+pub(crate) mod elections;
+mod mutation_quota;
 mod partition_change;
 mod placement;
 mod producer_ids;
 mod quorum;
 mod quotas;
 mod reassignments;
+pub(crate) mod scram_credentials;
 mod update_features;
 
 use std::collections::VecDeque;
@@ -43,8 +48,11 @@ use crate::image::{MetadataImage, Topic};
 use crate::node_config::NodeConfig;
 use crate::protocol::text;
 use crate::quorum::Quorum;
+use crate::rate::Sensors;
 use crate::reply::{Received, ReplyTo};
 use crate::request::RequestId;
+use crate::security::authorizer::{Access, Authorizer, Check};
+use mutation_quota::{MutationQuota, TokenBucket};
 
 pub(crate) use alter_configs::{Altered, incremental_response, legacy_response};
 use batches::{MAX_RECORDS_PER_BATCH, too_many_records};
@@ -63,6 +71,7 @@ pub(crate) struct Controller {
     pub now: Instant,
     pub wall: WallTime,
     pub observed: bool,
+    pub authorizer: Authorizer,
     /// The state at the end of the log, including records that are not committed yet.
     image: MetadataImage,
     /// The offset after the last proposed record.
@@ -74,8 +83,11 @@ pub(crate) struct Controller {
     queued_requests: Vec<Received>,
     /// Batches that the quorum has not appended yet.
     proposals: VecDeque<Bytes>,
-    topic_ids: Random,
+    /// The source of the ids of topics and ACLs.
+    ids: Random,
     sessions: SmallMap<i32, Session>,
+    /// The partition mutations of the clients that have a quota.
+    mutations: Sensors<TokenBucket>,
     /// The time of the last periodic leader election.
     last_periodic_election: Instant,
     waiting: VecDeque<Waiting>,
@@ -87,6 +99,7 @@ pub(crate) enum ControllerOutput {
     Respond { request: RequestId, frame: Frame },
     End { request: RequestId, end: End },
     Event(Event),
+    Access(Check),
 }
 
 /// A response that waits until the log is committed up to `end`. If the records cannot be stored, `failed` is sent.
@@ -102,9 +115,10 @@ impl Controller {
     /// Starts a controller on the node that leads the quorum. `image` is the state at the end of the log.
     pub fn new(node: Arc<NodeConfig>, settings: Arc<Settings>, image: MetadataImage, quorum: &Quorum) -> Self {
         let mut controller = Self {
-            topic_ids: Random::stream(node.seed, &format!("topic ids of epoch {}", quorum.epoch())),
+            ids: Random::stream(node.seed, &format!("topic ids of epoch {}", quorum.epoch())),
             session_timeout: settings.interval("broker.session.timeout.ms"),
             election_interval: Duration::from_secs(settings.long("leader.imbalance.check.interval.seconds") as u64),
+            authorizer: Authorizer::new(&settings),
             node,
             settings,
             now: quorum.now,
@@ -117,6 +131,7 @@ impl Controller {
             queued_requests: Vec::new(),
             proposals: VecDeque::new(),
             sessions: SmallMap::new(),
+            mutations: Sensors::default(),
             last_periodic_election: quorum.now,
             waiting: VecDeque::new(),
             outputs: VecDeque::new(),
@@ -230,15 +245,31 @@ impl Controller {
             self.queued_requests.push(received);
             return Ok(());
         }
-        let Received { api, body, reply_to: to } = received;
+        let (mut access, denial) = received.authorize(&self.authorizer, Some(&self.image.acls))?;
+        let result = match denial {
+            Some(end) => {
+                self.outputs.push_back(ControllerOutput::End { request: received.reply_to.request, end });
+                Ok(())
+            }
+            None => self.dispatch(quorum, &mut access, received),
+        };
+        self.outputs.extend(access.into_reports().into_iter().map(ControllerOutput::Access));
+        result
+    }
+
+    fn dispatch(&mut self, quorum: &Quorum, access: &mut Access, received: Received) -> Result<(), DecodeError> {
+        let Received { api, body, reply_to: to, session, client_id, .. } = received;
         let version = to.version;
+        let quota = || MutationQuota::new(&self.image, &self.settings, (api, version), &session.principal, &client_id);
         match api {
-            ApiKey::CreateTopics => self.create_topics(to, frame::decode_request(body, version)?),
-            ApiKey::DeleteTopics => self.delete_topics(to, frame::decode_request(body, version)?),
-            ApiKey::CreatePartitions => self.create_partitions(to, frame::decode_request(body, version)?),
-            ApiKey::AlterConfigs => self.alter_configs(to, frame::decode_request(body, version)?),
+            ApiKey::CreateTopics => self.create_topics(to, access, quota(), frame::decode_request(body, version)?),
+            ApiKey::DeleteTopics => self.delete_topics(to, access, quota(), frame::decode_request(body, version)?),
+            ApiKey::CreatePartitions => {
+                self.create_partitions(to, access, quota(), frame::decode_request(body, version)?)
+            }
+            ApiKey::AlterConfigs => self.alter_configs(to, access, frame::decode_request(body, version)?),
             ApiKey::IncrementalAlterConfigs => {
-                self.incremental_alter_configs(to, frame::decode_request(body, version)?);
+                self.incremental_alter_configs(to, access, frame::decode_request(body, version)?);
             }
             ApiKey::AlterPartition => self.alter_partition(to, frame::decode_request(body, version)?),
             ApiKey::ElectLeaders => self.elect_leaders(to, frame::decode_request(body, version)?),
@@ -252,6 +283,11 @@ impl Controller {
             ApiKey::UpdateFeatures => self.update_features(to, frame::decode_request(body, version)?),
             ApiKey::UnregisterBroker => self.unregister_broker(to, &frame::decode_request(body, version)?),
             ApiKey::AlterClientQuotas => self.alter_client_quotas(to, frame::decode_request(body, version)?),
+            ApiKey::CreateAcls => self.create_acls(to, frame::decode_request(body, version)?),
+            ApiKey::DeleteAcls => self.delete_acls(to, frame::decode_request(body, version)?),
+            ApiKey::AlterUserScramCredentials => {
+                self.alter_scram_credentials(to, frame::decode_request(body, version)?);
+            }
             ApiKey::BrokerRegistration => self.register_broker(to, frame::decode_request(body, version)?),
             ApiKey::BrokerHeartbeat => self.broker_heartbeat(to, frame::decode_request(body, version)?),
             ApiKey::AllocateProducerIds => self.allocate_producer_ids(to, frame::decode_request(body, version)?),

@@ -1,4 +1,4 @@
-//! AlterClientQuotas: sets quotas for users, client ids and addresses. Nothing enforces them yet.
+//! AlterClientQuotas: sets quotas for users, client ids and addresses. `crate::quota` enforces them.
 
 use std::collections::{BTreeMap, BTreeSet};
 

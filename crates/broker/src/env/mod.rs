@@ -21,8 +21,10 @@ use crate::config::{Settings, group_value, log_config, topic_config, topic_value
 use crate::event::Event;
 use crate::node_config::NodeConfig;
 use crate::outgoing::Purpose;
+use crate::rate::{Rate, Sensors};
 use crate::replica::directory_name;
-use crate::request::{RequestId, Served};
+use crate::request::{RequestContext, RequestId, Served};
+use crate::security::authorizer::{Access, Authorizer};
 
 pub(crate) use metadata_cache::{Changes, MetadataCache};
 pub(crate) use notice::{CoordinatorNotice, Notice, Unverified};
@@ -39,9 +41,12 @@ pub(crate) struct Env {
     pub wall: WallTime,
     /// Whether to emit events.
     pub observed: bool,
+    pub authorizer: Authorizer,
     pub metadata: MetadataCache,
     pub registration: Registration,
     pub timers: BTreeSet<(Instant, Timer)>,
+    /// The bytes of the clients that have a quota.
+    pub byte_rates: Sensors<Rate>,
     outputs: VecDeque<BrokerOutput>,
     notices: Vec<QueuedNotice>,
 }
@@ -64,6 +69,7 @@ impl Env {
         wall: WallTime,
     ) -> Self {
         Self {
+            authorizer: Authorizer::new(&settings),
             node,
             settings,
             now,
@@ -72,6 +78,7 @@ impl Env {
             metadata,
             registration,
             timers: BTreeSet::new(),
+            byte_rates: Sensors::default(),
             outputs: VecDeque::new(),
             notices: Vec::new(),
         }
@@ -120,6 +127,12 @@ impl Env {
 
     pub fn group_number(&self, group: &str, name: &str) -> i32 {
         self.group_config(group, name).parse().unwrap_or(0).max(0)
+    }
+
+    /// What the client of a request may do now. A broker serves clients only after it has caught up with the metadata
+    /// log, so it has the ACLs.
+    pub fn access(&self, ctx: &RequestContext) -> Access {
+        self.authorizer.access(Some(&self.metadata.acls), &ctx.session, ctx.conn, ctx.api)
     }
 
     pub fn output(&mut self, output: BrokerOutput) {

@@ -1,6 +1,6 @@
 //! What the broker asks of its node.
 
-use shore_base::Duration;
+use shore_base::{ConnId, Duration, Instant};
 use shore_log::storage::{FileName, ReadRange, StoreOp};
 use shore_wire::frame::Frame;
 
@@ -9,6 +9,7 @@ use crate::event::Event;
 use crate::outgoing::Purpose;
 use crate::replica::PartitionId;
 use crate::request::RequestId;
+use crate::security::authorizer::Check;
 
 /// The pause after the store has failed to load something that no request waits for.
 pub(crate) const LOAD_BACKOFF: Duration = Duration::from_secs(1);
@@ -32,6 +33,11 @@ pub(crate) enum BrokerOutput {
         request: RequestId,
         is_blocking: bool,
     },
+    /// Serve no further request of this connection before `until`.
+    Mute {
+        conn: ConnId,
+        until: Instant,
+    },
     Load {
         purpose: LoadFor,
         reads: Vec<ReadRange>,
@@ -53,6 +59,7 @@ pub(crate) enum BrokerOutput {
     Retry(Outgoing<Purpose>),
     Event(Event),
     Log(String),
+    Access(Check),
     /// The broker cannot be part of the cluster, for this reason.
     Fail(String),
     Ready,

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use shore_base::SmallMap;
 use shore_wire::error::ErrorCode;
+use shore_wire::message;
 use shore_wire::messages::delete_groups_response::DeletableGroupResult;
 use shore_wire::messages::offset_delete_request::OffsetDeleteRequestTopic;
 use shore_wire::messages::offset_delete_response::{OffsetDeleteResponsePartition, OffsetDeleteResponseTopic};
@@ -23,12 +24,14 @@ use super::response::GroupResponse;
 use super::shard::{FollowUp, Proposal, Shard};
 use super::state_machine::GroupCoordinator;
 use super::types::Group;
+use crate::security::authorizer::{Access, Operation, Resource};
 
 impl GroupCoordinator {
     /// Handles DeleteGroups. A group that is named twice gets one result.
     pub fn delete_groups(
         &mut self,
         caller: &Caller<'_>,
+        access: &mut Access,
         request: &DeleteGroupsRequest,
         metadata: &dyn ClusterMetadata,
     ) {
@@ -37,7 +40,12 @@ impl GroupCoordinator {
         let mut shards: SmallMap<i32, Vec<usize>> = SmallMap::new();
         let mut tombstones: SmallMap<i32, Vec<GroupRecord>> = SmallMap::new();
         let mut share_groups = Vec::new();
+        let mut denied = Vec::new();
         for id in request.groups_names.iter().filter(|id| seen.insert(id.as_str())) {
+            if let Err(error) = access.check(Operation::Delete, Resource::group(id)) {
+                denied.push(message!(DeletableGroupResult { group_id: id.as_str().into(), error_code: error.code() }));
+                continue;
+            }
             let deleted = self.shard(id).and_then(|shard| {
                 if shard.state.groups.latest(id.as_str()).is_some_and(Group::is_share_group) {
                     shard.state.idle_share_group(id).map_err(|error| error.code)?;
@@ -53,6 +61,7 @@ impl GroupCoordinator {
             result.error_code = deleted.err().map_or(0, ErrorCode::code);
             results.push(result);
         }
+        results.append(&mut denied);
         for (partition, tombstones) in tombstones {
             if let Some(shard) = self.shards.get_mut(&partition) {
                 propose_tombstones(shard, &mut self.fx, &tombstones);
@@ -65,12 +74,18 @@ impl GroupCoordinator {
         }
     }
 
-    pub fn delete_offsets(&mut self, caller: &Caller<'_>, request: &OffsetDeleteRequest, topics: &dyn ClusterMetadata) {
+    pub fn delete_offsets(
+        &mut self,
+        caller: &Caller<'_>,
+        access: &mut Access,
+        request: &OffsetDeleteRequest,
+        topics: &dyn ClusterMetadata,
+    ) {
         let error = if request.group_id.is_empty() {
             ErrorCode::InvalidGroupId
         } else {
             match self.shard_mut(&request.group_id) {
-                Ok((shard, fx)) => return shard.delete_offsets(fx, caller, request, topics),
+                Ok((shard, fx)) => return shard.delete_offsets(fx, caller, access, request, topics),
                 Err(error) => error,
             }
         };
@@ -102,6 +117,7 @@ impl Shard {
         &mut self,
         fx: &mut Effects,
         caller: &Caller<'_>,
+        access: &mut Access,
         request: &OffsetDeleteRequest,
         metadata: &dyn ClusterMetadata,
     ) {
@@ -111,10 +127,15 @@ impl Shard {
             Err(error) => return fx.respond(caller.request, error_response(error)),
         };
         let mut records = Vec::new();
-        // As in Kafka, topics with missing partitions come first.
+        // As in Kafka, topics that are denied or have missing partitions come first.
         let mut topics = Vec::new();
         let mut complete = Vec::new();
         for requested in &request.topics {
+            if let Err(error) = access.check(Operation::Read, Resource::topic(&requested.name)) {
+                let partitions = requested.partitions.iter().map(|it| result(it.partition_index, error)).collect();
+                topics.push(message!(OffsetDeleteResponseTopic { name: requested.name.as_str().into(), partitions }));
+                continue;
+            }
             let (topic, all_exist) = self.add_offset_tombstones(group, requested, metadata, &mut records);
             if !all_exist {
                 topics.push(topic);

@@ -1,6 +1,7 @@
 //! DescribeGroups and ListGroups.
 
 use shore_wire::error::ErrorCode;
+use shore_wire::message;
 use shore_wire::messages::describe_groups_response::{DescribedGroup, DescribedGroupMember};
 use shore_wire::messages::list_groups_response::ListedGroup;
 use shore_wire::messages::{
@@ -16,20 +17,27 @@ use super::state_machine::GroupCoordinator;
 use super::types::Group;
 use crate::coordinator::timeline::Versioned;
 use crate::protocol::text;
+use crate::security::authorizer::{Access, Operation, Resource};
 
 /// The group type in ListGroups.
 const CLASSIC: &str = "classic";
 
 const NOT_FOUND_VERSION: i16 = 6;
 const OPERATIONS_VERSION: i16 = 3;
-/// All operations on groups, as a bit set: read, delete, describe, describe configs and alter configs. Without an
-/// authorizer, all of them are allowed.
-pub const ALL_GROUP_OPERATIONS: i32 = 1 << 3 | 1 << 6 | 1 << 8 | 1 << 10 | 1 << 11;
 
 impl GroupCoordinator {
-    pub fn describe_groups(&mut self, caller: &Caller<'_>, request: &DescribeGroupsRequest) {
-        let groups = request.groups.iter().map(|id| self.describe(id, caller.version)).collect();
-        let response = describe_response(groups, request, caller.version);
+    pub fn describe_groups(&mut self, caller: &Caller<'_>, access: &mut Access, request: &DescribeGroupsRequest) {
+        // As in Kafka, denied groups come first.
+        let mut groups = Vec::new();
+        let mut allowed = Vec::new();
+        for id in &request.groups {
+            match access.check(Operation::Describe, Resource::group(id)) {
+                Ok(()) => allowed.push(self.describe(id, caller.version)),
+                Err(error) => groups.push(message!(DescribedGroup { group_id: id.clone(), error_code: error.code() })),
+            }
+        }
+        groups.append(&mut allowed);
+        let response = describe_response(groups, access, request, caller.version);
         self.fx.respond(caller.request, GroupResponse::DescribeGroups(response));
     }
 
@@ -52,14 +60,15 @@ impl GroupCoordinator {
         described
     }
 
-    pub fn list_groups(&mut self, caller: &Caller<'_>, request: &ListGroupsRequest) {
+    pub fn list_groups(&mut self, caller: &Caller<'_>, access: &Access, request: &ListGroupsRequest) {
         let states = &request.states_filter;
         let types = &request.types_filter;
+        let sees_all = access.allows(Operation::Describe, Resource::CLUSTER);
         let is_listed = |group: &ListedGroup| {
             let has_state =
                 states.is_empty() || states.iter().any(|state| state.trim().eq_ignore_ascii_case(&group.group_state));
             let has_type = types.is_empty() || types.iter().any(|name| name.eq_ignore_ascii_case(&group.group_type));
-            has_state && has_type
+            has_state && has_type && (sees_all || access.allows(Operation::Describe, Resource::group(&group.group_id)))
         };
         let mut response = ListGroupsResponse::default();
         if self.shards.values().any(|shard| shard.is_loading) {
@@ -114,12 +123,13 @@ fn visible(versions: &Versioned<Group>) -> Option<&Group> {
 /// Adds the requested operations, and removes fields that the version does not have.
 fn describe_response(
     mut groups: Vec<DescribedGroup>,
+    access: &Access,
     request: &DescribeGroupsRequest,
     version: i16,
 ) -> DescribeGroupsResponse {
     for group in &mut groups {
         if version >= OPERATIONS_VERSION && request.include_authorized_operations && group.error_code == 0 {
-            group.authorized_operations = ALL_GROUP_OPERATIONS;
+            group.authorized_operations = access.operations(Resource::group(&group.group_id));
         }
         if version < 4 {
             for member in &mut group.members {

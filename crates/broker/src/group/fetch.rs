@@ -16,6 +16,7 @@ use super::shard::Shard;
 use super::state_machine::GroupCoordinator;
 use super::types::Group;
 use crate::coordinator::timeline::Versioned;
+use crate::security::authorizer::{Access, Operation, Resource};
 
 const GROUP_ERROR_VERSION: i16 = 2;
 const LEADER_EPOCH_VERSION: i16 = 5;
@@ -28,15 +29,22 @@ impl GroupCoordinator {
     ///
     /// A normal fetch returns offsets whose writes have succeeded. A fetch with `require_stable` returns the newest
     /// offsets and waits for writes in flight.
-    pub fn fetch_offsets(&mut self, caller: &Caller<'_>, request: &OffsetFetchRequest, topics: &dyn ClusterMetadata) {
+    pub fn fetch_offsets(
+        &mut self,
+        caller: &Caller<'_>,
+        access: &mut Access,
+        request: &OffsetFetchRequest,
+        topics: &dyn ClusterMetadata,
+    ) {
         let stable = request.require_stable;
         let mut groups = Vec::with_capacity(request.groups.len());
         let mut shards: SmallMap<i32, Vec<usize>> = SmallMap::new();
         for (index, group) in request.groups.iter().enumerate() {
-            groups.push(match self.shard(&group.group_id) {
+            let allowed = access.check(Operation::Describe, Resource::group(&group.group_id));
+            groups.push(match allowed.and_then(|()| self.shard(&group.group_id)) {
                 Ok(shard) => {
                     shards.entry(shard.partition).or_default().push(index);
-                    shard.fetch(group, caller.version, stable, topics)
+                    shard.fetch(group, access, caller.version, stable, topics)
                 }
                 Err(error) => group_error(group, error),
             });
@@ -52,6 +60,7 @@ impl Shard {
     fn fetch(
         &self,
         request: &OffsetFetchRequestGroup,
+        access: &mut Access,
         version: i16,
         stable: bool,
         metadata: &dyn ClusterMetadata,
@@ -68,8 +77,8 @@ impl Shard {
         let mut response = OffsetFetchResponseGroup::default();
         response.group_id = request.group_id.clone();
         response.topics = match &request.topics {
-            Some(topics) => offsets.of_topics(topics, uses_ids),
-            None => offsets.all(uses_ids),
+            Some(topics) => offsets.of_topics(topics, access, uses_ids),
+            None => offsets.all(access, uses_ids),
         };
         response
     }
@@ -85,9 +94,12 @@ struct VisibleOffsets<'a> {
 }
 
 impl VisibleOffsets<'_> {
-    fn all(&self, uses_ids: bool) -> Vec<OffsetFetchResponseTopics> {
+    fn all(&self, access: &Access, uses_ids: bool) -> Vec<OffsetFetchResponseTopics> {
         let mut topics = Vec::new();
         for (name, slots) in self.shard.state.offsets.of_group(self.group).into_iter().flatten() {
+            if !access.allows(Operation::Describe, Resource::topic(name)) {
+                continue;
+            }
             let mut topic = OffsetFetchResponseTopics::default();
             topic.name = StrBytes::from(&**name);
             let topic_id = self.metadata.topic_id(name);
@@ -107,20 +119,28 @@ impl VisibleOffsets<'_> {
         topics
     }
 
-    /// The offsets of the requested partitions. As in Kafka, topics with unknown ids come last.
-    fn of_topics(&self, requested: &[OffsetFetchRequestTopics], uses_ids: bool) -> Vec<OffsetFetchResponseTopics> {
+    /// The offsets of the requested partitions. As in Kafka, denied topics and unknown ids come last.
+    fn of_topics(
+        &self,
+        requested: &[OffsetFetchRequestTopics],
+        access: &mut Access,
+        uses_ids: bool,
+    ) -> Vec<OffsetFetchResponseTopics> {
         let stored = self.shard.state.offsets.of_group(self.group);
         let mut topics = Vec::new();
-        let mut unknown_topics = Vec::new();
+        let mut failed_topics = Vec::new();
         for requested in requested {
             let mut topic = OffsetFetchResponseTopics::default();
             topic.name = requested.name.clone();
             topic.topic_id = requested.topic_id;
             let indexes = requested.partition_indexes.iter().copied();
-            if uses_ids && requested.name.is_empty() {
-                let unknown = |index| no_offset(index, ErrorCode::UnknownTopicId);
-                topic.partitions = indexes.map(unknown).collect();
-                unknown_topics.push(topic);
+            let allowed = match uses_ids && requested.name.is_empty() {
+                true => Err(ErrorCode::UnknownTopicId),
+                false => access.check(Operation::Describe, Resource::topic(&requested.name)),
+            };
+            if let Err(error) = allowed {
+                topic.partitions = indexes.map(|index| no_offset(index, error)).collect();
+                failed_topics.push(topic);
                 continue;
             }
             let slots = stored.and_then(|topics| topics.get(requested.name.as_str()));
@@ -133,7 +153,7 @@ impl VisibleOffsets<'_> {
             topic.partitions = indexes.map(offset).collect();
             topics.push(topic);
         }
-        topics.append(&mut unknown_topics);
+        topics.append(&mut failed_topics);
         topics
     }
 

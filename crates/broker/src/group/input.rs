@@ -20,7 +20,7 @@ pub struct Caller<'a> {
 
 impl<'a> Caller<'a> {
     pub fn of(ctx: &'a RequestContext) -> Self {
-        Self { request: ctx.id, version: ctx.api_version, client_id: ctx.client_id(), client_host: &ctx.client_host }
+        Self { request: ctx.id, version: ctx.api_version, client_id: ctx.client_id(), client_host: &ctx.session.host }
     }
 
     /// The client's address as Java prints one without a host name.

@@ -2,15 +2,20 @@
 //!
 //! - `view`: snapshots of the node
 //! - `controller_listener`: the requests to the controllers
+//! - `logins`: the authentication of inbound connections
 //! - `network`: inbound and outbound requests
 //! - `store`: the calls to its store
+//! - `throttle`: muted connections, and the rate of new ones
 
+pub(crate) mod access_log;
 mod controller_listener;
+mod logins;
 mod network;
 mod store;
+mod throttle;
 mod view;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -19,6 +24,8 @@ use shore_log::storage::{StoreCall, StoreOp, StoreReply};
 use shore_log::{Log, Read};
 use shore_wire::frame::Frame;
 use shore_wire::records::metadata::PartitionRecord;
+use shore_wire::security::Entropy;
+use shore_wire::security::sasl::{Authenticator, Credentials};
 
 use crate::boot::{Boot, BootError, BootStep, Booted, clean_shutdown_file};
 use crate::broker::Broker;
@@ -28,20 +35,26 @@ use crate::connection::{Connections, End};
 use crate::controller::{Controller, ControllerOutput};
 use crate::env::BrokerOutput;
 use crate::event::Event;
-use crate::node_config::{ConfigError, Durability, NodeConfig, Role, refuse_host_configs};
+use crate::node_config::{ConfigError, Durability, NodeConfig, Role, check_host_configs};
 use crate::outgoing::Purpose;
 use crate::quorum::{Quorum, QuorumOutput};
 use crate::replica::PartitionId;
+use crate::security::Peer;
+use crate::security::authorizer::{Authorizer, Check};
+use crate::security::listeners::ListenerId;
 use crate::share::SharePartitionView;
-use crate::view::{ControllerView, NodeView, StoreView, TopicConfigView};
+use crate::view::{ControllerView, NodeView, QuotaView, StoreView, TopicConfigView, UserView};
+use access_log::AccessLog;
+use logins::Logins;
+use shore_wire::security::acl::Acl;
 use store::Store;
+use throttle::Throttles;
 
 /// Inputs of a node.
 #[derive(Clone, Debug)]
 pub enum Input {
-    /// A client or a broker connected to the listener of `role`. `client_host` is its address, which DescribeGroups
-    /// reports.
-    Connected { conn: ConnId, role: Role, client_host: String },
+    /// A client or a node connected to a listener. If the listener has TLS, the host has completed the handshake.
+    Connected { conn: ConnId, listener: ListenerId, peer: Peer },
     /// A whole request arrived, without its length prefix.
     Request { conn: ConnId, frame: Bytes },
     /// The client closed the connection. The node drops its pending requests.
@@ -82,6 +95,9 @@ pub enum Output {
     Store(StoreCall),
     /// Only emitted after [`Node::observe`].
     Event(Event),
+    /// A request has needed this permission, whether it had it or not. Only emitted after [`Node::audit_access`], once
+    /// for each ACL.
+    AclNeeded(Acl),
     /// A log line for the operator.
     Log(String),
     /// The broker is registered and unfenced, and serves clients. A node without a broker is ready once it has booted.
@@ -108,6 +124,9 @@ pub struct Node {
     /// Computed after each change.
     next_wake: Option<(Instant, &'static str)>,
     connections: Connections,
+    logins: Logins,
+    access_log: AccessLog,
+    throttles: Throttles,
     channels: Channels<Purpose>,
     store: Store,
     outputs: VecDeque<Output>,
@@ -134,6 +153,8 @@ enum Phase {
 #[derive(Clone)]
 struct Machines {
     quorum: Quorum,
+    /// For the requests of the quorum. The controller and the broker have copies.
+    authorizer: Authorizer,
     /// The epoch and the leader that `apply_election_result` last applied.
     known_election: (i32, Option<i32>),
     /// Exists while this node leads the quorum.
@@ -167,13 +188,21 @@ impl Phase {
 impl Node {
     /// Creates a node, which starts to boot. Returns an error if Kafka would not start with this config.
     pub fn new(config: NodeConfig, now: Instant, wall_offset: WallTime) -> Result<Self, ConfigError> {
-        refuse_host_configs(&config.static_configs)?;
+        check_host_configs(&config.static_configs)?;
         let settings = Arc::new(Settings::new(config.server_properties())?);
         let id = config.node_id;
         let configured = settings.int("node.id");
         if configured != id.0 {
             return Err(format!("node.id cannot be {configured}: this node's id is {id}").into());
         }
+        let logins = Logins::new(&config)?;
+        let authenticator = |credentials: &Option<Credentials>, label: &str| {
+            Some(Authenticator::new(credentials.clone()?, Entropy::new(config.secret.derive(label), config.seed)))
+        };
+        let channels = Channels::new(
+            authenticator(&logins.policies.broker_login, "nonces for brokers"),
+            authenticator(&logins.policies.controller_login, "nonces for controllers"),
+        );
         let config = Arc::new(config);
         let mut node = Self {
             phase: Phase::Booting(Box::new(Boot::new(config.clone()))),
@@ -185,7 +214,10 @@ impl Node {
             start_report_at: Some(now + FIRST_START_REPORT),
             next_wake: None,
             connections: Connections::default(),
-            channels: Channels::default(),
+            access_log: AccessLog::default(),
+            logins,
+            throttles: Throttles::default(),
+            channels,
             store: Store::default(),
             outputs: VecDeque::new(),
         };
@@ -197,6 +229,11 @@ impl Node {
     /// Turns events on or off.
     pub fn observe(&mut self, observed: bool) {
         self.observed = observed;
+    }
+
+    /// Turns [`Output::AclNeeded`] on or off. It covers super users too, but not the host and the nodes.
+    pub fn audit_access(&mut self, is_audited: bool) {
+        self.access_log.needed = is_audited.then(BTreeSet::new);
     }
 
     /// Applies to the next writes.
@@ -223,12 +260,14 @@ impl Node {
         let is_message = matches!(input, Input::Request { .. } | Input::Response { .. });
         let may_have_due_timers = !is_message || self.next_wake.is_some_and(|(at, _)| at <= self.now);
         match input {
-            Input::Connected { conn, role, client_host } => {
-                self.connections.open(conn, role, &client_host, role == Role::Broker)
+            Input::Connected { conn, listener, peer } => {
+                self.open_connection(conn, listener, &peer, listener != ListenerId::Controller);
+                self.throttle_connection(conn, listener, &peer);
             }
             Input::Request { conn, frame } => {
                 self.store.request_bytes = self.store.request_bytes.saturating_add(frame.len());
                 self.connections.push(conn, frame);
+                self.limit_backlog(conn);
             }
             Input::Disconnected { conn } => self.drop_connection(conn),
             Input::ChannelOpened { conn } => self.channels.opened(self.now, conn),
@@ -286,6 +325,11 @@ impl Node {
         image.partition(image.topic_id(topic)?, partition)
     }
 
+    /// The offset after the last metadata record that this broker has applied. `None` for a node that is no broker.
+    pub fn metadata_end(&self) -> Option<i64> {
+        Some(self.phase.machines()?.broker.as_ref()?.env.metadata.end_offset())
+    }
+
     /// The configs of a topic. With `None`, those that a new topic would have.
     pub fn topic_configs(&self, topic: Option<&str>) -> Vec<TopicConfigView> {
         let broker = self.phase.machines().and_then(|machines| machines.broker.as_ref());
@@ -339,10 +383,29 @@ impl Node {
         broker.shares.view(&broker.env).chain(broker.coordinators.share.runtime().view_states(&broker.env)).collect()
     }
 
+    /// The client quotas, as this broker knows them.
+    pub fn quotas(&self) -> Vec<QuotaView> {
+        let broker = self.phase.machines().and_then(|machines| machines.broker.as_ref());
+        let quotas = broker.into_iter().flat_map(|broker| &broker.env.metadata.quotas);
+        quotas.map(|((entity, name), &value)| QuotaView { entity: entity.clone(), name: name.clone(), value }).collect()
+    }
+
     /// The groups that this node coordinates. Cheaper than a whole view.
     pub fn groups(&self) -> Vec<crate::group::GroupView> {
         let broker = self.phase.machines().and_then(|machines| machines.broker.as_ref());
         broker.map(|broker| broker.coordinators.groups.runtime().view(&broker.env)).unwrap_or_default()
+    }
+
+    /// The ACLs that this broker has applied, sorted by resource name and principal.
+    pub fn acls(&self) -> Vec<Acl> {
+        let broker = self.phase.machines().and_then(|machines| machines.broker.as_ref());
+        broker.map(|broker| broker.env.metadata.acls.iter().cloned().collect()).unwrap_or_default()
+    }
+
+    /// The users with SCRAM credentials that this broker knows, sorted by name.
+    pub fn users(&self) -> Vec<UserView> {
+        let broker = self.phase.machines().and_then(|machines| machines.broker.as_ref());
+        broker.map(|broker| view::users(&broker.env.metadata)).unwrap_or_default()
     }
 
     /// Takes the oldest output.
@@ -363,7 +426,8 @@ impl Node {
         let broker = machines.and_then(|machines| machines.broker.as_ref()?.next_wake());
         let channels = self.channels.next_wake().map(|at| (at, "deadline of a request to another node"));
         let start = self.start_report_at.map(|at| (at, "report of a slow start"));
-        [retry, quorum, controller, broker, channels, start].into_iter().fold(None, earlier)
+        let connections = earlier(self.logins.next_wake(), self.throttles.next_wake());
+        [retry, quorum, controller, broker, channels, start, connections].into_iter().fold(None, earlier)
     }
 
     fn wall(&self) -> WallTime {
@@ -374,18 +438,22 @@ impl Node {
         let now = self.now;
         let wall = self.wall();
         let observed = self.observed;
-        let Some(Machines { quorum, controller, broker, .. }) = self.phase.machines_mut() else { return };
+        let is_audited = self.access_log.needed.is_some();
+        let Some(Machines { quorum, authorizer, controller, broker, .. }) = self.phase.machines_mut() else { return };
+        authorizer.is_audited = is_audited;
         quorum.now = now;
         quorum.wall = wall;
         if let Some(controller) = controller {
             controller.now = now;
             controller.wall = wall;
             controller.observed = observed;
+            controller.authorizer.is_audited = is_audited;
         }
         if let Some(broker) = broker {
             broker.env.now = now;
             broker.env.wall = wall;
             broker.env.observed = observed;
+            broker.env.authorizer.is_audited = is_audited;
         }
     }
 
@@ -399,6 +467,8 @@ impl Node {
         if self.start_report_at.is_some_and(|at| at <= self.now) {
             self.report_slow_start();
         }
+        self.handle_login_deadlines();
+        self.end_throttles();
         self.channels.wake(self.now);
         let Some(Machines { quorum, controller, broker, .. }) = self.phase.machines_mut() else { return };
         quorum.wake();
@@ -459,6 +529,7 @@ impl Node {
             match output {
                 ControllerOutput::Respond { request, frame } => self.end_request(request, End::Response(frame)),
                 ControllerOutput::End { request, end } => self.end_request(request, end),
+                ControllerOutput::Access(check) => self.report_access(check),
                 ControllerOutput::Event(event) => self.outputs.push_back(Output::Event(event)),
             }
         }
@@ -542,6 +613,7 @@ impl Node {
             BrokerOutput::Close { request, reason } => self.end_request(request, End::Close(reason)),
             BrokerOutput::NoResponse { request } => self.end_request(request, End::NoResponse),
             BrokerOutput::Block { request, is_blocking } => self.connections.set_blocking(request, is_blocking),
+            BrokerOutput::Mute { conn, until } => self.mute(conn, until),
             BrokerOutput::Load { purpose, reads } => {
                 let token = self.store.new_token();
                 self.store.loads.insert(token, purpose);
@@ -562,10 +634,15 @@ impl Node {
             }
             BrokerOutput::Event(event) => self.outputs.push_back(Output::Event(event)),
             BrokerOutput::Log(line) => self.outputs.push_back(Output::Log(line)),
+            BrokerOutput::Access(check) => self.report_access(check),
             BrokerOutput::Fail(reason) => self.fail(reason),
             BrokerOutput::Ready => self.become_ready(),
             BrokerOutput::ShutDown { clean_epoch } => self.close_logs(clean_epoch),
         }
+    }
+
+    fn report_access(&mut self, check: Check) {
+        self.access_log.report(check, self.now, self.observed, &mut self.outputs);
     }
 
     fn become_ready(&mut self) {
@@ -659,7 +736,8 @@ impl Node {
         });
         let has_broker = broker.is_some();
         let known_election = (epoch, quorum.leader().filter(|_| quorum.is_leader()));
-        let machines = Machines { quorum, known_election, controller, broker, is_ready: false };
+        let authorizer = Authorizer::new(&self.settings);
+        let machines = Machines { quorum, authorizer, known_election, controller, broker, is_ready: false };
         self.phase = Phase::Running(Box::new(machines));
         self.update_clocks();
         if !has_broker {

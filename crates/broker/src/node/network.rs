@@ -9,14 +9,17 @@ use crate::connection::{End, Next};
 use crate::event::Event;
 use crate::node_config::Role;
 use crate::outgoing::Purpose;
+use crate::reply::Received;
 use crate::request::{RequestContext, RequestId};
+use crate::security::Peer;
+use crate::security::listeners::ListenerId;
 
 /// The client host of loopback connections.
 const LOOPBACK_HOST: &str = "127.0.0.1";
 
 /// The resolved address of a destination.
 enum Address {
-    Loopback(Role),
+    Loopback(ListenerId),
     Remote(String, u16),
     /// The broker is not registered, or the voter or the quorum leader is not known.
     Unknown,
@@ -26,8 +29,9 @@ impl Node {
     pub(super) fn handle_channel_output(&mut self, output: ChannelOutput) {
         match output {
             ChannelOutput::Dial { conn, to } => match self.address(to) {
-                Address::Loopback(role) => {
-                    self.connections.open(loopback_connection(conn), role, LOOPBACK_HOST, false);
+                Address::Loopback(listener) => {
+                    let peer = Peer::of_node(LOOPBACK_HOST.to_owned());
+                    self.open_connection(loopback_connection(conn), listener, &peer, false);
                     self.channels.opened(self.now, conn);
                 }
                 Address::Remote(host, port) => self.outputs.push_back(Output::Dial { conn, host, port }),
@@ -41,13 +45,16 @@ impl Node {
                 self.drop_connection(loopback_connection(conn));
             }
             ChannelOutput::Disconnect { conn } => self.outputs.push_back(Output::Disconnect { conn }),
+            ChannelOutput::LoginFailed { to, reason } => {
+                self.outputs.push_back(Output::Log(format!("cannot log in at {to}: {reason}")));
+            }
         }
     }
 
     fn address(&self, to: Destination) -> Address {
         let Some(Machines { quorum, broker, .. }) = self.phase.machines() else { return Address::Unknown };
         match to {
-            Destination::Controller if quorum.is_leader() => Address::Loopback(Role::Controller),
+            Destination::Controller if quorum.is_leader() => Address::Loopback(ListenerId::Controller),
             Destination::Controller => match quorum.leader().filter(|&leader| leader != quorum.id()) {
                 Some(leader) => self.address(Destination::Voter(leader)),
                 None => Address::Unknown,
@@ -55,11 +62,16 @@ impl Node {
             Destination::Voter(id) => {
                 quorum.address(id).map_or(Address::Unknown, |voter| Address::Remote(voter.host.clone(), voter.port))
             }
-            Destination::Node(id) if id == self.config.node_id.0 => Address::Loopback(Role::Broker),
-            Destination::Node(id) => match broker.as_ref().and_then(|broker| broker.env.metadata.end_point(id)) {
-                Some(end_point) => Address::Remote(end_point.host.clone(), end_point.port),
-                None => Address::Unknown,
-            },
+            Destination::Node(id) if id == self.config.node_id.0 => {
+                Address::Loopback(self.logins.policies.inter_broker)
+            }
+            Destination::Node(id) => {
+                let listener = &self.logins.policies.get(self.logins.policies.inter_broker).name;
+                match broker.as_ref().and_then(|broker| broker.env.metadata.end_point(id, listener)) {
+                    Some(end_point) => Address::Remote(end_point.host.clone(), end_point.port),
+                    None => Address::Unknown,
+                }
+            }
         }
     }
 
@@ -81,18 +93,28 @@ impl Node {
         // During a controlled shutdown, clients must learn from error responses that their partitions have moved.
         let accepts_clients = matches!(&self.phase,
             Phase::Running(machines) | Phase::Stopping { machines, is_fenced: false } if machines.is_ready);
-        let Some(machines) = self.phase.machines_mut() else { return false };
-        let Some(Next { id, conn, role, client_host, frame }) = self.connections.next(accepts_clients) else {
+        if self.phase.machines().is_none() {
             return false;
-        };
+        }
+        let Some(Next { id, conn, role, frame }) = self.connections.next(accepts_clients) else { return false };
+        let Some(session) = self.authenticate(id, conn, &frame) else { return true };
+        let Some(machines) = self.phase.machines_mut() else { return false };
         match (role, &mut machines.broker) {
             (Role::Controller, _) => {
-                if let Some(end) = controller_listener::serve(machines, &self.config, id, &frame) {
+                let mut reports = Vec::new();
+                let end = match Received::read(id, conn, &session, &frame) {
+                    Ok(received) => controller_listener::serve(machines, &self.config, received, &mut reports),
+                    Err(end) => Some(end),
+                };
+                for check in reports {
+                    self.report_access(check);
+                }
+                if let Some(end) = end {
                     self.end_request(id, end);
                 }
             }
             (Role::Broker, Some(broker)) => {
-                let ctx = broker.serve(id, conn, &client_host, &frame);
+                let ctx = broker.serve(id, conn, &session, &frame);
                 if let Some(ctx) = ctx.filter(|_| self.observed && !is_loopback(conn)) {
                     self.outputs.push_back(Output::Event(request_event(&ctx, frame.len())));
                     self.connections.set_context(id, ctx);
@@ -112,10 +134,6 @@ impl Node {
                 End::Response(frame) if is_loopback(conn) => {
                     self.channels.handle_response(self.now, channel_of(conn), frame.body())
                 }
-                End::Close(_) if is_loopback(conn) => {
-                    self.drop_connection(conn);
-                    self.channels.closed(self.now, channel_of(conn));
-                }
                 End::Response(frame) => {
                     if let Some(ctx) = ctx.filter(|_| self.observed) {
                         self.outputs.push_back(Output::Event(response_event(&ctx, frame.len())));
@@ -123,15 +141,23 @@ impl Node {
                     self.outputs.push_back(Output::Respond { conn, frame });
                 }
                 End::NoResponse => {}
-                End::Close(reason) => {
-                    self.drop_connection(conn);
-                    self.outputs.push_back(Output::Close { conn, reason });
-                }
+                End::Close(reason) => self.close_connection(conn, reason),
             }
         }
     }
 
+    /// Closes an inbound connection.
+    pub(super) fn close_connection(&mut self, conn: ConnId, reason: String) {
+        self.drop_connection(conn);
+        if is_loopback(conn) {
+            self.channels.closed(self.now, channel_of(conn));
+        } else {
+            self.outputs.push_back(Output::Close { conn, reason });
+        }
+    }
+
     pub(super) fn drop_connection(&mut self, conn: ConnId) {
+        self.throttles.drop_connection(conn);
         for request in self.connections.close(conn) {
             if let Some(Machines { quorum, controller, broker, .. }) = self.phase.machines_mut() {
                 if let Some(broker) = broker {

@@ -10,6 +10,7 @@ use crate::replica::{Partition, PartitionId};
 use crate::topic_name;
 use crate::view::{
     BrokerView, ControllerView, FollowerView, LogView, PartitionView, ProducerView, TopicConfigView, TopicView,
+    UserView,
 };
 
 /// How many of a partition's newest batches a view shows.
@@ -136,4 +137,15 @@ fn log(broker: &Broker, partition: &Partition) -> LogView {
             .collect(),
         waiting_fetches: partition.fetches.len(),
     }
+}
+
+pub(super) fn users(image: &MetadataImage) -> Vec<UserView> {
+    let mut users: Vec<UserView> = Vec::new();
+    for (name, mechanism) in image.scram_credentials.keys() {
+        match users.last_mut().filter(|user| user.name == *name) {
+            Some(user) => user.mechanisms.push(*mechanism),
+            None => users.push(UserView { name: name.clone(), mechanisms: vec![*mechanism] }),
+        }
+    }
+    users
 }

@@ -164,6 +164,9 @@ impl Quorum {
                 let appended = self.log.append(&records, Origin::Replica, self.wall);
                 appended.map_err(|error| format!("cannot read the metadata log of node {voter}: {}", error.message))?;
             }
+            if partition.high_watermark >= 0 {
+                self.catch_up_offset.get_or_insert(partition.high_watermark);
+            }
             let high_watermark = partition.high_watermark.max(self.high_watermark());
             self.log.set_high_watermark(high_watermark);
         }

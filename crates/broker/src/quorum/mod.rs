@@ -76,6 +76,8 @@ pub(crate) struct Quorum {
     /// The state at the highest high watermark so far. It is ahead of the log after a failed write, and until the log
     /// continues a fetched snapshot.
     committed: MetadataReplay,
+    /// The first high watermark of a leader that this node has learned since its start.
+    catch_up_offset: Option<i64>,
     snapshots: Snapshots,
     /// The ids of the voters.
     voters: Vec<i32>,
@@ -157,6 +159,7 @@ impl Quorum {
             voters,
             addresses,
             election,
+            catch_up_offset: None,
             stored_election: None,
             state,
             epoch_limit: EpochLimit::default(),
@@ -263,8 +266,16 @@ impl Quorum {
     /// Applies the newly committed records, and maintains the snapshots. Fails if this release cannot read a record.
     pub(crate) fn apply_committed(&mut self) -> Result<(), String> {
         self.committed.advance(&self.log, self.log.high_watermark())?;
+        if self.is_leader() && self.known_high_watermark() >= 0 {
+            self.catch_up_offset.get_or_insert(self.log.high_watermark());
+        }
         self.maintain_snapshots();
         Ok(())
+    }
+
+    /// Whether the committed state has all records that were committed before this node started.
+    pub fn has_caught_up(&self) -> bool {
+        self.catch_up_offset.is_some_and(|offset| self.committed.next_offset >= offset)
     }
 
     /// The committed state.
@@ -316,7 +327,7 @@ impl Quorum {
     }
 
     /// Serves a request of another node.
-    pub fn handle(&mut self, Received { api, body, reply_to: to }: Received) -> Result<(), DecodeError> {
+    pub fn handle(&mut self, Received { api, body, reply_to: to, .. }: Received) -> Result<(), DecodeError> {
         let version = to.version;
         match api {
             ApiKey::Fetch => self.fetch(to, frame::decode_request(body, version)?),

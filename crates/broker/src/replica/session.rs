@@ -9,6 +9,7 @@ use std::sync::Arc;
 use shore_base::{Duration, Instant, Random, SmallMap, Uuid};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::FetchRequest;
+use shore_wire::security::Principal;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::PartitionId;
@@ -103,6 +104,15 @@ impl FetchContext {
         }
     }
 
+    /// Takes the rights of a follower from a fetch. Otherwise its idle partitions could keep a replica in the ISR.
+    pub fn revoke_follower(&mut self) {
+        match self {
+            Self::Full { follower, .. } => *follower = None,
+            Self::Incremental { has_idle: true, .. } => *self = Self::Refused(ErrorCode::FetchSessionIdNotFound),
+            _ => {}
+        }
+    }
+
     /// Whether the fetch also covers idle partitions, which it does not read.
     pub fn has_idle(&self) -> bool {
         matches!(self, Self::Incremental { has_idle: true, .. })
@@ -142,6 +152,8 @@ type Priority = (bool, usize, i32);
 
 #[derive(Clone, Debug)]
 struct Session {
+    /// Only this principal may use or close the session, because session ids can be guessed.
+    owner: Option<Principal>,
     /// `None` for a consumer.
     follower: Option<i32>,
     uses_topic_ids: bool,
@@ -173,6 +185,17 @@ impl FetchSessions {
     #[cfg(test)]
     fn len(&self) -> usize {
         self.sessions.len()
+    }
+
+    pub fn set_owner(&mut self, id: i32, owner: &Principal) {
+        if let Some(session) = self.sessions.get_mut(&id) {
+            session.owner = Some(owner.clone());
+        }
+    }
+
+    /// Whether a session belongs to another principal.
+    pub fn is_foreign(&self, id: i32, principal: &Principal) -> bool {
+        self.sessions.get(&id).is_some_and(|session| session.owner.as_ref() != Some(principal))
     }
 
     /// Updates the session of a request, and returns the partitions to read.
@@ -298,6 +321,21 @@ impl FetchSessions {
         }
     }
 
+    /// Returns the head of a response without partitions. The session keeps their changes for the next response.
+    pub fn finish_throttled(&self, context: &FetchContext) -> ResponseHead {
+        match *context {
+            FetchContext::Incremental { session: session_id, epoch, .. } => {
+                let is_stale = self.sessions.get(&session_id).is_some_and(|session| session.epoch != epoch);
+                ResponseHead {
+                    session_id,
+                    error: if is_stale { ErrorCode::InvalidFetchSessionEpoch } else { ErrorCode::None },
+                }
+            }
+            FetchContext::Refused(error) => ResponseHead { session_id: NO_SESSION, error },
+            _ => ResponseHead { session_id: NO_SESSION, error: ErrorCode::None },
+        }
+    }
+
     fn open<'a>(
         &mut self,
         now: Instant,
@@ -317,6 +355,7 @@ impl FetchSessions {
             }
         };
         let mut session = Session {
+            owner: None,
             follower,
             uses_topic_ids,
             created: now,

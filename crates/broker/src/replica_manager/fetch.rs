@@ -17,10 +17,12 @@ use super::ReplicaManager;
 use super::repair::record_blocked_fetch;
 use crate::env::{Env, LoadFor, Timer};
 use crate::protocol::{text, to_wire};
+use crate::quota::{CONSUMER_BYTE_RATE, ClientQuota};
 use crate::replica::damaged_read::{LogRead, epoch_to_compare};
-use crate::replica::session::{FetchContext, PartitionState, RequestedPartition};
+use crate::replica::session::{FetchContext, PartitionState, RequestedPartition, ResponseHead};
 use crate::replica::{Partition, PartitionId};
 use crate::request::{RequestContext, RequestId};
+use crate::security::authorizer::{Access, Operation, Resource};
 
 /// The first version in which one batch may exceed all limits.
 const OVERSIZED_BATCH_VERSION: i16 = 3;
@@ -58,6 +60,8 @@ pub(super) struct ParkedFetch {
     waits_for: Vec<PartitionId>,
     /// Whether the leader has recorded the offsets of this fetch, which tell what a follower has stored.
     has_recorded_progress: bool,
+    /// `None` for a follower.
+    quota: Option<ClientQuota>,
 }
 
 impl ParkedFetch {
@@ -85,8 +89,7 @@ enum ReadOutcome {
 
 impl ReplicaManager {
     /// Responds to a Fetch request, now or when it has enough records.
-    pub fn fetch(&mut self, env: &mut Env, ctx: RequestContext, request: &FetchRequest) {
-        let max_bytes = self.max_fetch_bytes;
+    pub fn fetch(&mut self, env: &mut Env, access: &mut Access, ctx: RequestContext, request: &FetchRequest) {
         let replica = match ctx.api_version {
             15.. => (request.replica_state.replica_id, request.replica_state.replica_epoch),
             _ => (request.replica_id, -1),
@@ -94,8 +97,16 @@ impl ReplicaManager {
         if replica.0 >= 0 {
             self.apply_partition_changes();
         }
+        let quota = if replica.0 >= 0 { None } else { env.client_quota(CONSUMER_BYTE_RATE, &ctx) };
+        let max_bytes = env.limit_fetch_bytes(quota.as_ref(), self.max_fetch_bytes);
         let name_of = |id| env.metadata.topics.get(&id).map(|topic| topic.name.clone());
-        let session = self.sessions.begin(env.now, request, ctx.api_version, &name_of);
+        let mut session = match self.sessions.is_foreign(request.session_id, &ctx.session.principal) {
+            true => FetchContext::Refused(ErrorCode::FetchSessionIdNotFound),
+            false => self.sessions.begin(env.now, request, ctx.api_version, &name_of),
+        };
+        if !access.allows(Operation::ClusterAction, Resource::CLUSTER) {
+            session.revoke_follower();
+        }
         let parked = ParkedFetch {
             session,
             read_committed: request.isolation_level == 1,
@@ -108,9 +119,10 @@ impl ReplicaManager {
             is_loading: false,
             waits_for: Vec::new(),
             has_recorded_progress: false,
+            quota,
             ctx,
         };
-        self.try_fetch(env, Box::new(parked));
+        self.try_fetch(env, access, Box::new(parked));
     }
 
     /// Drops a fetch whose connection is closed.
@@ -122,9 +134,10 @@ impl ReplicaManager {
     }
 
     /// Responds to a fetch if it has enough records. Otherwise parks it.
-    fn try_fetch(&mut self, env: &mut Env, mut parked: Box<ParkedFetch>) {
+    fn try_fetch(&mut self, env: &mut Env, access: &mut Access, mut parked: Box<ParkedFetch>) {
         let request = parked.ctx.id;
-        match self.read_fetch(env, &parked) {
+        let is_throttled = parked.replica.0 >= 0 && self.leader_throttle.is_exceeded(env);
+        match self.read_fetch(env, access, &parked, is_throttled) {
             ReadOutcome::Load(ranges) => {
                 parked.is_loading = true;
                 let reads = ranges.iter().map(|(_, range)| range.clone()).collect();
@@ -142,6 +155,7 @@ impl ReplicaManager {
                     || bytes >= parked.min_bytes
                     || (!parked.session.has_idle() && results.iter().all(|result| unknown_topic_rank(result) > 0));
                 if is_done {
+                    self.record_replicated_bytes(env, &parked, &ids, &results);
                     env.cancel_timer(parked.deadline, Timer::Request(request));
                     self.send_fetch_response(env, &parked, results);
                 } else {
@@ -161,6 +175,26 @@ impl ReplicaManager {
                 }
             }
         }
+    }
+
+    fn record_replicated_bytes(
+        &mut self,
+        env: &Env,
+        parked: &ParkedFetch,
+        ids: &[Option<PartitionId>],
+        results: &[FetchedPartition],
+    ) {
+        for (id, result) in ids.iter().zip(results) {
+            if let Some(id) = id.filter(|_| parked.replica.0 >= 0) {
+                self.leader_throttle.record(env, id, record_bytes(result));
+            }
+        }
+    }
+
+    /// Whether a follower gets no records of a partition while the leader's throttle is exceeded.
+    fn is_held_back(&self, partition: &Partition, follower: i32) -> bool {
+        let is_in_sync = partition.leadership().is_some_and(|leadership| leadership.isr().contains(&follower));
+        !is_in_sync && self.leader_throttle.partitions.contains(&partition.id)
     }
 
     fn report_corrupt_reads(
@@ -215,7 +249,7 @@ impl ReplicaManager {
                 let name_of = |id| env.metadata.topics.get(&id).map(|topic| topic.name.clone());
                 self.sessions.refresh(&mut parked.session, &name_of);
             }
-            self.try_fetch(env, parked);
+            self.try_fetch(env, &mut env.access(&parked.ctx), parked);
         }
     }
 
@@ -246,7 +280,7 @@ impl ReplicaManager {
     pub fn resume_fetch(&mut self, env: &mut Env, request: RequestId) {
         let Some(mut parked) = self.parked_fetches.remove(&request) else { return };
         parked.is_loading = false;
-        self.try_fetch(env, parked);
+        self.try_fetch(env, &mut env.access(&parked.ctx), parked);
     }
 
     /// Fails a fetch whose load has failed.
@@ -290,7 +324,8 @@ impl ReplicaManager {
         if is_requested { Ok(partition) } else { Err(ErrorCode::InconsistentTopicId) }
     }
 
-    fn read_fetch(&self, env: &Env, parked: &ParkedFetch) -> ReadOutcome {
+    /// `is_throttled` tells whether a follower fetches while the leader's throttle is exceeded.
+    fn read_fetch(&self, env: &Env, access: &mut Access, parked: &ParkedFetch, is_throttled: bool) -> ReadOutcome {
         let requested = parked.session.requested();
         let mut ids = Vec::with_capacity(requested.len());
         let mut results = Vec::with_capacity(requested.len());
@@ -299,11 +334,14 @@ impl ReplicaManager {
         let mut is_urgent = false;
         let mut remaining_bytes = parked.max_bytes;
         for requested in requested {
-            let is_first = bytes == 0 && parked.ctx.api_version >= OVERSIZED_BATCH_VERSION;
-            let partition = self.resolve_partition(env, requested);
+            let partition = authorize(access, parked, requested).and_then(|()| self.resolve_partition(env, requested));
+            // The read still checks the fetch offset, which the leader records as the follower's progress.
+            let is_held_back = is_throttled && partition.is_ok_and(|it| self.is_held_back(it, parked.replica.0));
+            let limit = if is_held_back { 0 } else { remaining_bytes };
+            let is_first = bytes == 0 && parked.ctx.api_version >= OVERSIZED_BATCH_VERSION && !is_held_back;
             ids.push(partition.ok().map(|partition| partition.id));
             let result = match partition {
-                Ok(partition) => match read_partition(partition, requested, parked, remaining_bytes, is_first) {
+                Ok(partition) => match read_partition(partition, requested, parked, limit, is_first) {
                     Ok((result, counted_bytes)) => {
                         remaining_bytes = if counted_bytes > 0 {
                             remaining_bytes.saturating_sub_unsigned(counted_bytes).max(0)
@@ -330,13 +368,14 @@ impl ReplicaManager {
                 },
                 // Kafka returns an empty list of aborted transactions for unknown topics, and null for other errors.
                 Err(error) => {
-                    let is_unknown_topic =
-                        matches!(error, ErrorCode::UnknownTopicId | ErrorCode::UnknownTopicOrPartition);
-                    let aborted_transactions = is_unknown_topic.then(Vec::new);
-                    FetchedPartition { aborted_transactions, ..error_result(requested.partition, error) }
+                    let result = error_result(requested.partition, error);
+                    FetchedPartition {
+                        aborted_transactions: (unknown_topic_rank(&result) > 0).then(Vec::new),
+                        ..result
+                    }
                 }
             };
-            bytes += result.records.iter().map(Bytes::len).sum::<usize>();
+            bytes += record_bytes(&result);
             is_urgent |= (result.error != ErrorCode::None && unknown_topic_rank(&result) == 0)
                 || result.diverging_epoch.is_some();
             results.push(result);
@@ -349,6 +388,16 @@ impl ReplicaManager {
     }
 
     fn send_fetch_response(&mut self, env: &mut Env, parked: &ParkedFetch, mut results: Vec<FetchedPartition>) {
+        let throttle_time_ms = parked
+            .quota
+            .as_ref()
+            .map_or(0, |quota| env.throttle_above_quota(&parked.ctx, quota, results.iter().map(record_bytes).sum()));
+        if throttle_time_ms > 0 {
+            // The response is empty, so it is not counted, and it opens no session.
+            let head = self.sessions.finish_throttled(&parked.session);
+            let response = FetchResponseBuilder { throttle_time_ms, ..response_with(head) };
+            return env.respond(parked.ctx.id, response.finish(parked.ctx.correlation_id, parked.ctx.api_version));
+        }
         let requested = parked.session.requested();
         if parked.ctx.api_version < RECORD_BATCH_VERSION {
             // A conversion can decompress megabytes, so a request must not multiply it by repeating a partition.
@@ -375,12 +424,14 @@ impl ReplicaManager {
         // The indexes of the results that the response includes. `requested` has the same indexes.
         let mut included: Vec<usize> = (0..results.len()).collect();
         let head = self.sessions.finish(env.now, &parked.session, &mut included, |&index| state_of(&results[index]));
-        let mut response =
-            FetchResponseBuilder { error: head.error, session_id: head.session_id, ..FetchResponseBuilder::default() };
+        if matches!(parked.session, FetchContext::Full { .. }) {
+            self.sessions.set_owner(head.session_id, &parked.ctx.session.principal);
+        }
+        let mut response = response_with(head);
         if names_leaders {
             let leaders = included.iter().filter_map(|&index| Some(results[index].current_leader.as_ref()?.leader_id));
             response.node_endpoints =
-                leaders.collect_set().into_iter().filter_map(|id| node_endpoint(env, id)).collect();
+                leaders.collect_set().into_iter().filter_map(|id| node_endpoint(env, &parked.ctx, id)).collect();
         }
         included.sort_by_key(|&index| unknown_topic_rank(&results[index]));
         let mut last = None;
@@ -398,8 +449,27 @@ impl ReplicaManager {
             response.topics.last_mut().expect("one was pushed").partitions.push(std::mem::take(&mut results[index]));
         }
         let frame = response.finish(parked.ctx.correlation_id, parked.ctx.api_version);
+        if let Some(quota) = &parked.quota {
+            env.record_bytes(quota, frame.len());
+        }
         env.respond(parked.ctx.id, frame);
     }
+}
+
+/// Runs before each read, so a revoked permission also stops a fetch that waits, and the partitions of a session.
+fn authorize(access: &mut Access, parked: &ParkedFetch, requested: &RequestedPartition) -> Result<(), ErrorCode> {
+    if parked.follower() >= 0 {
+        return access.check(Operation::ClusterAction, Resource::CLUSTER).or(Err(ErrorCode::TopicAuthorizationFailed));
+    }
+    access.check(Operation::Read, Resource::topic(requested.topic.name.as_ref().ok_or(ErrorCode::UnknownTopicId)?))
+}
+
+fn response_with(head: ResponseHead) -> FetchResponseBuilder {
+    FetchResponseBuilder { error: head.error, session_id: head.session_id, ..FetchResponseBuilder::default() }
+}
+
+fn record_bytes(result: &FetchedPartition) -> usize {
+    result.records.iter().map(Bytes::len).sum()
 }
 
 fn resolve_partition_id(env: &Env, requested: &RequestedPartition) -> Result<PartitionId, ErrorCode> {
@@ -408,8 +478,8 @@ fn resolve_partition_id(env: &Env, requested: &RequestedPartition) -> Result<Par
     Ok(PartitionId { topic, partition: requested.partition })
 }
 
-pub(crate) fn node_endpoint(env: &Env, node_id: i32) -> Option<NodeEndpoint> {
-    let end_point = env.metadata.end_point(node_id)?;
+pub(crate) fn node_endpoint(env: &Env, ctx: &RequestContext, node_id: i32) -> Option<NodeEndpoint> {
+    let end_point = env.metadata.end_point(node_id, &ctx.session.listener)?;
     let host = end_point.host.clone();
     let port = end_point.port.into();
     let rack = env.metadata.brokers[&node_id].rack.clone();
@@ -427,12 +497,12 @@ fn state_of(result: &FetchedPartition) -> PartitionState {
     }
 }
 
-/// The sort rank of a result: 0 unless its topic is unknown. Unknown topics come last in the response, and do not
-/// complete a fetch early.
+/// The sort rank of a result: 0 unless its topic is unknown or denied. Such topics come last in the response, and do
+/// not complete a fetch early.
 fn unknown_topic_rank(result: &FetchedPartition) -> u8 {
     match result.error {
         ErrorCode::UnknownTopicId => 1,
-        ErrorCode::UnknownTopicOrPartition => 2,
+        ErrorCode::UnknownTopicOrPartition | ErrorCode::TopicAuthorizationFailed => 2,
         _ => 0,
     }
 }

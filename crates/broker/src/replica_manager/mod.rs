@@ -44,6 +44,7 @@ use shore_log::storage::ReadRange;
 
 use crate::boot::DiskState;
 use crate::env::{BrokerOutput, Env, LoadFor};
+use crate::quota::ReplicationThrottle;
 use crate::replica::PartitionId;
 use crate::replica::session::FetchSessions;
 use crate::request::RequestId;
@@ -81,6 +82,8 @@ pub(crate) struct ReplicaManager {
     reopening: BTreeMap<PartitionId, Reopening>,
     /// The replica fetchers, by leader id.
     fetchers: SmallMap<i32, Fetcher>,
+    leader_throttle: ReplicationThrottle,
+    follower_throttle: ReplicationThrottle,
     salvages: BTreeMap<PartitionId, Salvage>,
     parked_fetches: BTreeMap<RequestId, Box<ParkedFetch>>,
     /// The parked fetches of followers. There are few, and each waits for stored records of many partitions.
@@ -113,6 +116,8 @@ impl ReplicaManager {
             is_recovering: false,
             reopening: BTreeMap::new(),
             fetchers: SmallMap::new(),
+            leader_throttle: ReplicationThrottle::default(),
+            follower_throttle: ReplicationThrottle::default(),
             salvages: BTreeMap::new(),
             parked_fetches: BTreeMap::new(),
             follower_fetches: BTreeSet::new(),
@@ -120,6 +125,13 @@ impl ReplicaManager {
             is_checkpoint_scheduled: false,
             is_altering_partitions: false,
         }
+    }
+
+    /// Reads the replication throttles from the metadata.
+    pub fn configure_throttles(&mut self, env: &Env) {
+        let Self { leader_throttle: leader, follower_throttle: follower, .. } = self;
+        leader.configure(env, "leader.replication.throttled.rate", "leader.replication.throttled.replicas");
+        follower.configure(env, "follower.replication.throttled.rate", "follower.replication.throttled.replicas");
     }
 
     /// The number of logs that are being recovered.

@@ -36,6 +36,8 @@ pub(super) struct Fetcher {
     partitions: BTreeMap<PartitionId, Instant>,
     /// The partitions that the next fetch has to look at: those that may differ from the session, and paused ones.
     changed: BTreeSet<PartitionId>,
+    /// The throttled partitions that had reached the leader's high watermark in their last response.
+    caught_up: BTreeSet<PartitionId>,
     session: Session,
     is_in_flight: bool,
 }
@@ -104,6 +106,7 @@ impl ReplicaManager {
     pub(super) fn stop_following(&mut self, id: PartitionId) {
         for fetcher in self.fetchers.values_mut() {
             fetcher.changed.extend(fetcher.partitions.remove(&id).map(|_| id));
+            fetcher.caught_up.remove(&id);
         }
     }
 
@@ -145,6 +148,7 @@ impl ReplicaManager {
             return;
         }
         self.apply_partition_changes();
+        let held_back = self.hold_back_throttled(env, leader);
         let Some(fetcher) = self.fetchers.get(&leader) else { return };
         // The leader treats everything before the fetch offset as stored, so wait until it is. This includes records
         // from an earlier leader.
@@ -160,6 +164,7 @@ impl ReplicaManager {
             from > env.now
                 || self.replicas.get(id).is_none()
                 || is_salvaging(id)
+                || held_back.contains(&id)
                 || has_unreported_damage(env, &self.replicas, id)
         };
         let followed = fetcher.changed.iter().filter_map(|id| fetcher.partitions.get_key_value(id));
@@ -214,6 +219,27 @@ impl ReplicaManager {
         request.max_bytes = config.max_bytes;
         let to = (Destination::Node(leader), Lane::Replication);
         env.send_with_timeout(config.timeout, to, FETCH_VERSION, &request, Purpose::ReplicaFetch { leader });
+    }
+
+    /// Returns the partitions that the next fetch must leave out, because the follower's throttle is exceeded.
+    fn hold_back_throttled(&mut self, env: &mut Env, leader: i32) -> BTreeSet<PartitionId> {
+        let is_exceeded = self.follower_throttle.is_exceeded(env);
+        let Some(fetcher) = self.fetchers.get_mut(&leader).filter(|_| is_exceeded) else { return BTreeSet::new() };
+        let is_in_sync = |id: &PartitionId| {
+            let record = env.metadata.partition(id.topic, id.partition);
+            fetcher.caught_up.contains(id) || record.is_some_and(|record| record.isr.contains(&env.id()))
+        };
+        let followed = self.follower_throttle.partitions.iter().filter(|id| fetcher.partitions.contains_key(id));
+        let held_back: BTreeSet<PartitionId> = followed.filter(|id| !is_in_sync(id)).copied().collect_set();
+        for &id in &held_back {
+            fetcher.changed.insert(id);
+        }
+        if !held_back.is_empty() {
+            // The time is rounded, so that all calls within a backoff share one timer.
+            let next = (env.now.as_millis() + 1).next_multiple_of(self.config.backoff.as_millis() as u64);
+            env.set_timer(Instant::from_millis(next), Timer::Replication);
+        }
+        held_back
     }
 
     pub fn handle_replica_fetch(&mut self, env: &mut Env, leader: i32, response: Option<FetchResponse>) {
@@ -321,6 +347,14 @@ impl ReplicaManager {
             return self.delay_fetch(env, leader, id, self.config.backoff);
         }
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
+        self.follower_throttle.record(env, id, records.len());
+        if let Some(fetcher) = self.fetchers.get_mut(&leader) {
+            if self.follower_throttle.partitions.contains(&id) && partition.log.end_offset() >= fetched.high_watermark {
+                fetcher.caught_up.insert(id);
+            } else {
+                fetcher.caught_up.remove(&id);
+            }
+        }
         partition.log.set_high_watermark(fetched.high_watermark.max(from));
         let has_advanced = partition.log.high_watermark() > from;
         let waiting = if has_advanced { partition.fetches.iter().copied().collect() } else { Vec::new() };

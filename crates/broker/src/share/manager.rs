@@ -19,9 +19,11 @@ use super::partition::SharePartition;
 use super::window::{Acknowledgement, Holder, Span};
 use crate::env::{Env, LoadFor, Timer};
 use crate::protocol::ResponseError;
+use crate::quota::ClientQuota;
 use crate::replica::{Partition, PartitionId};
 use crate::replica_manager::{ReplicaManager, Replicas};
 use crate::request::{RequestContext, RequestId};
+use crate::security::authorizer::{Access, Operation, Resource};
 use crate::share_state::{StateResults, share_key};
 
 const OPENING_EPOCH: i32 = 0;
@@ -73,6 +75,7 @@ pub struct FetchOptions {
     pub max_bytes: usize,
     pub deadline: Instant,
     pub forgotten: Vec<PartitionId>,
+    pub(crate) quota: Option<ClientQuota>,
 }
 
 pub type ShareResults = BTreeMap<PartitionId, PartitionResult>;
@@ -103,16 +106,23 @@ impl ShareManager {
         &mut self,
         env: &mut Env,
         manager: &mut ReplicaManager,
+        access: &mut Access,
         request: ShareRequest,
     ) -> Result<(), ErrorCode> {
         let unfetched = self.update_session(env, &request)?;
         if request.session_epoch == OPENING_EPOCH {
             self.reload(env, &request.group);
         }
-        let results = ShareResults::new();
+        // The session can have partitions from before a permission was revoked.
+        let mut results = ShareResults::new();
+        for &id in &unfetched {
+            if let Err(error) = check_topic(env, access, id) {
+                results.entry(id).or_default().fetch_error = Some(error.into());
+            }
+        }
         let mut parked =
             Parked { request, results, unstored: BTreeMap::new(), unfetched, is_loading: false, timer: env.now };
-        self.acknowledge(env, &mut parked);
+        self.acknowledge(env, access, &mut parked);
         let group = parked.request.group.clone();
         let closing = (parked.request.session_epoch == CLOSING_EPOCH).then(|| parked.request.holder.member_id.clone());
         self.advance(env, manager, Box::new(parked));
@@ -211,7 +221,7 @@ impl ShareManager {
         }
     }
 
-    fn acknowledge(&mut self, env: &mut Env, parked: &mut Parked) {
+    fn acknowledge(&mut self, env: &mut Env, access: &mut Access, parked: &mut Parked) {
         let request = &parked.request;
         if !request.has_acknowledgements() {
             return;
@@ -222,6 +232,7 @@ impl ShareManager {
             let result = match (acknowledgements, partition) {
                 _ if !env.metadata.topics.contains_key(&id.topic) => Err(ErrorCode::UnknownTopicId.into()),
                 (Err(error), _) => Err((*error).into()),
+                _ if check_topic(env, access, id).is_err() => Err(ErrorCode::TopicAuthorizationFailed.into()),
                 _ if env.metadata.partition(id.topic, id.partition).is_none() => {
                     Err(ErrorCode::UnknownTopicOrPartition.into())
                 }
@@ -264,6 +275,11 @@ impl ShareManager {
         }
         if parked.unfetched.is_empty() && parked.unstored.is_empty() {
             let frame = (parked.request.encode_response)(env, &parked.request, parked.results);
+            if let Some(FetchOptions { quota: Some(quota), .. }) = &parked.request.fetch
+                && parked.request.ctx.throttle_ms == 0
+            {
+                env.record_bytes(quota, frame.len());
+            }
             return env.respond(request, frame);
         }
         for id in parked.unfetched.iter().chain(parked.unstored.keys()) {
@@ -515,6 +531,12 @@ impl ShareManager {
         let partitions = self.partitions.range_mut((id, Arc::default())..).map(|(_, partition)| partition);
         partitions.take_while(move |partition| partition.id == id)
     }
+}
+
+/// Checks that the client may read a partition. An unknown topic fails later.
+fn check_topic(env: &Env, access: &mut Access, id: PartitionId) -> Result<(), ErrorCode> {
+    let Some(topic) = env.metadata.topics.get(&id.topic) else { return Ok(()) };
+    access.check(Operation::Read, Resource::topic(&topic.name))
 }
 
 impl ShareRequest {

@@ -87,6 +87,7 @@ fn call_minimal(server: &mut Server, api: ApiKey, version: i16) {
         ApiKey::AlterPartitionReassignments => minimal!(AlterPartitionReassignmentsRequest),
         ApiKey::ListPartitionReassignments => minimal!(ListPartitionReassignmentsRequest),
         ApiKey::DescribeUserScramCredentials => minimal!(DescribeUserScramCredentialsRequest),
+        ApiKey::AlterUserScramCredentials => minimal!(AlterUserScramCredentialsRequest),
         ApiKey::DescribeQuorum => minimal!(DescribeQuorumRequest),
         ApiKey::DeleteRecords => minimal!(DeleteRecordsRequest),
         ApiKey::ListConfigResources => minimal!(ListConfigResourcesRequest),
@@ -242,6 +243,6 @@ fn configs_are_described_with_their_source() {
 fn the_documentation_lists_every_served_api() {
     let text = shore_broker::apis_markdown();
     for (api, versions) in shore_broker::served_apis() {
-        assert!(text.contains(&format!("| {} | {api} | {}-{} |\n", api.key(), versions.min, versions.max)));
+        assert!(text.contains(&format!("| {} | {api} | {}-{} | ", api.key(), versions.min, versions.max)));
     }
 }

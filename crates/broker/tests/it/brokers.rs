@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use shore_base::{ConnId, Duration};
-use shore_broker::Role;
+use shore_broker::ListenerId;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use shore_wire::messages::alter_partition_request::{BrokerState, PartitionData, TopicData};
@@ -35,7 +35,7 @@ impl Cluster {
     }
 
     pub fn on(mut server: Server, replicas: &[i32]) -> Self {
-        let controller = server.connect_to(Role::Controller);
+        let controller = server.connect_to(ListenerId::Controller);
         let mut cluster = Self { server, controller, epochs: [0; 3] };
         for broker in 2..=4 {
             assert_eq!(cluster.register(broker, 1, -1), 0);
@@ -307,7 +307,7 @@ fn records_are_deleted_once_all_live_replicas_have_deleted_them() {
 #[test]
 fn metadata_lists_the_responding_broker_if_all_are_fenced() {
     let mut server = Server::start();
-    let controller = server.connect_to(Role::Controller);
+    let controller = server.connect_to(ListenerId::Controller);
     let mut request = BrokerHeartbeatRequest::default();
     request.broker_id = 1;
     request.broker_epoch = server.node.view().brokers[0].epoch;

@@ -104,11 +104,8 @@ fn a_node_does_not_start_with_invalid_or_unsupported_configs() {
     for (name, value, message) in [
         ("node.id", "7", "node.id cannot be 7: this node's id is 1"),
         ("broker.id", "7", "node.id cannot be 7: this node's id is 1"),
-        (
-            "listeners",
-            "SSL://:9093",
-            "listeners cannot be set as a config: the host has options for addresses and directories",
-        ),
+        ("log.dirs", "/d", "log.dirs cannot be set as a config: the host has an option for the directory"),
+        ("super.users", "alice", "super.users cannot contain alice: write User:alice, and separate users with ;"),
         ("num.partitions", "0", "Invalid value 0 for configuration num.partitions: Value must be at least 1"),
     ] {
         let mut node_config = config();

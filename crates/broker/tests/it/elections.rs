@@ -6,7 +6,7 @@ use std::fmt::Debug;
 
 use bytes::Bytes;
 use shore_base::{ConnId, Duration, Instant, NodeId};
-use shore_broker::{Input, Node, Role};
+use shore_broker::{Input, ListenerId, Node, Peer};
 use shore_wire::frame;
 use shore_wire::messages::fetch_response::PartitionData;
 use shore_wire::messages::{
@@ -186,8 +186,8 @@ impl ReplayNode {
         let mut controller = Self::start(config, recording.voters, recording.directories[at], now);
         for peer in 1..=3 {
             let conn = ConnId(peer);
-            let client_host = "127.0.0.1".to_owned();
-            controller.input(Input::Connected { conn, role: Role::Controller, client_host });
+            let peer = Peer::outside("127.0.0.1");
+            controller.input(Input::Connected { conn, listener: ListenerId::Controller, peer });
         }
         controller
     }

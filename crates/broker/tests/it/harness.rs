@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 use shore_base::{ConnId, Duration, Instant, NodeId, Uuid, WallTime};
-use shore_broker::{Durability, Input, Node, NodeConfig, Output, Role};
+use shore_broker::{Durability, Input, ListenerId, Node, NodeConfig, Output, Peer};
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{ReadRange, StoreCall, StoreError, StoreOp, StoreReply};
 use shore_wire::batch::{BatchBuilder, BatchOptions};
@@ -14,6 +14,7 @@ use shore_wire::messages::{
     ProduceRequest, ProduceResponse, RequestResponsePair, create_topics_request::CreatableTopic,
     metadata_request::MetadataRequestTopic, produce_request::PartitionProduceData, produce_request::TopicProduceData,
 };
+use shore_wire::security::acl::Acl;
 
 /// The state of the simulated disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,8 +30,11 @@ pub struct Server {
     pub store: MemoryStore,
     pub disk: Disk,
     pub now: Instant,
+    /// The client of the next connections.
+    pub peer: Peer,
     pub log: Vec<String>,
     pub events: Vec<shore_broker::event::Event>,
+    pub needed_acls: Vec<Acl>,
     pub writes: usize,
     /// The number of writes after which the disk hangs.
     max_writes: usize,
@@ -66,6 +70,7 @@ pub fn config() -> NodeConfig {
         cache_bytes: 64 << 20,
         memory_ceiling_bytes: None,
         seed: 7,
+        secret: Default::default(),
     }
 }
 
@@ -95,8 +100,10 @@ impl Server {
             store,
             disk,
             now,
+            peer: Peer::outside("/127.0.0.1"),
             log: Vec::new(),
             events: Vec::new(),
+            needed_acls: Vec::new(),
             writes: 0,
             max_writes: usize::MAX,
             pending_calls: VecDeque::new(),
@@ -135,6 +142,7 @@ impl Server {
                     }
                 }
                 Output::Event(event) => self.events.push(event),
+                Output::AclNeeded(acl) => self.needed_acls.push(acl),
                 Output::Log(line) => self.log.push(line),
                 Output::Ready => self.is_ready = true,
                 Output::BootFailed { reason } => self.boot_failures.push(reason),
@@ -227,13 +235,13 @@ impl Server {
     }
 
     pub fn connect(&mut self) -> ConnId {
-        self.connect_to(Role::Broker)
+        self.connect_to(ListenerId::FIRST)
     }
 
-    pub fn connect_to(&mut self, role: Role) -> ConnId {
+    pub fn connect_to(&mut self, listener: ListenerId) -> ConnId {
         self.next_conn += 1;
         let conn = ConnId(self.next_conn);
-        self.input(Input::Connected { conn, role, client_host: "/127.0.0.1".to_owned() });
+        self.input(Input::Connected { conn, listener, peer: self.peer.clone() });
         conn
     }
 

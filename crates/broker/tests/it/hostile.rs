@@ -1,7 +1,7 @@
 //! Requests that would make a node panic, or use far more memory than they have bytes.
 
 use shore_base::Duration;
-use shore_broker::Role;
+use shore_broker::ListenerId;
 use shore_wire::batch::{BatchBuilder, BatchOptions};
 use shore_wire::error::ErrorCode;
 use shore_wire::frame;
@@ -135,7 +135,8 @@ fn no_value_of_a_config_stops_a_node() {
             describe.resources = vec![DescribeConfigsResource::default()];
             describe.resources[0].resource_type = resource_type;
             describe.resources[0].resource_name = resource_name.into();
-            let controller = server.connect_to(Role::Controller);
+            let controller = server.connect_to(ListenerId::Controller);
+            let producer = server.connect();
             let configs = server.call(4, &describe).results.remove(0).configs;
             let mut next_offset = 0;
             for (number, config) in (0..).zip(configs.iter().filter(|config| !config.read_only)) {
@@ -155,7 +156,7 @@ fn no_value_of_a_config_stops_a_node() {
                 );
                 let mut batch = BatchBuilder::new(BatchOptions::default());
                 batch.append(WALL + number * 10, Some(b"key"), (number % 2 == 0).then_some(b"value"), []);
-                let produced = server.call(9, &produce_request("t", 0, -1, batch.finish()));
+                let produced = server.call_on(producer, 9, &produce_request("t", 0, -1, batch.finish()));
                 let partition = &produced.responses[0].partition_responses[0];
                 match error_of(partition.error_code) {
                     ErrorCode::None => {
@@ -171,8 +172,10 @@ fn no_value_of_a_config_stops_a_node() {
             server.advance(Duration::from_secs(31));
             assert!(next_offset > 0, "no record was appended with {value}");
             let mut server = server.restart();
+            // `max.connection.creation.rate` can delay a new connection by a second.
+            let conn = server.connect();
             server.advance(Duration::from_secs(1));
-            let described = server.call(4, &describe).results.remove(0);
+            let described = server.call_on(conn, 4, &describe).results.remove(0);
             assert_eq!(error_of(described.error_code), ErrorCode::None, "after a restart with {value}");
         }
     }

@@ -1,6 +1,7 @@
 //! Tests of a whole node with request and response frames.
 
 mod apis;
+mod authorization;
 mod brokers;
 mod cleaner;
 mod cluster;

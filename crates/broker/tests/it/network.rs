@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
 use shore_base::{ConnId, Duration, Instant, NodeId, WallTime};
-use shore_broker::{Input, Node, NodeAddress, NodeConfig, Output, Role};
+use shore_broker::{Input, ListenerId, Node, NodeAddress, NodeConfig, Output, Peer};
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{StoreCall, StoreOp};
 use shore_wire::frame;
@@ -157,9 +157,9 @@ impl Network {
     fn connect(&mut self, from: (i32, ConnId), to: i32) -> ConnId {
         self.next_conn += 1;
         let conn = ConnId(self.next_conn);
-        let role = if CONTROLLERS.contains(&to) { Role::Controller } else { Role::Broker };
+        let listener = if CONTROLLERS.contains(&to) { ListenerId::Controller } else { ListenerId::FIRST };
         self.links.push(Link { from, to: (to, conn) });
-        self.inputs.push_back((to, Input::Connected { conn, role, client_host: "/127.0.0.1".to_owned() }));
+        self.inputs.push_back((to, Input::Connected { conn, listener, peer: Peer::outside("/127.0.0.1") }));
         conn
     }
 
@@ -221,6 +221,7 @@ impl Network {
                 self.member(id).failure = Some(reason);
                 self.kill(id);
             }
+            Output::AclNeeded(_) => {}
             Output::Log(line) => self.member(id).log.push(line),
             Output::Event(_) | Output::Ready | Output::Stopped => {}
         }

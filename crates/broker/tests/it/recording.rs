@@ -106,7 +106,7 @@ impl ReplayNode {
                     let reply = self.store.execute(call);
                     self.node.handle(self.now, Input::Store(reply));
                 }
-                Output::Ready | Output::Event(_) | Output::Log(_) => {}
+                Output::Ready | Output::Event(_) | Output::AclNeeded(_) | Output::Log(_) => {}
                 Output::Close { .. } | Output::BootFailed { .. } | Output::Stopped => panic!("{output:?}"),
             }
         }

@@ -2,8 +2,9 @@
 //! `setup` has the clients of a cluster with several brokers, and `workloads` those of a single node.
 //!
 //! Then all faults are repaired, and the cluster must become idle, with all replicas in sync. `agreement`, `in_sync`
-//! and `bit_flips` have the invariants that compare the nodes with each other.
+//! and `bit_flips` have the invariants that compare the nodes with each other, and `access` that of logins and ACLs.
 
+mod access;
 mod agreement;
 mod bit_flips;
 mod connect;
@@ -165,6 +166,7 @@ impl Cluster {
             return Vec::new();
         }
         let mut broken = self.agreement.check(views);
+        broken.extend(access::check(views));
         broken.extend(self.in_sync.check_all(world));
         broken.extend(self.in_sync.check_starts(world));
         broken.extend(self.bit_flips.check(world, &self.in_sync, &self.setup.brokers, None));
@@ -253,6 +255,9 @@ impl Run {
         for topic in self.scenario.setup.topics() {
             self.act(format!("create-topic name={topic} partitions={PARTITIONS}").parse().expect("an action"))?;
         }
+        if self.scenario.setup.is_secured {
+            access::setup().into_iter().try_for_each(|action| self.act(action))?;
+        }
         if self.scenario.streams_auditor.is_some() {
             self.act(
                 format!("create-topic name={} partitions={PARTITIONS}", streams::OUTPUT).parse().expect("an action"),
@@ -298,6 +303,7 @@ impl Run {
                     self.world.receive(conn, frame);
                 }
             }
+            FaultStep::Intrude(node, intrusion) => intrusion.send(&mut self.world, *node),
             FaultStep::Registry(request) => request.send(&mut self.world),
             FaultStep::ReloadConnect => connect::reload(&mut self.world),
             FaultStep::FlipBit { node, partition, seed } => self.flip_bit(*node, partition, *seed),

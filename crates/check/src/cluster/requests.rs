@@ -15,7 +15,7 @@ use shore_wire::messages::{
     IncrementalAlterConfigsRequest, KafkaRequest, StrBytes,
 };
 
-use super::setup::shuffle;
+use super::setup::{SOURCE, shuffle};
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Request {
@@ -32,12 +32,19 @@ pub(crate) enum Request {
     CreateTopics {
         entries: usize,
     },
+    /// Throttles all replicas of the source topic, on the `leader` or `follower` side of all brokers.
+    ThrottleReplication {
+        side: &'static str,
+        bytes_per_second: u32,
+    },
 }
 
 /// The size of each entry. A string of the protocol has at most 32,767 bytes.
 const ENTRY_BYTES: usize = 32_000;
 const TIMEOUT_MS: i32 = 30_000;
-/// The resource type of a group's configs.
+/// The resource types of configs.
+const TOPIC: i8 = 2;
+const BROKER: i8 = 4;
 const GROUP: i8 = 32;
 
 impl Request {
@@ -69,6 +76,19 @@ impl Request {
                 request.timeout_ms = TIMEOUT_MS;
                 vec![encode(7, &request)]
             }
+            Self::ThrottleReplication { side, bytes_per_second } => {
+                let mut request = IncrementalAlterConfigsRequest::default();
+                request.resources = vec![
+                    set_config(
+                        BROKER,
+                        "",
+                        &format!("{side}.replication.throttled.rate"),
+                        &bytes_per_second.to_string(),
+                    ),
+                    set_config(TOPIC, SOURCE, &format!("{side}.replication.throttled.replicas"), "*"),
+                ];
+                vec![encode(1, &request)]
+            }
         }
     }
 }
@@ -77,6 +97,9 @@ impl fmt::Display for Request {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (api, entries) = match self {
             Self::MoveLeaders { seed } => return write!(f, "new replica orders (seed {seed}) and ElectLeaders"),
+            Self::ThrottleReplication { side, bytes_per_second } => {
+                return write!(f, "a {side} throttle of {bytes_per_second} B/s");
+            }
             Self::AlterClientQuotas { entries } => ("AlterClientQuotas", entries),
             Self::IncrementalAlterConfigs { entries } => ("IncrementalAlterConfigs", entries),
             Self::CreateTopics { entries } => ("CreateTopics", entries),
@@ -123,12 +146,16 @@ fn client_quota(number: usize) -> EntryData {
 }
 
 fn group_config(number: usize) -> AlterConfigsResource {
+    set_config(GROUP, &long_name(number), "consumer.session.timeout.ms", "50000")
+}
+
+fn set_config(resource_type: i8, resource_name: &str, name: &str, value: &str) -> AlterConfigsResource {
     let mut config = AlterableConfig::default();
-    config.name = "consumer.session.timeout.ms".into();
-    config.value = Some("50000".into());
+    config.name = name.into();
+    config.value = Some(value.into());
     let mut resource = AlterConfigsResource::default();
-    resource.resource_type = GROUP;
-    resource.resource_name = long_name(number);
+    resource.resource_type = resource_type;
+    resource.resource_name = resource_name.into();
     resource.configs = vec![config];
     resource
 }

@@ -7,8 +7,8 @@ use shore_client::Isolation;
 use shore_sim::testing::{cluster_config, node_config};
 use shore_sim::{Action, ConsumerSpec, Generator, NodeAction, ProcessorSpec, ProducerSpec, Rate, TransactionSpec};
 
-use super::modern_groups;
 use super::workloads::{self, Script};
+use super::{access, modern_groups};
 
 /// The topic that producers write, and the one to which the processor copies it.
 pub(super) const SOURCE: &str = "source";
@@ -20,7 +20,7 @@ pub(super) const CHANGING: &str = "changing";
 /// The number of partitions of each topic, internal ones included.
 pub(super) const PARTITIONS: i32 = 3;
 /// The clients that run from the start.
-const CLIENTS: [&str; 6] = ["north", "south", "bank", "copier", "one", "two"];
+pub(super) const CLIENTS: [&str; 6] = ["north", "south", "bank", "copier", "one", "two"];
 pub(super) const SINGLE_NODE: NodeId = NodeId(1);
 /// The value of `offsets.retention.minutes` with which offsets expire during a run.
 pub(super) const SHORT_OFFSETS_RETENTION: Duration = Duration::from_secs(60);
@@ -36,6 +36,8 @@ pub(super) struct Setup {
     pub session_timeout: Duration,
     pub has_changing_topic: bool,
     pub has_modern_groups: bool,
+    /// Whether the nodes have SASL and an authorizer.
+    pub is_secured: bool,
     pub has_short_offsets_retention: bool,
     /// A single node has these in place of [`Self::clients`] and [`Self::topics`].
     pub workloads: Script,
@@ -93,8 +95,15 @@ impl Setup {
             configs.extend(modern_groups::CONFIGS);
             configs.push(("share.coordinator.state.topic.min.isr", min_isr));
         }
+        let security = &mut Random::stream(seed, "security");
+        let is_secured = security.percent(25);
+        if is_secured {
+            configs.extend(access::CONFIGS);
+            configs.push(("connections.max.reauth.ms", one_of(security, &["0", "6000"])));
+        }
         Self {
             seed,
+            is_secured,
             has_changing_topic,
             has_modern_groups,
             has_short_offsets_retention: false,
@@ -140,6 +149,7 @@ impl Setup {
             seed,
             has_changing_topic: false,
             has_modern_groups: false,
+            is_secured: false,
             has_short_offsets_retention,
             workloads,
             client_names,

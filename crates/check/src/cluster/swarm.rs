@@ -10,9 +10,10 @@ use shore_base::{NodeId, Random};
 use shore_explore::search::draw_faults;
 use shore_sim::{Action, AdminAction, LinkAction, LinkEnd, NodeAction, Speed};
 
+use super::access::{Intrusion, VAULT};
 use super::registry::RegistryRequest;
 use super::requests::Request;
-use super::setup::{CHANGING, COPY, PARTITIONS, SINGLE_NODE, SOURCE, Setup, one_of, shuffle};
+use super::setup::{CHANGING, CLIENTS, COPY, PARTITIONS, SINGLE_NODE, SOURCE, Setup, one_of, shuffle};
 
 /// All faults begin within this time.
 pub(super) const TIME_WITH_FAULTS: Duration = Duration::from_secs(25);
@@ -21,7 +22,7 @@ pub(super) const TIME_WITH_FAULTS: Duration = Duration::from_secs(25);
 type Kind = (&'static str, u64, u64, fn(&mut Swarm<'_>));
 
 /// Later kinds are aimed at the faults of earlier ones.
-const KINDS: [Kind; 29] = [
+const KINDS: [Kind; 34] = [
     ("bursts", 70, 6, |swarm| swarm.burst()),
     ("crashes", 45, 5, |swarm| swarm.crash()),
     ("stops", 30, 4, |swarm| swarm.stop()),
@@ -51,6 +52,11 @@ const KINDS: [Kind; 29] = [
     ("isolated nodes, by action", 10, 2, |swarm| swarm.isolate_by_action()),
     ("reassignments below the minimum ISR", 10, 1, |swarm| swarm.replace_last_in_sync_replica()),
     ("overlapping flipped bits", 10, 1, |swarm| swarm.flip_overlapping_bits()),
+    ("replication throttles", 15, 2, |swarm| swarm.throttle_replication()),
+    ("client quotas", 15, 3, |swarm| swarm.throttle_client()),
+    ("intrusions", 100, 20, |swarm| swarm.intrude()),
+    ("changing ACLs", 70, 8, |swarm| swarm.change_acl()),
+    ("changing users", 30, 2, |swarm| swarm.change_user()),
 ];
 
 /// A single node has fewer kinds of faults, so each is more frequent. It crashes only if its records survive a crash.
@@ -76,6 +82,7 @@ pub(crate) enum FaultStep {
     Registry(RegistryRequest),
     ReloadConnect,
     Send(NodeId, Request),
+    Intrude(NodeId, Intrusion),
     /// Flips a bit in a segment of a partition, such as `source-0`, if the broker is down. Flips with the same seed
     /// prefer the same batch.
     FlipBit {
@@ -91,6 +98,7 @@ impl fmt::Display for FaultStep {
             Self::Act(action) => action.fmt(f),
             Self::ReloadConnect => f.write_str("end the Connect workers, and finish their pending work"),
             Self::Send(node, request) => write!(f, "send {request} to broker {node}"),
+            Self::Intrude(node, intrusion) => write!(f, "write to {VAULT} on broker {node}, {intrusion}"),
             Self::Registry(request) => write!(f, "send {request:?} to the registry"),
             Self::FlipBit { node, partition, seed } => write!(f, "flip a bit of {partition} on {node} (seed {seed})"),
         }
@@ -484,6 +492,54 @@ impl Swarm<'_> {
         self.act_line(at, &line);
     }
 
+    /// The throttle stays after the repair, so replicas must get in sync in spite of it.
+    fn throttle_replication(&mut self) {
+        let broker = self.pick(&self.setup.brokers);
+        let at = self.millis(300..12_000);
+        let side = self.pick(&["leader", "follower"]);
+        let bytes_per_second = self.pick(&[1_000, 5_000]);
+        self.plan.push((at, FaultStep::Send(broker, Request::ThrottleReplication { side, bytes_per_second })));
+    }
+
+    /// The quota stays after the repair. That of a consumer allows the largest batch of the producers.
+    fn throttle_client(&mut self) {
+        let (_, at) = self.aim(&self.setup.brokers);
+        let client = self.pick(&CLIENTS);
+        let (quota, bytes_per_second) = self.pick(&[("producer_byte_rate", 300), ("consumer_byte_rate", 1_500)]);
+        self.act_line(at, &format!("set-quota quota={quota} limit={bytes_per_second} client={client}"));
+    }
+
+    fn intrude(&mut self) {
+        let (broker, at) = self.aim(&self.setup.brokers);
+        let intrusion = self.pick(&Intrusion::ALL);
+        if self.setup.is_secured {
+            self.plan.push((at, FaultStep::Intrude(broker, intrusion)));
+        }
+    }
+
+    /// Adds an ACL and removes it later. None of these outweighs the DENY ACL, or covers the topic of another client.
+    fn change_acl(&mut self) {
+        let (_, added) = self.aim(&self.setup.brokers);
+        let removed = added + self.millis(0..5_000);
+        let user = self.pick(&["intruder", "*", "guest"]);
+        let operations = self.pick(&["WRITE", "ALL", "READ,DESCRIBE"]);
+        let pattern = self.pick(&["name=vault", "name=vault prefixed=true", "name=va prefixed=true"]);
+        let acl = format!("user={user} operations={operations} resource=TOPIC {pattern}");
+        if self.setup.is_secured {
+            self.act_line(added, &format!("add-acl {acl}"));
+            self.act_line(removed, &format!("remove-acl {acl}"));
+        }
+    }
+
+    fn change_user(&mut self) {
+        let (_, added) = self.aim(&self.setup.brokers);
+        let removed = added + self.millis(0..15_000);
+        if self.setup.is_secured {
+            self.act_line(added, "add-user name=guest password=welcome");
+            self.act_line(removed, "remove-user name=guest");
+        }
+    }
+
     /// The larger requests have more records than fit into one batch of the metadata log.
     fn send_large_request(&mut self) {
         let (broker, at) = self.aim(&self.setup.brokers);
@@ -600,6 +656,7 @@ mod tests {
             &["restart-connect-worker", "delete-connector", "append-line"],
             "transcripts test the requests and the files behind them",
         ),
+        (&["configure-nodes"], "`setup` gives the nodes their configs"),
         (&["advertise"], "it consists of a restart and of links that are cut for clients"),
         (&["send"], "it is a Produce request like those of the simulated producers"),
     ];

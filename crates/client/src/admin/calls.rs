@@ -2,9 +2,13 @@
 
 use bytes::Bytes;
 use shore_wire::message;
+use shore_wire::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
 use shore_wire::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
+use shore_wire::messages::alter_user_scram_credentials_request::{ScramCredentialDeletion, ScramCredentialUpsertion};
+use shore_wire::messages::create_acls_request::AclCreation;
 use shore_wire::messages::create_partitions_request::{CreatePartitionsAssignment, CreatePartitionsTopic};
 use shore_wire::messages::create_topics_request::{CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig};
+use shore_wire::messages::delete_acls_request::DeleteAclsFilter;
 use shore_wire::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use shore_wire::messages::describe_configs_request::DescribeConfigsResource;
 use shore_wire::messages::describe_producers_request::TopicRequest;
@@ -19,6 +23,9 @@ use shore_wire::messages::offset_delete_request::{OffsetDeleteRequestPartition, 
 use shore_wire::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use shore_wire::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use shore_wire::messages::*;
+use shore_wire::security::acl::{self, Acl, Operation, PatternType, Permission, ResourceType};
+use shore_wire::security::scram::ScramMechanism;
+use shore_wire::security::{Entropy, Password};
 
 use super::{Call, Route};
 use crate::cluster::TopicPartition;
@@ -53,6 +60,47 @@ pub struct ConfigResource {
     pub kind: i8,
     /// For a broker, its id. An empty name means the defaults of all brokers.
     pub name: String,
+}
+
+/// Selects ACLs. The numbers are codes of the protocol, or [`acl::ANY`]. `None` matches every value.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AclFilter {
+    pub resource_type: i8,
+    pub resource_name: Option<String>,
+    /// Can also be [`acl::MATCH`].
+    pub pattern_type: i8,
+    pub principal: Option<String>,
+    pub host: Option<String>,
+    pub operation: i8,
+    pub permission: i8,
+}
+
+impl AclFilter {
+    /// Matches all ACLs.
+    pub const ANY: Self = Self {
+        resource_type: acl::ANY,
+        resource_name: None,
+        pattern_type: acl::ANY,
+        principal: None,
+        host: None,
+        operation: acl::ANY,
+        permission: acl::ANY,
+    };
+}
+
+impl From<&Acl> for AclFilter {
+    /// Matches only this ACL.
+    fn from(acl: &Acl) -> Self {
+        Self {
+            resource_type: acl.resource_type.code(),
+            resource_name: Some(acl.resource_name.clone()),
+            pattern_type: acl.pattern_type.code(),
+            principal: Some(acl.principal.clone()),
+            host: Some(acl.host.clone()),
+            operation: acl.operation.code(),
+            permission: acl.permission.code(),
+        }
+    }
 }
 
 impl NewTopic {
@@ -295,6 +343,113 @@ pub fn describe_share_group(group: &str) -> Call<ShareGroupDescribeRequest> {
 pub fn describe_share_offsets(group: &str) -> Call<DescribeShareGroupOffsetsRequest> {
     let groups = vec![message!(DescribeShareGroupOffsetsRequestGroup { group_id: group.into(), topics: None })];
     to_coordinator(group, message!(DescribeShareGroupOffsetsRequest { groups }))
+}
+
+/// Each ACL succeeds or fails on its own. An ACL that exists is no error.
+pub fn create_acls(acls: &[Acl]) -> Call<CreateAclsRequest> {
+    let creation = |acl: &Acl| {
+        message!(AclCreation {
+            resource_type: acl.resource_type.code(),
+            resource_name: acl.resource_name.as_str().into(),
+            resource_pattern_type: acl.pattern_type.code(),
+            principal: acl.principal.as_str().into(),
+            host: acl.host.as_str().into(),
+            operation: acl.operation.code(),
+            permission_type: acl.permission.code(),
+        })
+    };
+    Call::new(Route::Controller, message!(CreateAclsRequest { creations: acls.iter().map(creation).collect() }))
+}
+
+/// Deletes the ACLs that match any of the filters. A filter that matches nothing is no error.
+pub fn delete_acls(filters: Vec<AclFilter>) -> Call<DeleteAclsRequest> {
+    let filter = |filter: AclFilter| {
+        message!(DeleteAclsFilter {
+            resource_type_filter: filter.resource_type,
+            resource_name_filter: filter.resource_name.map(Into::into),
+            pattern_type_filter: filter.pattern_type,
+            principal_filter: filter.principal.map(Into::into),
+            host_filter: filter.host.map(Into::into),
+            operation: filter.operation,
+            permission_type: filter.permission,
+        })
+    };
+    Call::new(Route::Controller, message!(DeleteAclsRequest { filters: filters.into_iter().map(filter).collect() }))
+}
+
+/// [`described_acls`] reads the response.
+pub fn describe_acls(filter: AclFilter) -> Call<DescribeAclsRequest> {
+    let request = message!(DescribeAclsRequest {
+        resource_type_filter: filter.resource_type,
+        resource_name_filter: filter.resource_name.map(Into::into),
+        pattern_type_filter: filter.pattern_type,
+        principal_filter: filter.principal.map(Into::into),
+        host_filter: filter.host.map(Into::into),
+        operation: filter.operation,
+        permission_type: filter.permission,
+    });
+    Call::new(Route::AnyBroker, request)
+}
+
+/// The ACLs of a response, without those with a code that this version does not define.
+pub fn described_acls(response: &DescribeAclsResponse) -> Vec<Acl> {
+    let mut acls = Vec::new();
+    for resource in &response.resources {
+        acls.extend(resource.acls.iter().filter_map(|entry| {
+            Some(Acl {
+                resource_type: ResourceType::from_code(resource.resource_type)?,
+                resource_name: resource.resource_name.to_string(),
+                pattern_type: PatternType::from_code(resource.pattern_type)?,
+                principal: entry.principal.to_string(),
+                host: entry.host.to_string(),
+                operation: Operation::from_code(entry.operation)?,
+                permission: Permission::from_code(entry.permission_type)?,
+            })
+        }));
+    }
+    acls
+}
+
+/// Creates or replaces a user's credential. Kafka accepts only one change for each user in a request.
+pub fn set_scram_credential(
+    user: &str,
+    mechanism: ScramMechanism,
+    password: &Password,
+    iterations: i32,
+    entropy: &mut Entropy,
+) -> Call<AlterUserScramCredentialsRequest> {
+    let salt = entropy.next_nonce().into_bytes();
+    let upsertions = vec![message!(ScramCredentialUpsertion {
+        name: user.into(),
+        mechanism: mechanism.code(),
+        iterations,
+        salted_password: mechanism.salt_password(password, &salt, iterations).into(),
+        salt: salt.into(),
+    })];
+    Call::new(Route::Controller, message!(AlterUserScramCredentialsRequest { upsertions }))
+}
+
+/// Fails with RESOURCE_NOT_FOUND if the user has no such credential.
+pub fn delete_scram_credential(user: &str, mechanism: ScramMechanism) -> Call<AlterUserScramCredentialsRequest> {
+    let deletions = vec![message!(ScramCredentialDeletion { name: user.into(), mechanism: mechanism.code() })];
+    Call::new(Route::Controller, message!(AlterUserScramCredentialsRequest { deletions }))
+}
+
+/// Sets quotas, or removes those without a value. `entity` has pairs of a type (`user`, `client-id` or `ip`) and a
+/// name, which is `None` for the default.
+pub fn alter_quotas(
+    entity: &[(&str, Option<&str>)],
+    changes: &[(&str, Option<f64>)],
+) -> Call<AlterClientQuotasRequest> {
+    let part = |&(kind, name): &(&str, Option<&str>)| {
+        message!(EntityData { entity_type: kind.into(), entity_name: name.map(Into::into) })
+    };
+    let change = |&(key, value): &(&str, Option<f64>)| {
+        message!(OpData { key: key.into(), value: value.unwrap_or_default(), remove: value.is_none() })
+    };
+    let entry =
+        message!(EntryData { entity: entity.iter().map(part).collect(), ops: changes.iter().map(change).collect() });
+    Call::new(Route::Controller, message!(AlterClientQuotasRequest { entries: vec![entry] }))
 }
 
 /// Groups the entries of a request by topic, as the protocol requires.

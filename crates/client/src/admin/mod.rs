@@ -2,9 +2,11 @@
 //!
 //! - `requests`: one line for each API that can be called
 //! - `calls`: builders for the calls that several owners need
+//! - `throttled`: retries of the topics that a quota has refused
 
 pub mod calls;
 mod requests;
+mod throttled;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -14,6 +16,7 @@ use core::time::Duration;
 use shore_base::{Instant, MapValues, SmallMap};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::{FindCoordinatorRequest, KafkaMessage, StrBytes};
+use shore_wire::security::sasl::Credentials;
 
 use self::requests::AnyRequest;
 pub use self::requests::{AdminRequest, Outcome, Response};
@@ -102,6 +105,8 @@ struct PendingCall {
     coordinator: Option<i32>,
     /// A broker has refused to forward the request.
     needs_controller: bool,
+    /// The results so far, if a quota has refused some topics. `call` then has only those.
+    partial: Option<Response>,
 }
 
 #[derive(Clone, Debug)]
@@ -165,9 +170,15 @@ impl Admin {
             is_in_flight: false,
             coordinator: None,
             needs_controller: false,
+            partial: None,
         };
         self.calls.insert(id, pending);
         id
+    }
+
+    /// Uses these credentials for all later logins and re-authentications.
+    pub fn set_credentials(&mut self, credentials: Credentials) {
+        self.network.set_credentials(credentials);
     }
 
     /// The client's cached metadata, which may be stale.
@@ -178,6 +189,11 @@ impl Admin {
     /// Lets the owner turn on reports about requests and connections, and take them.
     pub fn reports(&mut self) -> &mut Reports {
         &mut self.network.reports
+    }
+
+    /// While a broker throttles the client because of a quota: the end of the longest throttle.
+    pub fn throttled_until(&self) -> Option<Instant> {
+        self.network.throttled_until()
     }
 
     /// How many calls have no result yet.
@@ -201,6 +217,7 @@ impl Admin {
                 NetworkEvent::Disconnected(target) => self.mark_coordinator_unknown(target),
                 NetworkEvent::Unlisted(id) => self.mark_coordinator_unknown(Target::Broker(id)),
                 NetworkEvent::ClusterChanged => {}
+                NetworkEvent::AuthenticationFailed(error) => self.fail_unsent_calls(&error),
                 NetworkEvent::Response { purpose: Purpose::Coordinator(id), version, frame } => {
                     self.handle_coordinator(id, version, frame);
                 }
@@ -231,11 +248,15 @@ impl Admin {
 
     fn pump(&mut self) {
         let now = self.now;
+        if !self.calls.is_empty() {
+            self.network.resume();
+        }
         let is_due = |call: &PendingCall| call.deadline <= now || (!call.is_in_flight && call.not_before <= now);
         let due: Vec<CallId> = self.calls.iter().filter(|(_, call)| is_due(call)).map(|(id, _)| *id).collect();
         for id in due {
             if self.calls[&id].deadline <= now {
-                self.finish(id, Err(ClientError::Timeout("default.api.timeout.ms")));
+                let partial = self.calls[&id].partial.clone();
+                self.finish(id, partial.ok_or(ClientError::Timeout("default.api.timeout.ms")));
             } else if let Err(error) = self.send_request(id) {
                 self.finish(id, Err(error));
             }
@@ -271,6 +292,7 @@ impl Admin {
             (Route::Leader(tp), _) => match cluster.leader(&tp.topic, tp.partition) {
                 Some(partition) => Some(partition.leader),
                 None => {
+                    cluster.permanent_error(&tp.topic).filter(ClientError::is_denial).map_or(Ok(()), Err)?;
                     self.network.refresh_metadata();
                     return Ok(());
                 }
@@ -313,6 +335,7 @@ impl Admin {
         let AnyCall { route, request } = &pending.call;
         let result = request.decode(version, frame);
         let is_temporary = |code: &i16| match route {
+            _ if *code == throttled::THROTTLED => false,
             Route::Leader(_) => is_retriable(*code),
             _ => ErrorCode::from_code(*code).is_some_and(|code| request.is_temporary(code)),
         };
@@ -326,7 +349,25 @@ impl Admin {
                 }
                 self.retry_later(id);
             }
-            None => self.finish(id, result),
+            None => match result {
+                Ok(response) => self.finish_unless_throttled(id, response),
+                Err(error) => self.finish(id, Err(error)),
+            },
+        }
+    }
+
+    fn finish_unless_throttled(&mut self, id: CallId, mut response: Response) {
+        let Some(pending) = self.calls.get_mut(&id) else { return };
+        if let Some(earlier) = pending.partial.take() {
+            response = throttled::merge(earlier, response);
+        }
+        match throttled::refused_part(&*pending.call.request, &response).filter(|_| self.now < pending.retry_until) {
+            Some(request) => {
+                pending.call.request = request;
+                pending.partial = Some(response);
+                self.retry_later(id);
+            }
+            None => self.finish(id, Ok(response)),
         }
     }
 
@@ -334,6 +375,14 @@ impl Admin {
     fn mark_coordinator_unknown(&mut self, target: Target) {
         for pending in self.calls.values_mut() {
             pending.coordinator.take_if(|node| target == Target::Broker(*node));
+        }
+    }
+
+    /// Calls in flight continue, because their connections have logged in.
+    fn fail_unsent_calls(&mut self, error: &ClientError) {
+        let unsent: Vec<CallId> = self.calls.iter().filter(|(_, call)| !call.is_in_flight).map(|(id, _)| *id).collect();
+        for id in unsent {
+            self.finish(id, Err(error.clone()));
         }
     }
 

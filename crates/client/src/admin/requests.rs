@@ -59,6 +59,11 @@ pub struct Outcome {
 }
 
 impl Response {
+    pub(super) fn new<R: AdminRequest>(message: R::Response) -> Self {
+        let api = ApiKey::from_key(R::API_KEY.value()).expect("each request has a known API");
+        Self { api, outcomes: R::outcomes(&message), message: Arc::new(message) }
+    }
+
     /// The decoded response. Panics if the call had another API.
     pub fn into_message<M: Clone + Send + Sync + 'static>(self) -> M {
         Arc::unwrap_or_clone(self.message.downcast().expect("the response belongs to the request"))
@@ -188,7 +193,7 @@ impl AdminRequest for WriteTxnMarkersRequest {
 }
 
 /// An [`AdminRequest`] without its type.
-pub(super) trait AnyRequest: Send + Sync {
+pub(super) trait AnyRequest: Any + Send + Sync {
     fn send(&self, network: &mut Network<Purpose>, now: Instant, to: Target, why: Purpose) -> Result<(), ClientError>;
     fn decode(&self, version: i16, frame: Bytes) -> Result<Response, ClientError>;
     fn is_temporary(&self, code: ErrorCode) -> bool;
@@ -201,9 +206,7 @@ impl<R: AdminRequest> AnyRequest for R {
     }
 
     fn decode(&self, version: i16, frame: Bytes) -> Result<Response, ClientError> {
-        let message: R::Response = decode(version, frame)?;
-        let api = ApiKey::from_key(R::API_KEY.value()).expect("each request has a known API");
-        Ok(Response { api, outcomes: R::outcomes(&message), message: Arc::new(message) })
+        Ok(Response::new::<R>(decode(version, frame)?))
     }
 
     fn is_temporary(&self, code: ErrorCode) -> bool {

@@ -204,7 +204,19 @@ impl Consumer {
         }
     }
 
+    /// Fails a commit that waits for a coordinator which the consumer may not use.
+    pub(super) fn give_up_commit(&mut self, error: &ClientError) {
+        if self.commits.needed && !self.commits.in_flight {
+            self.commits.attempts = MAX_FINAL_ATTEMPTS;
+            self.fail_commit(error.clone());
+        }
+    }
+
     fn fail_commit(&mut self, error: ClientError) {
+        if error.is_denial() {
+            // Otherwise the final commit before a rebalance or a close would be repeated without end.
+            self.commits.attempts = MAX_FINAL_ATTEMPTS;
+        }
         self.commits.explicit.pop_front();
         self.commits.needed = !self.commits.explicit.is_empty();
         self.events.push_back(ConsumerEvent::CommitFailed { error });

@@ -59,7 +59,12 @@ impl Consumer {
                 }
             }
             Ok((code, _)) if !is_retriable(code) => {
-                self.fail("finding the coordinator", ClientError::from_code(code));
+                let error = ClientError::from_code(code);
+                if error.is_denial() {
+                    self.give_up_commit(&error);
+                    self.mark_coordinator_unknown();
+                }
+                self.fail("finding the coordinator", error);
             }
             _ => self.mark_coordinator_unknown(),
         }

@@ -199,6 +199,9 @@ impl Consumer {
                     self.network.refresh_metadata();
                 } else if data.error_code != ErrorCode::UnknownLeaderEpoch.code() {
                     let error = ClientError::from_code(data.error_code);
+                    if error.is_denial() {
+                        *not_before = self.now + self.config.client.retry_backoff.max;
+                    }
                     self.events.push_back(ConsumerEvent::Failed { what: "fetching", error });
                 }
                 return;

@@ -223,8 +223,11 @@ impl Consumer {
         }
     }
 
-    /// Reports an error that the consumer cannot recover from.
+    /// Reports an error that the consumer cannot recover from, unless it is a denial.
     pub(super) fn fail(&mut self, what: &'static str, error: ClientError) {
+        if error.is_denial() {
+            return self.handle_denied_member(what, error);
+        }
         self.membership = Membership::Fatal;
         self.modern = ModernAssignment::default();
         if !self.partitions.is_empty() {

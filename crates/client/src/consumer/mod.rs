@@ -9,12 +9,14 @@
 //!   its leader assigns partitions
 //! - `start_offsets`, `position`, `commits`: where the consumer reads, and the offsets that it commits
 //! - `fetcher`, `fetch_session`, `records`: fetching records
+//! - `denials`: failed logins and missing ACLs
 //! - `modern`: membership with the consumer protocol, and in share groups; `share`: the records of a share group
 
 mod assignor;
 mod commits;
 mod config;
 mod coordinator;
+mod denials;
 mod fetch_session;
 mod fetcher;
 mod group;
@@ -35,6 +37,7 @@ use core::time::Duration;
 use shore_base::{Instant, SmallSort, earlier};
 use shore_wire::error::ErrorCode;
 use shore_wire::frame::MAX_STRING_BYTES;
+use shore_wire::security::sasl::Credentials;
 
 use self::modern::ModernAssignment;
 use self::share::Share;
@@ -132,7 +135,8 @@ pub enum ConsumerEvent {
     NoOffset {
         tp: TopicPartition,
     },
-    /// An operation failed. The consumer retries after an error in a partition's fetch. Most other errors are fatal.
+    /// An operation failed. The consumer retries after an error in a partition's fetch, a failed login and a denial.
+    /// Most other errors are fatal.
     Failed {
         what: &'static str,
         error: ClientError,
@@ -146,6 +150,7 @@ pub struct Consumer {
     network: Network<Purpose>,
     /// The subscribed topics. Empty if the owner assigned partitions.
     topics: Vec<String>,
+    denied_topics: Vec<String>,
     partitions: BTreeMap<TopicPartition, PartitionState>,
     coordinator: Coordinator,
     membership: Membership,
@@ -207,6 +212,7 @@ impl Consumer {
             network: Network::new(config.client.clone(), "consumer network"),
             config,
             topics: Vec::new(),
+            denied_topics: Vec::new(),
             partitions: BTreeMap::new(),
             coordinator: Coordinator::Unknown,
             membership: Membership::Out,
@@ -451,6 +457,11 @@ impl Consumer {
         self.membership.name()
     }
 
+    /// Uses these credentials for all later logins and re-authentications.
+    pub fn set_credentials(&mut self, credentials: Credentials) {
+        self.network.set_credentials(credentials);
+    }
+
     /// The client's cached metadata, which may be stale.
     pub fn cluster(&self) -> &Cluster {
         &self.network.cluster
@@ -459,6 +470,11 @@ impl Consumer {
     /// Lets the owner turn on reports about requests and connections, and take them.
     pub fn reports(&mut self) -> &mut Reports {
         &mut self.network.reports
+    }
+
+    /// While a broker throttles the client because of a quota: the end of the longest throttle.
+    pub fn throttled_until(&self) -> Option<Instant> {
+        self.network.throttled_until()
     }
 
     /// Takes an input from the owner, who must then call [`Self::poll`].
@@ -470,9 +486,11 @@ impl Consumer {
                 NetworkEvent::Disconnected(target) => self.handle_disconnect(target),
                 NetworkEvent::Unlisted(id) => self.handle_disconnect(Target::Coordinator(id)),
                 NetworkEvent::ClusterChanged => {
+                    self.report_denied_topics();
                     self.restart_recreated_topics();
                     self.rejoin_for_new_partitions();
                 }
+                NetworkEvent::AuthenticationFailed(error) => self.handle_failed_login(error),
                 NetworkEvent::Response { purpose, version, frame } => self.handle_response(purpose, version, frame),
                 NetworkEvent::Failed { purpose } => self.handle_lost_request(purpose),
             }

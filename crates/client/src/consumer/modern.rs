@@ -170,7 +170,7 @@ impl Consumer {
     }
 
     /// Gives up all partitions without a commit, and joins with the same member id.
-    fn join_again(&mut self) {
+    pub(super) fn join_again(&mut self) {
         self.generation = -1;
         self.modern = ModernAssignment::default();
         if !self.partitions.is_empty() {

@@ -191,7 +191,8 @@ impl Consumer {
                 self.report_lost_acknowledgement(data.acknowledge_error_code);
                 let Err(error) = self.buffer_acquired(node, from_wire(topic.topic_id), &data) else { continue };
                 self.network.refresh_metadata();
-                self.share.sessions.entry(node).or_default().not_before = self.now + self.network.backoff(1);
+                let backoff = self.network.backoff(if error.is_denial() { u32::MAX } else { 1 });
+                self.share.sessions.entry(node).or_default().not_before = self.now + backoff;
                 if !is_retriable(data.error_code) {
                     self.events.push_back(ConsumerEvent::Failed { what: "fetching", error });
                 }

@@ -73,12 +73,16 @@ impl Consumer {
         let code = once(group_code).chain(codes).find(|code| *code != 0).unwrap_or(0);
         if code != 0 {
             self.offsets_not_before = self.now + self.network.backoff(1);
-            if is_wrong_coordinator(code) {
+            let error = ClientError::from_code(code);
+            if error.is_denial() {
+                self.offsets_not_before = self.now + self.config.client.retry_backoff.max;
+                self.events.push_back(ConsumerEvent::Failed { what: "fetching committed offsets", error });
+            } else if is_wrong_coordinator(code) {
                 self.mark_coordinator_unknown();
             } else if code == ErrorCode::UnknownTopicId.code() {
                 self.network.refresh_metadata();
             } else if !is_retriable(code) && code != ErrorCode::UnstableOffsetCommit.code() {
-                self.fail("fetching committed offsets", ClientError::from_code(code));
+                self.fail("fetching committed offsets", error);
             }
             return;
         }
@@ -176,8 +180,11 @@ impl Consumer {
     }
 
     pub(super) fn handle_list_offsets(&mut self, mut missing: Vec<TopicPartition>, version: i16, frame: Bytes) {
+        let denial = ErrorCode::TopicAuthorizationFailed;
+        let mut is_denied = false;
         if let Ok(response) = decode::<ListOffsetsResponse>(version, frame) {
             for topic in response.topics {
+                is_denied |= topic.partitions.iter().any(|partition| partition.error_code == denial.code());
                 for partition in topic.partitions.iter().filter(|partition| partition.error_code == 0) {
                     let tp = TopicPartition::new(topic.name.as_str(), partition.partition_index);
                     missing.retain(|other| *other != tp);
@@ -189,6 +196,10 @@ impl Consumer {
                     }
                 }
             }
+        }
+        if is_denied {
+            self.events
+                .push_back(ConsumerEvent::Failed { what: "listing offsets", error: ClientError::Broker(denial) });
         }
         if !missing.is_empty() {
             self.network.refresh_metadata();

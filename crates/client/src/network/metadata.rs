@@ -51,6 +51,7 @@ impl<T> Network<T> {
         let is_expired = self.metadata.refresh_at.is_some_and(|due| due <= now);
         if self.metadata.in_flight
             || self.closed
+            || self.is_suspended
             || !(self.metadata.stale || is_expired)
             || self.metadata.not_before > now
         {
@@ -79,7 +80,7 @@ impl<T> Network<T> {
     /// The connected brokers take turns. An isolated leader reports no error to a consumer, and its metadata never
     /// names its successor.
     fn next_metadata_source(&mut self) -> Option<Target> {
-        let ready = self.conns.values().filter(|connection| connection.is_ready()).map(|connection| connection.target);
+        let ready = self.conns.values().filter(|connection| connection.can_send()).map(|connection| connection.target);
         let brokers: Vec<Target> = ready.filter(|target| matches!(target, Target::Broker(_))).collect();
         self.metadata.expirations += 1;
         Some(brokers[self.metadata.expirations.checked_rem(brokers.len())?])

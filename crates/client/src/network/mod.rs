@@ -1,7 +1,9 @@
 //! Connections, API versions and metadata, for all clients. The counterpart of Kafka's `NetworkClient`.
 
+mod login;
 mod metadata;
 mod reports;
+mod throttle;
 mod versions;
 
 use std::collections::{BTreeSet, VecDeque};
@@ -14,11 +16,13 @@ use shore_wire::frame::{
     response_correlation_id,
 };
 use shore_wire::messages::{KafkaRequest, KafkaResponse, ProduceRequest};
+use shore_wire::security::sasl::Authenticator;
 
 use crate::cluster::Cluster;
 use crate::config::{Backoff, ClientConfig};
 use crate::error::ClientError;
 use crate::io::{Input, Output};
+use login::{Session, WaitingLogins};
 use metadata::Metadata;
 pub use reports::{NetworkReport, ReportKind, ReportLevel, Reports, RequestInfo};
 pub(crate) use versions::Features;
@@ -45,6 +49,8 @@ pub(crate) enum NetworkEvent<T> {
     Unlisted(i32),
     /// The metadata or a connection changed. Requests that had to wait may be possible now.
     ClusterChanged,
+    /// A login or a TLS handshake has failed. The network fetches no metadata until [`Network::resume`].
+    AuthenticationFailed(ClientError),
 }
 
 #[derive(Clone)]
@@ -65,6 +71,10 @@ pub(crate) struct Network<T> {
     pub features: Features,
     pub reports: Reports,
     random: Random,
+    authenticator: Option<Authenticator>,
+    waiting_logins: WaitingLogins,
+    /// A login has failed, and the client has had no work since. An idle client must not repeat a wrong password.
+    is_suspended: bool,
     closed: bool,
 }
 
@@ -90,7 +100,12 @@ struct TargetState {
 struct Connection<T> {
     target: Target,
     state: ConnState,
+    session: Session,
+    /// A response to a request other than ApiVersions has arrived.
+    has_served: bool,
+    /// In the order of the responses. Includes the requests that the session holds.
     in_flight: VecDeque<InFlight<T>>,
+    throttled_until: Option<Instant>,
 }
 
 /// Dialling -> Negotiating -> Ready.
@@ -111,6 +126,7 @@ struct InFlight<T> {
 #[derive(Clone)]
 enum RequestKind<T> {
     ApiVersions,
+    Login,
     Metadata,
     Client(T),
 }
@@ -118,7 +134,8 @@ enum RequestKind<T> {
 impl<T> Network<T> {
     pub fn new(config: ClientConfig, stream: &str) -> Self {
         let random = Random::stream(config.seed, stream);
-        Self {
+        let credentials = config.sasl.clone();
+        let mut network = Self {
             config,
             cluster: Cluster::default(),
             conns: SmallMap::new(),
@@ -133,8 +150,15 @@ impl<T> Network<T> {
             features: Features::default(),
             reports: Reports::default(),
             random,
+            authenticator: None,
+            waiting_logins: WaitingLogins::default(),
+            is_suspended: false,
             closed: false,
+        };
+        if let Some(credentials) = credentials {
+            network.set_credentials(credentials);
         }
+        network
     }
 
     /// Whether the last connection to a target failed.
@@ -162,18 +186,20 @@ impl<T> Network<T> {
         };
         self.conns
             .get(&conn)
-            .is_some_and(|connection| connection.is_ready() && (connection.in_flight.len() as u64) < u64::from(limit))
+            .is_some_and(|connection| connection.can_send() && (connection.in_flight.len() as u64) < u64::from(limit))
     }
 
     /// Returns the ready broker with the fewest requests in flight. If there is none, connects to one.
     pub fn any_ready_target(&mut self, now: Instant) -> Option<Target> {
-        let ready = |connection: &&Connection<T>| connection.is_ready();
+        let ready = |connection: &&Connection<T>| connection.can_send();
         let least_loaded = self.conns.values().filter(ready).min_by_key(|connection| connection.in_flight.len());
         if let Some(connection) = least_loaded {
             return Some(connection.target);
         }
-        let dialling = self.conns.values().any(|connection| !connection.is_ready());
-        if !dialling && let Some(target) = self.next_target(now) {
+        // Each open connection is either not ready yet or throttled, so the client only has to wait.
+        if self.conns.is_empty()
+            && let Some(target) = self.next_target(now)
+        {
             self.ensure_ready(now, target);
         }
         None
@@ -224,17 +250,24 @@ impl<T> Network<T> {
         let request = self.begin_request(now, target, M::API_KEY.value(), version);
         self.report(target, ReportKind::Completed { request, size: 0 });
         if let Some(conn) = self.targets.get(&target).and_then(|target_state| target_state.conn) {
-            self.outputs.push_back(ConnOutput::Send(conn, frame));
+            self.write(now, conn, frame);
         }
         Ok(())
     }
 
     pub fn handle(&mut self, now: Instant, input: Input) {
+        self.end_throttles(now);
         match input {
             Input::Connected { conn } => self.handle_connected(now, conn),
             Input::Response { conn, frame } => self.handle_response(now, conn, frame),
-            Input::Closed { conn } => self.handle_closed(now, conn),
-            Input::Wake => {}
+            Input::Closed { conn } => {
+                self.suspect_security_protocol(conn);
+                self.handle_closed(now, conn);
+            }
+            Input::Refused { conn, reason } => {
+                self.fail_authentication(now, conn, ClientError::Authentication { code: None, message: reason });
+            }
+            Input::Wake => self.continue_logins(now),
         }
         self.handle_timeouts(now);
         self.fetch_metadata_if_needed(now);
@@ -250,7 +283,7 @@ impl<T> Network<T> {
             return Some(Output::Event(event));
         }
         Some(match self.outputs.pop_front()? {
-            ConnOutput::Dial(conn, host, port) => Output::Dial { conn, host, port },
+            ConnOutput::Dial(conn, host, port) => Output::Dial { conn, host, port, tls: self.config.tls.clone() },
             ConnOutput::Send(conn, frame) => Output::Send { conn, frame },
             ConnOutput::Disconnect(conn) => Output::Disconnect { conn },
         })
@@ -262,6 +295,7 @@ impl<T> Network<T> {
             if let ConnState::Dialling { until } = connection.state {
                 next = earlier(next, Some((until, "connection timeout")));
             }
+            next = earlier(next, connection.throttled_until.map(|until| (until, "end of a throttle")));
             for sent in &connection.in_flight {
                 next = earlier(next, Some((sent.deadline, "request timeout")));
             }
@@ -270,11 +304,11 @@ impl<T> Network<T> {
             next = earlier(next, Some((target.not_before, "reconnect")));
         }
         let metadata = match &self.metadata {
-            metadata if metadata.in_flight || self.closed => None,
+            metadata if metadata.in_flight || self.closed || self.is_suspended => None,
             metadata if metadata.stale => {
                 self.next_connect_time().map(|due| (due.max(metadata.not_before), "fetch metadata"))
             }
-            metadata => metadata.refresh_at.map(|due| (due, "metadata.max.age.ms")),
+            metadata => metadata.refresh_at.map(|due| (due.max(self.first_unthrottled_time()), "metadata.max.age.ms")),
         };
         earlier(next, metadata)
     }
@@ -300,7 +334,7 @@ impl<T> Network<T> {
     /// When a request can be sent to any broker. `None` while that depends on a connection that is being opened.
     fn next_connect_time(&self) -> Option<Instant> {
         if self.conns.values().any(Connection::is_ready) {
-            return Some(Instant::ZERO);
+            return Some(self.first_unthrottled_time());
         }
         if !self.conns.is_empty() {
             return None;
@@ -326,9 +360,10 @@ impl<T> Network<T> {
     ) {
         let request = self.begin_request(now, target, M::API_KEY.value(), version);
         let conn = self.targets.get(&target).and_then(|target_state| target_state.conn).expect("the target is ready");
+        self.write(now, conn, frame);
         let connection = self.conns.get_mut(&conn).expect("a target has a connection");
-        connection.in_flight.push_back(InFlight { request, deadline: now + timeout, purpose });
-        self.outputs.push_back(ConnOutput::Send(conn, frame));
+        let deadline = connection.throttled_until.map_or(now, |until| until.max(now)) + timeout;
+        connection.in_flight.push_back(InFlight { request, deadline, purpose });
     }
 
     /// Consumes the correlation id with which a request was encoded.
@@ -359,7 +394,11 @@ impl<T> Network<T> {
         let conn = ConnId(self.next_conn);
         self.next_conn += 1;
         let state = ConnState::Dialling { until: now + self.config.connection_setup_timeout };
-        self.conns.insert(conn, Connection { target, state, in_flight: VecDeque::new() });
+        let session = Session::Open { renew_at: None };
+        self.conns.insert(
+            conn,
+            Connection { target, state, session, has_served: false, in_flight: VecDeque::new(), throttled_until: None },
+        );
         self.targets.entry(target).or_default().conn = Some(conn);
         self.outputs.push_back(ConnOutput::Dial(conn, host, port));
     }
@@ -386,7 +425,8 @@ impl<T> Network<T> {
         let Some(connection) = self.conns.get_mut(&conn) else { return };
         connection.state = ConnState::Negotiating;
         let target = connection.target;
-        if let Some(target_state) = self.targets.get_mut(&target) {
+        // With SASL, the backoff keeps growing until a login succeeds.
+        if let Some(target_state) = self.targets.get_mut(&target).filter(|_| self.authenticator.is_none()) {
             target_state.failures = 0;
         }
         self.negotiate_versions(now, target);
@@ -402,12 +442,19 @@ impl<T> Network<T> {
             return;
         }
         let Some(sent) = connection.in_flight.pop_front() else { return };
+        if !matches!(sent.purpose, RequestKind::ApiVersions) {
+            connection.has_served = true;
+            self.reports.hint = None;
+        }
+        connection.apply_throttle(now, sent.request, &frame);
         self.report(target, ReportKind::Completed { request: sent.request, size: frame.len() as u32 });
         match sent.purpose {
             RequestKind::Client(purpose) => {
                 self.events.push_back(NetworkEvent::Response { purpose, version: sent.request.version, frame });
             }
             RequestKind::ApiVersions => self.handle_versions(now, conn, target, sent.request.version, frame),
+            RequestKind::Login if self.needs_credentials(sent.request) => self.ask_for_credentials(conn, target, frame),
+            RequestKind::Login => self.handle_login_response(now, conn, frame),
             RequestKind::Metadata => self.handle_metadata(now, conn, sent.request.version, frame),
         }
     }
@@ -444,7 +491,7 @@ impl<T> Network<T> {
         if let Some(target_state) = self.targets.get_mut(&connection.target) {
             *target_state = TargetState { conn: None, failures, not_before: now + backoff, needed: false };
         }
-        if !connection.is_ready() && self.is_blocked_by(connection.target) {
+        if !connection.is_ready() && !self.is_suspended && self.is_blocked_by(connection.target) {
             self.report(connection.target, ReportKind::Unreachable);
         }
         for sent in connection.in_flight {
@@ -457,7 +504,7 @@ impl<T> Network<T> {
                     self.metadata.in_flight = false;
                     self.retry_metadata(now);
                 }
-                RequestKind::ApiVersions => {}
+                RequestKind::ApiVersions | RequestKind::Login => {}
             }
         }
         // The broker may have left the cluster.
@@ -477,7 +524,7 @@ impl<T> Network<T> {
 
 impl<T> Connection<T> {
     fn is_ready(&self) -> bool {
-        matches!(self.state, ConnState::Ready { .. })
+        matches!(self.state, ConnState::Ready { .. }) && !matches!(self.session, Session::Opening(_))
     }
 }
 

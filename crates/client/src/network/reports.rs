@@ -10,6 +10,8 @@ use super::{Network, Target};
 pub struct Reports {
     /// The owner can change it at any time.
     pub level: ReportLevel,
+    /// A likely reason why no broker serves the client, for the owner to add to a timeout. It is set at every level.
+    pub hint: Option<&'static str>,
     collected: Vec<NetworkReport>,
     /// The last reported size of each queue.
     queue_sizes: SmallMap<Target, u32>,
@@ -50,6 +52,8 @@ pub enum ReportKind {
     Unreachable,
     /// This many batches wait because too many requests are in flight.
     QueueSize(u32),
+    /// See [`ClientConfig::asks_for_credentials`](crate::ClientConfig::asks_for_credentials).
+    NeedsCredentials,
 }
 
 /// The header fields of a request, and when it was sent.
@@ -71,6 +75,7 @@ impl Reports {
 impl<T> Network<T> {
     pub(super) fn report(&mut self, target: Target, kind: ReportKind) {
         let level = match kind {
+            ReportKind::NeedsCredentials => ReportLevel::Nothing,
             ReportKind::TimedOut(_) | ReportKind::Unreachable => ReportLevel::Failures,
             ReportKind::Completed { request, .. } if request.api_key == ApiKey::Heartbeat.key() => {
                 ReportLevel::Heartbeats

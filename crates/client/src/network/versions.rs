@@ -106,7 +106,9 @@ impl<T> Network<T> {
             self.close_connection(now, conn);
             return;
         }
-        // Requests may be waiting for this connection.
-        self.events.push_back(NetworkEvent::ClusterChanged);
+        if !self.begin_login(now, conn) {
+            // Requests may be waiting for this connection.
+            self.events.push_back(NetworkEvent::ClusterChanged);
+        }
     }
 }

@@ -2,9 +2,11 @@
 
 use bytes::Bytes;
 use shore_base::Instant;
+use shore_wire::error::ErrorCode;
 use shore_wire::messages::{InitProducerIdRequest, InitProducerIdResponse};
 
 use super::{Producer, Purpose};
+use crate::error::ClientError;
 use crate::network::decode;
 
 /// The state of the producer id: None -> Requested -> Known. Goes back to None when all epochs are used.
@@ -86,6 +88,10 @@ impl Producer {
                 let producer_id = response.producer_id;
                 let epoch = response.producer_epoch;
                 self.identity = ProducerIdentity::Known { producer_id, epoch };
+            }
+            Ok(response) if response.error_code == ErrorCode::ClusterAuthorizationFailed.code() => {
+                self.give_up(Some(&ClientError::from_code(response.error_code)));
+                self.retry_producer_id();
             }
             _ => self.retry_producer_id(),
         }

@@ -23,6 +23,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use bytes::Bytes;
 use core::fmt;
 use shore_base::{Instant, Random, earlier};
+use shore_wire::security::sasl::Credentials;
 
 pub use config::{Acks, ProducerConfig, SendOptions};
 pub use partitioner::key_hash;
@@ -362,6 +363,11 @@ impl Producer {
         self.buffered
     }
 
+    /// Uses these credentials for all later logins and re-authentications.
+    pub fn set_credentials(&mut self, credentials: Credentials) {
+        self.network.set_credentials(credentials);
+    }
+
     /// The client's cached metadata, which may be stale.
     pub fn cluster(&self) -> &Cluster {
         &self.network.cluster
@@ -370,6 +376,11 @@ impl Producer {
     /// The reports about requests and connections, which the owner can enable and drain.
     pub fn reports(&mut self) -> &mut Reports {
         &mut self.network.reports
+    }
+
+    /// While a broker throttles the client because of a quota: the end of the longest throttle.
+    pub fn throttled_until(&self) -> Option<Instant> {
+        self.network.throttled_until()
     }
 
     /// The producer id and epoch, once the broker has assigned them.
@@ -388,6 +399,10 @@ impl Producer {
                     if let Some(transactions) = &mut self.transactions {
                         transactions.forget_coordinator(id);
                     }
+                }
+                NetworkEvent::AuthenticationFailed(error) => {
+                    self.fail_waiting_steps(&error);
+                    self.give_up(Some(&error));
                 }
                 NetworkEvent::ClusterChanged => self.add_waiting_records(),
                 NetworkEvent::Response { purpose: Purpose::InitProducerId, version, frame } => {
@@ -422,7 +437,10 @@ impl Producer {
 
     /// Does all work that is due.
     fn pump(&mut self) {
-        self.expire();
+        self.give_up(None);
+        if self.unfinished > 0 || self.transactions.as_ref().is_some_and(|transactions| transactions.call.is_some()) {
+            self.network.resume();
+        }
         self.resolve_sequences();
         self.network.fetch_metadata_if_needed(self.now);
         let must_wait = self.pump_transactions();

@@ -233,13 +233,14 @@ impl Producer {
     }
 
     /// Fails batches after `delivery.timeout.ms`, and records without metadata after `max.block.ms` or a permanent
-    /// error.
-    pub(super) fn expire(&mut self) {
+    /// error. `denial` means that the producer may not send at all, which fails everything that is not in flight.
+    pub(super) fn give_up(&mut self, denial: Option<&ClientError>) {
         let now = self.now;
         let mut without_metadata: Vec<(TopicPartition, Batch, ClientError)> = Vec::new();
-        let mut expired: Vec<(TopicPartition, Batch)> = Vec::new();
+        let mut expired: Vec<(TopicPartition, Batch, ClientError)> = Vec::new();
         for (topic, queue) in &mut self.topics {
-            let refusal = self.network.cluster.permanent_error(topic);
+            let refusal = self.network.cluster.permanent_error(topic).or_else(|| denial.cloned());
+            let denial = denial.or(refusal.as_ref().filter(|error| error.is_denial()));
             let is_due = |(deadline, _): &mut (Instant, _)| *deadline <= now || refusal.is_some();
             while let Some((_, queued)) = queue.waiting.pop_front_if(is_due) {
                 let error = refusal.clone().unwrap_or(ClientError::Timeout("metadata of the topic"));
@@ -247,10 +248,13 @@ impl Producer {
                 without_metadata.push((tp, Batch::new(BatchId(0), now, queued), error));
             }
             for (partition, queue) in (0..).zip(&mut queue.partitions) {
-                let is_expired = |batch: &mut Batch| batch.created + self.config.delivery_timeout <= now;
+                let is_expired = |batch: &mut Batch| {
+                    batch.created + self.config.delivery_timeout <= now || (denial.is_some() && !batch.in_flight)
+                };
                 while let Some(batch) = queue.batches.pop_front_if(is_expired) {
                     queue.mark_unresolved(&batch);
-                    expired.push((TopicPartition::new(topic.clone(), partition), batch));
+                    let error = denial.cloned().unwrap_or(ClientError::DELIVERY_TIMEOUT);
+                    expired.push((TopicPartition::new(topic.clone(), partition), batch, error));
                 }
             }
         }
@@ -258,8 +262,8 @@ impl Producer {
             self.handle_failed_send(&error);
             self.finish(&tp, batch, Err(error));
         }
-        for (tp, batch) in expired {
-            self.fail(&tp, batch, ClientError::DELIVERY_TIMEOUT, false);
+        for (tp, batch, error) in expired {
+            self.fail(&tp, batch, error, false);
         }
     }
 

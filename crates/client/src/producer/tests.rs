@@ -9,6 +9,7 @@ use shore_wire::api::ApiKey;
 use shore_wire::batch::BatchView;
 use shore_wire::error::ErrorCode;
 use shore_wire::frame::{Frame, decode_request, decode_request_head, encode_response};
+use shore_wire::message;
 use shore_wire::messages::add_partitions_to_txn_response::{
     AddPartitionsToTxnPartitionResult, AddPartitionsToTxnTopicResult,
 };
@@ -22,6 +23,8 @@ use shore_wire::messages::txn_offset_commit_response::{
     TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
 };
 use shore_wire::messages::*;
+use shore_wire::security::Password;
+use shore_wire::security::sasl::Mechanism;
 
 use super::*;
 use crate::consumer::GroupMetadata;
@@ -101,6 +104,25 @@ impl Fixture {
         }
     }
 
+    /// Takes the errors of the failed records.
+    fn failures(&mut self) -> Vec<ClientError> {
+        let error = |event| if let ProducerEvent::Failed { error, .. } = event { Some(error) } else { None };
+        self.events.drain(..).filter_map(error).collect()
+    }
+
+    /// Takes the requests that the producer has written, without responding to them.
+    fn written(&mut self) -> Vec<(ConnId, Frame)> {
+        let outputs = core::iter::from_fn(|| self.producer.poll());
+        outputs
+            .filter_map(|output| if let Output::Send { conn, frame } = output { Some((conn, frame)) } else { None })
+            .collect()
+    }
+
+    fn set_password(&mut self, password: &str) {
+        let password = Password::new(password);
+        self.producer.set_credentials(Credentials { mechanism: Mechanism::Plain, username: "alice".into(), password });
+    }
+
     fn expect_result(&mut self, call: TransactionCall, expected: Result<(), ClientError>) {
         let event = self.events.iter().position(|event| matches!(event, ProducerEvent::Transaction { .. }));
         let event = event.map(|index| self.events.remove(index));
@@ -120,6 +142,20 @@ impl Fixture {
         let response = match api {
             ApiKey::ApiVersions => encode_response(id, version, &self.api_versions()),
             ApiKey::Metadata => encode_response(id, version, &metadata(code)),
+            ApiKey::SaslHandshake => {
+                encode_response(id, version, &message!(SaslHandshakeResponse { error_code: code }))
+            }
+            ApiKey::SaslAuthenticate => {
+                let request = decode_request::<SaslAuthenticateRequest>(body, version).expect("our own request");
+                let response = match request.auth_bytes.ends_with(b"\0right") {
+                    true => message!(SaslAuthenticateResponse { session_lifetime_ms: 100_000 }),
+                    false => message!(SaslAuthenticateResponse {
+                        error_code: ErrorCode::SaslAuthenticationFailed.code(),
+                        error_message: Some("wrong".into()),
+                    }),
+                };
+                encode_response(id, version, &response)
+            }
             ApiKey::FindCoordinator => {
                 let mut response = FindCoordinatorResponse::default();
                 let mut coordinator = Coordinator::default();
@@ -529,4 +565,87 @@ fn a_batch_with_a_lost_response_keeps_its_sequence_number_when_another_partition
     fixture.settle();
     // The batch may already be in the log. With a new epoch it would be duplicated.
     assert_eq!(fixture.sequences, [(1, 0, 0), (1, 0, 1), (0, 0, 0), (1, 0, 1), (1, 1, 0)]);
+}
+
+fn wrong_password() -> ClientError {
+    ClientError::Authentication { code: Some(ErrorCode::SaslAuthenticationFailed.code()), message: "wrong".into() }
+}
+
+#[test]
+fn a_failed_login_fails_the_records_and_is_repeated_only_for_new_ones() {
+    let mut fixture = Fixture::new(2, ProducerConfig::default());
+    fixture.set_password("wrong");
+    fixture.send(0);
+    fixture.settle();
+    assert_eq!(fixture.failures(), [wrong_password()]);
+    assert_eq!(fixture.requests, ["SaslHandshake 1", "SaslAuthenticate 1"]);
+    assert_eq!(fixture.producer.next_wake(), None);
+    fixture.set_password("right");
+    fixture.send(0);
+    fixture.settle();
+    assert!(matches!(fixture.events[..], [ProducerEvent::Delivered { .. }]), "{:?}", fixture.events);
+}
+
+#[test]
+fn a_failed_tls_handshake_fails_the_records() {
+    let mut fixture = Fixture::new(2, ProducerConfig::default());
+    fixture.send(0);
+    let Some(Output::Dial { conn, .. }) = fixture.producer.poll() else { panic!("the producer connects") };
+    fixture.producer.handle(fixture.now, Input::Refused { conn, reason: "unknown issuer".into() });
+    fixture.settle();
+    assert_eq!(fixture.failures(), [ClientError::Authentication { code: None, message: "unknown issuer".into() }]);
+}
+
+#[test]
+fn transactions_can_be_initialized_again_after_a_failed_login() {
+    let config = ProducerConfig { transactional_id: Some("bank".into()), ..ProducerConfig::default() };
+    let mut fixture = Fixture::new(2, config);
+    for (password, result) in [("wrong", Err(wrong_password())), ("right", Ok(()))] {
+        fixture.set_password(password);
+        fixture.producer.init_transactions(fixture.now).expect("the producer is uninitialized");
+        fixture.settle();
+        fixture.expect_result(TransactionCall::Init, result);
+    }
+}
+
+#[test]
+fn a_re_authentication_holds_new_requests_and_delivers_earlier_responses() {
+    let mut fixture = Fixture::new(2, ProducerConfig { linger: Duration::ZERO, ..ProducerConfig::default() });
+    fixture.set_password("right");
+    fixture.send(0);
+    fixture.settle();
+    fixture.requests.clear();
+    fixture.events.clear();
+    let mut written = Vec::new();
+    // The session lasts 100 seconds.
+    for (seconds, count) in [(84, 1), (96, 2), (97, 2)] {
+        fixture.now = Instant::from_millis(seconds * 1_000);
+        fixture.send(0);
+        written.extend(fixture.written());
+        assert_eq!(written.len(), count, "after {seconds} s");
+    }
+    for (conn, frame) in written {
+        fixture.respond(conn, &frame);
+    }
+    fixture.settle();
+    assert_eq!(fixture.requests, ["Produce 13", "SaslHandshake 1", "SaslAuthenticate 1", "Produce 13", "Produce 13"]);
+    assert_eq!(fixture.events.iter().filter(|event| matches!(event, ProducerEvent::Delivered { .. })).count(), 3);
+}
+
+#[test]
+fn a_denial_fails_the_records_at_once_and_later_ones_are_delivered() {
+    for (api, code) in [
+        (ApiKey::Metadata, ErrorCode::TopicAuthorizationFailed),
+        (ApiKey::InitProducerId, ErrorCode::ClusterAuthorizationFailed),
+        (ApiKey::Produce, ErrorCode::TopicAuthorizationFailed),
+    ] {
+        let mut fixture = Fixture::new(2, ProducerConfig::default());
+        fixture.fail_next(api, code);
+        fixture.send(0);
+        fixture.settle();
+        assert_eq!(fixture.failures(), [ClientError::Broker(code)], "{api:?}");
+        fixture.send(0);
+        fixture.settle();
+        assert!(matches!(fixture.events[..], [ProducerEvent::Delivered { .. }]), "{api:?}: {:?}", fixture.events);
+    }
 }

@@ -4,6 +4,7 @@
 //! the expected input.
 
 use core::fmt;
+use core::ops::Range;
 use std::collections::BTreeMap;
 
 use shore_base::Collect;
@@ -196,6 +197,8 @@ pub struct Line {
     text: String,
     /// The error for the first string that is too long.
     length_error: Option<ActionError>,
+    /// Where the value of the field `password` is in the text.
+    password: Option<Range<usize>>,
 }
 
 /// Far below the protocol's limit, because names become parts of other strings, such as member ids.
@@ -203,7 +206,7 @@ const MAX_NAME_BYTES: usize = 1_000;
 
 impl Line {
     pub fn new(verb: &str) -> Self {
-        Self { text: verb.to_owned(), length_error: None }
+        Self { text: verb.to_owned(), length_error: None, password: None }
     }
 
     pub fn field(mut self, name: &str, value: &impl Field) -> Self {
@@ -212,6 +215,14 @@ impl Line {
     }
 
     pub fn finish(self) -> String {
+        self.text
+    }
+
+    /// The text for a log or an error.
+    pub fn finish_without_password(mut self) -> String {
+        if let Some(password) = self.password {
+            self.text.replace_range(password, "[hidden]");
+        }
         self.text
     }
 
@@ -237,7 +248,11 @@ impl Line {
         self.text.push(' ');
         self.push_string(name, name.contains('='));
         self.text.push('=');
+        let start = self.text.len();
         self.push_string(&value, value.is_empty());
+        if name == "password" {
+            self.password = Some(start..self.text.len());
+        }
     }
 
     fn limit_length(&mut self, what: &str, bytes: usize, limit: usize) {

@@ -8,6 +8,9 @@ use shore_base::NodeId;
 use shore_client::{Acknowledgement, Acks, Assignor, GroupProtocol, Isolation, OffsetReset};
 use shore_wire::api::ApiKey;
 use shore_wire::compress::Codec;
+use shore_wire::security::acl::{Operation, ResourceType};
+use shore_wire::security::sasl::Mechanism;
+use shore_wire::security::{Password, SecurityProtocol};
 
 use super::link::LinkEnd;
 use super::syntax::{FieldInfo, Fields, Line, ParseActionError};
@@ -228,6 +231,35 @@ names! {
     Acknowledgement: Acknowledgement::ALL, |acknowledgement| format!("{acknowledgement:?}").to_lowercase();
     Isolation: [Isolation::ReadUncommitted, Isolation::ReadCommitted], Self::clone;
     OffsetReset: [OffsetReset::Earliest, OffsetReset::Latest, OffsetReset::None], Self::clone;
+}
+
+/// Implements [`Value`] for types that have Kafka's names. Parsing ignores case, and accepts `-` for `_`.
+macro_rules! kafka_names {
+    ($($type:ty),*) => {
+        $(impl Value for $type {
+            fn parse(text: &str) -> Result<Self, ValueError> {
+                let normalize = |name: &str| name.to_ascii_uppercase().replace('-', "_");
+                let found = Self::ALL.iter().copied().find(|value| normalize(value.name()) == normalize(text));
+                let list_names = || Self::ALL.iter().map(|value| value.name()).collect::<Vec<_>>().join(", ");
+                found.ok_or_else(|| format!("\"{text}\" is not one of {}", list_names()).into())
+            }
+
+            fn text(&self) -> String {
+                self.name().to_owned()
+            }
+        })*
+    };
+}
+kafka_names!(Mechanism, Operation, ResourceType, SecurityProtocol);
+
+impl Value for Password {
+    fn parse(text: &str) -> Result<Self, ValueError> {
+        Ok(Self::new(text))
+    }
+
+    fn text(&self) -> String {
+        self.expose().to_owned()
+    }
 }
 
 impl Value for bool {

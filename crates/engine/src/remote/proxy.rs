@@ -12,7 +12,7 @@ use super::{
 use crate::action::ActionError;
 use crate::actor::{ActorId, Body};
 use crate::event::EventKind;
-use crate::links::Endpoint;
+use crate::links::{Endpoint, Transport};
 use crate::world::{Engine, Sender};
 
 /// Limits for one program, and for each of its clients. They keep the stage small enough to draw.
@@ -204,7 +204,7 @@ impl Engine {
                 if actor.conns.len() >= MAX_CONNECTIONS || actor.conns.contains_key(&ConnId(conn).into()) {
                     return Err(MALFORMED.into());
                 }
-                self.dial(endpoint, ConnId(conn).into(), &host, port);
+                self.dial(endpoint, ConnId(conn).into(), &host, port, Transport::Matching);
             }
             Report::Send { conn, frame } => {
                 if frame.starts_with(&ApiKey::JoinGroup.key().to_be_bytes()) {
@@ -288,7 +288,7 @@ impl Proxy {
         let arrival = match input {
             Input::Connected { conn } => Arrival::Connected { conn: conn.0 },
             Input::Response { conn, frame } => Arrival::Response { conn: conn.0, frame },
-            Input::Closed { conn } => Arrival::Closed { conn: conn.0 },
+            Input::Closed { conn } | Input::Refused { conn, .. } => Arrival::Closed { conn: conn.0 },
             Input::Wake => return None,
         };
         Some(EventKind::Arrived { program: self.program, client: self.client, arrival })

@@ -159,7 +159,7 @@ impl Uplink {
 
     pub fn report_output(&mut self, id: ActorId, output: Output<ActorEvent>) {
         let report = match output {
-            Output::Dial { conn, host, port } => {
+            Output::Dial { conn, host, port, .. } => {
                 self.connections.insert((id, conn));
                 Report::Dial { conn: conn.0, host, port }
             }

@@ -13,7 +13,7 @@ use crate::actor::{Actor, ActorId, Body, Process};
 use crate::catalogue::AnyAction;
 use crate::client_card::ClientCard;
 use crate::event::EventKind;
-use crate::links::{Endpoint, LocalId};
+use crate::links::{Endpoint, LocalId, Transport};
 use crate::program::{ProgramApp, ProgramEvent};
 use crate::queue::WakeTarget;
 
@@ -33,6 +33,15 @@ impl Engine {
     /// Starts an application that has no files yet.
     pub fn add_app(&mut self, name: &str, app: impl Application) -> ActorId {
         self.add_actor(name.to_owned(), Body::of_app(Box::new(app), LocalFiles::default(), None))
+    }
+
+    /// Like [`Self::add_app`], for an application that acts for the host's user. It needs no login and no ACLs.
+    pub fn add_host_app(&mut self, name: &str, app: impl Application) -> ActorId {
+        let mut body = Body::of_app(Box::new(app), LocalFiles::default(), None);
+        if let Body::App(running) = &mut body {
+            running.acts_for_host = true;
+        }
+        self.add_actor(name.to_owned(), body)
     }
 
     /// Starts an application with the files that the last one with this name has left.
@@ -232,9 +241,13 @@ impl Engine {
         }
         let client_actor = actor.running().and_then(|running| running.client_actors.get(&client));
         let id = client_actor.copied().unwrap_or(owner);
+        let acts_for_host = actor.running().is_some_and(|running| running.acts_for_host);
         let endpoint = Endpoint::Actor(id);
         match output {
-            Dial { conn, host, port } => self.dial(endpoint, LocalId { conn, client }, &host, port),
+            Dial { conn, host, port, tls } => {
+                let transport = if acts_for_host { Transport::Host } else { Transport::of_client(tls.as_deref()) };
+                self.dial(endpoint, LocalId { conn, client }, &host, port, transport);
+            }
             Send { conn, frame } => self.send_request(endpoint, LocalId { conn, client }, frame.body()),
             Disconnect { conn } => self.disconnect_client(endpoint, LocalId { conn, client }),
             Event(event) => {

@@ -1,15 +1,19 @@
 //! What a world gives to its applications.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use shore_app::{Application, Clock, Context, Environment, Host, LogDirectories};
 use shore_base::{NodeId, Random, SmallMap, Uuid};
-use shore_broker::node_directory;
-use shore_client::ClientConfig;
+use shore_broker::{issued_credentials, node_directory};
+use shore_client::{ClientConfig, TlsConfig};
 use shore_log::storage::ReadRange;
 use shore_wire::api::ApiKey;
+use shore_wire::security::SecurityProtocol;
 
 use super::Engine;
-use crate::actor::ActorId;
+use crate::action::ActionError;
+use crate::actor::{Actor, ActorId, Body};
 use crate::node::NodeSlot;
 use crate::remote::Uplink;
 
@@ -20,26 +24,47 @@ impl Engine {
     /// Calls the application of an actor, if it has one. [`Engine::drive_actor`] carries out the outputs.
     pub(super) fn with_context(&mut self, id: ActorId, call: impl FnOnce(&mut dyn Application, &mut Context<'_>)) {
         let AppHost { clock, seed, tracks_records, .. } = self.app_host();
-        // `app_host` borrows the whole world. This host leaves `actors` free for the mutable borrow below.
+        let Some(Actor { name, body: Body::App(running), .. }) = self.actors.get_mut(id) else { return };
+        // `app_host` borrows the whole world. This host leaves the application free for the mutable borrow below.
         let host = AppHost {
             clock,
             seed,
             tracks_records,
+            user: Some(name),
             nodes: &self.nodes,
             version_limits: &self.version_limits,
             uplink: self.uplink.as_ref(),
         };
-        if let Some(running) = self.actors.running_mut(id) {
-            call(
-                &mut *running.app,
-                &mut Context { clock, files: &mut running.files, external: &mut self.external, host: &host },
-            );
-        }
+        let mut context = Context { clock, files: &mut running.files, external: &mut self.external, host: &host };
+        call(&mut *running.app, &mut context);
     }
 
     /// The view of the cluster that applications get.
     pub fn host(&self) -> impl Host {
         self.app_host()
+    }
+
+    /// The config of a client that logs in as `user`, at a listener with this name or at the first one.
+    pub fn client_config_as(
+        &self,
+        name: &str,
+        user: &str,
+        listener: Option<&str>,
+        protocol: Option<SecurityProtocol>,
+    ) -> Result<ClientConfig, ActionError> {
+        let mut index = 0;
+        if let Some(wanted) = listener {
+            let listeners = self.listeners();
+            let names: Vec<&str> = listeners.iter().map(|listener| &*listener.name).collect();
+            let found = names.iter().position(|name| name.eq_ignore_ascii_case(wanted));
+            index = found.ok_or_else(|| format!("there is no listener {wanted}; use {}", names.join(" or ")))?;
+        }
+        Ok(self.app_host().client_config_as(name, user, index, protocol))
+    }
+
+    /// The config of a client that needs no login, because it is added with [`Self::add_host_app`].
+    pub fn host_client_config(&self, name: &str) -> ClientConfig {
+        self.app_host().anonymous_client_config(name)
     }
 
     /// Limits the versions of an API for the clients with this name that are added later.
@@ -56,6 +81,7 @@ impl Engine {
             clock: self.clock(),
             seed: self.seed,
             tracks_records: self.observer.is_some() || self.uplink.is_some(),
+            user: None,
             nodes: &self.nodes,
             version_limits: &self.version_limits,
             uplink: self.uplink.as_ref(),
@@ -67,14 +93,51 @@ pub(crate) struct AppHost<'a> {
     clock: Clock,
     seed: u64,
     tracks_records: bool,
+    /// The name of the running application. All its clients log in as this user, whatever their client ids are.
+    user: Option<&'a str>,
     nodes: &'a SmallMap<NodeId, NodeSlot>,
     version_limits: &'a VersionLimits,
     uplink: Option<&'a Uplink>,
 }
 
 impl AppHost<'_> {
+    /// The config of a client that logs in as its application, at the first listener.
     pub fn client_config(&self, name: &str) -> ClientConfig {
+        self.client_config_as(name, self.user.unwrap_or(name), 0, None)
+    }
+
+    /// The config of a client that has what a listener needs, or what `protocol` needs: an issued password, and a
+    /// certificate for `CN=USER`.
+    fn client_config_as(
+        &self,
+        name: &str,
+        user: &str,
+        listener: usize,
+        protocol: Option<SecurityProtocol>,
+    ) -> ClientConfig {
+        let mut config = self.anonymous_client_config(name);
+        let brokers = || self.nodes.values().filter(|slot| slot.is_broker()).map(|slot| &slot.config);
+        let Some(broker) = brokers().next() else { return config };
+        if listener > 0 {
+            let listeners = brokers().filter_map(|broker| broker.listeners().into_iter().nth(listener));
+            config.bootstrap = listeners.map(|listener| (listener.advertised_host, listener.advertised_port)).collect();
+        }
+        let protocol = protocol.unwrap_or_else(|| broker.listeners()[listener].protocol);
+        if protocol.has_tls() {
+            config.tls = Some(Arc::new(TlsConfig { subject: Some(format!("CN={user}")), ..TlsConfig::default() }));
+        }
+        if protocol.has_sasl() {
+            config.sasl = Some(issued_credentials(broker.secret, user));
+        }
+        config
+    }
+
+    /// The config of a client without TLS and SASL.
+    pub fn anonymous_client_config(&self, name: &str) -> ClientConfig {
+        let secret = self.nodes.values().next().map(|slot| slot.config.secret).unwrap_or_default();
         ClientConfig {
+            // The time keeps a restarted client from repeating its nonces and salts.
+            secret: secret.derive(&format!("client {name} at {}", self.clock.now.as_micros())),
             bootstrap: self.bootstrap_servers(),
             client_id: name.to_owned(),
             seed: Random::stream(self.seed, &format!("client {name}")).next_u64(),

@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use shore_app::ActorEvent;
 use shore_base::{ConnId, NodeId};
-use shore_broker::Role;
+use shore_broker::ListenerId;
 use shore_wire::frame::Frame;
 
 use super::{Engine, WorldOutput};
 use crate::event::{Direction, EventKind};
-use crate::links::{Client, Endpoint, LocalId};
+use crate::links::{Client, Endpoint, LocalId, Transport};
 use crate::queue::Pending;
 
 /// A connection event, as the client sees it.
@@ -31,10 +31,13 @@ impl Engine {
     }
 
     /// Connects a client to the node that listens at an address.
-    pub(crate) fn dial(&mut self, endpoint: Endpoint, local_id: LocalId, host: &str, port: u16) {
+    pub(crate) fn dial(&mut self, endpoint: Endpoint, local_id: LocalId, host: &str, port: u16, transport: Transport) {
         let listener = self.find_listener(endpoint, host, port);
+        let mismatch = listener.and_then(|(node, listener)| transport.mismatch(self.nodes[&node].protocol(listener)));
+        let listener = listener.filter(|_| mismatch.is_none());
         if let (Endpoint::Actor(actor), None) = (endpoint, listener) {
-            let event = ActorEvent::Problem(format!("cannot connect to {host}:{port}"));
+            let reason = mismatch.map(|reason| format!(": {reason}")).unwrap_or_default();
+            let event = ActorEvent::Problem(format!("cannot connect to {host}:{port}{reason}"));
             self.recorder.add(self.now, || EventKind::Actor { actor, event });
         }
         if let (Endpoint::Node(node), None, Some(peers)) = (endpoint, listener, &mut self.peers) {
@@ -47,23 +50,24 @@ impl Engine {
             return;
         }
         // Connecting to an unknown address fails like a refused connection.
-        let listener = listener.unwrap_or((NodeId(-1), Role::Broker));
-        let conn =
-            self.links.open(listener, Client::Inside { endpoint, local_id, link_owner: self.link_owner(endpoint) });
+        let listener = listener.unwrap_or((NodeId(-1), ListenerId::FIRST));
+        let conn = self
+            .links
+            .open(listener, Client::Inside { endpoint, local_id, link_owner: self.link_owner(endpoint), transport });
         if let Some(conns) = self.conns_of(endpoint) {
             conns.insert(local_id, conn);
         }
         self.send_over(conn, Direction::ToNode, Pending::Dialled { conn });
     }
 
-    fn find_listener(&self, from: Endpoint, host: &str, port: u16) -> Option<(NodeId, Role)> {
+    fn find_listener(&self, from: Endpoint, host: &str, port: u16) -> Option<(NodeId, ListenerId)> {
         let listener = self.nodes.iter().find_map(|(&node, slot)| Some((node, slot.listener(host, port)?)));
         if listener.is_some() || !matches!(from, Endpoint::Node(_)) {
             return listener;
         }
         // As in a Docker network, nodes resolve names that clients do not.
         let address = Some((host.to_owned(), port));
-        self.nodes.iter().find(|(_, slot)| slot.advertised == address).map(|(&node, _)| (node, Role::Broker))
+        self.nodes.iter().find(|(_, slot)| slot.advertised == address).map(|(&node, _)| (node, ListenerId::FIRST))
     }
 
     pub(crate) fn send_request(&mut self, endpoint: Endpoint, local_id: LocalId, frame: Bytes) {
@@ -134,7 +138,7 @@ impl Engine {
         let Some(connection) = self.links.get(conn).filter(|connection| !connection.is_client_closed) else { return };
         let (endpoint, LocalId { conn, client }) = match connection.client {
             Client::Inside { endpoint, local_id, .. } => (endpoint, local_id),
-            Client::Host | Client::External { .. } => (Endpoint::External, conn.into()),
+            Client::Host | Client::External(_) => (Endpoint::External, conn.into()),
         };
         match endpoint {
             Endpoint::External => self.outputs.push_back(match event {

@@ -2,13 +2,14 @@
 
 use bytes::Bytes;
 use shore_base::{ConnId, NodeId};
-use shore_broker::{Input, Role};
+use shore_broker::{Input, ListenerId, Origin, Peer};
 use shore_wire::frame::Frame;
 
+use super::security::address_of_actor;
 use super::{Engine, WorldOutput};
 use crate::actor::ActorId;
 use crate::event::{Direction, EventKind};
-use crate::links::{Client, Connection, Endpoint};
+use crate::links::{Client, Connection, Endpoint, Transport};
 use crate::node::NodeSlot;
 use crate::queue::Pending;
 use crate::trace::EntryKind;
@@ -16,16 +17,16 @@ use crate::trace::EntryKind;
 impl Engine {
     /// Opens a connection to a broker for the host's own requests. Link faults do not affect it.
     pub fn connect(&mut self, node: NodeId) -> ConnId {
-        self.open_from_outside((node, Role::Broker), Client::Host)
+        self.open_from_outside((node, ListenerId::FIRST), Client::Host)
     }
 
-    /// Opens a connection for an outside client. DescribeGroups returns `address` as the client's host.
-    pub fn connect_client(&mut self, listener: (NodeId, Role), address: &str) -> ConnId {
-        self.open_from_outside(listener, Client::External { address: address.to_owned() })
+    /// Opens a connection for an outside client. If the listener has TLS, the host has completed the handshake.
+    pub fn connect_client(&mut self, listener: (NodeId, ListenerId), peer: Peer) -> ConnId {
+        self.open_from_outside(listener, Client::External(peer))
     }
 
-    fn open_from_outside(&mut self, (node, role): (NodeId, Role), client: Client) -> ConnId {
-        let conn = self.links.open((node, role), client);
+    fn open_from_outside(&mut self, (node, listener): (NodeId, ListenerId), client: Client) -> ConnId {
+        let conn = self.links.open((node, listener), client);
         if self.is_down(node) {
             self.close_node_side(conn, format!("node {node} is down"));
         } else {
@@ -113,23 +114,29 @@ impl Engine {
     fn accept_connection(&mut self, conn: ConnId) {
         let Some(connection) = self.links.get(conn) else { return };
         let node = connection.node;
-        let role = connection.role;
-        let client_host = match &connection.client {
-            Client::External { address } => address.clone(),
-            Client::Inside { endpoint: Endpoint::Actor(actor), .. } => {
-                format!("10.0.{}.{}", actor.0 / 250, actor.0 % 250 + 1)
+        let listener = connection.listener;
+        let peer = match &connection.client {
+            Client::External(peer) => peer.clone(),
+            Client::Inside { endpoint: Endpoint::Actor(actor), transport, .. } => {
+                let certificate = match transport {
+                    Transport::Tls(subject) => subject.clone(),
+                    Transport::Plaintext | Transport::Matching | Transport::Host => None,
+                };
+                let origin = if matches!(transport, Transport::Host) { Origin::Host } else { Origin::World };
+                Peer { host: address_of_actor(*actor), certificate, origin }
             }
             Client::Inside { endpoint: Endpoint::Node(node), .. } => {
-                format!("10.1.{}.{}", node.0 / 250, node.0 % 250 + 1)
+                Peer::of_node(format!("10.1.{}.{}", node.0 / 250, node.0 % 250 + 1))
             }
-            _ => "127.0.0.1".to_owned(),
+            Client::Inside { endpoint: Endpoint::External, .. } => Peer::outside("127.0.0.1"),
+            Client::Host => Peer { origin: Origin::Host, ..Peer::outside("127.0.0.1") },
         };
         let from = match connection.client {
             Client::Inside { endpoint: Endpoint::Node(from), .. } => Some(from),
             _ => None,
         };
         self.recorder.add(self.now, || EventKind::Connected { conn, node, from });
-        self.drive_node(node, Input::Connected { conn, role, client_host });
+        self.drive_node(node, Input::Connected { conn, listener, peer });
     }
 
     /// Delivers a request that has crossed its link, unless the connection has closed meanwhile.

@@ -10,9 +10,10 @@ mod logs;
 mod nodes;
 mod processes;
 mod programs;
+mod security;
 mod shutdown;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
 use shore_app::HttpResponse;
@@ -39,6 +40,8 @@ use crate::rules::Rules;
 use crate::trace::{EntryKind, Trace};
 pub use app_log::ApplicationFailure;
 use http::Http;
+pub use security::ClientConnection;
+use shore_wire::security::acl::{Acl, smallest_set};
 use shutdown::Shutdown;
 
 pub(crate) use http::Sender;
@@ -61,6 +64,8 @@ pub struct Engine {
     /// `None` if actions cannot change the speed.
     pub(crate) speed: Option<Speed>,
     pub(crate) nodes: SmallMap<NodeId, NodeSlot>,
+    /// Static configs of all nodes.
+    shared_configs: BTreeMap<String, String>,
     pub(crate) links: Links,
     /// Set if this world has only clients, whose cluster runs in another world.
     pub(crate) uplink: Option<Uplink>,
@@ -82,6 +87,8 @@ pub struct Engine {
     last_application_step: u64,
     failures: VecDeque<ApplicationFailure>,
     pub(crate) outputs: VecDeque<WorldOutput>,
+    /// The ACLs that requests have needed. `None` without an audit.
+    needed_acls: Option<BTreeSet<Acl>>,
     pub(crate) recorder: EventRecorder,
     pub(crate) observer: Option<Box<dyn Observer>>,
     pub(crate) trace: Trace,
@@ -138,6 +145,7 @@ impl Engine {
             shutdown: None,
             speed: None,
             nodes: SmallMap::new(),
+            shared_configs: BTreeMap::new(),
             links: Links::new(seed),
             uplink: None,
             peers: None,
@@ -155,6 +163,7 @@ impl Engine {
             failures: VecDeque::new(),
             outputs: VecDeque::new(),
             recorder: EventRecorder::default(),
+            needed_acls: None,
             observer: None,
             trace: Trace::new(seed),
             crashes: Random::stream(seed, "crashes"),
@@ -162,7 +171,8 @@ impl Engine {
     }
 
     /// Adds a node and starts it.
-    pub fn boot(&mut self, config: NodeConfig, disk: Disk) {
+    pub fn boot(&mut self, mut config: NodeConfig, disk: Disk) {
+        config.static_configs.extend(self.shared_configs.clone());
         let node = config.node_id;
         assert!(!self.nodes.contains_key(&node), "node {node} exists already");
         self.nodes.insert(node, NodeSlot::new(config, disk));
@@ -283,6 +293,20 @@ impl Engine {
         for node in self.nodes.values_mut().filter_map(NodeSlot::node_mut) {
             node.observe(true);
         }
+    }
+
+    /// Starts to collect the ACLs for [`Self::needed_acls`], or starts again. It works with and without an authorizer.
+    pub fn audit_access(&mut self) {
+        self.needed_acls = Some(BTreeSet::new());
+        for node in self.nodes.values_mut().filter_map(NodeSlot::node_mut) {
+            node.audit_access(true);
+        }
+    }
+
+    /// The fewest ACLs that allow what requests have tried since [`Self::audit_access`], sorted by principal. Filters of
+    /// listings, the host and the nodes need none.
+    pub fn needed_acls(&self) -> Vec<Acl> {
+        self.needed_acls.as_ref().map(smallest_set).unwrap_or_default()
     }
 
     /// Takes the events since the last call. Empty without a subscription.

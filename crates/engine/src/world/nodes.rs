@@ -1,14 +1,14 @@
 //! Nodes: starting, stopping and killing them, and carrying out their outputs.
 
 use shore_base::{NodeId, Uuid};
-use shore_broker::{Input, Node, Output};
+use shore_broker::{Input, MAX_NEEDED_ACLS, Node, Output};
 use shore_log::storage::{StoreCall, StoreOp, StoreReply};
 
 use super::{Engine, WorldOutput};
 use crate::action::NodeAction;
 use crate::disk::{Completion, Submission};
 use crate::event::EventKind;
-use crate::links::Endpoint;
+use crate::links::{Endpoint, Transport};
 use crate::node::{Lifecycle, NodeSlot};
 use crate::queue::{Pending, WakeTarget};
 use crate::trace::EntryKind;
@@ -19,6 +19,9 @@ impl Engine {
         let Some(slot) = self.nodes.get_mut(&node) else { return };
         slot.is_restarting = false;
         let started = slot.start(self.now, self.wall, is_observed);
+        if let Some(started) = slot.node_mut() {
+            started.audit_access(self.needed_acls.is_some());
+        }
         self.trace.record(self.now, EntryKind::NodeUp, &[node.0 as u64], &[]);
         self.recorder.add(self.now, || EventKind::NodeStarted { node });
         match started {
@@ -101,12 +104,19 @@ impl Engine {
             match output {
                 Output::Respond { conn, frame } => self.send_response(conn, frame),
                 Output::Close { conn, reason } => self.close_node_side(conn, reason),
-                Output::Dial { conn, host, port } => self.dial(Endpoint::Node(node), conn.into(), &host, port),
+                Output::Dial { conn, host, port } => {
+                    self.dial(Endpoint::Node(node), conn.into(), &host, port, Transport::Matching)
+                }
                 Output::Send { conn, frame } => self.send_request(Endpoint::Node(node), conn.into(), frame),
                 Output::Disconnect { conn } => self.disconnect_client(Endpoint::Node(node), conn.into()),
                 Output::Store(call) => self.submit_store_call(node, call),
                 Output::Event(event) => {
                     self.recorder.add(self.now, || EventKind::Node { node, event });
+                }
+                Output::AclNeeded(acl) => {
+                    if let Some(needed) = self.needed_acls.as_mut().filter(|needed| needed.len() < MAX_NEEDED_ACLS) {
+                        needed.insert(acl);
+                    }
                 }
                 Output::Log(line) => {
                     self.recorder.add(self.now, || EventKind::Log { node, line: line.clone() });

@@ -15,15 +15,16 @@ impl Engine {
     /// Adds a client for a program. [`WorldOutput::Program`] delivers its events. After [`Self::stop_actor`] or
     /// [`Self::remove_actor`], the last one is [`crate::ProgramEvent::Closed`].
     pub fn open_client(&mut self, client_id: &str, open: impl FnOnce(ClientConfig) -> AnyClient) -> ActorId {
-        let client = open(self.client_config(client_id));
+        let client = open(self.app_host().anonymous_client_config(client_id));
         let id = self.actors.next_id();
         self.actors.link_owners.entry(client_id.to_owned()).or_insert(id);
         self.add_app(client_id, ProgramApp::new(client, false))
     }
 
-    /// Adds an admin client for the host's own requests. Link faults and a paused clock do not affect it.
+    /// Adds an admin client for the host's own requests. Link faults, a paused clock and ACLs do not affect it.
     pub fn open_direct_admin(&mut self) -> ActorId {
-        let config = ClientConfig { allow_auto_create_topics: false, ..self.client_config(HOST_CLIENT_ID) };
+        let defaults = self.host_client_config(HOST_CLIENT_ID);
+        let config = ClientConfig { allow_auto_create_topics: false, ..defaults };
         let app = ProgramApp::new(AnyClient::Admin(Box::new(Admin::new(config))), true);
         self.add_app(HOST_CLIENT_ID, app)
     }
@@ -31,7 +32,7 @@ impl Engine {
     pub(super) fn handle_direct_output(&mut self, id: ActorId, output: Output<ActorEvent>) {
         let world_conn = |world: &Self, local_id: ConnId| world.actors.get(id)?.conns.get(&local_id.into()).copied();
         match output {
-            Output::Dial { conn: local_id, host, port } => {
+            Output::Dial { conn: local_id, host, port, .. } => {
                 let node = self.nodes.iter().find(|(_, slot)| slot.listener(&host, port).is_some());
                 let conn = self.connect(node.map_or(NodeId(-1), |(node, _)| *node));
                 self.actors.direct_conns.insert(conn, (id, local_id));

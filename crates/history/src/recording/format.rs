@@ -204,5 +204,6 @@ fn load_node(node: StoredNode) -> Result<NodeConfig, RecordingError> {
         cache_bytes: node.cache_bytes,
         memory_ceiling_bytes: node.memory_ceiling_bytes,
         seed: node.seed,
+        secret: Default::default(),
     })
 }

@@ -16,7 +16,7 @@ use crate::timeline::{Input, Position, Timeline, Watcher};
 use shore_sim::{Action, Disk, DiskModel, Event, ScriptLine, StartError, World};
 
 /// Increases whenever the same inputs give a different run. A test with the hash of a fixed run enforces that.
-pub const VERSION: u32 = 7;
+pub const VERSION: u32 = 8;
 
 /// A run that can be replayed.
 #[derive(Clone, Debug)]
@@ -51,7 +51,9 @@ impl Setup {
         world.allow_speed_changes();
         world.set_wall(self.wall);
         for node in &self.nodes {
-            world.boot(node.clone(), empty_disk(self.disk_capacity));
+            let mut node = node.clone();
+            shore_sim::configure_node(&mut node, self.script.iter().map(|line| &line.action));
+            world.boot(node, empty_disk(self.disk_capacity));
         }
         world.start(&self.script, on_events)?;
         Ok(world)
@@ -63,6 +65,11 @@ impl Recording {
     pub fn new<W: Watcher>(setup: Setup, timeline: &Timeline<W>) -> Self {
         let inputs = timeline.inputs().iter().cloned().collect();
         Self { version: VERSION, setup, inputs, end: timeline.end(), shown: timeline.position() }
+    }
+
+    /// All inputs after the setup, oldest first.
+    pub fn inputs(&self) -> impl Iterator<Item = &Input> {
+        self.inputs.iter().map(|(_, input)| input)
     }
 
     /// Records a run in which each action has followed everything else that was due at its time. It opens at `shown`.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
+use shore_broker::{NODE_USER, issued_credentials};
 use shore_client::calls::{self, ConfigResource, NewTopic};
 use shore_client::{Admin, AnyCall, Call, CallOptions, Isolation, Route};
 use shore_sim::AnyClient;
@@ -11,6 +12,7 @@ use shore_wire::messages::alter_configs_request::{AlterConfigsResource, Alterabl
 use shore_wire::messages::create_acls_request::AclCreation;
 use shore_wire::messages::delete_acls_request::DeleteAclsFilter;
 use shore_wire::messages::*;
+use shore_wire::security::Secret;
 use tsify::{Ts, Tsify};
 use wasm_bindgen::prelude::*;
 
@@ -30,7 +32,16 @@ impl Cluster {
     /// An admin client for the package's own API. It ignores link faults, and works while the cluster is paused.
     #[wasm_bindgen(js_name = openDirectAdmin)]
     pub fn open_direct_admin(&self) -> Result<u32, String> {
-        self.with_world(|world| world.open_direct_admin().0)
+        self.with_host(|host| {
+            let id = host.world().open_direct_admin();
+            // The program of a sealed cluster has no direct connections, so this client logs in as the nodes do.
+            let sealed = host.sealed().map(|sealed| sealed.world().listeners());
+            if sealed.is_some_and(|listeners| listeners[0].protocol.has_sasl()) {
+                let credentials = issued_credentials(Secret::default(), NODE_USER);
+                host.world().use_client(id, |client, _| client.set_credentials(credentials));
+            }
+            id.0
+        })
     }
 
     /// Returns the call id. `timeout` is the broker-side timeout, and retriable errors are retried for `retry_for`.

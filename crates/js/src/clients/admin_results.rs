@@ -23,6 +23,7 @@ pub fn convert_response(response: Response) -> Result<AdminCallResult, ClientErr
         ApiKey::Fetch | ApiKey::DescribeProducers | ApiKey::ListTransactions | ApiKey::DescribeShareGroupOffsets => {
             true
         }
+        ApiKey::DescribeAcls => true,
         ApiKey::ConsumerGroupDescribe | ApiKey::ShareGroupDescribe => code != ErrorCode::GroupIdNotFound.code(),
         _ => false,
     };
@@ -51,6 +52,8 @@ pub fn convert_response(response: Response) -> Result<AdminCallResult, ClientErr
             AdminCallResult::TransactionalIds(convert_transactional_ids(response.into_message()))
         }
         ApiKey::DescribeTransactions => AdminCallResult::Transactions(convert_transactions(response.into_message())),
+        ApiKey::DescribeAcls => AdminCallResult::Acls(convert_acls(response.into_message())),
+        ApiKey::DeleteAcls => AdminCallResult::DeletedAcls(convert_deleted_acls(response.into_message())),
         _ => AdminCallResult::Outcomes(response.outcomes.into_iter().map(convert_outcome).collect()),
     })
 }
@@ -75,6 +78,29 @@ pub enum AdminCallResult {
     Producers(Vec<ProducerState>),
     TransactionalIds(Vec<String>),
     Transactions(Vec<TransactionState>),
+    /// Those of one resource are adjacent.
+    Acls(Vec<FoundAcl>),
+    /// One entry for each filter.
+    DeletedAcls(Vec<DeletedAcls>),
+}
+
+#[derive(Serialize, Tsify)]
+#[serde(rename_all = "camelCase")]
+pub struct FoundAcl {
+    resource_type: i8,
+    resource_name: String,
+    resource_pattern_type: i8,
+    principal: String,
+    host: String,
+    operation: i8,
+    permission_type: i8,
+}
+
+#[derive(Serialize, Tsify)]
+#[tsify(missing_as_null)]
+pub struct DeletedAcls {
+    acls: Vec<FoundAcl>,
+    error: Option<Failure>,
 }
 
 /// `js/src/types.ts` has the public, documented form of this type and the next one.
@@ -464,6 +490,44 @@ fn convert_transactions(response: DescribeTransactionsResponse) -> Vec<Transacti
             .collect(),
     });
     transactions.collect()
+}
+
+fn convert_acls(response: DescribeAclsResponse) -> Vec<FoundAcl> {
+    let mut acls = Vec::new();
+    for resource in &response.resources {
+        acls.extend(resource.acls.iter().map(|acl| FoundAcl {
+            resource_type: resource.resource_type,
+            resource_name: resource.resource_name.to_string(),
+            resource_pattern_type: resource.pattern_type,
+            principal: acl.principal.to_string(),
+            host: acl.host.to_string(),
+            operation: acl.operation,
+            permission_type: acl.permission_type,
+        }));
+    }
+    acls
+}
+
+fn convert_deleted_acls(response: DeleteAclsResponse) -> Vec<DeletedAcls> {
+    let mut results = Vec::new();
+    for result in &response.filter_results {
+        let mut error = Failure::from_code(result.error_code, result.error_message.as_ref());
+        let mut acls = Vec::new();
+        for acl in &result.matching_acls {
+            error = error.or_else(|| Failure::from_code(acl.error_code, acl.error_message.as_ref()));
+            acls.push(FoundAcl {
+                resource_type: acl.resource_type,
+                resource_name: acl.resource_name.to_string(),
+                resource_pattern_type: acl.pattern_type,
+                principal: acl.principal.to_string(),
+                host: acl.host.to_string(),
+                operation: acl.operation,
+                permission_type: acl.permission_type,
+            });
+        }
+        results.push(DeletedAcls { acls, error });
+    }
+    results
 }
 
 fn convert_outcome(Outcome { name, partition, code, message }: Outcome) -> CallOutcome {

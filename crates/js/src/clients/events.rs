@@ -36,6 +36,8 @@ pub struct Completion {
 #[tsify(missing_as_null)]
 pub enum Notification {
     HasRecords,
+    /// A login waits for `provideToken`.
+    NeedsToken,
     NeedsProtocols,
     NeedsAssignment {
         generation: i32,
@@ -182,6 +184,7 @@ impl Notification {
             ReportKind::TimedOut(request) => Self::RequestTimedOut { request: describe(request) },
             ReportKind::QueueSize(size) => Self::QueueSize { broker, size },
             ReportKind::Unreachable => Self::Unreachable { broker },
+            ReportKind::NeedsCredentials => Self::NeedsToken,
         }
     }
 }
@@ -215,10 +218,12 @@ impl Failure {
 impl From<ClientError> for Failure {
     fn from(error: ClientError) -> Self {
         let code = error.code();
+        // The broker's own message says why a login has failed.
+        let is_login = matches!(error, ClientError::Authentication { .. });
         Self {
             code: code.map(ErrorCode::code),
             name: code.map(ErrorCode::name),
-            message: code.map_or_else(|| error.to_string(), |code| code.message().to_owned()),
+            message: code.filter(|_| !is_login).map_or_else(|| error.to_string(), |code| code.message().to_owned()),
             is_retriable: code.map_or(matches!(error, ClientError::Timeout(_)), ErrorCode::is_retriable),
         }
     }

@@ -19,6 +19,7 @@ use wasm_bindgen::prelude::*;
 
 pub use self::events::ClientEvent;
 use crate::cluster::Cluster;
+use crate::security::Login;
 use crate::values::from_js;
 
 /// For finding leaders and coordinators. It is short because a new topic or group is ready almost immediately.
@@ -68,7 +69,7 @@ impl Cluster {
     }
 
     /// Returns `None` if the client is closed.
-    fn with_client<T>(&self, id: u32, call: impl FnOnce(&mut AnyClient, Clock) -> Option<T>) -> Option<T> {
+    pub(crate) fn with_client<T>(&self, id: u32, call: impl FnOnce(&mut AnyClient, Clock) -> Option<T>) -> Option<T> {
         self.with_world(|world| world.use_client(ActorId(id), call)).ok()??
     }
 }
@@ -82,10 +83,16 @@ pub struct ClientOptions {
     request_timeout: u32,
     metadata_max_age: u32,
     allow_auto_topic_creation: bool,
+    #[tsify(optional)]
+    login: Option<Login>,
 }
 
 impl ClientOptions {
     fn apply(&self, config: ClientConfig) -> ClientConfig {
+        let config = match &self.login {
+            Some(login) => login.apply(config),
+            None => config,
+        };
         ClientConfig {
             connection_setup_timeout: duration(self.connection_timeout),
             request_timeout: duration(self.request_timeout),

@@ -10,7 +10,7 @@ use shore_sim::{
     Action, AdminAction, ClientAction, ClientSpec, ClockAction, ConnectAction, ScriptLine, TerminalAction,
 };
 
-use super::change::{Change, Setting, Settings, changes_between, partition_count};
+use super::change::{Change, Setting, Settings, acl_of, changes_between, partition_count};
 
 /// The time for clients to stop, or for new replicas to catch up.
 const PHASE_TIME: Duration = Duration::from_secs(1);
@@ -135,6 +135,8 @@ fn action_for(Change { setting, from, to }: Change) -> Option<Action> {
             let target = format!("--group {} --topic {topic}:{partition}", quote(&group));
             command("kafka-consumer-groups", &format!("--reset-offsets {target} --to-offset {} --execute", to?))
         }
+        Setting::Acl { action } if to.is_some() => Action::add_acl(&acl_of(&action)?),
+        Setting::Acl { action } => Action::remove_acl(&acl_of(&action)?),
         Setting::Connector { .. } | Setting::Client { .. } => return None,
     })
 }

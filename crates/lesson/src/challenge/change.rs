@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use shore_base::{Collect, SmallMap};
 use shore_sim::Action;
+use shore_wire::security::acl::{Acl, PatternType, Permission};
 
 /// A setting whose value differs from the start state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -59,6 +60,10 @@ pub enum Setting {
     /// The value is the action that creates the connector.
     Connector {
         name: String,
+    },
+    /// `action` is the `add-acl` for one operation. The value is empty.
+    Acl {
+        action: String,
     },
 }
 
@@ -135,6 +140,7 @@ impl Change {
             Setting::Offset { group, topic, partition } => format!("Offset of `{group}` in `{topic}-{partition}`"),
             Setting::Connector { name } => format!("Connector `{name}`"),
             Setting::Client { name } => format!("Client `{name}`"),
+            Setting::Acl { action } => acl_of(action).as_ref().map(acl_title).unwrap_or_default(),
         }
     }
 
@@ -159,14 +165,27 @@ impl Change {
         let done = |what: &str| vec![Difference { lead: String::new(), value: what.to_owned() }];
         match (&self.setting, &self.from, &self.to) {
             (Setting::Client { .. } | Setting::Connector { .. }, Some(from), Some(to)) => client_differences(from, to),
-            (Setting::Client { .. } | Setting::Connector { .. }, None, _) => done("added"),
-            (Setting::Client { .. } | Setting::Connector { .. }, _, None) => done("removed"),
+            (Setting::Client { .. } | Setting::Connector { .. } | Setting::Acl { .. }, None, _) => done("added"),
+            (Setting::Client { .. } | Setting::Connector { .. } | Setting::Acl { .. }, _, None) => done("removed"),
             (Setting::DeletedOffsets { .. }, ..) | (Setting::Topic { .. } | Setting::Replicas { .. }, _, None) => {
                 done("deleted")
             }
             (_, from, to) => vec![Difference::new("", from.as_ref(), to.as_ref())],
         }
     }
+}
+
+/// The ACL of a [`Setting::Acl`].
+pub(super) fn acl_of(action: &str) -> Option<Acl> {
+    let Ok(Action::Security(action)) = action.parse() else { return None };
+    action.acls().ok()?.pop()
+}
+
+fn acl_title(acl: &Acl) -> String {
+    let verb = if acl.permission == Permission::Deny { "Deny" } else { "Allow" };
+    let kind = acl.resource_type.name().to_ascii_lowercase().replace('_', " ");
+    let prefix = if acl.pattern_type == PatternType::Prefixed { "prefix " } else { "" };
+    format!("{verb} `{}` {} on {kind} {prefix}`{}`", acl.principal, acl.operation.tool_name(), acl.resource_name)
 }
 
 pub(crate) fn client_differences(from: &str, to: &str) -> Vec<Difference> {

@@ -14,7 +14,7 @@ use shore_history::timeline::{Input, Timeline, Watcher};
 use shore_sim::snapshot::ActorState;
 use shore_sim::{
     Acks, Action, ActorEvent, ClientAction, ClientSpec, ConnectAction, ConsumerSpec, Event, EventKind, NodeAction,
-    ProducerSpec, RestartAction, ScriptLine, World,
+    ProducerSpec, RestartAction, ScriptLine, World, configure_node,
 };
 use shore_streams::topology::is_internal_topic;
 use shore_tools::shell::LineKind;
@@ -30,7 +30,7 @@ use crate::lesson::FIXED_WALL_TIME;
 #[derive(Clone, Default)]
 pub struct Workbench {
     start: Rc<Settings>,
-    /// The topics and group configs in the newest metadata so far, and the end offset of that metadata. They outlast a
+    /// The topics, group configs and ACLs in the newest metadata so far, and the end offset of that metadata. They outlast a
     /// kill of all brokers.
     topics: Rc<Settings>,
     metadata_end: i64,
@@ -81,6 +81,9 @@ impl Challenge {
         mut on_events: impl FnMut(&World, &[Event]),
     ) -> Result<Prepared, ChallengeError> {
         let mut setup = self.text.header.empty_setup(SEED, FIXED_WALL_TIME);
+        for node in &mut setup.nodes {
+            configure_node(node, self.start.iter().map(|line| &line.action));
+        }
         let mut world = setup.start(&mut on_events).map_err(String::from)?;
         let ready_at = world.now();
         let mut run_script = |world: &mut World, script: &[ScriptLine]| {
@@ -208,6 +211,7 @@ impl Workbench {
             (ClientSpec::Streams(new), None) if apply::applications(&self.start).contains(&new.application_id) => {
                 Ok(())
             }
+            (ClientSpec::Processor(_), None) if apply::clients(&self.start).any(|old| old == *client) => Ok(()),
             (ClientSpec::Worker(_), None) if self.has_workers() => Ok(()),
             (_, None) => Err(format!("{FIXED_LOAD}, so only consumers can be added")),
         }
@@ -337,6 +341,9 @@ impl Watcher for Workbench {
         let newer = views.filter(|(_, view)| view.is_ready && view.metadata_end > self.metadata_end);
         let Some((node, view)) = newer.max_by_key(|(_, view)| view.metadata_end) else { return };
         let mut settings = Settings::new();
+        for acl in node.acls() {
+            settings.insert(Setting::Acl { action: Action::add_acl(&acl).to_string() }, String::new());
+        }
         self.recreated_topics.clear();
         // An application creates its internal topics in each test.
         let is_of_application = |topic| self.applications.iter().any(|id| is_internal_topic(topic, id));

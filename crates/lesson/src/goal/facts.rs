@@ -1,7 +1,7 @@
 //! The facts that goals can compare, and that the text of a lesson can contain as figures.
 
 use bytes::Bytes;
-use shore_base::Collect;
+use shore_base::{Collect, SmallMap};
 use shore_broker::group::StateName;
 use shore_broker::share::{RecordState, SharePartitionView, Span};
 use shore_broker::view::LogView;
@@ -13,7 +13,7 @@ use shore_tools::shell::LineKind;
 use shore_wire::error::ErrorCode;
 
 use super::state::{Record, matches};
-use super::{ClusterState, Query, Value, connect, delivery, schemas, streams};
+use super::{ClusterState, Query, Value, connect, delivery, schemas, security, streams};
 
 /// Something that can be measured, such as the number of records in a topic.
 pub struct Fact {
@@ -672,10 +672,70 @@ pub const FACTS: &[Fact] = &[
         argument: Argument::Client,
         options: &[],
         doc: "`errors(c)`: how many errors a client has reported, apart from failed sends and commits",
-        evaluate: |cluster, query| {
-            let selected = cluster.history.errors.iter().filter(|(client, _)| matches(&query.argument, client));
-            Value::count(selected.map(|(_, count)| count).sum::<u64>())
-        },
+        evaluate: |cluster, query| sum_of_matches(&cluster.history.errors, query),
+    },
+    Fact {
+        name: "listener",
+        argument: Argument::Client,
+        options: &[],
+        doc: "`listener(c)`: the name of the listener to which a client is connected, or `none`",
+        evaluate: security::listener,
+    },
+    Fact {
+        name: "failed_logins",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`failed_logins()`: how many logins have failed",
+        evaluate: |cluster, _| Value::count(cluster.history.failed_logins),
+    },
+    Fact {
+        name: "credentials",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`credentials(u)`: how many SCRAM credentials a user has",
+        evaluate: security::credentials,
+    },
+    Fact {
+        name: "acls",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`acls(u)`: how many ACLs name a user",
+        evaluate: security::acls,
+    },
+    Fact {
+        name: "allowed",
+        argument: Argument::Other,
+        options: &["operation", "topic", "group"],
+        doc: "`allowed(u, operation=READ, topic=t)`: 1 if a user may do that, otherwise 0. Also takes `group`",
+        evaluate: security::allowed,
+    },
+    Fact {
+        name: "denials",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`denials(u)`: how often a user was denied something",
+        evaluate: |cluster, query| sum_of_matches(&cluster.history.denials, query),
+    },
+    Fact {
+        name: "surplus",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`surplus(u)`: how many permissions a user has that its requests have not needed",
+        evaluate: security::surplus,
+    },
+    Fact {
+        name: "quota",
+        argument: Argument::Client,
+        options: &[],
+        doc: "`quota(c)`: the `producer_byte_rate` for a client id, or 0",
+        evaluate: security::quota,
+    },
+    Fact {
+        name: "throttles",
+        argument: Argument::Client,
+        options: &[],
+        doc: "`throttles(c)`: how many responses have throttled a client",
+        evaluate: |cluster, query| sum_of_matches(&cluster.history.throttles, query),
     },
     Fact {
         name: "bytes",
@@ -1059,4 +1119,10 @@ impl std::fmt::Debug for Fact {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(self.name)
     }
+}
+
+/// The sum of the counts whose names match the argument.
+fn sum_of_matches(counts: &SmallMap<String, u64>, query: &Query) -> Value {
+    let selected = counts.iter().filter(|(name, _)| matches(&query.argument, name));
+    Value::count(selected.map(|(_, count)| count).sum::<u64>())
 }

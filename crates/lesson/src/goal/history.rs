@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 use shore_base::{ConnId, Duration, SmallMap};
+use shore_broker::event::Event as NodeEvent;
 use shore_sim::{Action, ActorEvent, ActorId, ClientAction, Event, EventKind, StreamsSpec, TerminalAction};
 use shore_wire::api::ApiKey;
 use shore_wire::frame::{decode_request_head, decode_response, response_correlation_id};
@@ -31,6 +32,11 @@ pub(crate) struct History {
     pub revocations: SmallMap<String, u64>,
     /// The number of problems that each client has reported.
     pub errors: SmallMap<String, u64>,
+    pub failed_logins: u64,
+    /// The number of denied checks, by user.
+    pub denials: SmallMap<String, u64>,
+    /// The number of throttled responses, by client id.
+    pub throttles: SmallMap<String, u64>,
     /// Whether each test of the editor has passed when it last ran.
     pub test_results: SmallMap<String, bool>,
     /// How long the last finished task has taken.
@@ -58,6 +64,13 @@ impl History {
                 if let Some(name) = self.names.get(actor) {
                     *self.errors.entry(name.clone()).or_default() += 1;
                 }
+            }
+            EventKind::Node { event: NodeEvent::LoginFailed { .. }, .. } => self.failed_logins += 1,
+            EventKind::Node { event: NodeEvent::AccessDenied { principal, .. }, .. } => {
+                *self.denials.entry(principal.name().to_owned()).or_default() += 1;
+            }
+            EventKind::Node { event: NodeEvent::Throttled { client_id, .. }, .. } => {
+                *self.throttles.entry(client_id.clone()).or_default() += 1;
             }
             EventKind::RequestSent { conn, frame } => {
                 if let Ok((head, _)) = decode_request_head(frame)

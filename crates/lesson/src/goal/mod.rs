@@ -13,6 +13,7 @@ mod facts;
 mod history;
 mod parse;
 mod schemas;
+mod security;
 mod state;
 mod streams;
 

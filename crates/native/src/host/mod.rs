@@ -1,6 +1,8 @@
 //! Runs nodes and their sockets on one thread. Each iteration of the event loop reads requests, runs the nodes,
 //! executes their store calls, and sends responses.
 
+mod handshakes;
+
 use std::collections::HashMap;
 use std::io::ErrorKind;
 use std::net::SocketAddr;
@@ -11,7 +13,7 @@ use std::time::{Duration, Instant};
 use mio::net::TcpListener;
 use mio::{Events, Interest, Poll, Token, Waker};
 use shore_base::{ConnId, NodeId, SmallMap};
-use shore_broker::Role;
+use shore_broker::ListenerId;
 use shore_client::calls::{self, NewTopic};
 use shore_client::{AnyClient, CallOptions, ClientError, Response};
 use shore_log::storage::StoreReply;
@@ -19,20 +21,28 @@ use shore_sim::pace::Budget;
 use shore_sim::{Action, LinkAction, ProgramEvent, Ticket, World, WorldOutput};
 use shore_wire::error::ErrorCode;
 use shore_wire::frame::Frame;
+use shore_wire::security::Password;
 
+use self::handshakes::Accepted;
 use crate::actions::Actions;
 use crate::application_files::ApplicationFiles;
-use crate::buffers::Buffers;
+use crate::buffers::{Buffers, MIN_BUFFER_SIZE};
 use crate::clock::{self, Clock};
 use crate::connection::{BufferedBytes, Connection, FIRST_REQUEST_TIMEOUT};
 use crate::http::Http;
 use crate::log_line;
 use crate::peer::Peer;
+use crate::security::Security;
 use crate::store::Store;
+use crate::stream::Stream;
 
 const WAKER: Token = Token(usize::MAX);
 /// The token of the first listener. The token of a connection is its id.
-const FIRST_LISTENER: usize = usize::MAX - 1024;
+const FIRST_LISTENER: usize = usize::MAX - (1 << 16);
+/// The tokens from here to the listeners are those of connections in their TLS handshake.
+const FIRST_HANDSHAKE: usize = usize::MAX / 2;
+/// Above this memory for all clients that have not logged in, those with large frames are closed.
+const MAX_LOGIN_BYTES: usize = 32 << 20;
 /// The longest sleep while clients are connected. This bounds how long a suspension can go unnoticed.
 const MAX_SLEEP: Duration = Duration::from_millis(200);
 /// The longest sleep without connections.
@@ -64,7 +74,7 @@ pub struct Limits {
 }
 
 /// The listeners of brokers and controllers.
-pub type Listeners = Vec<((NodeId, Role), TcpListener)>;
+pub type Listeners = Vec<((NodeId, ListenerId), TcpListener)>;
 
 /// The resources that survive when a node panics and is restarted.
 pub struct Resources {
@@ -81,6 +91,9 @@ pub struct Resources {
     /// Set by `--connect`.
     pub needs_connect_worker: bool,
     pub limits: Limits,
+    pub security: Security,
+    /// The users of `--user`.
+    pub users: Vec<(String, Password)>,
 }
 
 impl Resources {
@@ -106,6 +119,8 @@ impl Resources {
             application_files: None,
             needs_connect_worker: false,
             limits,
+            security: Security::default(),
+            users: Vec::new(),
         })
     }
 
@@ -123,6 +138,8 @@ pub struct Host<'a> {
     /// What remains for this iteration.
     budget: Budget,
     connections: HashMap<ConnId, Connection>,
+    handshakes: HashMap<Token, Accepted>,
+    handshake_count: usize,
     /// Outbound connections to remote nodes.
     peers: HashMap<ConnId, Peer>,
     /// Connections with requests for the next iteration.
@@ -142,6 +159,9 @@ pub struct Host<'a> {
     /// The topics of `--topic`, until the host begins to create them.
     topics: std::vec::IntoIter<NewTopic>,
     is_creating_topic: bool,
+    /// The users of `--user`, until the host begins to create them.
+    users: std::vec::IntoIter<(String, Password)>,
+    adding_user: Option<Ticket>,
     /// The ready line waits for the stored applications.
     resuming: Option<Ticket>,
     on_ready: Option<Box<dyn FnOnce()>>,
@@ -168,12 +188,16 @@ impl<'a> Host<'a> {
         }
         let has_one_node = world.snapshot().nodes.len() == 1;
         Self {
+            users: resources.users.clone().into_iter(),
+            adding_user: None,
             resources,
             world,
             has_one_node,
             clock: Clock::start(),
             budget: Budget::start(clock::now_micros),
             connections: HashMap::new(),
+            handshakes: HashMap::new(),
+            handshake_count: 0,
             peers: HashMap::new(),
             to_receive: Vec::new(),
             to_send: Vec::new(),
@@ -255,7 +279,7 @@ impl<'a> Host<'a> {
             return Duration::ZERO;
         }
         let is_acting = self.resources.actions.as_ref().is_some_and(Actions::is_running);
-        let is_idle = self.connections.is_empty() && self.peers.is_empty() && !is_acting;
+        let is_idle = self.connections.is_empty() && self.handshakes.is_empty() && self.peers.is_empty() && !is_acting;
         let mut sleep = if is_idle { MAX_IDLE_SLEEP } else { MAX_SLEEP };
         if let Some((due, _)) = self.world.next_due() {
             sleep = sleep.min(due.since(self.world.now()));
@@ -284,6 +308,7 @@ impl<'a> Host<'a> {
         match event.token() {
             WAKER => {}
             Token(token) if token >= FIRST_LISTENER => self.accept(token - FIRST_LISTENER, now),
+            token if token.0 >= FIRST_HANDSHAKE => self.continue_handshake(token, now),
             Token(token) => {
                 let conn = ConnId(token as u64);
                 if self.peers.contains_key(&conn) {
@@ -318,7 +343,7 @@ impl<'a> Host<'a> {
         loop {
             let (node, listener) = &self.resources.listeners[index];
             let node = *node;
-            let (mut socket, peer) = match listener.accept() {
+            let (socket, peer) = match listener.accept() {
                 Ok(accepted) => accepted,
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return,
                 Err(error) if matches!(error.kind(), ErrorKind::Interrupted | ErrorKind::ConnectionAborted) => continue,
@@ -328,21 +353,39 @@ impl<'a> Host<'a> {
                     return;
                 }
             };
-            if self.connections.len() >= self.resources.limits.max_connections {
-                log_line(format_args!("refused {peer}: max.connections={} are open", self.connections.len()));
+            let open = self.connections.len() + self.handshakes.len();
+            if open >= self.resources.limits.max_connections {
+                log_line(format_args!("refused {peer}: max.connections={open} are open"));
                 continue;
             }
-            let conn = self.world.connect_client(node, &peer.ip().to_canonical().to_string());
-            let interest = Interest::READABLE | Interest::WRITABLE;
             let _ = socket.set_nodelay(true);
-            if let Err(error) = self.resources.poll.registry().register(&mut socket, Token(conn.0 as usize), interest) {
-                log_line(format_args!("refused {peer}: {error}"));
-                self.world.disconnect(conn);
-                continue;
+            let accepted = |session| Accepted { stream: Stream::new(socket, session), peer, listener: node, at: now };
+            match self.resources.security.tls_servers.get(&node.1).map(|tls| tls.accept(&self.resources.buffers)) {
+                None => self.open_connection(accepted(None), now),
+                Some(Ok(session)) => self.begin_handshake(accepted(Some(session))),
+                Some(Err(error)) => log_line(format_args!("refused {peer}: {error}")),
             }
-            let max_request = self.resources.limits.max_request_bytes;
-            self.connections.insert(conn, Connection::new(socket, peer, max_request, now));
         }
+    }
+
+    /// Introduces a connection to its node.
+    fn open_connection(&mut self, Accepted { mut stream, peer, listener, .. }: Accepted, now: Instant) {
+        let mut client = shore_broker::Peer::outside(&peer.ip().to_canonical().to_string());
+        client.certificate = stream.peer_subject();
+        let conn = self.world.connect_client(listener, client);
+        let interest = Interest::READABLE | Interest::WRITABLE;
+        if let Err(error) =
+            self.resources.poll.registry().register(&mut stream.socket, Token(conn.0 as usize), interest)
+        {
+            log_line(format_args!("refused {peer}: {error}"));
+            return self.world.disconnect(conn);
+        }
+        let mut connection = Connection::new(stream, peer, self.resources.limits.max_request_bytes, now);
+        connection.set_login_limit(self.resources.security.max_login_frame_bytes.get(&listener.1).copied());
+        // The TLS handshake may have read the first request already, and then the socket reports no event for it.
+        connection.readable = true;
+        self.to_receive.push(conn);
+        self.connections.insert(conn, connection);
     }
 
     /// Reads requests and passes them to the node.
@@ -360,12 +403,21 @@ impl<'a> Host<'a> {
                 continue;
             }
             let before = connection.request_bytes();
+            if connection.is_logging_in() && self.world.is_authenticated(conn) {
+                connection.set_login_limit(None);
+            }
             let received = connection.receive(&self.resources.buffers, now, |frame| self.world.receive(conn, frame));
             self.request_bytes.update(before, connection.request_bytes());
             self.last_request = now;
             let reason = match received {
                 Err(error) => error.to_string(),
                 Ok(()) if connection.is_done() => String::new(),
+                Ok(())
+                    if self.request_bytes.logins > MAX_LOGIN_BYTES
+                        && connection.request_bytes().logins > MIN_BUFFER_SIZE =>
+                {
+                    "too many clients send large frames before their login".to_owned()
+                }
                 Ok(()) if self.request_bytes.incomplete > self.resources.limits.max_queued_bytes => {
                     format!(
                         "incomplete requests have {} bytes (queued.max.request.bytes)",
@@ -393,6 +445,13 @@ impl<'a> Host<'a> {
         loop {
             // Delivers the messages between nodes.
             self.advance_world(Duration::ZERO);
+            if let Some(result) = self.adding_user.and_then(|ticket| self.world.take_action_result(ticket)) {
+                self.adding_user = None;
+                if self.stopping_since.is_none() {
+                    result.map_err(|reason| format!("cannot create the users of --user: {reason}"))?;
+                    self.add_next_user();
+                }
+            }
             if self.resuming.take_if(|ticket| self.world.take_action_result(*ticket).is_some()).is_some() {
                 self.report_ready();
             }
@@ -428,7 +487,7 @@ impl<'a> Host<'a> {
             WorldOutput::Log { node, line } => log_line(format_args!("node {node}: {line}")),
             WorldOutput::ApplicationLog(line) => log_line(format_args!("{line}")),
             WorldOutput::Ready { .. } => {
-                if self.world.is_ready() && !self.is_creating_topic {
+                if self.world.is_ready() && !self.is_creating_topic && self.adding_user.is_none() {
                     self.create_next_topic();
                 }
             }
@@ -454,8 +513,9 @@ impl<'a> Host<'a> {
     fn connect_peer(&mut self, conn: ConnId, host: &str, port: u16) {
         let interest = Interest::READABLE | Interest::WRITABLE;
         let registry = self.resources.poll.registry();
-        let connected = Peer::connect(host, port).and_then(|mut peer| {
-            registry.register(&mut peer.socket, Token(conn.0 as usize), interest)?;
+        let tls = self.resources.security.tls_client(host, port);
+        let connected = Peer::connect(host, port, tls, &self.resources.buffers).and_then(|mut peer| {
+            registry.register(&mut peer.stream.socket, Token(conn.0 as usize), interest)?;
             Ok(peer)
         });
         match connected {
@@ -469,20 +529,18 @@ impl<'a> Host<'a> {
     /// Handles a socket event on a connection to a remote node.
     fn handle_peer(&mut self, conn: ConnId) {
         let Some(peer) = self.peers.get_mut(&conn) else { return };
-        let opened = match peer.finish_connecting() {
-            Ok(opened) => opened,
-            Err(_) => return self.close_peer(conn),
-        };
         let mut responses = Vec::new();
-        let stays_open =
-            peer.send().is_ok() && matches!(peer.receive(&self.resources.buffers, &mut responses), Ok(true));
+        let (opened, result) = peer.handle_event(&self.resources.buffers, &mut responses);
         if opened {
             self.world.peer_opened(conn);
         }
         for response in responses {
             self.world.peer_responded(conn, response);
         }
-        if !stays_open {
+        if let Err(error) = result {
+            if error.kind() == ErrorKind::InvalidData {
+                log_line(format_args!("cannot connect to a broker of another process: {error}"));
+            }
             self.close_peer(conn);
         }
     }
@@ -495,7 +553,7 @@ impl<'a> Host<'a> {
 
     fn remove_peer(&mut self, conn: ConnId) {
         if let Some(mut peer) = self.peers.remove(&conn) {
-            let _ = self.resources.poll.registry().deregister(&mut peer.socket);
+            let _ = self.resources.poll.registry().deregister(&mut peer.stream.socket);
             peer.close(&self.resources.buffers);
         }
     }
@@ -534,7 +592,7 @@ impl<'a> Host<'a> {
 
     /// Each topic gets its own request, because the controller limits the partitions of one request.
     fn create_next_topic(&mut self) {
-        let Some(topic) = self.topics.next() else { return self.resume_applications() };
+        let Some(topic) = self.topics.next() else { return self.add_next_user() };
         self.is_creating_topic = true;
         let admin = self.world.open_direct_admin();
         self.world.use_client(admin, |client, clock| {
@@ -542,6 +600,11 @@ impl<'a> Host<'a> {
                 admin.call(clock.now, calls::create_topics(vec![topic]).into(), CallOptions::default());
             }
         });
+    }
+
+    fn add_next_user(&mut self) {
+        let Some((name, password)) = self.users.next() else { return self.resume_applications() };
+        self.adding_user = Some(self.world.act_and_track(Action::add_user(&name, password)));
     }
 
     fn resume_applications(&mut self) {
@@ -603,14 +666,18 @@ impl<'a> Host<'a> {
 
     fn close_connection(&mut self, conn: ConnId, reason: String) {
         let Some(mut connection) = self.connections.remove(&conn) else { return };
-        if !reason.is_empty() && self.stopping_since.is_none() {
-            self.closed.entry(reason).or_default().push(connection.peer);
-        }
+        self.note_closed(connection.peer, reason);
         self.request_bytes.update(connection.request_bytes(), BufferedBytes::default());
         let _ = connection.send(Instant::now());
-        let _ = self.resources.poll.registry().deregister(&mut connection.socket);
+        let _ = self.resources.poll.registry().deregister(&mut connection.stream.socket);
         connection.close(&self.resources.buffers);
         self.world.disconnect(conn);
+    }
+
+    fn note_closed(&mut self, peer: SocketAddr, reason: String) {
+        if !reason.is_empty() && self.stopping_since.is_none() {
+            self.closed.entry(reason).or_default().push(peer);
+        }
     }
 
     /// Finds connections that exceed a time limit. The check interval is a quarter of the shortest limit.
@@ -621,6 +688,7 @@ impl<'a> Host<'a> {
         let max_idle = self.resources.limits.max_idle;
         let shortest = max_idle.unwrap_or(FIRST_REQUEST_TIMEOUT).min(FIRST_REQUEST_TIMEOUT);
         self.next_timeout_check = now + shortest / 4;
+        self.close_slow_handshakes(now);
         // A fetch may wait for days. While the queue is full, the host would not even notice that its client is gone.
         let fair_share = self.is_request_queue_full().then(|| self.request_bytes.in_flight / self.connections.len());
         for (&conn, connection) in &self.connections {

@@ -91,9 +91,9 @@ fn an_idle_node_stops_in_the_iteration_that_notices_the_signal() {
 
 /// Returns everything that a host needs to run a node.
 fn resources_on_a_free_port(store: Store, stop: Arc<AtomicBool>) -> (Resources, Arc<Waker>, NodeConfig) {
-    let listeners = listener::listen(&[IpAddr::V4(Ipv4Addr::LOCALHOST)], 0).unwrap();
+    let listeners = listener::listen(&[IpAddr::V4(Ipv4Addr::LOCALHOST)], 0, "--port").unwrap();
     let address = listeners[0].local_addr().unwrap();
-    let listeners = listeners.into_iter().map(|listener| ((NODE, Role::Broker), listener)).collect();
+    let listeners = listeners.into_iter().map(|listener| ((NODE, ListenerId::FIRST), listener)).collect();
     let poll = Poll::new().unwrap();
     let waker = Resources::waker(&poll).unwrap();
     let limits = Limits { max_request_bytes: 1 << 20, max_connections: 10, max_idle: None, max_queued_bytes: 1 << 20 };
@@ -108,6 +108,7 @@ fn resources_on_a_free_port(store: Store, stop: Arc<AtomicBool>) -> (Resources, 
         cache_bytes: 1 << 20,
         memory_ceiling_bytes: None,
         seed: 1,
+        secret: Default::default(),
     };
     (Resources::new(poll, listeners, store, Buffers::default(), stop, limits).unwrap(), waker, config)
 }

@@ -94,7 +94,7 @@ fn clients_with_other_protocols_are_disconnected_and_logged() {
     let (code, log) = broker.stop();
     assert_eq!(code, Some(0));
     assert_eq!(log.matches("the client speaks HTTP, not Kafka's protocol").count(), 2, "{log}");
-    assert_eq!(log.matches("the client speaks TLS, but the listener is PLAINTEXT").count(), 1, "{log}");
+    assert_eq!(log.matches("the client speaks TLS, but the listener does not").count(), 1, "{log}");
 }
 
 #[test]

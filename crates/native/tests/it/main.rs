@@ -7,6 +7,8 @@ mod cluster;
 mod crash;
 mod hostile;
 mod kafka_directory;
+#[cfg(feature = "tls")]
+mod security;
 mod start;
 mod tools;
 mod wait;

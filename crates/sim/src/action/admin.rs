@@ -55,15 +55,11 @@ actions! {
 }
 
 impl AdminAction {
-    /// Sends the request from the admin client, which is created on first use.
+    /// The admin client is created on first use.
     pub(super) fn perform(self, engine: &mut Engine) -> ActionId {
-        let id = engine.take_action_id();
-        let actor = find_or_add_admin(engine);
-        let now = engine.now();
         let success_message = self.success_message();
         let call = self.into_call(engine);
-        engine.with_app(actor, |admin: &mut AdminApp| admin.call(now, call, id, success_message));
-        id
+        send_calls(engine, vec![call], success_message)
     }
 
     /// The message to report on success.
@@ -127,6 +123,15 @@ impl World {
     }
 }
 
+/// Sends the requests of one action from the admin client.
+pub(super) fn send_calls(engine: &mut Engine, calls: Vec<AnyCall>, success_message: String) -> ActionId {
+    let id = engine.take_action_id();
+    let actor = find_or_add_admin(engine);
+    let now = engine.now();
+    engine.with_app(actor, |admin: &mut AdminApp| admin.call(now, calls, id, &success_message));
+    id
+}
+
 /// Sends an HTTP request from the admin client.
 pub(super) fn send_http(engine: &mut Engine, request: HttpRequest, success_message: String) -> ActionId {
     let id = engine.take_action_id();
@@ -136,7 +141,9 @@ pub(super) fn send_http(engine: &mut Engine, request: HttpRequest, success_messa
 }
 
 fn find_or_add_admin(engine: &mut Engine) -> ActorId {
-    engine.find_actor(ADMIN).unwrap_or_else(|| engine.add_app(ADMIN, AdminApp::new(engine.client_config(ADMIN))))
+    engine
+        .find_actor(ADMIN)
+        .unwrap_or_else(|| engine.add_host_app(ADMIN, AdminApp::new(engine.host_client_config(ADMIN))))
 }
 
 /// The node with the newest metadata.

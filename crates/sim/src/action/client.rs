@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use shore_app::{Rate, Signal};
+use shore_client::ClientConfig;
 use shore_client::{Acknowledgement, GroupProtocol, TopicPartition};
 use shore_engine::action::ActionError;
 use shore_engine::{Actor, ActorId, AnyAction, Engine, Process, actions};
@@ -143,10 +144,17 @@ pub(super) fn add_client(
     if let ClientSpec::Worker(settings) = &mut client {
         Applications::of(engine).share_worker_configs(settings);
     }
-    let config = engine.client_config(&name);
+    let config = client_config(engine, &client)?;
     let now = engine.now();
     engine.start_app(name, process, |files| client.start(config, files, now));
     Ok(())
+}
+
+fn client_config(engine: &Engine, client: &ClientSpec) -> Result<ClientConfig, String> {
+    match client.login() {
+        Some(login) => login.client_config(engine, client.name()),
+        None => Ok(engine.client_config(client.name())),
+    }
 }
 
 /// Gives a client without a name the first free one: `orders-producer-1`.
@@ -162,6 +170,7 @@ pub(super) fn restart_client(engine: &mut Engine, client: ClientSpec) -> Result<
     let name = client.name().to_owned();
     let id = find_actor(engine, &name)?;
     check_spec(&client)?;
+    client_config(engine, &client)?;
     if !engine.replace_actor(id, Arc::new(Launch { client, process: None })) {
         return Err(format!("{name} belongs to a program or a command; restart that instead").into());
     }

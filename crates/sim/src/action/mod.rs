@@ -9,6 +9,7 @@ mod connect;
 mod record;
 pub mod reference;
 mod registry;
+mod security;
 mod terminal;
 mod tracking;
 
@@ -33,6 +34,7 @@ pub(crate) use client::Launch;
 pub use connect::ConnectAction;
 pub use record::RecordSpec;
 pub use registry::{FormatName, RegistryAction};
+pub use security::{SecurityAction, configure_node};
 pub use terminal::TerminalAction;
 
 /// Something to do to a cluster. Its text form is one line, as in [`crate::parse_script`].
@@ -40,6 +42,8 @@ pub use terminal::TerminalAction;
 pub enum Action {
     /// A request of the cluster's admin client.
     Admin(AdminAction),
+    /// Changes users, ACLs or quotas.
+    Security(SecurityAction),
     /// A request to the schema registry.
     Registry(RegistryAction),
     /// Acts on one node.
@@ -72,6 +76,11 @@ impl Action {
         Self::Add(spec.into())
     }
 
+    /// The text form for a log or an error.
+    pub fn without_password(&self) -> String {
+        self.to_line().finish_without_password()
+    }
+
     /// The fields of the text form, by name.
     pub fn fields(&self) -> BTreeMap<String, String> {
         Fields::parse(&self.to_string()).map(Fields::into_values).unwrap_or_default()
@@ -80,6 +89,9 @@ impl Action {
     fn read(fields: &mut Fields) -> Result<Self, ParseActionError> {
         if let Some(action) = AdminAction::read(fields)? {
             return Ok(Self::Admin(action));
+        }
+        if let Some(action) = SecurityAction::read(fields)? {
+            return Ok(Self::Security(action));
         }
         if let Some(action) = RegistryAction::read(fields)? {
             return Ok(Self::Registry(action));
@@ -128,6 +140,7 @@ impl Action {
     fn verbs() -> impl Iterator<Item = (&'static str, &'static str)> {
         let kinds = [
             (AdminAction::VERBS, AdminAction::DOCS),
+            (SecurityAction::VERBS, SecurityAction::DOCS),
             (RegistryAction::VERBS, RegistryAction::DOCS),
             (NodeAction::VERBS, NodeAction::DOCS),
             (RestartAction::VERBS, RestartAction::DOCS),
@@ -170,6 +183,7 @@ impl Action {
     fn to_line(&self) -> Line {
         match self {
             Self::Admin(action) => action.write(Line::new(action.verb())),
+            Self::Security(action) => action.write(Line::new(action.verb())),
             Self::Registry(action) => action.write(Line::new(action.verb())),
             Self::Node(node, action) => action.write(Line::new(action.verb()).field("node", node)),
             Self::RollingRestart(action) => action.write(Line::new(action.verb())),
@@ -196,6 +210,12 @@ impl World {
     /// Schedules an action.
     pub fn act_at(&mut self, at: Instant, action: Action) {
         self.schedule(at, Arc::new(action));
+    }
+
+    /// The action that gives the nodes of another cluster the same static configs, if this one has any.
+    pub fn node_config_action(&self) -> Option<Action> {
+        let config = self.shared_node_configs().clone();
+        (!config.is_empty()).then_some(Action::Security(SecurityAction::ConfigureNodes { config }))
     }
 
     /// The actions that give the brokers of another cluster the same racks and advertised addresses.
@@ -228,6 +248,7 @@ impl Action {
                 return Err("a rolling restart is in progress; spread the replicas when it has ended".into());
             }
             Self::Admin(action) => return Ok(Some(action.perform(engine))),
+            Self::Security(action) => return Ok(action.perform(engine)?),
             Self::Registry(action) => return action.perform(engine).map(Some),
             Self::Send(record) => return record.send(engine).map(Some),
             Self::Node(node, action) => engine.act_on_node(node, action)?,

@@ -65,7 +65,7 @@ impl RecordSpec {
         let id = engine.take_action_id();
         let name = self.by.clone().unwrap_or_else(|| CONSOLE.to_owned());
         if name == CONSOLE && engine.find_actor(CONSOLE).is_none() {
-            engine.add_app(CONSOLE, ProducerApp::console(engine.client_config(CONSOLE), engine.now()));
+            engine.add_host_app(CONSOLE, ProducerApp::console(engine.host_client_config(CONSOLE), engine.now()));
         }
         let clock = engine.clock();
         let sent = with_producer(engine, &name, |producer| producer.send(clock, self, id))?;

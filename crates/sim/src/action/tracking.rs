@@ -6,7 +6,7 @@ use shore_engine::{ActorId, Engine};
 
 use super::admin::spread_partitions;
 use super::client::name_client;
-use super::{Action, AdminAction, ClientAction, ConnectAction};
+use super::{Action, AdminAction, ClientAction, ConnectAction, SecurityAction};
 use crate::World;
 
 impl World {
@@ -34,7 +34,8 @@ impl Action {
                 let moves = spread_partitions(engine).into_iter().map(|(at, replicas)| Condition::Moved(at, replicas));
                 moves.chain([reported]).collect()
             }
-            Self::Admin(_) | Self::Registry(_) | Self::Send(_) => vec![reported],
+            Self::Security(SecurityAction::ConfigureNodes { .. }) => Vec::new(),
+            Self::Admin(_) | Self::Security(_) | Self::Registry(_) | Self::Send(_) => vec![reported],
             Self::Connect(ConnectAction::Sql { .. } | ConnectAction::AppendLine { .. }) => Vec::new(),
             Self::Connect(_) => vec![reported],
             Self::Node(node, NodeAction::Start) => vec![Condition::NodeReady(*node)],

@@ -29,9 +29,23 @@ impl AdminApp {
         }
     }
 
-    pub fn call(&mut self, now: Instant, call: AnyCall, action: ActionId, success_message: String) {
-        let id = self.admin.call(now, call, CallOptions::default());
-        self.pending_actions.insert(id, (action, success_message));
+    /// The action is done when all calls have succeeded, or one has failed.
+    pub fn call(&mut self, now: Instant, calls: Vec<AnyCall>, action: ActionId, success_message: &str) {
+        for call in calls {
+            let id = self.admin.call(now, call, CallOptions::default());
+            self.pending_actions.insert(id, (action, success_message.to_owned()));
+        }
+    }
+
+    /// Returns the outcome of the call's action, unless that action has failed before or waits for other calls.
+    fn finish_call(&mut self, AdminEvent { call, result }: AdminEvent) -> Option<ActorEvent> {
+        let (action, success_message) = self.pending_actions.remove(&call)?;
+        let error = find_error(result);
+        if error.is_none() && self.pending_actions.values().any(|(other, _)| *other == action) {
+            return None;
+        }
+        self.pending_actions.retain(|_, (other, _)| *other != action);
+        Some(ActorEvent::Done { action, result: error.map_or(Ok(success_message), Err) })
     }
 
     pub fn send_http(&mut self, request: HttpRequest, action: ActionId, success_message: String) {
@@ -60,11 +74,15 @@ impl Application for AdminApp {
         if let Some(output) = self.outputs.pop_front() {
             return Some(output);
         }
-        let output = self.admin.poll()?.map_event(|AdminEvent { call, result }| {
-            let (action, success_message) = self.pending_actions.remove(&call).expect("every call has an action");
-            ActorEvent::Done { action, result: find_error(result).map_or(Ok(success_message), Err) }
-        });
-        Some(Output::of_client(ClientId::MAIN, output))
+        loop {
+            let output = match self.admin.poll()?.split_event() {
+                Ok(event) => self.finish_call(event).map(shore_client::Output::Event),
+                Err(output) => Some(output),
+            };
+            if let Some(output) = output {
+                return Some(Output::of_client(ClientId::MAIN, output));
+            }
+        }
     }
 
     fn next_wake(&self) -> Option<(Instant, &'static str)> {

@@ -5,6 +5,7 @@ pub(crate) mod admin;
 mod connect;
 pub(crate) mod consumer;
 pub(crate) mod generator;
+pub(crate) mod login;
 pub(crate) mod processor;
 pub(crate) mod producer;
 mod spec;
@@ -36,6 +37,16 @@ impl ClientSpec {
     /// The current settings of an actor, or `None` if no `add-KIND` action has created the actor.
     pub fn of_actor(actor: &Actor) -> Option<Self> {
         Self::of(actor.application()?)
+    }
+
+    /// `None` for the kinds of application that always log in under their own name.
+    pub fn login(&self) -> Option<&login::Login> {
+        match self {
+            Self::Producer(spec) => Some(&spec.login),
+            Self::Consumer(spec) => Some(&spec.login),
+            Self::Processor(spec) => Some(&spec.login),
+            Self::Streams(_) | Self::Worker(_) => None,
+        }
     }
 
     /// The group that the application joins.

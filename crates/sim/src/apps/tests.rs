@@ -21,6 +21,7 @@ fn orders() -> World {
         cache_bytes: u64::MAX,
         memory_ceiling_bytes: None,
         seed: 7,
+        secret: Default::default(),
     };
     world.boot(config, Disk::Model(DiskModel::default()));
     let configs = Default::default();

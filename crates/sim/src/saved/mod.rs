@@ -176,8 +176,8 @@ impl World {
         if work.is_empty() && abandoned_groups.is_empty() {
             return None;
         }
-        let finisher = Finisher::new(abandoned_groups, work, self.client_config(name));
-        let id = self.add_app(name, finisher);
+        let finisher = Finisher::new(abandoned_groups, work, self.host_client_config(name));
+        let id = self.add_host_app(name, finisher);
         self.actor(id).map(|_| id)
     }
 

@@ -51,6 +51,9 @@ impl World {
     /// Returns false for the paths of the REST proxy.
     fn serve_control_request(&mut self, number: u32, request: &HttpRequest) -> bool {
         let response = match (request.method.as_str(), request.path.as_str()) {
+            (_, "/actions" | "/rules" | "/query" | "/files") if self.has_authorizer() => {
+                HttpResponse::error(403, "This path would bypass the cluster's ACLs. Use the option --actions instead.")
+            }
             ("POST", "/actions") => match parse_action(&request.body) {
                 Ok(action) => {
                     let ticket = self.act_and_track(action);

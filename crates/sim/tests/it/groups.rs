@@ -2,11 +2,13 @@
 
 use std::time::Duration;
 
-use shore_base::NodeId;
+use shore_base::{Instant, NodeId};
 use shore_broker::{CONTROLLERS, Durability};
 use shore_client::{Consumer, ConsumerConfig, GroupProtocol};
 use shore_sim::testing::cluster_config;
 use shore_sim::{AnyClient, Disk, DiskModel, World};
+use shore_wire::security::Password;
+use shore_wire::security::sasl::{Credentials, Mechanism};
 
 #[test]
 fn a_member_on_a_slow_network_joins_again_while_records_keep_arriving() {
@@ -65,6 +67,39 @@ fn a_member_of_the_consumer_protocol_can_subscribe_after_its_poll_interval_has_e
 }
 
 /// Takes an action every ten seconds, and then runs for another minute.
+#[test]
+fn a_denied_member_recovers_as_its_acls_are_added() {
+    for protocol in [GroupProtocol::Classic, GroupProtocol::Consumer, GroupProtocol::Share] {
+        let mut world = crate::terminal::secured_world();
+        let id = world.open_client("alice", |mut client| {
+            let password = Password::new("secret");
+            client.sasl = Some(Credentials { mechanism: Mechanism::Plain, username: "alice".into(), password });
+            let config = ConsumerConfig { client, group_id: Some("g".into()), protocol, ..ConsumerConfig::default() };
+            let mut consumer = Consumer::new(config);
+            consumer.subscribe(Instant::ZERO, &["t".into()]);
+            consumer.poll_records(Instant::ZERO);
+            AnyClient::Consumer(Box::new(consumer))
+        });
+        for (action, partitions) in [
+            ("create-topic name=t partitions=2 replication=1", 0),
+            ("add-acl user=alice operations=describe resource=group name=g", 0),
+            ("add-acl user=alice operations=read resource=group name=g", 0),
+            ("add-acl user=alice operations=read resource=topic name=t", 2),
+            ("remove-acl user=alice operations=read resource=group name=g", 0),
+            ("add-acl user=alice operations=read resource=group name=g", 2),
+        ] {
+            world.act(action.parse().unwrap()).unwrap();
+            world.use_client(id, |_, _| ());
+            world.advance(world.now() + Duration::from_secs(15));
+            let assigned = world.use_client(id, |client, _| {
+                let AnyClient::Consumer(consumer) = client else { unreachable!() };
+                consumer.assignment().count()
+            });
+            assert_eq!(assigned, Some(partitions), "{protocol:?} after {action}");
+        }
+    }
+}
+
 fn run(brokers: i32, actions: &[&str]) -> World {
     let mut world = World::new(7);
     for config in cluster_config(7, Durability::Written, brokers, &CONTROLLERS[..1]) {

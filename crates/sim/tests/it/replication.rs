@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use shore_base::NodeId;
 use shore_broker::view::PartitionView;
-use shore_broker::{CONTROLLERS, Durability, Role};
+use shore_broker::{CONTROLLERS, Durability, ListenerId, Peer};
 use shore_ledger::WithLedger;
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{StoreCall, StoreOp};
@@ -20,7 +20,7 @@ use shore_wire::messages::{AlterPartitionReassignmentsRequest, ElectLeadersReque
 /// Three brokers, 1 to 3, and controllers with the ids 101 and up.
 pub struct Cluster {
     pub world: World,
-    events: Vec<Event>,
+    pub events: Vec<Event>,
     pub log: Vec<String>,
 }
 
@@ -65,7 +65,7 @@ impl Cluster {
     }
 
     /// The partitions of a topic, as a broker knows them.
-    fn partitions(&self, node: i32, topic: &str) -> Vec<PartitionView> {
+    pub fn partitions(&self, node: i32, topic: &str) -> Vec<PartitionView> {
         let view = self.world.node(NodeId(node)).expect("the node runs").view();
         let found = view.topics.into_iter().find(|found| &*found.name == topic);
         found.unwrap_or_else(|| panic!("node {node} has no topic {topic}")).partitions
@@ -209,7 +209,8 @@ fn without_controlled_shutdown_a_stopped_broker_leads_until_its_session_expires(
 #[test]
 fn a_cut_link_takes_only_so_many_requests_from_outside() {
     let mut cluster = Cluster::start();
-    let [cut, open] = [1, 2].map(|node| cluster.world.connect_client((NodeId(node), Role::Broker), "127.0.0.1"));
+    let [cut, open] =
+        [1, 2].map(|node| cluster.world.connect_client((NodeId(node), ListenerId::FIRST), Peer::outside("127.0.0.1")));
     cluster.act("cut-link from=outside to=1");
     let mut request = ProduceRequest::default();
     request.topic_data.push_mut(Default::default()).partition_data.push_mut(Default::default()).records =
@@ -222,7 +223,7 @@ fn a_cut_link_takes_only_so_many_requests_from_outside() {
     assert!(cluster.world.has_backlog(cut) && !cluster.world.has_backlog(open));
     cluster.act("heal-link from=outside to=1");
     cluster.advance(1);
-    let next = cluster.world.connect_client((NodeId(1), Role::Broker), "127.0.0.1");
+    let next = cluster.world.connect_client((NodeId(1), ListenerId::FIRST), Peer::outside("127.0.0.1"));
     assert!(!cluster.world.has_backlog(next));
 }
 
@@ -239,7 +240,7 @@ fn a_consumer_decompresses_only_a_part_of_a_huge_response() {
     topic.name = "t".into();
     topic.partition_data.push_mut(Default::default()).records = Some(batch.finish());
     let leader = NodeId(cluster.world.leaders("t")[0]);
-    let conn = cluster.world.connect_client((leader, Role::Broker), "127.0.0.1");
+    let conn = cluster.world.connect_client((leader, ListenerId::FIRST), Peer::outside("127.0.0.1"));
     for _ in 0..12 {
         cluster.world.receive(conn, encode_request(1, None, 9, &request).unwrap().body());
     }

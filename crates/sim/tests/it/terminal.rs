@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use shore_broker::{CONTROLLERS, Durability};
+use shore_broker::{CONTROLLERS, Durability, SecurityOptions};
 use shore_sim::testing::cluster_config;
 use shore_sim::{Action, Disk, DiskModel, TerminalAction, World};
 
@@ -49,14 +49,39 @@ fn kcat() {
     check("kcat");
 }
 
-#[expect(clippy::disallowed_methods, reason = "the transcripts are files")]
+#[test]
+fn security() {
+    check_in("security", secured_world());
+}
+
+/// One broker with ACLs, and the users `admin`, who is a super user, and `alice`. Their password is `secret`.
+pub(crate) fn secured_world() -> World {
+    let super_users = vec!["admin".to_owned()];
+    let options = SecurityOptions { has_users: true, has_acls: true, super_users, ..SecurityOptions::default() };
+    let mut world = World::new(7);
+    for mut config in cluster_config(7, Durability::Written, 1, &CONTROLLERS[..1]) {
+        config.static_configs.extend(options.configs(9092).unwrap());
+        world.boot(config, Disk::Model(DiskModel::default()));
+    }
+    for user in ["admin", "alice"] {
+        world.advance(world.now() + Duration::from_secs(5));
+        world.act(format!("add-user name={user} password=secret").parse().unwrap()).unwrap();
+    }
+    world
+}
+
 fn check(name: &str) {
-    let path = format!("{}/tests/it/terminal/{name}.txt", env!("CARGO_MANIFEST_DIR"));
-    let expected = std::fs::read_to_string(&path).unwrap();
     let mut world = World::new(7);
     for config in cluster_config(7, Durability::Written, 3, &CONTROLLERS[..1]) {
         world.boot(config, Disk::Model(DiskModel::default()));
     }
+    check_in(name, world);
+}
+
+#[expect(clippy::disallowed_methods, reason = "the transcripts are files")]
+fn check_in(name: &str, mut world: World) {
+    let path = format!("{}/tests/it/terminal/{name}.txt", env!("CARGO_MANIFEST_DIR"));
+    let expected = std::fs::read_to_string(&path).unwrap();
     for line in expected.lines() {
         let action = match ["$ ", "> ", ">"].iter().find_map(|prompt| line.strip_prefix(prompt)) {
             _ if line.ends_with("^C") => TerminalAction::Interrupt { terminal: 1 },

@@ -1,6 +1,7 @@
 //! The tools that send a few admin requests and end. Each is a [script](crate::script). This file has the steps that
 //! several of them share.
 
+pub mod acls;
 pub mod broker_api_versions;
 pub mod cluster;
 pub mod configs;

@@ -1,12 +1,11 @@
 //! `kafka-configs` for users, clients and addresses, whose configs are quotas.
 
 use shore_base::java::string_hash;
-use shore_client::{Call, Route};
+use shore_client::{Call, Route, calls};
 use shore_wire::message;
-use shore_wire::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
+use shore_wire::messages::DescribeClientQuotasRequest;
 use shore_wire::messages::describe_client_quotas_request::ComponentData;
 use shore_wire::messages::describe_client_quotas_response::EntryData as Quotas;
-use shore_wire::messages::{AlterClientQuotasRequest, DescribeClientQuotasRequest, StrBytes};
 
 use super::configs::{Changes, Entity};
 use crate::failure::{Failure, Stop};
@@ -52,22 +51,16 @@ pub(super) fn alter(script: &mut Script, entities: &[Entity], changes: Changes) 
     if !missing.is_empty() {
         return Err(Failure::terse(format!("Invalid config(s): {missing}")).into());
     }
-    let operation = |(key, value): (String, Option<String>)| {
-        let invalid = |_| {
-            Failure::terse(format!(
-                "Cannot parse quota configuration value for {key}: {}",
-                value.as_deref().unwrap_or_default()
-            ))
+    let mut quotas = Vec::new();
+    for (key, value) in &changes {
+        let parse = |text: &str| {
+            text.parse()
+                .map_err(|_| Failure::terse(format!("Cannot parse quota configuration value for {key}: {text}")))
         };
-        let number = value.as_deref().map(str::parse).transpose().map_err(invalid)?;
-        Ok(message!(OpData { key: key.into(), value: number.unwrap_or_default(), remove: value.is_none() }))
-    };
-    let ops = changes.into_iter().map(operation).collect::<Result<_, Failure>>()?;
-    let entity = entities
-        .iter()
-        .map(|entity| message!(EntityData { entity_type: wire_type(entity), entity_name: wire_name(entity) }));
-    let entries = vec![message!(EntryData { entity: entity.collect(), ops })];
-    script.call(Call::new(Route::Controller, message!(AlterClientQuotasRequest { entries }))).map(drop)
+        quotas.push((key.as_str(), value.as_deref().map(parse).transpose()?));
+    }
+    let entity: Vec<_> = entities.iter().map(|entity| (wire_type(entity), wire_name(entity))).collect();
+    script.call(calls::alter_quotas(&entity, &quotas)).map(drop)
 }
 
 fn find_quotas(script: &mut Script, entities: &[Entity]) -> Result<Vec<Quotas>, Stop> {
@@ -76,17 +69,21 @@ fn find_quotas(script: &mut Script, entities: &[Entity]) -> Result<Vec<Quotas>, 
     const ANY: i8 = 2;
     let component = |entity: &Entity| {
         let match_type = entity.name.map_or(ANY, |name| if name.is_empty() { DEFAULT } else { EXACT });
-        message!(ComponentData { entity_type: wire_type(entity), match_type, match_: wire_name(entity) })
+        message!(ComponentData {
+            entity_type: wire_type(entity).into(),
+            match_type,
+            match_: wire_name(entity).map(Into::into)
+        })
     };
     let request =
         message!(DescribeClientQuotasRequest { components: entities.iter().map(component).collect(), strict: true });
     Ok(script.call(Call::new(Route::AnyBroker, request))?.entries.unwrap_or_default())
 }
 
-fn wire_type(entity: &Entity) -> StrBytes {
-    TYPES.iter().find(|(plural, ..)| *plural == entity.kind.plural).map_or("", |(_, kind, _)| kind).into()
+fn wire_type(entity: &Entity) -> &'static str {
+    TYPES.iter().find(|(plural, ..)| *plural == entity.kind.plural).map_or("", |(_, kind, _)| kind)
 }
 
-fn wire_name(entity: &Entity) -> Option<StrBytes> {
-    entity.name.filter(|name| !name.is_empty()).map(Into::into)
+fn wire_name<'a>(entity: &Entity<'a>) -> Option<&'a str> {
+    entity.name.filter(|name| !name.is_empty())
 }

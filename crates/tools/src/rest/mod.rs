@@ -26,7 +26,7 @@ use serde::Serialize;
 use shore_app::{Application, ClientId, Clients, Environment, Output, RequestId, Signal};
 use shore_base::{Duration, Instant, MapValues, SmallMap};
 use shore_client::{
-    AnyClient, AnyEvent, CallOptions, ClientConfig, Input, ProducerConfig, ProducerEvent, Record, SendId,
+    AnyClient, AnyEvent, CallOptions, ClientConfig, ClientError, Input, ProducerConfig, ProducerEvent, Record, SendId,
 };
 
 use self::instances::Instances;
@@ -338,6 +338,7 @@ impl From<Failure> for HttpResponse {
     fn from(failure: Failure) -> Self {
         use shore_wire::error::ErrorCode;
         let status = match failure.code {
+            Some(code) if ClientError::Broker(code).is_denial() => 403,
             Some(ErrorCode::UnknownTopicOrPartition) => 404,
             Some(ErrorCode::MessageTooLarge) => 413,
             Some(ErrorCode::RebalanceInProgress | ErrorCode::IllegalGeneration | ErrorCode::UnknownMemberId) => 409,

@@ -7,9 +7,8 @@ use super::commands::Launch;
 const RUNNING: &str = "the cluster on the stage is already running at localhost:9092.";
 
 /// Kafka's tools that are not available.
-const MISSING_TOOLS: [&str; 8] = [
+const MISSING_TOOLS: [&str; 7] = [
     "connect-",
-    "kafka-acls",
     "kafka-delegation-tokens",
     "kafka-client-metrics",
     "kafka-streams-groups",

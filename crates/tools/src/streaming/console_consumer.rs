@@ -312,6 +312,9 @@ impl Job for ConsoleConsumer {
                     "ERROR",
                     &format!("Error processing message, terminating consumer process: {}", failure.exception()),
                 );
+                if let Some(hint) = &failure.hint {
+                    io.print_hint(hint);
+                }
             }
             if self.count == self.limit || failure.is_some() {
                 self.interrupt(io);

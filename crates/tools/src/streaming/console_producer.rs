@@ -162,7 +162,8 @@ impl Job for ConsoleProducer {
 
     fn handle_event(&mut self, io: &mut Io, event: AnyEvent) {
         if let AnyEvent::Producer(ProducerEvent::Failed { error, records, .. }) = event {
-            self.report(io, records.len(), &error.into());
+            let failure = Failure::from(error).with_topics(core::slice::from_ref(&self.topic));
+            self.report(io, records.len(), &failure);
         }
     }
 
@@ -173,12 +174,15 @@ impl Job for ConsoleProducer {
 
 impl ConsoleProducer {
     fn report(&mut self, io: &mut Io, count: usize, failure: &Failure) {
-        self.has_failed = true;
         let records = if count == 1 { "message".to_owned() } else { format!("{count} messages") };
         io.log(
             "ERROR",
             &format!("Error when sending {records} to topic {} with error: {}", self.topic, failure.exception()),
         );
+        if let Some(hint) = failure.hint.as_ref().filter(|_| !self.has_failed) {
+            io.print_hint(hint);
+        }
+        self.has_failed = true;
     }
 }
 

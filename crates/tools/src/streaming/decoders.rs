@@ -344,6 +344,34 @@ pub(super) fn metadata_record(value: &[u8]) -> Result<String, Failure> {
             object! { brokerId: broker_id, brokerEpoch: broker_epoch, nextProducerId: next_producer_id },
         ),
         ClearElr { topic } => ("CLEAR_ELR", object! { topicName: quote(&topic) }),
+        AccessControlEntry { id, acl } => (
+            "ACCESS_CONTROL_ENTRY",
+            object! {
+                id: quote(&id.to_string()),
+                resourceType: acl.resource_type.code(),
+                resourceName: quote(&acl.resource_name),
+                patternType: acl.pattern_type.code(),
+                principal: quote(&acl.principal),
+                host: quote(&acl.host),
+                operation: acl.operation.code(),
+                permissionType: acl.permission.code(),
+            },
+        ),
+        RemoveAccessControlEntry { id } => ("REMOVE_ACCESS_CONTROL_ENTRY", object! { id: quote(&id.to_string()) }),
+        UserScramCredential { name, credential } => (
+            "USER_SCRAM_CREDENTIAL",
+            object! {
+                name: quote(&name),
+                mechanism: credential.mechanism.code(),
+                salt: quote(&BASE64_STANDARD.encode(&credential.salt)),
+                storedKey: quote(&BASE64_STANDARD.encode(&credential.stored_key)),
+                serverKey: quote(&BASE64_STANDARD.encode(&credential.server_key)),
+                iterations: credential.iterations,
+            },
+        ),
+        RemoveUserScramCredential { name, mechanism } => {
+            ("REMOVE_USER_SCRAM_CREDENTIAL", object! { name: quote(&name), mechanism: mechanism.code() })
+        }
         NoOp => ("NO_OP", "{}".to_owned()),
         BeginTransaction { name } => {
             ("BEGIN_TRANSACTION", object! { name: nullable(name.as_deref()) => if name.is_some() })

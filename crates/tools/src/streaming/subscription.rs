@@ -2,7 +2,10 @@
 
 use regex_lite::Regex;
 use shore_base::{Duration, Instant, SmallSort};
-use shore_client::{AnyEvent, CallOptions, ConsumerConfig, ConsumerEvent, Records, TopicPartition, calls};
+use shore_client::{
+    AnyClient, AnyEvent, CallOptions, ClientError, ConsumerConfig, ConsumerEvent, Records, TopicPartition, calls,
+};
+use shore_wire::error::ErrorCode;
 use shore_wire::messages::MetadataResponse;
 
 use crate::failure::{Failure, Stop};
@@ -92,7 +95,11 @@ impl Subscription {
             (AnyEvent::Consumer(ConsumerEvent::Failed { what: "acknowledging", error }), _) => {
                 io.log("WARN", &format!("An acknowledgement failed: {error}"))
             }
-            (AnyEvent::Consumer(ConsumerEvent::Failed { error, .. }), _) => self.failure = Some(error.into()),
+            (AnyEvent::Consumer(ConsumerEvent::Failed { error, .. }), _) => {
+                // The first error is the cause of those that follow.
+                let failure = self.explain(io, error);
+                self.failure.get_or_insert(failure);
+            }
             (AnyEvent::Consumer(ConsumerEvent::NoOffset { tp }), _) => {
                 let class = "org.apache.kafka.clients.consumer.NoOffsetForPartitionException";
                 self.failure =
@@ -100,7 +107,14 @@ impl Subscription {
             }
             (AnyEvent::Admin(event), Some(search)) => {
                 search.next_at = Some(io.now + SEARCH_INTERVAL);
-                let Ok(response) = event.result else { return };
+                let response = match event.result {
+                    Ok(response) => response,
+                    Err(error @ ClientError::Authentication { .. }) => {
+                        self.failure = Some(error.into());
+                        return;
+                    }
+                    Err(_) => return,
+                };
                 let topics =
                     response.into_message::<MetadataResponse>().topics.into_iter().filter(|topic| !topic.is_internal);
                 let mut names: Vec<String> = topics.filter_map(|topic| Some(topic.name?.into_string())).collect();
@@ -114,6 +128,22 @@ impl Subscription {
             }
             _ => {}
         }
+    }
+
+    /// Adds the names that Java's consumer has in the message of a denial.
+    fn explain(&self, io: &Io, error: ClientError) -> Failure {
+        let mut failure = Failure::from(error);
+        let Some(AnyClient::Consumer(consumer)) = io.clients.get(self.consumer) else { return failure };
+        if let (Some(ErrorCode::GroupAuthorizationFailed), Some(group)) = (failure.code, consumer.group_metadata()) {
+            failure.message = format!("Not authorized to access group: {}", group.group_id);
+        }
+        let mut topics = consumer.denied_topics().to_vec();
+        if topics.is_empty() {
+            // The consumer may describe its topics, but not read them.
+            topics.extend(consumer.assignment().map(|tp| tp.topic.clone()));
+            topics.dedup();
+        }
+        failure.with_topics(&topics)
     }
 
     pub fn next_wake(&self) -> Option<Instant> {

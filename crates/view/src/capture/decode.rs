@@ -102,6 +102,7 @@ pub fn summarize_request(api_key: i16, version: i16, body: &Bytes) -> Summary {
         }
         // The names in BeginQuorumEpoch, EndQuorumEpoch and the registrations of nodes are those of listeners.
         53 | 54 | 62 | 70 => {}
+        _ if has_secret(api_key, body) => {}
         _ => summary.name = first_name(&body_fields(api_key, Direction::Request, version, body)),
     }
     summary
@@ -212,6 +213,7 @@ fn first_name(fields: &[wire::Field<'_>]) -> Option<Rc<str>> {
 
 pub fn request_details(frame: &Bytes) -> FrameDetails {
     let mut lines = Vec::new();
+    let mut shown = frame.len();
     if let Ok((head, body)) = decode_request_head(frame) {
         let client = head.client_id.as_ref().map_or("null".into(), |id| text::escape(id.as_str().as_bytes(), 200));
         let mut position = 0;
@@ -229,11 +231,15 @@ pub fn request_details(frame: &Bytes) -> FrameDetails {
         line("CorrelationId", head.correlation_id.to_string(), 4);
         let client_bytes = head.client_id.as_ref().map_or(0, |id| id.as_str().len() as u32);
         line("ClientId", client, 2 + client_bytes);
-        lines.extend(
-            body_fields(head.api_key, Direction::Request, head.api_version, &body).iter().map(fields::message_field),
-        );
+        if has_secret(head.api_key, &body) {
+            lines.push(hidden_body());
+            shown -= body.len();
+        } else {
+            let fields = body_fields(head.api_key, Direction::Request, head.api_version, &body);
+            lines.extend(fields.iter().map(fields::message_field));
+        }
     }
-    frame_details(frame, lines)
+    frame_details(frame, shown, lines)
 }
 
 pub fn response_details(api_key: i16, version: i16, frame: &Bytes) -> FrameDetails {
@@ -244,11 +250,40 @@ pub fn response_details(api_key: i16, version: i16, frame: &Bytes) -> FrameDetai
         let body = response_body(api_key, version, frame);
         lines.extend(body_fields(api_key, Direction::Response, version, &body).iter().map(fields::message_field));
     }
-    frame_details(frame, lines)
+    frame_details(frame, frame.len(), lines)
 }
 
-fn frame_details(frame: &Bytes, fields: Vec<Field>) -> FrameDetails {
-    let bytes = frame[..frame.len().min(MAX_SHOWN_BYTES)].to_vec();
+/// Whether the body of a request can contain a password, a token or a hash that serves as one.
+fn has_secret(api_key: i16, body: &Bytes) -> bool {
+    match ApiKey::from_key(api_key) {
+        Some(ApiKey::SaslAuthenticate | ApiKey::AlterUserScramCredentials) => true,
+        Some(ApiKey::AlterConfigs | ApiKey::IncrementalAlterConfigs) => mentions_password(body),
+        Some(ApiKey::Envelope) => {
+            let inner = decode_request::<EnvelopeRequest>(body.clone(), 0).map(|envelope| envelope.request_data);
+            let inner = inner.ok().and_then(|frame| decode_request_head(&frame).ok());
+            inner.is_none_or(|(head, body)| head.api_key == api_key || has_secret(head.api_key, &body))
+        }
+        _ => false,
+    }
+}
+
+pub(super) fn mentions_password(bytes: &[u8]) -> bool {
+    let contains = |word: &str| bytes.windows(word.len()).any(|window| window.eq_ignore_ascii_case(word.as_bytes()));
+    ["password", "jaas.config", "keystore.key"].into_iter().any(contains)
+}
+
+fn hidden_body() -> Field {
+    Field {
+        name: "Body".into(),
+        value: "hidden".into(),
+        meaning: "it can contain a password".into(),
+        ..Field::default()
+    }
+}
+
+/// `shown` is the number of bytes that are no secret.
+fn frame_details(frame: &Bytes, shown: usize, fields: Vec<Field>) -> FrameDetails {
+    let bytes = frame[..shown.min(MAX_SHOWN_BYTES)].to_vec();
     FrameDetails { bytes, total_bytes: frame.len() as u64, fields }
 }
 

@@ -28,6 +28,7 @@ pub mod records;
 pub mod restore;
 mod schemas;
 mod screen;
+mod security;
 mod segments;
 pub mod sent;
 pub mod share;

@@ -14,6 +14,7 @@ use super::event::{EventLog, Repeats, changes, describe, describe_action, descri
 use super::exchanges::Exchanges;
 use super::rebalance::Rebalances;
 use super::screen::{self, Errors};
+use super::security::Refusals;
 use super::stored_batches::StoredBatches;
 use super::{Nodes, share_groups};
 use crate::message::{EventEntry, EventType, Screen, Subject};
@@ -28,6 +29,7 @@ pub struct Observer {
     pub events: EventLog,
     /// The applications of Kafka Streams, including stopped ones.
     pub applications: Applications,
+    pub refusals: Refusals,
     /// Truncations wait for the next check, which finds the elections that have caused them.
     truncations: Vec<EventEntry>,
     /// The record count that the event of each loss shows, by loss id.
@@ -127,6 +129,7 @@ impl Observer {
         }
         self.stored_batches.add_to_screen(&mut screen);
         self.rebalances.add_to_screen(&mut screen);
+        self.refusals.add_to_screen(&mut screen, world);
         share_groups::add_to_screen(&mut screen, world, &nodes);
         for node in &mut screen.nodes {
             let id = NodeId(node.id);
@@ -157,6 +160,10 @@ impl Observer {
     fn handle_event(&mut self, event: &Event, world: &World) {
         self.rebalances.handle_event(event);
         self.exchanges.handle_event(event, world);
+        if let EventKind::Node { node, event: node_event } = &event.kind {
+            let subject = || self.screen.node_subject(node.0);
+            self.refusals.handle_event(event.at, node_event, subject, world, &mut self.events);
+        }
         let of_node =
             |node: &NodeId, kind, text: &str| EventEntry::new(kind, self.screen.node_subject(node.0), text.into());
         let entry = match &event.kind {

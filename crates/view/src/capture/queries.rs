@@ -4,9 +4,12 @@ use bytes::Bytes;
 use shore_broker::node_directory;
 use shore_broker::view::{LogView, TopicConfigView};
 use shore_history::recording::Recording;
-use shore_sim::World;
+use shore_history::timeline::Input;
+use shore_sim::remote::Message;
+use shore_sim::{Action, World};
 use shore_wire::batch;
 
+use super::decode::mentions_password;
 use super::records::{self, RecoveredLogs};
 use super::screen::topics::cleaning;
 use super::{
@@ -64,6 +67,7 @@ pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromWorker {
         Query::Samples(topic) => {
             Details::Samples(schemas::page::sample_formats(topic, world, &observer.nodes(world), recovered).into())
         }
+        Query::Security => Details::Security(observer.refusals.page(world).into()),
         Query::Share => Details::Share(shareable(world, observer, record())),
         Query::Complete { terminal, line } => {
             Details::Completion { terminal: *terminal, line: line.clone(), completion: world.complete(*terminal, line) }
@@ -126,8 +130,20 @@ fn shareable(world: &World, observer: &Observer, recording: Option<Recording>) -
     let screen = observer.capture(world, true).1;
     let brokers = screen.brokers().count() as i32;
     let script = share::script(world, &screen);
+    let has_password = mentions_password(script.as_bytes()) || recording.as_ref().is_some_and(has_password);
     let run = recording.ok_or("it began from stored data".to_owned()).and_then(|recording| Ok(recording.encode()?));
-    Share { run: run.map(Into::into).map_err(Into::into), brokers, script: script.into() }
+    Share { run: run.map(Into::into).map_err(Into::into), brokers, script: script.into(), has_password }
+}
+
+/// Looks at the actions, which include the lines of terminals, and at the requests of programs.
+fn has_password(recording: &Recording) -> bool {
+    let is_in_action = |action: &Action| mentions_password(action.to_string().as_bytes());
+    recording.setup.script.iter().any(|line| is_in_action(&line.action))
+        || recording.inputs().any(|input| match input {
+            Input::Act(action) => is_in_action(action),
+            Input::Reports(_, reports) => mentions_password(&reports.encode()),
+            _ => false,
+        })
 }
 
 fn unavailable(reason: &str) -> Details {

@@ -28,14 +28,14 @@ const ELECTION_STEP: Duration = Duration::from_millis(250);
 const SETTLE_TIME: Duration = Duration::from_millis(300);
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
-/// The actions that give a restarted cluster the same racks and faults.
+/// The actions that give a restarted cluster the same configs, racks and faults.
 pub fn actions(world: &World) -> Vec<Action> {
     // While the browser's storage is full, the page fills all disks that have no other fault. Do not save those faults:
     // the next visit detects a full storage again.
     let may_be_full_store = world.snapshot().nodes.iter().all(|node| node.disk_fault.is_some());
     let mut faults = share::fault_actions(world);
     faults.retain(|action| !(may_be_full_store && matches!(action, Action::Node(_, NodeAction::FillDisk))));
-    [world.broker_config_actions(), faults].concat()
+    [Vec::from_iter(world.node_config_action()), world.broker_config_actions(), faults].concat()
 }
 
 /// The result of [`resume`].

@@ -5,6 +5,7 @@ use shore_sim::snapshot::{NodeSnapshot, NodeState};
 use shore_sim::{Action, AdminAction, DiskFault, LinkAction, LinkEnd, NodeAction, ScriptLine, World, format_script};
 
 use super::screen::SLOW_LINK;
+use super::security;
 use crate::message::{Screen, Topic};
 
 /// Faults are injected after the clients have started.
@@ -18,9 +19,13 @@ pub fn script(world: &World, screen: &Screen) -> String {
     let topics = screen.topics.iter().filter(|topic| !topic.internal).flat_map(|topic| topic_actions(topic));
     let racks = world.broker_config_actions().into_iter().map(|action| ScriptLine { at: Duration::ZERO, action });
     let start = if racks.len() == 0 { Duration::ZERO } else { RESTART_TIME };
-    let actions =
-        topics.chain(group_config_actions(world)).chain(world.client_actions()).chain(world.connect_actions());
-    let setup = racks.chain(actions.map(|action| ScriptLine { at: start, action }));
+    let actions = topics
+        .chain(group_config_actions(world))
+        .chain(security::setup_actions(world))
+        .chain(world.client_actions())
+        .chain(world.connect_actions());
+    let configs = world.node_config_action().map(|action| ScriptLine { at: Duration::ZERO, action });
+    let setup = configs.into_iter().chain(racks).chain(actions.map(|action| ScriptLine { at: start, action }));
     let faults = fault_actions(world).into_iter().map(|action| ScriptLine { at: start + FAULT_DELAY, action });
     let script = format_script(&setup.chain(faults).collect::<Vec<_>>());
     format!("# {} bytes\n{script}", script.len())

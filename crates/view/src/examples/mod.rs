@@ -22,7 +22,11 @@ pub const EXAMPLES: &[Example] = examples![
     "windowed-join",
     "data-pipeline",
     "avro-orders",
+    "secured-cluster",
 ];
+
+/// The script of the example with logins and ACLs.
+pub const SECURED_CLUSTER: &str = include_str!("secured-cluster.txt");
 
 /// The script of a cluster without topics and clients.
 pub const EMPTY_CLUSTER: &str = "shore-script 1\n";

@@ -15,6 +15,7 @@ use super::{
 pub struct Delta {
     pub clock: Clock,
     pub cluster_id: Option<Rc<str>>,
+    pub is_secured: Option<bool>,
     pub nodes: Option<ListDelta<Node>>,
     pub topics: Option<Vec<TopicChange>>,
     pub producers: Option<ListDelta<Producer>>,
@@ -40,6 +41,7 @@ impl Screen {
         Delta {
             clock: next.clock,
             cluster_id: (self.cluster_id != next.cluster_id).then(|| next.cluster_id.clone()),
+            is_secured: (self.is_secured != next.is_secured).then_some(next.is_secured),
             nodes: ListDelta::between(&self.nodes, &next.nodes),
             topics: TopicChange::between(&self.topics, &next.topics),
             producers: ListDelta::between(&self.producers, &next.producers),
@@ -60,6 +62,7 @@ impl Screen {
     /// Updates this screen, which must be the one from which the delta was computed.
     pub fn apply(&mut self, delta: Delta) {
         self.clock = delta.clock;
+        self.is_secured = delta.is_secured.unwrap_or(self.is_secured);
         if let Some(id) = delta.cluster_id {
             self.cluster_id = id;
         }

@@ -66,6 +66,9 @@ impl EventEntry {
             EventType::RebalanceBegan | EventType::ReconciliationBegan => ("rebalances", "group"),
             EventType::HandledTwice { .. } => ("repeats records", "offsets"),
             EventType::TransactionTimedOut => ("timed out", "produce"),
+            EventType::LoginFailed { .. } => ("failed login", "error"),
+            EventType::AccessDenied { .. } => ("denied", "error"),
+            EventType::Throttled { .. } => ("throttled", "offsets"),
             _ => return None,
         })
     }
@@ -133,6 +136,16 @@ pub enum EventType {
     GroupChanged,
     TransactionChanged,
     TransactionTimedOut,
+    /// `burst` identifies one period in which a client has met the same refusal.
+    LoginFailed {
+        burst: u64,
+    },
+    AccessDenied {
+        burst: u64,
+    },
+    Throttled {
+        burst: u64,
+    },
 }
 
 /// The subject of an event.

@@ -82,6 +82,7 @@ pub struct Member {
     pub running: bool,
     /// Cleared by the member's next success.
     pub last_error: Option<Rc<str>>,
+    pub access: super::ClientAccess,
     /// The number of records that the member has consumed or processed.
     pub read: u64,
     /// `None` for a plain consumer.

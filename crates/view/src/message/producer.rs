@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Counts, SentRecord};
+use super::{ClientAccess, Counts, SentRecord};
 
 /// A simulated producer, or a program's producer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,6 +32,7 @@ pub struct Producer {
     pub last_sent: Option<(SentRecord, Option<i32>)>,
     /// Cleared by the producer's next success.
     pub last_error: Option<Rc<str>>,
+    pub access: ClientAccess,
     /// `None` if the producer does not use transactions.
     pub transactions: Option<TransactionStats>,
     /// The action that adds this client, as text. Empty if it belongs to a program.

@@ -10,7 +10,7 @@ use super::application::Application;
 use super::flow::{Flow, FlowQuery};
 use super::{
     Charts, Cleaning, MetricsQuery, Record, RecordHistory, RecordId, RecordPage, RecordQuery, RecordTape, Samples,
-    SchemaPage, SchemaQuery, SegmentFiles, SentPage, SentQuery, Sequence, TapeQuery,
+    SchemaPage, SchemaQuery, SecurityPage, SegmentFiles, SentPage, SentQuery, Sequence, TapeQuery,
 };
 
 /// Asks for [`Details`] at the point in time that is shown.
@@ -62,6 +62,7 @@ pub enum Query {
     Schemas(SchemaQuery),
     /// A topic's newest record in each format.
     Samples(String),
+    Security,
     Metrics(MetricsQuery),
     /// The metrics as CSV, at full resolution. The reply is [`FromWorker::Exported`](super::FromWorker::Exported).
     MetricsFile(MetricsQuery),
@@ -93,6 +94,7 @@ pub enum Details {
     Segments(SegmentFiles),
     Schemas(Rc<SchemaPage>),
     Samples(Rc<Samples>),
+    Security(Rc<SecurityPage>),
     Metrics(Charts),
     Configs {
         topic: Option<Rc<str>>,
@@ -119,6 +121,8 @@ pub struct Share {
     pub brokers: i32,
     /// The script that sets up that cluster.
     pub script: Rc<str>,
+    /// Whether the run or the script seems to contain a password.
+    pub has_password: bool,
 }
 
 /// A decoded record batch.

@@ -16,6 +16,8 @@ use super::{
 pub struct Screen {
     pub clock: Clock,
     pub cluster_id: Rc<str>,
+    /// Whether the nodes check ACLs, or a listener has TLS or SASL.
+    pub is_secured: bool,
     /// Sorted by id.
     pub nodes: Vec<Rc<Node>>,
     pub topics: Vec<Rc<Topic>>,

@@ -3,12 +3,17 @@
 use std::collections::BTreeMap;
 
 use shore_client::GroupProtocol;
-use shore_sim::{Action, AdminAction, ClientSpec, ConnectAction, ConsumerSpec, ProducerSpec, RecordSpec};
+use shore_sim::{
+    Action, AdminAction, ClientSpec, ConnectAction, ConsumerSpec, ProducerSpec, RecordSpec, SecurityAction,
+};
 
 /// The command line that does the same as the action. `None` if no tool does.
 pub fn equivalent(action: &Action) -> Option<String> {
     match action {
         Action::Admin(action) => admin(action),
+        Action::Security(action @ SecurityAction::AddAcl { .. }) => {
+            Some(format!("{} --bootstrap-server localhost:9092", action.acls().ok()?.first()?.add_command()))
+        }
         Action::Connect(ConnectAction::Put { name, config }) => {
             Some(curl(&shore_connect::put_config_request(name, config)))
         }
@@ -17,6 +22,8 @@ pub fn equivalent(action: &Action) -> Option<String> {
         // The console producer cannot choose a partition.
         Action::Send(record) if record.partition.is_none() => Some(send(record)),
         Action::Add(client) | Action::Restart(client) => match client {
+            // The tool would need a file with the client's security configs.
+            _ if client.login().is_some_and(|login| *login != shore_sim::Login::default()) => None,
             ClientSpec::Producer(producer) if producer.format.is_none() => Some(produce(producer)),
             ClientSpec::Consumer(consumer) if consumer.schema.is_none() => Some(consume(consumer)),
             _ => None,

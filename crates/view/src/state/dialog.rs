@@ -31,6 +31,9 @@ pub enum Dialog {
         partition: i32,
     },
     NewSchema(SchemaDraft),
+    NewAcl,
+    NewUser,
+    NewQuota,
     /// Creates a connector, or changes this one.
     Connector(Option<Rc<ConnectorNode>>),
     DeleteConnector(String),

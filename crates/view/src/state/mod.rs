@@ -40,8 +40,8 @@ pub use self::topic_choice::{Excerpt, TopicChoice, shared_prefix};
 use crate::message::format::Format;
 use crate::message::{
     Charts, Config, Details, EventEntry, Exchange, FlowQuery, FromWorker, LOG_LENGTH, LessonProgress, OutcomeFilter,
-    RecordHistory, RecordPage, RecordRef, RecordTape, Samples, SchemaPage, Screen, SegmentFiles, SentPage, Sequence,
-    Share, StartError, Subject,
+    RecordHistory, RecordPage, RecordRef, RecordTape, Samples, SchemaPage, Screen, SecurityPage, SegmentFiles,
+    SentPage, Sequence, Share, StartError, Subject,
 };
 
 /// Everything that the page knows. Each change clones it, so its large parts are in an `Rc`.
@@ -106,6 +106,7 @@ pub struct App {
     pub segments: Rc<SegmentFiles>,
     pub samples: Rc<Samples>,
     pub schemas: Option<Rc<SchemaPage>>,
+    pub security: Option<Rc<SecurityPage>>,
     /// The last crash of the worker, until it is dismissed.
     pub crash: Option<Crash>,
 }
@@ -452,6 +453,7 @@ impl App {
             }
             Details::Segments(files) => self.segments = Rc::new(files),
             Details::Samples(samples) => self.samples = samples,
+            Details::Security(page) => self.security = Some(page),
             Details::Schemas(page) => self.schemas = Some(page),
             Details::Share(share) => self.share = Some(Rc::new(share)),
             Details::Records(page) => self.records = Some((id, Rc::new(page))),

@@ -59,7 +59,7 @@ fn a_saved_copy_changes_no_results() {
 
 #[test]
 fn a_reload_stores_the_offsets_of_a_standalone_worker() {
-    let mut world = boot_nodes(1, |_| Disk::Model(DiskModel::default()));
+    let mut world = boot_nodes(1, &[], |_| Disk::Model(DiskModel::default()));
     world.start(&[], |_, _| {}).unwrap();
     act(&mut world, "append-line file=test.txt line=foo");
     let files = ["standalone", "file-source", "file-sink"].map(|name| format!("config/connect-{name}.properties"));
@@ -136,7 +136,7 @@ fn entry_of(id: &str, key: &str) -> Option<String> {
 }
 
 fn start(brokers: i32) -> World {
-    let mut world = boot_nodes(brokers, |_| Disk::Model(DiskModel::default()));
+    let mut world = boot_nodes(brokers, &[], |_| Disk::Model(DiskModel::default()));
     world.start(&[], |_, _| {}).unwrap();
     for (id, _) in entries("input") {
         act(&mut world, &format!("create-topic name={id}-in partitions=1"));
@@ -157,7 +157,8 @@ fn boot_again(old: &World, brokers: i32) -> World {
     for (name, bytes) in old.save_applications_with_pending_work().changed_files(&saved) {
         saved.read_file(name, &bytes).unwrap();
     }
-    let mut world = boot_nodes(brokers, |node| Disk::Files(DiskModel::default(), old.files_of(node).unwrap().clone()));
+    let mut world =
+        boot_nodes(brokers, &[], |node| Disk::Files(DiskModel::default(), old.files_of(node).unwrap().clone()));
     world.set_wall(old.wall());
     world.load_applications(saved);
     world

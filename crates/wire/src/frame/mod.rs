@@ -2,10 +2,12 @@
 
 mod acks;
 mod split;
+mod throttle;
 
 pub use acks::is_fire_and_forget;
 pub use kafka_wire_core::EncodeError;
 pub use split::{FrameError, FrameSplitter};
+pub use throttle::throttle_time_ms;
 
 pub use crate::codec::DecodeError;
 

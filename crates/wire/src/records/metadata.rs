@@ -8,6 +8,8 @@ use bytes::Bytes;
 use shore_base::Uuid;
 
 use crate::codec::{DecodeError, Reader, TaggedFields, Writer};
+use crate::security::acl::{Acl, Operation, PatternType, Permission, ResourceType};
+use crate::security::scram::{ScramCredential, ScramMechanism};
 
 /// One change to the cluster's metadata.
 #[derive(Clone, Debug, PartialEq)]
@@ -51,6 +53,21 @@ pub enum MetadataRecord {
     /// Clears the eligible leader replicas of a topic, or of all topics if the name is empty.
     ClearElr {
         topic: String,
+    },
+    AccessControlEntry {
+        id: Uuid,
+        acl: Acl,
+    },
+    RemoveAccessControlEntry {
+        id: Uuid,
+    },
+    UserScramCredential {
+        name: String,
+        credential: ScramCredential,
+    },
+    RemoveUserScramCredential {
+        name: String,
+        mechanism: ScramMechanism,
     },
 }
 
@@ -172,12 +189,16 @@ const PARTITION: u32 = 3;
 const CONFIG: u32 = 4;
 const PARTITION_CHANGE: u32 = 5;
 const REMOVE_TOPIC: u32 = 9;
+const USER_SCRAM_CREDENTIAL: u32 = 11;
 const FEATURE_LEVEL: u32 = 12;
 const CLIENT_QUOTA: u32 = 14;
 const PRODUCER_IDS: u32 = 15;
 const BROKER_REGISTRATION_CHANGE: u32 = 17;
+const ACCESS_CONTROL_ENTRY: u32 = 18;
+const REMOVE_ACCESS_CONTROL_ENTRY: u32 = 19;
 const NO_OP: u32 = 20;
 const ZK_MIGRATION_STATE: u32 = 21;
+const REMOVE_USER_SCRAM_CREDENTIAL: u32 = 22;
 const BEGIN_TRANSACTION: u32 = 23;
 const END_TRANSACTION: u32 = 24;
 const ABORT_TRANSACTION: u32 = 25;
@@ -233,6 +254,10 @@ impl MetadataRecord {
             Self::AbortTransaction { .. } => (ABORT_TRANSACTION, 0),
             Self::RegisterController(_) => (REGISTER_CONTROLLER, 0),
             Self::ClearElr { .. } => (CLEAR_ELR, 0),
+            Self::AccessControlEntry { .. } => (ACCESS_CONTROL_ENTRY, 0),
+            Self::RemoveAccessControlEntry { .. } => (REMOVE_ACCESS_CONTROL_ENTRY, 0),
+            Self::UserScramCredential { .. } => (USER_SCRAM_CREDENTIAL, 0),
+            Self::RemoveUserScramCredential { .. } => (REMOVE_USER_SCRAM_CREDENTIAL, 0),
         }
     }
 
@@ -272,8 +297,8 @@ impl MetadataRecord {
                 fields.add(8, change.directories.as_deref(), write_uuids);
                 writer.tagged_fields(fields);
             }
-            Self::RemoveTopic { topic_id } => {
-                writer.uuid(*topic_id);
+            Self::RemoveTopic { topic_id: id } | Self::RemoveAccessControlEntry { id } => {
+                writer.uuid(*id);
                 writer.no_tagged_fields();
             }
             Self::FeatureLevel { name, level } => {
@@ -317,17 +342,48 @@ impl MetadataRecord {
                 writer.compact_string(topic);
                 writer.no_tagged_fields();
             }
-            Self::RegisterController(record) => {
-                writer.i32(record.controller_id);
-                writer.uuid(record.incarnation_id);
-                // Whether the controller is ready for a migration from ZooKeeper.
-                writer.bool(false);
-                write_end_points(&record.end_points, writer);
-                write_features(&record.features, writer);
+            Self::RegisterController(record) => write_register_controller(record, writer),
+            Self::AccessControlEntry { id, acl } => write_acl(*id, acl, writer),
+            Self::UserScramCredential { name, credential } => write_scram_credential(name, credential, writer),
+            Self::RemoveUserScramCredential { name, mechanism } => {
+                writer.compact_string(name);
+                writer.i8(mechanism.code());
                 writer.no_tagged_fields();
             }
         }
     }
+}
+
+fn write_register_controller(record: &RegisterControllerRecord, writer: &mut Writer) {
+    writer.i32(record.controller_id);
+    writer.uuid(record.incarnation_id);
+    // Whether the controller is ready for a migration from ZooKeeper.
+    writer.bool(false);
+    write_end_points(&record.end_points, writer);
+    write_features(&record.features, writer);
+    writer.no_tagged_fields();
+}
+
+fn write_acl(id: Uuid, acl: &Acl, writer: &mut Writer) {
+    writer.uuid(id);
+    writer.i8(acl.resource_type.code());
+    writer.compact_string(&acl.resource_name);
+    writer.i8(acl.pattern_type.code());
+    writer.compact_string(&acl.principal);
+    writer.compact_string(&acl.host);
+    writer.i8(acl.operation.code());
+    writer.i8(acl.permission.code());
+    writer.no_tagged_fields();
+}
+
+fn write_scram_credential(name: &str, credential: &ScramCredential, writer: &mut Writer) {
+    writer.compact_string(name);
+    writer.i8(credential.mechanism.code());
+    writer.compact_bytes(&credential.salt);
+    writer.compact_bytes(&credential.stored_key);
+    writer.compact_bytes(&credential.server_key);
+    writer.i32(credential.iterations);
+    writer.no_tagged_fields();
 }
 
 fn write_register_broker(record: &RegisterBrokerRecord, writer: &mut Writer) {
@@ -433,6 +489,16 @@ fn read(key: u32, version: u32, reader: &mut Reader<'_>) -> Result<MetadataRecor
         ZK_MIGRATION_STATE => reader.i8().map(|_| MetadataRecord::NoOp)?,
         END_TRANSACTION => MetadataRecord::EndTransaction,
         CLEAR_ELR => MetadataRecord::ClearElr { topic: reader.compact_string()?.to_owned() },
+        ACCESS_CONTROL_ENTRY => MetadataRecord::AccessControlEntry { id: reader.uuid()?, acl: read_acl(reader)? },
+        REMOVE_ACCESS_CONTROL_ENTRY => MetadataRecord::RemoveAccessControlEntry { id: reader.uuid()? },
+        USER_SCRAM_CREDENTIAL => MetadataRecord::UserScramCredential {
+            name: reader.compact_string()?.to_owned(),
+            credential: read_scram_credential(reader)?,
+        },
+        REMOVE_USER_SCRAM_CREDENTIAL => MetadataRecord::RemoveUserScramCredential {
+            name: reader.compact_string()?.to_owned(),
+            mechanism: read_code(reader, "SCRAM mechanism", ScramMechanism::from_code)?,
+        },
         REGISTER_CONTROLLER => {
             let controller_id = reader.i32()?;
             let incarnation_id = reader.uuid()?;
@@ -448,6 +514,33 @@ fn read(key: u32, version: u32, reader: &mut Reader<'_>) -> Result<MetadataRecor
     };
     reader.skip_tagged_fields()?;
     Ok(record)
+}
+
+fn read_acl(reader: &mut Reader<'_>) -> Result<Acl, DecodeError> {
+    Ok(Acl {
+        resource_type: read_code(reader, "resource type of an ACL", ResourceType::from_code)?,
+        resource_name: reader.compact_string()?.to_owned(),
+        pattern_type: read_code(reader, "pattern type of an ACL", PatternType::from_code)?,
+        principal: reader.compact_string()?.to_owned(),
+        host: reader.compact_string()?.to_owned(),
+        operation: read_code(reader, "operation of an ACL", Operation::from_code)?,
+        permission: read_code(reader, "permission type of an ACL", Permission::from_code)?,
+    })
+}
+
+fn read_scram_credential(reader: &mut Reader<'_>) -> Result<ScramCredential, DecodeError> {
+    Ok(ScramCredential {
+        mechanism: read_code(reader, "SCRAM mechanism", ScramMechanism::from_code)?,
+        salt: reader.compact_bytes()?.to_vec(),
+        stored_key: reader.compact_bytes()?.to_vec(),
+        server_key: reader.compact_bytes()?.to_vec(),
+        iterations: reader.i32()?,
+    })
+}
+
+fn read_code<T>(reader: &mut Reader<'_>, what: &'static str, from_code: fn(i8) -> Option<T>) -> Result<T, DecodeError> {
+    let code = reader.i8()?;
+    from_code(code).ok_or(DecodeError::Invalid { what, value: code.into() })
 }
 
 fn read_register_broker(version: u32, reader: &mut Reader<'_>) -> Result<MetadataRecord, DecodeError> {
@@ -693,6 +786,16 @@ mod tests {
             MetadataRecord::ClientQuota(ClientQuotaRecord { key: "k".into(), ..ClientQuotaRecord::default() }),
             MetadataRecord::ProducerIds { broker_id: 1, broker_epoch: 9, next_producer_id: 1000 },
             MetadataRecord::NoOp,
+            MetadataRecord::AccessControlEntry {
+                id,
+                acl: Acl::allow("User:alice", Operation::Read, ResourceType::Topic, "t"),
+            },
+            MetadataRecord::RemoveAccessControlEntry { id },
+            MetadataRecord::UserScramCredential {
+                name: "alice".into(),
+                credential: ScramCredential::new(ScramMechanism::Sha256, b"salted", b"salt".to_vec(), 4096),
+            },
+            MetadataRecord::RemoveUserScramCredential { name: "alice".into(), mechanism: ScramMechanism::Sha512 },
             MetadataRecord::RegisterController(RegisterControllerRecord {
                 controller_id: 1,
                 incarnation_id: id,

@@ -62,7 +62,7 @@ export interface Admin extends KafkaClient<AdminEvents> {
     topics?: TopicPartitions[];
     timeout?: number;
   }): Promise<ListPartitionReassignmentsResponse>;
-  /** These clusters have no authorizer, so the methods for ACLs fail with SECURITY_DISABLED. */
+  /** On a cluster without ACLs, these three methods fail with SECURITY_DISABLED. */
   createAcls(options: { acl: AclEntry[] }): Promise<boolean>;
   describeAcls(filter: AclFilter): Promise<DescribeAclResponse>;
   deleteAcls(options: { filters: AclFilter[] }): Promise<DeleteAclResponse>;

@@ -13,11 +13,13 @@ export interface KafkaConfig {
   retry?: RetryOptions;
   logLevel?: logLevel;
   logCreator?: logCreator;
-  /** `ssl` and `sasl` have no effect, and `socketFactory` is refused: there is no network within a process. */
+  /** Needed if the cluster has TLS, and without effect otherwise. Only `cert` and `key` are read. */
   ssl?: any;
+  /** Needed if the cluster has logins, and without effect otherwise. */
   sasl?: SASLOptions | Mechanism;
+  /** Refused: there is no network within a process. */
   socketFactory?: ISocketFactory;
-  /** These two apply only to `sasl`. */
+  /** These two have no effect: a login has the `requestTimeout`, and is renewed after 85 to 95 % of its session. */
   authenticationTimeout?: number;
   reauthenticationThreshold?: number;
 }
@@ -36,7 +38,7 @@ export interface RetryOptions {
   restartOnFailure?: (error: Error) => Promise<boolean>;
 }
 
-// The types of the unsupported options. Programs that set them only in production still compile.
+// Some of these options are not supported. Programs that set them only in production still compile.
 
 export type ISocketFactory = (args: ISocketFactoryArgs) => any;
 export type ISocketFactoryArgs = { host: string; port: number; ssl: any; onConnect: () => void };

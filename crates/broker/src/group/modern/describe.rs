@@ -10,32 +10,41 @@ use shore_wire::messages::{
 use shore_wire::records::modern_group::{GroupKind, by_topic};
 
 use super::of_kind;
-use crate::group::describe::ALL_GROUP_OPERATIONS;
 use crate::group::input::{Caller, ClusterMetadata};
 use crate::group::response::GroupResponse;
 use crate::group::state_machine::GroupCoordinator;
 use crate::protocol::{ResponseError, text, to_wire};
+use crate::security::authorizer::{Access, Operation, Resource};
 
 impl GroupCoordinator {
     pub fn describe_modern_groups(
         &mut self,
         caller: &Caller<'_>,
+        access: &mut Access,
         kind: GroupKind,
         ids: &[StrBytes],
         includes_operations: bool,
         metadata: &dyn ClusterMetadata,
     ) {
-        let describe = |id: &StrBytes| {
-            let mut described = self.describe_modern(id, kind, caller.version, metadata).unwrap_or_else(|error| {
+        // As in Kafka, denied groups come first.
+        let mut denied = Vec::new();
+        let mut allowed = Vec::new();
+        for id in ids {
+            if let Err(error) = access.check(Operation::Describe, Resource::group(id)) {
+                denied.push(message!(consumer::DescribedGroup { group_id: id.clone(), error_code: error.code() }));
+                continue;
+            }
+            let described = self.describe_modern(id, kind, caller.version, metadata);
+            let mut described = described.and_then(|group| check_topics(access, kind, group)).unwrap_or_else(|error| {
                 message!(consumer::DescribedGroup { error_code: error.code.code(), error_message: error.message })
             });
             described.group_id = id.clone();
             if includes_operations && described.error_code == 0 {
-                described.authorized_operations = ALL_GROUP_OPERATIONS;
+                described.authorized_operations = access.operations(Resource::group(id));
             }
-            described
-        };
-        let groups = ids.iter().map(describe);
+            allowed.push(described);
+        }
+        let groups = denied.into_iter().chain(allowed);
         let response = match kind {
             GroupKind::Consumer => {
                 GroupResponse::ConsumerDescribe(message!(ConsumerGroupDescribeResponse { groups: groups.collect() }))
@@ -86,6 +95,23 @@ impl GroupCoordinator {
             members: members.collect(),
         }))
     }
+}
+
+/// Fails if the description names a topic that the client may not describe.
+fn check_topics(
+    access: &mut Access,
+    kind: GroupKind,
+    group: consumer::DescribedGroup,
+) -> Result<consumer::DescribedGroup, ResponseError> {
+    let message = "The group has described topic(s) that the client is not authorized to describe.";
+    for member in &group.members {
+        let target = member.target_assignment.topic_partitions.iter().filter(|_| kind == GroupKind::Consumer);
+        for topic in member.assignment.topic_partitions.iter().chain(target) {
+            let allowed = access.check(Operation::Describe, Resource::topic(&topic.topic_name));
+            allowed.map_err(|error| ResponseError::new(error, message))?;
+        }
+    }
+    Ok(group)
 }
 
 fn assignment<'a>(

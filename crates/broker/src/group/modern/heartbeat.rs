@@ -26,6 +26,7 @@ use crate::group::state_machine::GroupCoordinator;
 use crate::group::types::Group;
 use crate::pattern::Pattern;
 use crate::protocol::{ResponseError, from_wire, text, to_wire};
+use crate::security::authorizer::{Access, Operation, Resource};
 use crate::share_state::is_share_member_id;
 
 /// A share group's heartbeat has a subset of these fields. A null field has not changed since the last heartbeat.
@@ -35,16 +36,22 @@ impl GroupCoordinator {
     pub fn modern_heartbeat(
         &mut self,
         caller: &Caller<'_>,
+        access: &mut Access,
         kind: GroupKind,
         request: &Request,
         metadata: &dyn ClusterMetadata,
     ) {
-        let result = validate(kind, request, caller.version, &self.fx.config, metadata).and_then(|()| {
+        let mut allowed = Ok(());
+        for name in request.subscribed_topic_names.iter().flatten() {
+            allowed = allowed.and(access.check(Operation::Describe, Resource::topic(name)));
+        }
+        let result = allowed.map_err(ResponseError::from).and_then(|()| {
+            validate(kind, request, caller.version, &self.fx.config, metadata)?;
             let (shard, fx) = self.shard_mut(&request.group_id)?;
             if request.member_epoch < JOIN_EPOCH {
                 shard.leave_by_heartbeat(fx, caller, kind, request, metadata)
             } else {
-                shard.join_or_stay(fx, caller, kind, request, metadata)
+                shard.join_or_stay(fx, caller, access, kind, request, metadata)
             }
         });
         if let Err(error) = result {
@@ -58,6 +65,7 @@ impl Shard {
         &mut self,
         fx: &mut Effects,
         caller: &Caller<'_>,
+        access: &Access,
         kind: GroupKind,
         request: &Request,
         metadata: &dyn ClusterMetadata,
@@ -82,7 +90,7 @@ impl Shard {
         let mut initialization = None;
         if needs_check {
             // As in Kafka, the response does not reflect these steps yet.
-            draft.resolve_regexes(fx.wall, metadata);
+            draft.resolve_regexes(fx.wall, access, metadata);
             initialization = self.plan_initialization(&mut draft, metadata);
         }
 

@@ -16,6 +16,7 @@ use crate::group::input::ClusterMetadata;
 use crate::group::shard::{FollowUp, Groups, Shard};
 use crate::group::types::Group;
 use crate::pattern::Pattern;
+use crate::security::authorizer::{Access, Operation, Resource};
 
 impl Draft {
     /// Stores a member's subscription, updates the target assignment if necessary, and moves the member towards it.
@@ -53,15 +54,21 @@ impl Draft {
         self.edit().epoch = GroupEpoch { epoch, metadata_hash: self.metadata_hash(metadata) };
     }
 
-    /// Matches the members' regular expressions against the topics.
-    pub(super) fn resolve_regexes(&mut self, now: WallTime, metadata: &dyn ClusterMetadata) {
+    /// Matches the members' regular expressions against the topics. As in Kafka, only topics count that the member
+    /// may describe whose heartbeat this is.
+    pub(super) fn resolve_regexes(&mut self, now: WallTime, access: &Access, metadata: &dyn ClusterMetadata) {
         let mut has_changed = false;
         for regex in self.used_regexes() {
             // An expression that Apache Kafka has stored, and that we do not support, keeps its topics.
             let Ok(pattern) = Pattern::compile(&regex) else { continue };
-            let topics: BTreeSet<_> =
-                metadata.topic_names().into_iter().filter(|name| pattern.matches(name)).collect_set();
             let old = self.regexes.get(&regex);
+            // Otherwise members with different permissions would replace each other's topics without end.
+            if old.is_some_and(|old| old.version == metadata.version()) {
+                continue;
+            }
+            let is_match =
+                |name: &Arc<str>| pattern.matches(name) && access.allows(Operation::Describe, Resource::topic(name));
+            let topics: BTreeSet<_> = metadata.topic_names().into_iter().filter(is_match).collect_set();
             if old.is_none_or(|old| old.topics != topics) {
                 has_changed |= old.is_some() || !topics.is_empty();
                 let resolved = ResolvedRegex { topics, version: metadata.version(), timestamp: now.as_millis() };

@@ -243,7 +243,7 @@ impl Harness {
         macro_rules! serve {
             ($request:ident) => {{
                 let request: messages::$request = frame::decode_request(body, version).expect("our own request");
-                request.handle(groups, &caller, &topics)
+                request.handle(groups, &caller, &mut Default::default(), &topics)
             }};
         }
         match api {

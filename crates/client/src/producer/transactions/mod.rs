@@ -227,6 +227,21 @@ impl Producer {
         self.require_abort(error.clone());
     }
 
+    /// Fails the steps that wait for a connection, after a login has failed. As in Java this is fatal, except that the
+    /// owner may repeat `init_transactions`.
+    pub(super) fn fail_waiting_steps(&mut self, error: &ClientError) {
+        let Some(transactions) = &mut self.transactions else { return };
+        if transactions.in_flight || transactions.steps.is_empty() {
+            return;
+        }
+        if transactions.call != Some(TransactionCall::Init) {
+            return self.fail_fatally(error.clone());
+        }
+        transactions.steps.clear();
+        transactions.transition_to(TransactionState::Uninitialized);
+        self.end_call(Err(error.clone()));
+    }
+
     /// Updates the transaction after sequence numbers of a partition went missing.
     pub(super) fn handle_sequence_gap(&mut self) {
         self.require_abort_or_fail(ClientError::Timeout("an acknowledgement of sent records"));

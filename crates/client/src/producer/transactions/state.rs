@@ -8,6 +8,7 @@ use crate::error::ClientError;
 ///   Initializing for a new epoch.
 /// - Initializing, InTransaction and Committing may become AbortableError, and then Aborting.
 /// - AbortableError becomes Uninitialized if the producer is not authorized to use the id.
+/// - Initializing becomes Uninitialized if the login fails.
 /// - All states may become FatalError.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TransactionState {
@@ -49,7 +50,7 @@ impl TransactionState {
     pub(super) fn can_transition_to(&self, next: &Self) -> bool {
         use TransactionState::*;
         match next {
-            Uninitialized => matches!(self, AbortableError(_)),
+            Uninitialized => matches!(self, Initializing | AbortableError(_)),
             Initializing => matches!(self, Uninitialized | Committing | Aborting),
             Ready => matches!(self, Initializing | Committing | Aborting),
             InTransaction => matches!(self, Ready),

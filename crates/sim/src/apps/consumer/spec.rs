@@ -9,6 +9,7 @@ use shore_engine::action::values::{Value, ValueError};
 
 use super::ConsumerApp;
 use super::deserializer::Deserializer;
+use crate::apps::login::Login;
 use crate::apps::spec::{AppSpec, check_timeout, read_name, unless_default};
 
 /// A client that reads as a member of a group.
@@ -64,6 +65,7 @@ pub struct ConsumerSpec {
     pub is_manual: bool,
     /// A share consumer renews the locks of its records while it holds them.
     pub renews: bool,
+    pub login: Login,
 }
 
 /// When an application commits the records that it has polled.
@@ -153,6 +155,7 @@ impl ConsumerSpec {
             fail_percent: 0,
             is_manual: false,
             renews: false,
+            login: Login::default(),
         }
     }
 }
@@ -258,6 +261,7 @@ impl AppSpec for ConsumerSpec {
         fields.set("fails-on", &mut spec.fails_on)?;
         fields.set("schema", &mut spec.schema)?;
         fields.set("on-error", &mut spec.on_error)?;
+        spec.login = Login::read(fields)?;
         Ok(spec)
     }
 
@@ -286,6 +290,7 @@ impl AppSpec for ConsumerSpec {
             .field("fails-on", &self.fails_on)
             .field("schema", &self.schema.clone().filter(|_| self.has_field("schema")))
             .field("on-error", &self.on_error);
+        let line = self.login.write(line);
         if self.protocol == Share {
             return line;
         }

@@ -6,6 +6,7 @@ use shore_client::ClientConfig;
 use shore_engine::action::syntax::{Fields, Line, ParseActionError};
 
 use super::ProcessorApp;
+use crate::apps::login::Login;
 use crate::apps::spec::{AppSpec, check_timeout, read_name};
 use crate::apps::transactions::TransactionSpec;
 
@@ -27,6 +28,7 @@ pub struct ProcessorSpec {
     pub records_per_second: u64,
     /// `session.timeout.ms`
     pub session_timeout: Duration,
+    pub login: Login,
 }
 
 impl ProcessorSpec {
@@ -46,6 +48,7 @@ impl ProcessorSpec {
             to: to.into(),
             records_per_second: 0,
             session_timeout: Duration::from_secs(45),
+            login: Login::default(),
         }
     }
 }
@@ -105,12 +108,13 @@ impl AppSpec for ProcessorSpec {
         spec.transactions = spec.transactions.read(fields)?;
         fields.set("pace", &mut spec.records_per_second)?;
         fields.set("session-timeout", &mut spec.session_timeout)?;
+        spec.login = Login::read(fields)?;
         Ok(spec)
     }
 
     fn write(&self, line: Line) -> Line {
         let line = line.field("name", &self.name).field("group", &self.group);
         let line = self.transactions.write(line.field("from", &self.from).field("to", &self.to));
-        line.field("pace", &self.records_per_second).field("session-timeout", &self.session_timeout)
+        self.login.write(line.field("pace", &self.records_per_second).field("session-timeout", &self.session_timeout))
     }
 }

@@ -10,6 +10,7 @@ use shore_wire::compress::Codec;
 use super::{ProducerApp, serializer};
 use crate::action::FormatName;
 use crate::apps::generator::Generator;
+use crate::apps::login::Login;
 use crate::apps::spec::{AppSpec, check_timeout, read_name, unless_default};
 use crate::apps::transactions::TransactionSpec;
 
@@ -50,6 +51,7 @@ pub struct ProducerSpec {
     pub max_block: Duration,
     /// Needs idempotence and `acks=all`.
     pub transactions: Option<TransactionSpec>,
+    pub login: Login,
 }
 
 impl ProducerSpec {
@@ -77,6 +79,7 @@ impl ProducerSpec {
             buffer_bytes: defaults.buffer_memory,
             max_block: defaults.max_block,
             transactions: None,
+            login: Login::default(),
         }
     }
 
@@ -163,6 +166,7 @@ impl AppSpec for ProducerSpec {
         if let Some(id) = fields.get::<String>("transactional-id")? {
             spec.transactions = Some(TransactionSpec::new(id).read(fields)?);
         }
+        spec.login = Login::read(fields)?;
         Ok(spec)
     }
 
@@ -189,6 +193,7 @@ impl AppSpec for ProducerSpec {
             .field("in-flight", &unless_default(self.max_in_flight, defaults.max_in_flight))
             .field("buffer", &unless_default(self.buffer_bytes, defaults.buffer_bytes))
             .field("max-block", &unless_default(self.max_block, defaults.max_block));
+        let line = self.login.write(line);
         match &self.transactions {
             Some(transactions) => transactions.write(line),
             None => line,

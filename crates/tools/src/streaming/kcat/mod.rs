@@ -155,6 +155,9 @@ fn describe_error(code: ErrorCode) -> String {
         ErrorCode::LeaderNotAvailable => "Leader not available",
         ErrorCode::MessageTooLarge => "Message size too large",
         ErrorCode::NotEnoughReplicas => "Not enough in-sync replicas",
+        ErrorCode::TopicAuthorizationFailed => "Topic authorization failed",
+        ErrorCode::GroupAuthorizationFailed => "Group authorization failed",
+        ErrorCode::ClusterAuthorizationFailed => "Cluster authorization failed",
         code => code.message(),
     };
     format!("Broker: {text}")

@@ -52,7 +52,12 @@ const PROPERTIES: &str = "acks allow.auto.create.topics auto.commit.interval.ms 
     bootstrap.servers client.id client.rack compression.type delivery.timeout.ms enable.auto.commit enable.idempotence \
     fetch.max.bytes fetch.min.bytes group.id group.instance.id heartbeat.interval.ms isolation.level linger.ms \
     max.in.flight.requests.per.connection max.partition.fetch.bytes max.poll.interval.ms metadata.max.age.ms \
-    partitioner request.timeout.ms retries retry.backoff.ms security.protocol session.timeout.ms";
+    partitioner request.timeout.ms retries retry.backoff.ms session.timeout.ms";
+
+/// The security properties, which `ClientConfig::set_security` reads under librdkafka's names.
+const SECURITY_PROPERTIES: &str = "security.protocol sasl.mechanism sasl.mechanisms sasl.username sasl.password \
+    sasl.oauthbearer.config enable.sasl.oauthbearer.unsecure.jwt ssl.ca.location ssl.certificate.location \
+    ssl.key.location ssl.endpoint.identification.algorithm";
 
 /// Other names that librdkafka has for some of `PROPERTIES`.
 const ALIASES: [(&str, &str); 7] = [
@@ -230,8 +235,12 @@ fn information(given: &Given) -> Option<String> {
     } else if given.has("-V") {
         Some("kafka-shore's kcat follows version 1.7.1, with librdkafka 2.0.2".to_owned())
     } else {
-        given.values("-X").any(|value| value == "list").then(|| PROPERTIES.replace(' ', "\n"))
+        given.values("-X").any(|value| value == "list").then(|| join(property_names(), "\n"))
     }
+}
+
+fn property_names() -> impl Iterator<Item = &'static str> {
+    PROPERTIES.split(' ').chain(SECURITY_PROPERTIES.split(' '))
 }
 
 fn choose_mode(given: &Given, reads_keyboard: bool, io: &mut Io) -> Mode {
@@ -269,7 +278,7 @@ fn read_properties(given: &Given, files: &dyn Files) -> Result<Properties, Stop>
     for (key, value) in &pairs {
         let name = key.strip_prefix("topic.").unwrap_or(key);
         let name = ALIASES.iter().find(|(alias, _)| *alias == name).map_or(name, |(_, name)| name);
-        if !PROPERTIES.split(' ').any(|known| known == name) {
+        if !property_names().any(|known| known == name) {
             let failure = Failure::terse(format!("No such configuration property: \"{key}\""));
             return Err(failure.with_hint("kcat -X list shows the properties that work here.").into());
         }

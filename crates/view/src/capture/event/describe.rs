@@ -8,6 +8,7 @@ use shore_broker::share::{Change, RecordState};
 use shore_broker::txn::TxnEvent;
 use shore_wire::records::metadata::MetadataRecord;
 
+use crate::capture::decode::mentions_password;
 use crate::message::{EventEntry, EventType, Partition, Screen, Subject, Topic};
 use crate::text::{self, count, format_number, size};
 
@@ -58,6 +59,7 @@ pub fn describe(event: &Event, node: impl Fn() -> Subject) -> Option<EventEntry>
                 _ => node(),
             };
             let text = match &record.value {
+                Some(_) if mentions_password(record.name.as_bytes()) => format!("{} changed", record.name),
                 Some(value) => format!("{} set to {value}", record.name),
                 None => format!("{} reset to its default", record.name),
             };
@@ -74,6 +76,9 @@ pub fn describe(event: &Event, node: impl Fn() -> Subject) -> Option<EventEntry>
         Event::StoreRecovered => (node(), "Storage works again".into(), None),
         Event::RequestReceived { .. }
         | Event::ResponseSent { .. }
+        | Event::Throttled { .. }
+        | Event::LoginFailed { .. }
+        | Event::AccessDenied { .. }
         | Event::BecameLeader { .. }
         | Event::StoppedLeading { .. }
         | Event::Appended { .. }
@@ -191,6 +196,9 @@ fn kind_of(event: &Event) -> EventType {
         Event::MetadataRecord { .. }
         | Event::MetadataTruncated
         | Event::RequestReceived { .. }
+        | Event::Throttled { .. }
+        | Event::LoginFailed { .. }
+        | Event::AccessDenied { .. }
         | Event::ResponseSent { .. }
         | Event::BecameLeader { .. }
         | Event::StoppedLeading { .. }

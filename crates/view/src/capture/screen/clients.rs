@@ -16,8 +16,8 @@ use super::Errors;
 use crate::capture::Nodes;
 use crate::capture::sent::{entry_text, sent_record};
 use crate::message::{
-    AssignedPartition, CommittedOffset, Group, GroupType, Member, NO_COORDINATOR, Ownership, ProcessorState, Producer,
-    Silence, Transaction, TransactionStats,
+    AssignedPartition, ClientAccess, CommittedOffset, Group, GroupType, Member, NO_COORDINATOR, Ownership,
+    ProcessorState, Producer, Silence, Transaction, TransactionStats,
 };
 
 pub(super) fn producer(
@@ -55,6 +55,7 @@ pub(super) fn producer(
         buffer_timeouts: buffer.timed_out,
         last_sent,
         last_error: errors.get(&actor.name).cloned(),
+        access: ClientAccess::default(),
         transactions: transactions.as_ref().map(transactions_of),
         settings: settings(actor),
     })

@@ -1,0 +1,134 @@
+//! Listeners, logins and ACLs in a cluster whose nodes log in to each other.
+
+use shore_broker::event::Event as NodeEvent;
+use shore_broker::{STANDARD_AUTHORIZER, SecurityOptions};
+use shore_sim::{Action, EventKind};
+
+use crate::replication::Cluster;
+
+/// Three brokers and three controllers, with the topic `orders`.
+fn cluster(configs: &[(&str, &str)]) -> Cluster {
+    let mut cluster = Cluster::with_configs(3, configs);
+    cluster.advance(2);
+    cluster.act("create-topic name=orders partitions=1");
+    cluster.advance(1);
+    cluster
+}
+
+fn cluster_with(options: SecurityOptions) -> Cluster {
+    let configs = options.configs(9092).unwrap();
+    let configs: Vec<(&str, &str)> = configs.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
+    cluster(&configs)
+}
+
+fn end_offset(cluster: &Cluster) -> i64 {
+    cluster.partitions(1, "orders")[0].log.as_ref().expect("a replica").high_watermark
+}
+
+/// Whether a new producer with these fields gets a record into the log of all replicas.
+fn can_write(cluster: &mut Cluster, name: &str, fields: &str) -> bool {
+    let before = end_offset(cluster);
+    cluster.act(&format!("add-producer name={name} topic=orders limit=1 {fields}"));
+    cluster.advance(3);
+    let has_written = end_offset(cluster) > before;
+    cluster.act(&format!("vanish actor={name}"));
+    has_written
+}
+
+fn last_login_failure(cluster: &Cluster) -> &str {
+    let reason = cluster.events.iter().rev().find_map(|event| match &event.kind {
+        EventKind::Node { event: NodeEvent::LoginFailed { reason, .. }, .. } => Some(reason.as_str()),
+        _ => None,
+    });
+    reason.unwrap_or_default()
+}
+
+#[test]
+fn each_mechanism_accepts_only_the_right_password() {
+    let options = SecurityOptions { has_tls: true, has_users: true, ..SecurityOptions::default() };
+    let mut cluster = cluster_with(options);
+    cluster.act("add-user name=alice password=hunter2");
+    cluster.advance(1);
+    let cases = [
+        ("user=alice password=hunter2 mechanism=PLAIN", None),
+        ("user=alice password=hunter2 mechanism=SCRAM-SHA-256", None),
+        ("user=alice password=hunter2 mechanism=SCRAM-SHA-512", None),
+        ("user=alice password=hunter3 mechanism=PLAIN", Some("Invalid username or password")),
+        ("user=alice password=hunter3 mechanism=SCRAM-SHA-256", Some("wrong password")),
+        ("user=bob password=hunter2 mechanism=SCRAM-SHA-512", Some("no credential")),
+        ("user=alice mechanism=OAUTHBEARER", Some("is not enabled")),
+    ];
+    for (number, (fields, failure)) in cases.into_iter().enumerate() {
+        assert_eq!(can_write(&mut cluster, &format!("p{number}"), fields), failure.is_none(), "{fields}");
+        assert!(last_login_failure(&cluster).contains(failure.unwrap_or_default()), "{fields}");
+    }
+    assert!(!can_write(&mut cluster, "without-tls", "security=SASL_PLAINTEXT"));
+    assert!(!can_write(&mut cluster, "without-sasl", "security=SSL"));
+    cluster.act("remove-user name=alice");
+    cluster.advance(1);
+    assert!(!can_write(&mut cluster, "removed", "user=alice password=hunter2"));
+    assert!(!cluster.log.iter().any(|line| line.contains("hunter")));
+}
+
+#[test]
+fn acls_apply_to_certificates_and_survive_a_restart_of_all_nodes() {
+    let options = SecurityOptions { needs_client_certificates: true, has_acls: true, ..SecurityOptions::default() };
+    let mut cluster = cluster_with(options);
+    assert!(!can_write(&mut cluster, "early", "user=shop"));
+    cluster.act("add-acl user=CN=shop operations=WRITE resource=TOPIC name=ord prefixed=true");
+    cluster.advance(1);
+    for action in ["kill-node", "start-node"] {
+        for node in [1, 2, 3, 101, 102, 103] {
+            cluster.act(&format!("{action} node={node}"));
+        }
+    }
+    cluster.advance(25);
+    assert!(can_write(&mut cluster, "allowed", "user=shop"));
+    assert!(!can_write(&mut cluster, "stranger", "user=other"));
+}
+
+#[test]
+fn nodes_and_clients_re_authenticate_without_losing_a_connection() {
+    let mut cluster = cluster(&[
+        ("listeners", "SASL_PLAINTEXT://:9092"),
+        ("listener.security.protocol.map", "SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT"),
+        ("sasl.enabled.mechanisms", "PLAIN"),
+        ("sasl.mechanism.inter.broker.protocol", "PLAIN"),
+        ("sasl.mechanism.controller.protocol", "PLAIN"),
+        ("sasl.jaas.config", r#"PlainLoginModule required username="node" password="a" user_node="a";"#),
+        ("connections.max.reauth.ms", "4000"),
+        ("authorizer.class.name", STANDARD_AUTHORIZER),
+        ("super.users", "User:node;User:shop;User:billing"),
+    ]);
+    cluster.act("add-producer name=shop topic=orders rate=5 limit=100 generator=numbered");
+    cluster.act("add-consumer name=billing group=billing topics=orders");
+    cluster.advance(30);
+    assert_eq!(cluster.consumed().len(), 100);
+    cluster.check_replicas("orders");
+    assert_eq!(cluster.log.iter().find(|line| line.contains("expired")), None);
+}
+
+#[test]
+fn a_client_of_the_second_listener_gets_that_listeners_addresses() {
+    let mut cluster = cluster(&[
+        ("listeners", "INSIDE://:9092,OUTSIDE://:9094"),
+        ("listener.security.protocol.map", "INSIDE:PLAINTEXT,OUTSIDE:SASL_SSL,CONTROLLER:PLAINTEXT"),
+        ("inter.broker.listener.name", "INSIDE"),
+        ("sasl.enabled.mechanisms", "OAUTHBEARER"),
+    ]);
+    cluster.act("add-producer name=shop topic=orders listener=OUTSIDE mechanism=OAUTHBEARER");
+    cluster.advance(3);
+    assert!(end_offset(&cluster) > 0);
+    for connection in cluster.world.client_connections().filter(|connection| connection.client == "shop") {
+        assert_eq!(connection.principal.as_str(), "User:shop");
+    }
+}
+
+#[test]
+fn an_action_can_be_shown_without_its_password() {
+    for line in ["add-user name=alice password=hunter2", "add-consumer name=a group=g topics=t password=hunter2"] {
+        let action: Action = line.parse().unwrap();
+        assert!(!action.without_password().contains("hunter2"), "{line}");
+        assert!(!format!("{action:?}").contains("hunter2"), "{line}");
+    }
+}

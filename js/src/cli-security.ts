@@ -1,0 +1,121 @@
+// What `npx kafka-shore` reads, writes and prints for a secured cluster.
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+
+import { InvalidOptionError, messageOf } from './errors.js';
+import type { ClusterSecurity } from './security.js';
+import type { SecurityOptions } from './types.js';
+import { describeClientSettings, type ListenerConfig, type ServeOptions } from './wasm/kafka_shore.js';
+
+type Log = (line: string) => void;
+
+/** The other security options are a part of the configs already. */
+export function readSecurityOptions({
+  users,
+  clientCertificates,
+  tlsCert,
+  tlsKey,
+  tlsCa,
+}: ServeOptions): SecurityOptions {
+  const ca = tlsCa === null ? undefined : readFile(tlsCa);
+  return {
+    ...(users.length > 0 && { users: Object.fromEntries(users) }),
+    ...(clientCertificates.length > 0 && { clientCertificates }),
+    ...(tlsCert !== null && tlsKey !== null && { tls: { cert: readFile(tlsCert), key: readFile(tlsKey), ca } }),
+  };
+}
+
+/**
+ * Logs the settings for the clients of each secured listener, and writes their files. `brokers` has the addresses of
+ * each listener. Returns the text to append to the `shore ready` line.
+ */
+export function publishSettings(
+  options: ServeOptions,
+  security: ClusterSecurity,
+  brokers: string[][],
+  log: Log,
+): string {
+  const write = createFileWriter();
+  const { certificates } = security;
+  const ownCa = options.tlsCa === null ? undefined : resolve(options.tlsCa);
+  const ca = ownCa ?? (certificates?.ca && write('ca.pem', certificates.ca));
+  const keystores = [...(certificates?.clients ?? [])].map(([name, { cert, key }]) =>
+    write(`client-${name}.pem`, key + cert),
+  );
+  const [user, password] = options.users[0] ?? [];
+  let words = '';
+  for (const [index, { name, protocol, hasTls, clientAuth, mechanisms }] of security.listeners.entries()) {
+    if (protocol === 'PLAINTEXT') continue;
+    const placeholder = clientAuth === 'required' ? 'KEY_AND_CERTIFICATE.pem' : undefined;
+    const files = hasTls ? { ca, keystore: keystores[0] ?? placeholder } : {};
+    const settings = describeClientSettings({
+      brokers: brokers[index]!,
+      protocol,
+      mechanisms,
+      user,
+      password,
+      ...files,
+    });
+    const file = write(`${name.toLowerCase().replace(/[/\\]/g, '_')}.properties`, settings.properties);
+    log(
+      `settings for the clients of listener ${name}:${settings.text}\n  Kafka's tools:\n    --command-config ${file}`,
+    );
+    if (index === 0) words = `${files.ca ? ` ca=${files.ca}` : ''} command-config=${file}`;
+  }
+  return words;
+}
+
+/** Logs who is exempt from the ACLs, and warns of each port that lets other machines in without authentication. */
+export function logAccess(options: ServeOptions, security: ClusterSecurity, log: Log): void {
+  if (security.hasAuthorizer) {
+    const all = security.configs['super.users']?.split(';') ?? [];
+    const users =
+      all.filter((user) => user !== '' && !/^User:(CN=)?shore-broker$/.test(user)).join(' and ') || 'nobody';
+    log(`ACLs are on, and ${users} may do everything; choose super users with --super-user`);
+  }
+  for (const listener of security.listeners) {
+    const address = listener.host || (options.listen ?? 'localhost');
+    const consequence = findRisk(listener, security);
+    if (isLoopback(address) || !consequence) continue;
+    const missing = listener.hasTls ? 'authentication' : 'authentication or encryption';
+    log(
+      `listening on ${address} without ${missing}: everybody who can connect to listener ${listener.name} ${consequence}`,
+    );
+  }
+  const hasOpenHttpPort = (options.registryPort ?? options.connectPort) !== null && !options.protectsAllHttpPorts;
+  if (hasOpenHttpPort && !isLoopback(options.httpListen)) {
+    const consequence = 'everybody who can connect can change schemas or connectors';
+    log(`listening on ${options.httpListen} without authentication or encryption: ${consequence}`);
+  }
+}
+
+function findRisk({ clientAuth, mechanisms }: ListenerConfig, security: ClusterSecurity): string | undefined {
+  if (clientAuth === 'required') return undefined;
+  if (mechanisms.includes('OAUTHBEARER')) return 'can be any user, because OAUTHBEARER tokens are not verified';
+  if (mechanisms.length > 0) return undefined;
+  return security.hasAuthorizer ? 'has the permissions of User:ANONYMOUS' : 'can read and write';
+}
+
+function isLoopback(address: string): boolean {
+  return address === 'localhost' || address === '::1' || address.startsWith('127.');
+}
+
+/** The files have passwords and keys, so only their owner can read them, and they end with the process. */
+function createFileWriter(): (name: string, text: string) => string {
+  let directory: string | undefined;
+  process.once('exit', () => directory && rmSync(directory, { recursive: true, force: true }));
+  return (name, text) => {
+    directory ??= mkdtempSync(join(tmpdir(), 'kafka-shore-'));
+    writeFileSync(join(directory, name), text, { mode: 0o600 });
+    return join(directory, name);
+  };
+}
+
+function readFile(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    throw new InvalidOptionError(`cannot read ${path}: ${messageOf(error)}`);
+  }
+}

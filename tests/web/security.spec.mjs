@@ -1,0 +1,47 @@
+// End-to-end tests of the Security screen.
+import assert from 'node:assert/strict';
+import { assertAccessible } from './appearance.mjs';
+import { test } from './fixtures.mjs';
+import { dialog, fill, SANDBOX, waitForDialogClose } from './page.mjs';
+
+test('a denied consumer gets its ACL on the Security screen', async ({ page }) => {
+  const showSecurity = () => page.getByRole('link', { name: 'Security', exact: true }).click();
+  const region = (name) => page.getByRole('region', { name, exact: true });
+  const needed = page.getByRole('complementary', { name: 'Needed ACLs' });
+
+  await page.goto(SANDBOX);
+  await showSecurity();
+  await page.getByRole('button', { name: 'Open a secured cluster' }).click();
+  await needed.getByText(/^Denied \d+ times?$/).waitFor();
+  await assertAccessible(page, 'the Security screen');
+
+  for (const operation of ['Describe', 'Read']) {
+    await needed.getByRole('row', { name: new RegExp(`${operation} on group billing Denied`) }).waitFor();
+    await needed.getByRole('button', { name: 'Add the first missing ACL' }).click();
+  }
+  await needed.getByRole('row', { name: /billing Read on topic orders Allowed/ }).waitFor();
+  await page.getByRole('link', { name: 'Sandbox', exact: true }).click();
+  await page.getByText('as User:shop').waitFor();
+  await showSecurity();
+
+  await test.step('a new ACL starts with the narrowest choices', async () => {
+    await page.getByRole('button', { name: 'Add ACL' }).click();
+    const values = await dialog(page)
+      .getByRole('combobox')
+      .evaluateAll((selects) => selects.map(({ value }) => value));
+    assert.deepEqual(values, ['allow', 'READ', 'TOPIC', 'literal']);
+    await page.keyboard.press('Escape');
+    await waitForDialogClose(page);
+  });
+
+  await test.step('a link warns of a password', async () => {
+    await page.getByRole('button', { name: 'Add user' }).click();
+    await fill(page, { Name: 'alice', Password: 'hunter2' }, 'Save');
+    await waitForDialogClose(page);
+    await region('Users')
+      .getByRole('row', { name: /alice SCRAM/ })
+      .waitFor();
+    await page.getByRole('button', { name: 'Share' }).click();
+    await dialog(page).getByText('This run seems to contain a password').waitFor();
+  });
+});
