@@ -850,7 +850,8 @@ export class KafkaShore implements AsyncDisposable {
     if (this.#options.seed !== undefined) wall ??= SEEDED_START;
     const controllers = [...this.#layout.controllers];
     const { configs, isRestricted: isAudited } = this.#security;
-    const secret = this.#platform.randomBytes(SECRET_BYTES);
+    // Under jsdom, Node's buffers are not instances of the global Uint8Array, which the core expects.
+    const secret = Uint8Array.from(this.#platform.randomBytes(SECRET_BYTES));
     await this.#host.boot(
       { ...this.#options, configs, isAudited, secret, addresses: this.#addresses, controllers },
       wall,
