@@ -20,6 +20,8 @@ pub enum Kind {
     Mock,
     Memory,
     Files,
+    /// In memory, with a login and 1,000 ACLs.
+    Acls,
     Tansu,
     Kafka,
     /// No broker: plain writes to files.
@@ -32,6 +34,7 @@ impl Kind {
             Self::Mock => "librdkafka's mock",
             Self::Memory => "shore in memory",
             Self::Files => "shore with files",
+            Self::Acls => "shore with 1,000 ACLs",
             Self::Tansu => "tansu",
             Self::Kafka => "Apache Kafka",
             Self::Disk => "plain writes of three copies",
@@ -42,7 +45,7 @@ impl Kind {
 /// A broker, or a cluster of several.
 pub struct Broker {
     pub kind: Kind,
-    /// The addresses of all brokers, separated by commas.
+    /// The addresses of all brokers, separated by commas. They can begin with a protocol, such as `ssl://`.
     pub bootstrap: String,
     /// Apache Kafka has one for each broker.
     processes: Vec<Child>,
@@ -100,8 +103,13 @@ impl Broker {
     }
 
     pub fn shore(storage: Storage) -> Result<Self, String> {
+        Self::shore_with(storage, &[])
+    }
+
+    pub fn shore_with(storage: Storage, more_options: &[&str]) -> Result<Self, String> {
         let scratch = matches!(storage, Storage::Files).then(|| scratch("shore"));
         let mut options = vec!["--port".to_owned(), "0".to_owned()];
+        options.extend(more_options.iter().map(|&option| option.to_owned()));
         if let Storage::Memory { ceiling_mib: Some(ceiling) } = storage {
             options.extend(["--memory-ceiling".to_owned(), format!("{ceiling}M")]);
         }
@@ -115,7 +123,7 @@ impl Broker {
     }
 
     fn serve(options: &[String], scratch: Option<PathBuf>) -> Result<Self, String> {
-        let binary = root().join("target/release/shore");
+        let binary = shore_binary();
         let mut command = Command::new(&binary);
         command.args(["serve", "--config", DELETE_DELAY]).args(options).stdin(Stdio::piped()).stderr(Stdio::null());
         if let Some(scratch) = &scratch {
@@ -159,6 +167,11 @@ impl Broker {
 
     /// Starts Apache Kafka with its default configs. Each node is a broker and a controller.
     pub fn kafka(nodes: usize) -> Result<Self, String> {
+        Self::kafka_with(nodes, "PLAINTEXT", "")
+    }
+
+    /// `configs` has further lines of `server.properties`.
+    pub fn kafka_with(nodes: usize, protocol: &str, configs: &str) -> Result<Self, String> {
         let jars = kafka_jars()?;
         let class_path = format!("{}/*", jars.display());
         let java = || {
@@ -177,11 +190,11 @@ impl Broker {
             let text = format!(
                 "node.id={id}\nprocess.roles=broker,controller\ncontroller.quorum.voters={}\n\
                  controller.listener.names=CONTROLLER\n\
-                 listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}\n\
-                 advertised.listeners=PLAINTEXT://127.0.0.1:{port}\n\
-                 listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
+                 listeners={protocol}://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}\n\
+                 advertised.listeners={protocol}://127.0.0.1:{port}\ninter.broker.listener.name={protocol}\n\
+                 listener.security.protocol.map={protocol}:{protocol},CONTROLLER:PLAINTEXT\n\
                  share.coordinator.state.topic.replication.factor={nodes}\nshare.coordinator.state.topic.min.isr=1\n\
-                 log.dirs={}\noffsets.topic.replication.factor={nodes}\n{DELETE_DELAY}\n",
+                 log.dirs={}\noffsets.topic.replication.factor={nodes}\n{DELETE_DELAY}\n{configs}",
                 voters.join(","),
                 directory.join("data").display()
             );
@@ -196,6 +209,13 @@ impl Broker {
             cluster.processes.push(process.map_err(|error| format!("java: {error}"))?);
         }
         cluster.wait_until_listening()
+    }
+
+    /// The path for a file that is deleted with the broker.
+    pub fn scratch_file(&mut self, name: &str) -> PathBuf {
+        let directory = scratch("files");
+        self.scratch.push(directory.clone());
+        directory.join(name)
     }
 
     /// Kills the first broker of a cluster.
@@ -254,7 +274,7 @@ impl Broker {
         if self.kind != Kind::Mock {
             // The broker deletes whole segments from memory, so they must be small.
             let configs: &[(&str, &str)] =
-                if self.kind == Kind::Memory { &[("segment.bytes", "2097152")] } else { &[] };
+                if matches!(self.kind, Kind::Memory | Kind::Acls) { &[("segment.bytes", "2097152")] } else { &[] };
             let replicas = self.bootstrap.split(',').count() as i32;
             client::create_topic(&self.bootstrap, topic, (PARTITIONS, replicas), configs);
         }
@@ -314,6 +334,10 @@ fn start(command: &mut Command) -> Result<(Child, String), String> {
         return Err("it ended before it was ready".to_owned());
     }
     Ok((process, line.trim().to_owned()))
+}
+
+pub fn shore_binary() -> PathBuf {
+    root().join("target/release/shore")
 }
 
 fn root() -> &'static Path {

@@ -12,6 +12,7 @@ use rdkafka_sys as rd;
 use rdkafka_sys::bindings as raw;
 
 use crate::brokers::PARTITIONS;
+use crate::security::{PASSWORD, USER};
 
 /// Messages per call.
 const BULK: usize = 1_000;
@@ -52,10 +53,11 @@ impl Drop for Client {
 /// The caller must hand the result over to a client.
 pub fn configuration(settings: &[(&str, &str)]) -> *mut raw::rd_kafka_conf_t {
     let mut error_text = [0 as c_char; 512];
+    let security = settings.iter().flat_map(|(_, value)| security_settings(value));
     // SAFETY: the strings live through the calls.
     unsafe {
         let conf = raw::rd_kafka_conf_new();
-        for (key, value) in settings {
+        for (key, value) in settings.iter().chain(security) {
             let name = c_string(key);
             let text = c_string(value);
             let set =
@@ -63,6 +65,20 @@ pub fn configuration(settings: &[(&str, &str)]) -> *mut raw::rd_kafka_conf_t {
             assert!(set == rd::RDKafkaConfRes::RD_KAFKA_CONF_OK, "{key}: {:?}", CStr::from_ptr(error_text.as_ptr()));
         }
         conf
+    }
+}
+
+/// The settings for an address that begins with a protocol.
+fn security_settings(address: &str) -> &'static [(&'static str, &'static str)] {
+    match address.split_once("://") {
+        Some(("ssl", _)) => &[("security.protocol", "ssl"), ("enable.ssl.certificate.verification", "false")],
+        Some(("sasl_plaintext", _)) => &[
+            ("security.protocol", "sasl_plaintext"),
+            ("sasl.mechanism", "PLAIN"),
+            ("sasl.username", USER),
+            ("sasl.password", PASSWORD),
+        ],
+        _ => &[],
     }
 }
 

@@ -1,7 +1,7 @@
 //! Compares `shore serve` with reference brokers: librdkafka's mock broker, tansu and Apache Kafka.
 //!
-//! `bench [--rounds N] [--megabytes N] [start|produce|consume|send|java|share|cluster|scale]...` prints rows for the
-//! table of `cargo xtask bench`. Each round measures all brokers, so that other load on the machine affects all of
+//! `bench [--rounds N] [--megabytes N] [start|produce|consume|send|java|share|security|cluster|scale]...` prints rows
+//! for the table of `cargo xtask bench`. Each round measures all brokers, so that other load on the machine affects all of
 //! them. A figure is the median of all rounds but the first, which warms up the JVM.
 
 mod brokers;
@@ -10,6 +10,7 @@ mod disk;
 mod java;
 mod report;
 mod scale;
+mod security;
 mod share;
 
 use std::time::Instant;
@@ -50,11 +51,12 @@ fn main() {
             "send" => send(&options),
             "java" => java::bench(&options).unwrap_or_else(|error| exit(&error)),
             "share" => share::bench(&options).unwrap_or_else(|error| exit(&error)),
+            "security" => security::bench(&options).unwrap_or_else(|error| exit(&error)),
             // With less data, the page cache hides the disk.
             "cluster" => cluster(&Options { rounds: rounds.unwrap_or(3), megabytes: megabytes.unwrap_or(2_000) }),
             "scale" => scale::bench().unwrap_or_else(|error| exit(&error)),
             unknown => exit(&format!(
-                "there is no benchmark `{unknown}`; there are start, produce, consume, send, java, share, cluster and scale"
+                "there is no benchmark `{unknown}`; there are start, produce, consume, send, java, share, security, cluster and scale"
             )),
         }
     }
@@ -125,10 +127,10 @@ fn cluster(options: &Options) {
 }
 
 /// Measures the produce throughput for one record size and one batch size.
-fn compare_producing(options: &Options, brokers: &[Broker], (record, batch): (usize, usize), to: &str) -> Case {
+fn compare_producing(options: &Options, brokers: &[Broker], (record, batch): (usize, usize), suffix: &str) -> Case {
     let count = options.megabytes * 1_000_000 / record;
     let mut case =
-        Case::new(format!("producing {record} B records in {} KiB batches{to}", batch >> 10), "MB/s", brokers);
+        Case::new(format!("producing {record} B records in {} KiB batches{suffix}", batch >> 10), "MB/s", brokers);
     for round in 0..=options.rounds {
         for (index, broker) in rotated(brokers, round) {
             let topic = format!("produce-{batch}-{record}-{round}");
@@ -149,33 +151,38 @@ fn compare_producing(options: &Options, brokers: &[Broker], (record, batch): (us
 fn consume(options: &Options) {
     let brokers = brokers::for_consuming().unwrap_or_else(|error| exit(&error));
     for (record, batch) in cases() {
-        let count = options.megabytes * 1_000_000 / record;
-        let mut case =
-            Case::new(format!("consuming {record} B records in {} KiB batches", batch >> 10), "MB/s", &brokers);
-        let topic = format!("consume-{batch}-{record}");
-        for broker in &brokers {
-            broker.create_topic(&topic);
-            client::produce(&broker.bootstrap, &topic, record, batch, count);
-        }
-        for round in 0..=options.rounds {
-            for (index, broker) in rotated(&brokers, round) {
-                let (time, read) = client::consume(&broker.bootstrap, &topic, count);
-                let rate = (read * record) as f64 / time.as_secs_f64() / 1e6;
-                eprintln!("consume: {record} B in {batch} B, round {round}: {} {rate:.0} MB/s", broker.kind.name());
-                if round > 0 {
-                    case.add(index, rate);
-                }
-            }
-        }
-        for broker in brokers.iter() {
-            broker.delete_topic(&topic);
-        }
-        case.print(&[
+        compare_consuming(options, &brokers, (record, batch), "").print(&[
             (Kind::Files, Kind::Kafka, "> 1x"),
             (Kind::Memory, Kind::Kafka, "> 1x"),
             (Kind::Memory, Kind::Tansu, goal_against_tansu(record)),
         ]);
     }
+}
+
+/// Measures the consume throughput for one record size and one batch size.
+fn compare_consuming(options: &Options, brokers: &[Broker], (record, batch): (usize, usize), suffix: &str) -> Case {
+    let count = options.megabytes * 1_000_000 / record;
+    let mut case =
+        Case::new(format!("consuming {record} B records in {} KiB batches{suffix}", batch >> 10), "MB/s", brokers);
+    let topic = format!("consume-{batch}-{record}");
+    for broker in brokers {
+        broker.create_topic(&topic);
+        client::produce(&broker.bootstrap, &topic, record, batch, count);
+    }
+    for round in 0..=options.rounds {
+        for (index, broker) in rotated(brokers, round) {
+            let (time, read) = client::consume(&broker.bootstrap, &topic, count);
+            let rate = (read * record) as f64 / time.as_secs_f64() / 1e6;
+            eprintln!("consume: {record} B in {batch} B, round {round}: {} {rate:.0} MB/s", broker.kind.name());
+            if round > 0 {
+                case.add(index, rate);
+            }
+        }
+    }
+    for broker in brokers {
+        broker.delete_topic(&topic);
+    }
+    case
 }
 
 /// Measures how long a client waits for the response to each send.

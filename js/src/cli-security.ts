@@ -1,5 +1,5 @@
 // What `npx kafka-shore` reads, writes and prints for a secured cluster.
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
@@ -66,14 +66,10 @@ export function publishSettings(
   return words;
 }
 
-/** Logs who is exempt from the ACLs, and warns of each port that lets other machines in without authentication. */
+/** Logs who can get in, and warns of each port that lets other machines in without authentication. */
 export function logAccess(options: ServeOptions, security: ClusterSecurity, log: Log): void {
-  if (security.hasAuthorizer) {
-    const all = security.configs['super.users']?.split(';') ?? [];
-    const users =
-      all.filter((user) => user !== '' && !/^User:(CN=)?shore-broker$/.test(user)).join(' and ') || 'nobody';
-    log(`ACLs are on, and ${users} may do everything; choose super users with --super-user`);
-  }
+  const hadTls = options.data !== null && existsSync(join(options.data, 'tls'));
+  if (options.hasSecurity || hadTls) for (const line of options.accessLines) log(line);
   for (const listener of security.listeners) {
     const address = listener.host || (options.listen ?? 'localhost');
     const consequence = findRisk(listener, security);

@@ -23,7 +23,7 @@ const sleeps = new Set<NodeJS.Timeout>();
 export const node: Platform = {
   // The asynchronous variant touches `Response`, which makes Node load its whole HTTP client.
   instantiate: (module) => initSync({ module }),
-  async openStore(uri) {
+  async openStore(uri, isPrivate) {
     if (uri.kind !== 'file') {
       throw new UnsupportedError(
         `${uri.text} needs a browser's IndexedDB. In Node use 'file://directory' or 'memory://'.`,
@@ -31,7 +31,7 @@ export const node: Platform = {
     }
     // A directory can really have `%20` in its name.
     const path = existsSync(uri.path) ? uri.path : decodePath(uri.path);
-    const files = await FileStore.open(uri.text, path);
+    const files = await FileStore.open(uri.text, path, isPrivate);
     return Store.files(files).catch(async (error: unknown) => {
       await files.close();
       throw new StoreFailedError(`${uri.text} cannot be opened: ${messageOf(error)}`, error);

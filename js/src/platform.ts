@@ -9,7 +9,8 @@ import type { ListenerConfig, Store } from './wasm/kafka_shore.js';
 export interface Platform {
   /** Instantiates the wasm core. */
   instantiate(module: WebAssembly.Module): unknown;
-  openStore(uri: StoreUri): Promise<Store>;
+  /** With `isPrivate`, only the user can enter a new directory. */
+  openStore(uri: StoreUri, isPrivate: boolean): Promise<Store>;
   /** Listens on a port for one listener of a broker. */
   listen(host: ClusterHost, target: ListenTarget, options: ListenOptions): Promise<Listener>;
   /** Random bytes from the operating system. */

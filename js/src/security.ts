@@ -59,7 +59,7 @@ export class ClusterSecurity {
     this.configs = resolved.configs;
     this.listeners = resolved.listeners;
     if (!this.listeners.some(({ hasTls }) => hasTls)) return;
-    this.certificates = currentPlatform().createCertificates?.(ownTls, clientCertificates);
+    this.certificates = currentPlatform()?.createCertificates?.(ownTls, clientCertificates);
     if (!this.certificates && (ownTls || this.hasClientAuth)) {
       throw new UnsupportedError('Certificates need Node. In a browser, use { tls: true } and users.');
     }
@@ -95,7 +95,7 @@ export class ClusterSecurity {
 /** Selects the ACLs of one user, or of all. */
 export function neededAclsOf(all: readonly NeededAcl[], user: string | undefined): NeededAcls {
   const needed = all.filter(
-    ({ principal }) => user === undefined || principal === `User:${user}` || principal === user,
+    ({ principal }) => user === undefined || [`User:${user}`, `User:CN=${user}`, user].includes(principal),
   );
   const acls = needed.map(({ command: _, ...acl }) => ({
     ...acl,

@@ -108,12 +108,6 @@ const FAKE = {
   isValid: (value: unknown) => !Object.isFrozen(value),
 };
 const CONNECT_SERVICE = 'kafka-connect';
-/** Kafka's plugins read these configs, so the broker does not list them. */
-const PLUGIN_CONFIGS = [
-  'super.users',
-  'allow.everyone.if.no.acl.found',
-  'sasl.oauthbearer.insecure.skip.signature.check',
-];
 const LISTENER_PREFIX = /^listener\.name\.[^.]+\.((plain|scram-sha-256|scram-sha-512|oauthbearer)\.)?/;
 const SECRET_BYTES = 32;
 const METADATA_POLL_MILLIS = 5;
@@ -158,6 +152,7 @@ export class KafkaShore implements AsyncDisposable {
   #listener: Listener | undefined;
   /** By the host name of their service within the cluster. */
   readonly #httpPorts = new Map<string, HttpListener>();
+  readonly #httpCredentials = new Map<string, string>();
   /** Settles when the last call that starts or stops the broker is done. Such calls run one after the other. */
   #work: Promise<unknown> = Promise.resolve();
   #closed: Promise<void> | undefined;
@@ -234,7 +229,7 @@ export class KafkaShore implements AsyncDisposable {
     }
     await loadCore(options.wasm);
     for (const name of Object.keys(clusterOptions.configs)) {
-      configNames ??= [...brokerConfigNames(), ...PLUGIN_CONFIGS];
+      configNames ??= brokerConfigNames();
       checkName('broker config', name.replace(LISTENER_PREFIX, ''), configNames);
     }
     const security = new ClusterSecurity(options.security ?? {}, clusterOptions.configs);
@@ -242,7 +237,10 @@ export class KafkaShore implements AsyncDisposable {
       throw new UnsupportedError('explore() cannot record client certificates. Let the clients log in as users.');
     }
     const platform = currentPlatform();
-    const store = location.kind === 'memory' ? Store.inMemory(options.seed) : await platform.openStore(location);
+    const store =
+      location.kind === 'memory'
+        ? Store.inMemory(options.seed)
+        : await platform.openStore(location, security.isRestricted);
     try {
       const layout = await store.layout(options.brokers).catch((error: unknown) => {
         throw new StoreFailedError(`${location.text} cannot be opened: ${messageOf(error)}`, error);
@@ -709,7 +707,9 @@ export class KafkaShore implements AsyncDisposable {
     const checks = { port: PORT, host: NAME, allowedHosts: NAMES, credentials: CREDENTIALS };
     const { port, host, allowedHosts, credentials } = checkOptions(options, checks);
     const open = this.#httpPorts.get(name);
-    const hasOtherOptions = (port && port !== open?.port) || host || allowedHosts || credentials;
+    const login = options.credentials && `${options.credentials.user}:${options.credentials.password}`;
+    const hasOtherLogin = login && login !== this.#httpCredentials.get(name);
+    const hasOtherOptions = (port && port !== open?.port) || host || allowedHosts || hasOtherLogin;
     if (open && hasOtherOptions) throw new ListenError(`${title} already listens on ${open.url}; use that URL`);
     if (!open && !credentials && this.#security.isRestricted) {
       const problem = `a port for ${title} would be a way around the logins and ACLs`;
@@ -718,6 +718,7 @@ export class KafkaShore implements AsyncDisposable {
     const listener = open ?? (await this.#platform.listenForHttp?.(this.#host, { ...options, name, title }));
     if (!listener) throw new UnsupportedError(`A browser cannot listen on a port. ${remedy}`);
     this.#httpPorts.set(name, listener);
+    if (login) this.#httpCredentials.set(name, login);
     return listener.url;
   }
 

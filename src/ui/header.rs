@@ -63,9 +63,10 @@ pub fn Bar(props: &BarProps) -> Html {
         current,
         Route::Learn | Route::Glossary | Route::Review { .. } | Route::Practice | Route::Write | Route::Lesson { .. }
     );
-    // A cluster from a link exists only in memory, so the way back from its topics must not leave it.
+    // The cluster of a link or a lesson exists only in memory, so the way back from its topics must not leave it.
     let (cluster, cluster_name) = match current.clone().cluster() {
         linked @ (Route::Shared { .. } | Route::Run { .. }) => (linked, "Cluster"),
+        lesson @ Route::Lesson { .. } if view != PageView::Cluster => (lesson, "Cluster"),
         _ => (Route::Sandbox, "Sandbox"),
     };
     let routes = [

@@ -21,7 +21,9 @@ const REFRESH_MILLIS: u64 = 500;
 /// The whole screen, or one part as the figure of a lesson.
 pub fn security(app: &App, only: Option<SecurityPart>) -> Html {
     let refresh = app.refresh_key(REFRESH_MILLIS);
-    html! { <Security page={app.security.clone()} {refresh} {only} is_stored={app.is_stored()} /> }
+    // The list would be the solution of a challenge, and the cause of an incident.
+    let lists_needed_acls = app.challenge.is_none() && app.incident.is_none();
+    html! { <Security page={app.security.clone()} {refresh} {only} is_stored={app.is_stored()} {lists_needed_acls} /> }
 }
 
 /// The lines of a client's card about its principal and its throttle.
@@ -44,6 +46,7 @@ struct Props {
     refresh: RefreshKey,
     only: Option<SecurityPart>,
     is_stored: bool,
+    lists_needed_acls: bool,
 }
 
 #[component]
@@ -81,7 +84,7 @@ fn Security(props: &Props) -> Html {
                 { part(SecurityPart::Quotas) }
                 { part(SecurityPart::Listeners) }
             </div>
-            if page.has_authorizer {
+            if page.has_authorizer && props.lists_needed_acls {
                 { needed_acls(&ui, &page.needed) }
             }
         </div>
@@ -132,11 +135,16 @@ fn users(ui: &Ui, users: &[UserRow]) -> Html {
     let row = |user: &UserRow| {
         let removal = Action::Security(SecurityAction::RemoveUser { name: user.name.clone() }).to_string();
         let has_credentials = !user.mechanisms.is_empty();
+        let credentials = match (has_credentials, user.has_issued_password) {
+            (true, _) => "SCRAM",
+            (false, true) => "issued by the page",
+            (false, false) => "none stored",
+        };
         html! {
             <tbody><tr>
                 <td><b>{ &user.name }</b></td>
                 <td class={classes!((!has_credentials).then_some("muted"))}>
-                    { if has_credentials { "SCRAM" } else { "none stored" } }
+                    { credentials }
                 </td>
                 <td>{ user.connections }</td>
                 <td>if has_credentials { { remove_button(ui, "Delete this user", &removal) } }</td>
@@ -146,11 +154,8 @@ fn users(ui: &Ui, users: &[UserRow]) -> Html {
     let content = html! {
         <>
             { table(&["Name", "Credentials", "Connections", ""], users.iter().map(row).collect()) }
-            if users.iter().any(|user| user.mechanisms.is_empty()) {
-                <p class="small muted">
-                    { "A user without credentials was deleted after its login, or its client was added without a \
-                       password and has one from the page." }
-                </p>
+            if users.iter().any(|user| user.has_issued_password) {
+                <p class="small muted">{ "If you add a client without a password, the page issues one." }</p>
             }
         </>
     };

@@ -36,6 +36,15 @@ const NODE = {
   command: (_installDir, program) => ['node', program],
 };
 
+/** For a native addon. If it cannot download its binary, it compiles one with the local OpenSSL and Node headers. */
+const NODE_ADDON = {
+  ...NODE,
+  install(installDir) {
+    const env = { CKJS_LINKING: 'dynamic', npm_config_nodedir: dirname(dirname(process.execPath)) };
+    run(installDir, 'npm', ['ci', '--no-audit', '--no-fund'], env);
+  },
+};
+
 /** @type {Toolchain} */
 const PYTHON = {
   needs: ['python3'],
@@ -92,6 +101,7 @@ const CLIENTS = {
   kafkajs: [NODE, 'kafkajs/lifecycle.mjs'],
   'kafkajs-transactions': [NODE, 'kafkajs/transactions.mjs'],
   'kafkajs-security': [NODE, 'kafkajs/security.mjs'],
+  'confluent-javascript-security': [NODE_ADDON, 'confluent-javascript/security.mjs'],
   'confluent-kafka': [PYTHON, 'confluent-kafka/lifecycle.py'],
   'confluent-kafka-transactions': [PYTHON, 'confluent-kafka/transactions.py'],
   'confluent-kafka-faults': [PYTHON, 'confluent-kafka/faults.py'],

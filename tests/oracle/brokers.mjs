@@ -92,9 +92,9 @@ export const OPEN_AUTHORIZER = {
 
 const configOptions = (configs) => Object.entries(configs).flatMap(([key, value]) => ['--config', `${key}=${value}`]);
 
-/** Starts a node for `secure` transcripts. @returns {Promise<Broker>} */
-export async function startSecureShore() {
-  const { configs, ...ports } = await secureNode();
+/** Starts a node with its own listeners, by default those of `secure` transcripts. @returns {Promise<Broker>} */
+export async function startSecureShore(node) {
+  const { configs, ...ports } = node ?? (await secureNode());
   const started = await serve(
     1,
     mkdtempSync(join(tmpdir(), 'shore-oracle-')),
@@ -103,9 +103,9 @@ export async function startSecureShore() {
   return { ...started, ...ports, address: `127.0.0.1:${ports.port}` };
 }
 
-/** Starts a node for `secure` transcripts. @returns {Promise<Broker>} */
-export async function startSecureKafka(version) {
-  const { configs, ...ports } = await secureNode();
+/** Like `startSecureShore`. @returns {Promise<Broker>} */
+export async function startSecureKafka(version, node) {
+  const { configs, ...ports } = node ?? (await secureNode());
   return { ...(await runKafka(version, { ...combinedNode(ports.controller), ...configs }, ports)), ...ports };
 }
 
@@ -120,16 +120,22 @@ async function secureNode() {
       'PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL:SASL_PLAINTEXT,REAUTH:SASL_PLAINTEXT',
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users': 'User:ANONYMOUS',
-    'sasl.enabled.mechanisms': Object.keys(LOGIN_MODULES).join(),
+    ...jaasConfigs(['sasl', 'reauth']),
     'listener.name.reauth.connections.max.reauth.ms': REAUTH_MS,
   };
-  for (const listener of ['sasl', 'reauth']) {
+  return { configs, port, controller, saslPorts: { sasl, reauth } };
+}
+
+/** Returns the configs that enable all SASL mechanisms on these listeners. */
+export function jaasConfigs(listeners) {
+  const configs = { 'sasl.enabled.mechanisms': Object.keys(LOGIN_MODULES).join() };
+  for (const listener of listeners) {
     for (const [mechanism, module] of Object.entries(LOGIN_MODULES)) {
       const name = `listener.name.${listener}.${mechanism.toLowerCase()}.sasl.jaas.config`;
       configs[name] = `org.apache.kafka.common.security.${module};`;
     }
   }
-  return { configs, port, controller, saslPorts: { sasl, reauth } };
+  return configs;
 }
 
 /** Starts a broker that joins the cluster of a controller, or restarts an earlier one. */

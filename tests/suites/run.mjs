@@ -15,10 +15,13 @@ import {
   startCluster,
   startKafka,
   startKafkaCluster,
+  startSecureKafka,
+  startSecureShore,
   startShore,
   TARGET,
 } from '../oracle/brokers.mjs';
 import { atOnce, installOnce, killGroup, missingPrograms } from '../programs.mjs';
+import { startSecured } from './secured.mjs';
 import { readTable, writeTable } from './table.mjs';
 
 const HERE = fileURLToPath(new URL('.', import.meta.url));
@@ -30,12 +33,14 @@ const KAFKA = {
   folder: 'kafka',
   start: (configs) => startKafka(REFERENCE, configs),
   startThree: (configs) => startKafkaCluster(REFERENCE, configs),
+  startSecured: (configs) => startSecured((node) => startSecureKafka(REFERENCE, node), configs),
 };
 const OURS = {
   name: 'ours',
   folder: 'ours',
   start: (configs) => startShore({ ...COMMON, ...configs }),
   startThree: (configs) => startCluster({ ...COMMON, ...configs }),
+  startSecured: (configs) => startSecured(startSecureShore, configs),
 };
 
 const DEFAULTS = { atOnce: 1, limit: 120, settings: { default: {} }, explained: {}, notes: {}, flaky: {}, locks: [] };
@@ -100,12 +105,16 @@ async function runTests(suite, tests, side, installDir) {
   mkdirSync(logs, { recursive: true });
   const results = new Map();
   const groups = Object.entries(suite.settings).flatMap(([setting, configs]) =>
-    [false, true].map((onThree) => ({ setting, configs, onThree })),
+    [side.start, side.startThree, side.startSecured].map((start) => ({ setting, configs, start })),
   );
-  for (const { setting, configs, onThree } of groups) {
-    const chosen = tests.filter((test) => (test.setting ?? 'default') === setting && Boolean(test.onThree) === onThree);
+  const startOf = (test) => {
+    if (test.secured) return side.startSecured;
+    return test.onThree ? side.startThree : side.start;
+  };
+  for (const { setting, configs, start } of groups) {
+    const chosen = tests.filter((test) => (test.setting ?? 'default') === setting && startOf(test) === start);
     if (chosen.length === 0) continue;
-    const broker = await (onThree ? side.startThree : side.start)(configs);
+    const broker = await start(configs);
     const runOne = async (test, isRetry) => {
       const start = Date.now();
       const log = join(logs, `${test.name.replace(/[^\w.-]+/g, '_')}${isRetry ? '.retry' : ''}.log`);
@@ -151,7 +160,7 @@ async function runSuite(suite, wanted, { ours }) {
     suite.install,
   );
   const all = (await suite.tests(installDir)).flatMap((test) =>
-    suite.three?.test(test.name) ? [test, onThree(test)] : [test],
+    suite.three?.test(test.name) && !test.secured ? [test, onThree(test)] : [test],
   );
   const tests = all.filter((test) => wanted.length === 0 || wanted.some((part) => test.name.includes(part)));
   if (tests.length === 0) {

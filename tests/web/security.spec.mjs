@@ -1,8 +1,9 @@
 // End-to-end tests of the Security screen.
 import assert from 'node:assert/strict';
 import { assertAccessible } from './appearance.mjs';
+import { editor, run, waitForOutput } from './editor.mjs';
 import { test } from './fixtures.mjs';
-import { dialog, fill, SANDBOX, waitForDialogClose } from './page.mjs';
+import { dialog, fill, SANDBOX, showEditor, waitForDialogClose } from './page.mjs';
 
 test('a denied consumer gets its ACL on the Security screen', async ({ page }) => {
   const showSecurity = () => page.getByRole('link', { name: 'Security', exact: true }).click();
@@ -43,5 +44,23 @@ test('a denied consumer gets its ACL on the Security screen', async ({ page }) =
       .waitFor();
     await page.getByRole('button', { name: 'Share' }).click();
     await dialog(page).getByText('This run seems to contain a password').waitFor();
+    await page.keyboard.press('Escape');
+    await waitForDialogClose(page);
+  });
+
+  await test.step('a program logs in', async () => {
+    const program = (password) => `
+      import { Kafka } from 'kafkajs';
+      const sasl = { mechanism: 'scram-sha-256', username: 'alice', password: '${password}' };
+      const producer = new Kafka({ brokers: [], ssl: true, sasl }).producer();
+      await producer.connect();
+      await producer.send({ topic: 'orders', messages: [{ value: 'tea' }] });`;
+    await page.getByRole('link', { name: 'Sandbox', exact: true }).click();
+    await showEditor(page);
+    await editor(page).waitFor();
+    await run(page, program('wrong'));
+    await waitForOutput(page, 'KafkaJSSASLAuthenticationError');
+    await run(page, program('hunter2'));
+    await waitForOutput(page, /Topic authorization failed/);
   });
 });

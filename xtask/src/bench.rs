@@ -48,6 +48,11 @@ const BENCHES: &[Bench] = &[
         run: |options| brokers("share", options),
     },
     Bench {
+        name: "security",
+        about: "`shore serve` with 1,000 ACLs and without, and over TLS beside Apache Kafka",
+        run: |options| brokers("security", options),
+    },
+    Bench {
         name: "cluster",
         about: "Three brokers of `shore serve` and of Apache Kafka: producing to three replicas, and failover",
         run: |options| brokers("cluster", options),
@@ -237,7 +242,7 @@ mod tests {
         for (line, expected) in [
             (
                 "tabs",
-                "there is no benchmark `tabs`; there are start, produce, consume, send, clients, java, share, cluster, scale, streams, tools, wasm, growth, heartbeats, simulator, tab, page, wire",
+                "there is no benchmark `tabs`; there are start, produce, consume, send, clients, java, share, security, cluster, scale, streams, tools, wasm, growth, heartbeats, simulator, tab, page, wire",
             ),
             ("--rounds", "--rounds takes a number above 0"),
             ("--rounds 0 tab", "--rounds takes a number above 0"),

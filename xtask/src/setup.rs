@@ -83,7 +83,7 @@ pub fn postgres() -> Outcome {
 }
 
 pub fn cmake() -> Outcome {
-    require("cmake", "install CMake and a C++ compiler")
+    require("cmake", "install CMake, a C++ compiler and OpenSSL's headers")
 }
 
 /// Installs Trunk unless PATH has a recent one: a prebuilt one if possible, because compiling it takes minutes.

@@ -208,9 +208,9 @@ pub const LONG_RUN: &[Part] = &[
     },
     Part {
         name: "suites",
-        about: "The test suite of kafka-python, and sessions with Kafka's shell tools and ours",
+        about: "The test suite of kafka-python, also over SASL_SSL, and sessions with Kafka's shell tools and ours",
         needs: &[setup::node, setup::python, setup::java],
-        run: || suite("kafka-python kafka-tools shore-tools"),
+        run: || suite("kafka-python kafka-python-sasl-ssl kafka-tools shore-tools"),
     },
     Part {
         name: "librdkafka",

@@ -5,7 +5,8 @@ import { createFetch } from '../../../js/src/fetch.js';
 import { browser } from '../../../js/src/browser.js';
 import { ClusterHost } from '../../../js/src/host.js';
 import { onlyCluster, provideCluster } from '../../../js/src/kafka/kafka.js';
-import { Store, initSync } from '../../../js/src/wasm/kafka_shore.js';
+import { ClusterSecurity } from '../../../js/src/security.js';
+import { Cluster, Store, initSync } from '../../../js/src/wasm/kafka_shore.js';
 import { startSystem } from '../challenge/system.js';
 import { FILE, compile } from './compile.js';
 import { upstashModule } from './upstash.js';
@@ -45,6 +46,7 @@ function start({ wasm, source, system }: Start): void {
     await runTimers(clusterMillis, yieldToEventLoop);
     if (state === 'new') {
       state = 'running';
+      host.security = securityOf(data);
       main().then(() => {
         state = 'returned';
       }, fail);
@@ -61,6 +63,12 @@ function start({ wasm, source, system }: Start): void {
     reply();
   });
   reply();
+}
+
+/** Makes the options `ssl` and `sasl` count on a cluster whose listener needs them. */
+function securityOf(tick: Uint8Array): ClusterSecurity {
+  const configs = Cluster.listenerConfigsOf(tick).map((line) => line.split('='));
+  return new ClusterSecurity({}, Object.fromEntries(configs));
 }
 
 function modulesOf(host: ClusterHost): Record<string, object> {

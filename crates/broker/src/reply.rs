@@ -53,6 +53,11 @@ pub(crate) struct Received {
 }
 
 impl Received {
+    /// Whether a broker has sent the request on behalf of a client.
+    pub fn is_forwarded(&self) -> bool {
+        self.forwarder.is_some()
+    }
+
     /// Reads the header of a request, and takes a forwarded request out of its envelope. On failure, returns the error
     /// response or the reason to close the connection.
     pub fn read(request: RequestId, conn: ConnId, session: &Arc<Session>, frame: &Bytes) -> Result<Self, End> {

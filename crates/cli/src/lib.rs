@@ -1,5 +1,6 @@
 //! The command line of `shore serve` and `npx kafka-shore`: its options, help and errors. The hosts do the printing.
 
+mod access;
 mod client_settings;
 mod listeners;
 mod options;

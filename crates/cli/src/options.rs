@@ -6,12 +6,12 @@ use std::path::PathBuf;
 
 use clap::Parser;
 use shore_base::{Collect, NodeId};
-use shore_broker::{ClientCertificates, Durability, Listener, Role, SecurityOptions};
+use shore_broker::{ClientCertificates, Durability, Listener, Role};
 use shore_tools::rest::Credentials;
 use shore_wire::security::{Password, SecurityProtocol};
 
 use crate::listeners::{self, Addresses, DEFAULT_PORT};
-use crate::security::{SecurityArgs, TlsFiles};
+use crate::security::{self, SecurityArgs, TlsFiles};
 use crate::values::{
     ListenAddress, durability_parser, parse_address, parse_broker, parse_bytes, parse_config, parse_count,
     parse_credentials, parse_host_port, parse_port, parse_topic,
@@ -156,8 +156,6 @@ pub struct ServeOptions {
     pub memory_ceiling: u64,
     /// Unique names, each with its number of partitions.
     pub topics: Vec<(String, u32)>,
-    /// Already a part of `configs`.
-    pub security: SecurityOptions,
     /// Unique names with their passwords. The host creates these users at each start.
     pub users: Vec<(String, Password)>,
     /// The names for which the host issues client certificates.
@@ -194,6 +192,11 @@ impl ServeOptions {
         self.configs.get("authorizer.class.name").is_some_and(|class| !class.trim().is_empty())
     }
 
+    /// Whether clients need logins, certificates or permissions.
+    pub fn is_restricted(&self) -> bool {
+        self.has_authorizer() || self.has_authentication()
+    }
+
     fn has_authentication(&self) -> bool {
         self.listeners.iter().any(|Listener { name, protocol, .. }| {
             protocol.has_sasl() || ClientCertificates::of(&self.configs, name, *protocol) != ClientCertificates::Ignored
@@ -210,6 +213,7 @@ impl ServeArgs {
         let security = self.security.validate(self.schema_registry.is_some())?;
         let configs: Vec<_> = self.configs.iter().map(|text| parse_config(text)).collect::<Result<_, _>>()?;
         let configs = configs.into_iter().collect_map();
+        security::check_config_names(&configs)?;
         let has_own_listeners = configs.contains_key("listeners");
         let mut configs = security.options.merge_configs(self.port.unwrap_or(DEFAULT_PORT), configs)?;
         let addresses = Addresses {
@@ -221,6 +225,7 @@ impl ServeArgs {
         };
         let listeners = listeners::resolve(&configs, &addresses)?;
         security.check_listeners(&listeners)?;
+        security.check_controller(&configs)?;
         if host == Host::Npm && listeners.iter().any(|listener| listener.role == Role::Controller) {
             return Err("the npm package does not support a port for the controller; use `shore serve`".to_owned());
         }
@@ -274,7 +279,6 @@ impl ServeArgs {
             durability,
             memory_ceiling: self.memory_ceiling.unwrap_or(if has_data { 256 << 20 } else { 1 << 30 }),
             topics,
-            security: security.options,
             users: security.users,
             client_certificates: security.client_certificates,
             tls_files: security.tls_files,
@@ -289,7 +293,7 @@ impl ServeArgs {
             allowed_hosts,
         };
         // Otherwise these ports would be a way around the logins and the ACLs.
-        options.protects_all_http_ports |= options.has_authorizer() || options.has_authentication();
+        options.protects_all_http_ports |= options.is_restricted();
         Ok(options)
     }
 

@@ -1,12 +1,13 @@
 //! The options for TLS, users and ACLs.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::{Args, ValueHint};
-use shore_broker::{Listener, NODE_USER, SecurityOptions};
+use shore_broker::{ClientCertificates, Listener, NODE_USER, SecurityOptions, broker_config_names};
 use shore_wire::security::{Password, Principal};
 
-const REGISTRY_USER: &str = "schema-registry";
+use crate::listeners::controller_listener;
 
 // Values with passwords are plain strings, because clap would quote an invalid one in its error.
 #[derive(Args)]
@@ -48,8 +49,8 @@ pub(crate) struct SecurityArgs {
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, requires = "tls_cert")]
     tls_key: Option<PathBuf>,
 
-    /// The PEM file with the CA of --tls-cert. With --config
-    /// ssl.client.auth=required, clients need a certificate of this CA
+    /// The PEM file with the CA of --tls-cert. Clients need a certificate of
+    /// this CA with --config listener.name.LISTENER.ssl.client.auth=required
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, requires = "tls_cert", verbatim_doc_comment)]
     tls_ca: Option<PathBuf>,
 }
@@ -106,7 +107,7 @@ impl SecurityArgs {
         // The registry uses only its own topic, and its port has a password.
         if self.acls && has_registry {
             let prefix = if options.protocol().has_sasl() { "" } else { "CN=" };
-            let name = format!("{prefix}{REGISTRY_USER}");
+            let name = format!("{prefix}{}", shore_registry::NAME);
             options.super_users.retain(|other| *other != name);
             options.super_users.push(name);
         }
@@ -127,6 +128,34 @@ impl Security {
         }
         Ok(())
     }
+
+    /// Refuses ACLs under which the nodes could not reach their controller.
+    pub fn check_controller(&self, configs: &BTreeMap<String, String>) -> Result<(), String> {
+        if !self.options.has_acls || configs["super.users"].split(';').any(|user| user == "User:ANONYMOUS") {
+            return Ok(());
+        }
+        let Listener { name, protocol, .. } = controller_listener(configs)?;
+        if protocol.has_sasl() || ClientCertificates::of(configs, &name, protocol) != ClientCertificates::Ignored {
+            return Ok(());
+        }
+        let wanted = self.options.protocol();
+        Err(format!("--acls needs nodes that authenticate; put {name}:{wanted} into listener.security.protocol.map"))
+    }
+}
+
+/// Refuses a misspelled security config, which would leave the cluster open. Other unknown configs can belong to
+/// plugins, as in Apache Kafka.
+pub(crate) fn check_config_names(configs: &BTreeMap<String, String>) -> Result<(), String> {
+    const PREFIXES: [&str; 6] = ["ssl.", "sasl.", "authorizer.", "super.", "security.", "listener"];
+    for name in configs.keys() {
+        // A listener's prefix can include a mechanism.
+        let is_known = |known: &str| name == known || (name.starts_with("listener.name.") && name.ends_with(known));
+        let is_about_security = PREFIXES.iter().any(|prefix| name.starts_with(prefix));
+        if is_about_security && !broker_config_names().any(is_known) {
+            return Err(format!("--config {name}: there is no such config; check its spelling"));
+        }
+    }
+    Ok(())
 }
 
 fn parse_user(text: &str) -> Result<(&str, Password), String> {

@@ -82,7 +82,7 @@ fn errors_name_the_invalid_value_and_what_is_expected() {
         ("--port 1 --config listeners=SSL://:2", "leave out --port, or use --port 0 for free ones"),
         ("--advertise a:1 --config listeners=PLAINTEXT://:1,SSL://:2", "--advertise is for a single listener"),
         ("--listen ::1 --config listeners=SSL://a:2", "leave out --listen"),
-        ("--controller-port 1 --config listeners=SSL://:2,CONTROLLER://:3", "leave out --controller-port"),
+        ("--controller-port 1 --config listeners=PLAINTEXT://:2,CONTROLLER://:3", "leave out --controller-port"),
         ("--config listeners=", "--config listeners is empty"),
         ("--actions faults", "'faults' for '--actions <->'\n  [possible values: -]"),
         ("--topic orders:10000", "at most 9999 partitions"),
@@ -100,6 +100,14 @@ fn errors_name_the_invalid_value_and_what_is_expected() {
         ("--tls-cert a.pem", "--tls-key <FILE>"),
         ("--tls --config listeners=PLAINTEXT://:1", "has no listener with SSL or SASL_SSL"),
         ("--user a:b --config listeners=SSL://:1", "has no listener with SASL"),
+        ("--config listeners=SSL://:1 --controller-port 2", "No security protocol defined for the controller listener"),
+        ("--config listeners=SSL://:1,CONTROLLER://:2", "No security protocol defined for the controller listener"),
+        ("--tls --config ssl.client.auht=required", "ssl.client.auht: there is no such config"),
+        ("--config listener.name.a.ssl.client.auht=required", "there is no such config"),
+        (
+            "--user a:b --acls --config listener.security.protocol.map=SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+            "put CONTROLLER:SASL_PLAINTEXT into",
+        ),
         ("--tls --broker 1:1 --join a:1", "--join supports only a controller without TLS and SASL"),
     ];
     for (line, message) in cases {
@@ -138,6 +146,11 @@ fn the_security_options_become_configs_below_those_of_the_user() {
         ("--user a:b --acls --config super.users=User:c", "super.users", "User:c;User:a;User:shore-broker"),
         ("--client-certificate a --acls", "super.users", "User:CN=a;User:CN=shore-broker"),
         (
+            "--client-certificate a --acls --config ssl.principal.mapping.rules=RULE:^CN=(.*)$/$1/",
+            "super.users",
+            "User:a;User:shore-broker",
+        ),
+        (
             "--client-certificate a --config listeners=B://:1 --config listener.security.protocol.map=B:SSL",
             "listener.name.b.ssl.client.auth",
             "required",
@@ -145,6 +158,22 @@ fn the_security_options_become_configs_below_those_of_the_user() {
     ];
     for (line, name, value) in cases {
         assert_eq!(serve(line).unwrap().configs[name], value, "{line}");
+    }
+}
+
+#[test]
+fn the_log_says_who_can_get_in() {
+    let cases = [
+        ("--tls", "listener SSL (SSL) admits ANYBODY"),
+        ("--user a:b", "(SASL_PLAINTEXT) admits clients with a password\nACLs are off"),
+        ("--user a:b --acls", "ACLs are on, and User:a may do everything"),
+        ("--user a:b --config listeners=SASL_PLAINTEXT://:1,PLAINTEXT://:2", "(PLAINTEXT) admits ANYBODY"),
+        ("--user a:b --tls --config ssl.client.auth=required", "WITHOUT a certificate; with SASL, only listener.name."),
+        ("--client-certificate a", "admits clients with any certificate of a trusted CA"),
+    ];
+    for (line, expected) in cases {
+        let log = serve(line).unwrap().describe_access().join("\n");
+        assert!(log.contains(expected), "{line}: {log}");
     }
 }
 

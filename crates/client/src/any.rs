@@ -76,15 +76,6 @@ impl AnyClient {
         }
     }
 
-    /// While a broker throttles the client because of a quota: the end of the longest throttle.
-    pub fn throttled_until(&self) -> Option<Instant> {
-        match self {
-            Self::Producer(producer) => producer.throttled_until(),
-            Self::Consumer(consumer) => consumer.throttled_until(),
-            Self::Admin(admin) => admin.throttled_until(),
-        }
-    }
-
     /// Lets the owner turn on reports about requests and connections, and take them.
     pub fn reports(&mut self) -> &mut Reports {
         match self {

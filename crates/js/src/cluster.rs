@@ -10,7 +10,9 @@ use shore_app::{HttpRequest, HttpResponse};
 use shore_base::{ConnId, Duration, NodeId, Random, SmallMap, WallTime};
 use shore_broker::{ListenerId, Peer};
 use shore_history::recording::Setup;
-use shore_sim::{Action, ApplicationFailure, LinkAction, ParseActionError, Ticket, World, WorldOutput};
+use shore_sim::{
+    Action, ApplicationFailure, LinkAction, ParseActionError, ScriptLine, SecurityAction, Ticket, World, WorldOutput,
+};
 use shore_web::host::Host;
 use shore_wire::frame::Frame;
 use shore_wire::security::acl::Acl;
@@ -135,13 +137,16 @@ impl Cluster {
         let has_seed = options.seed.is_some();
         let is_sealed = options.is_sealed;
         let is_audited = options.is_audited;
+        // With this action, a cluster that the page derives from the run is secured too.
+        let configure = Action::Security(SecurityAction::ConfigureNodes { config: options.configs.clone() });
+        let script = Vec::from_iter(is_audited.then_some(ScriptLine { at: Duration::ZERO, action: configure }));
         let nodes = options.node_configs(&store)?;
         self.state.borrow_mut().max_login_frame_bytes = nodes.last().map(max_login_frame_bytes).unwrap_or_default();
         if is_sealed {
             let seed = nodes[0].seed;
             let wall = WallTime::from_millis(wall as i64);
             let mut state = self.state.borrow_mut();
-            state.host = Some(Host::seal(Setup { seed, wall, nodes, disk_capacity: None, script: Vec::new() })?);
+            state.host = Some(Host::seal(Setup { seed, wall, nodes, disk_capacity: None, script })?);
             state.outputs.push_back(Output::Booted { failure: None });
             return Ok(());
         }

@@ -64,6 +64,9 @@ pub struct ServeOptions {
     tls_cert: Option<String>,
     tls_key: Option<String>,
     tls_ca: Option<String>,
+    has_security: bool,
+    /// Lines for the log that say who can get in.
+    access_lines: Vec<String>,
 }
 
 #[derive(Serialize, Tsify)]
@@ -74,6 +77,8 @@ struct HttpCredentials {
 
 impl From<shore_cli::ServeOptions> for ServeOptions {
     fn from(options: shore_cli::ServeOptions) -> Self {
+        let has_security = options.has_security();
+        let access_lines = options.describe_access();
         let credentials = options.http_credentials;
         let text_of = |path: PathBuf| path.display().to_string();
         let (tls_cert, tls_key) = options.tls_files.certificate_and_key.unzip();
@@ -104,14 +109,16 @@ impl From<shore_cli::ServeOptions> for ServeOptions {
             tls_cert: tls_cert.map(text_of),
             tls_key: tls_key.map(text_of),
             tls_ca: options.tls_files.ca.map(text_of),
+            has_security,
+            access_lines,
         }
     }
 }
 
 /// The settings that `shore serve` prints for the clients of a listener.
 #[wasm_bindgen(js_name = describeClientSettings)]
-pub fn describe_client_settings(listener: Ts<SecuredListener>) -> Result<Ts<DescribedSettings>, String> {
-    let listener: SecuredListener = from_js(listener)?;
+pub fn describe_client_settings(listener: Ts<ClientSettingsRequest>) -> Result<Ts<DescribedSettings>, String> {
+    let listener: ClientSettingsRequest = from_js(listener)?;
     let mechanisms: Vec<_> = listener.mechanisms.iter().filter_map(|name| Mechanism::from_name(name).ok()).collect();
     let settings = ClientSettings {
         brokers: listener.brokers,
@@ -125,7 +132,7 @@ pub fn describe_client_settings(listener: Ts<SecuredListener>) -> Result<Ts<Desc
 }
 
 #[derive(Deserialize, Tsify)]
-pub struct SecuredListener {
+pub struct ClientSettingsRequest {
     brokers: Vec<String>,
     protocol: String,
     mechanisms: Vec<String>,

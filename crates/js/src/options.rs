@@ -39,7 +39,7 @@ pub struct NodeOptions {
     #[tsify(optional)]
     memory_bytes: Option<u64>,
     /// Broker configs, as in `server.properties`.
-    configs: BTreeMap<String, String>,
+    pub configs: BTreeMap<String, String>,
 }
 
 #[derive(Deserialize, Tsify)]

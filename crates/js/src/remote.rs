@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use shore_client::TopicPartition;
 use shore_sim::World;
-use shore_sim::remote::{Message, Tick};
+use shore_sim::remote::{Message, SecuredListener, Tick};
 use shore_web::browser::entropy;
 use shore_web::host::Host;
 use shore_web::store::Store;
@@ -24,6 +24,18 @@ impl Cluster {
         let world = state.host.get_or_insert_with(boot).world();
         world.follow(tick);
         Ok(world.now().as_millis() as f64)
+    }
+
+    /// The broker configs that describe the listener of a tick. Empty if it is PLAINTEXT.
+    #[wasm_bindgen(js_name = listenerConfigsOf)]
+    pub fn listener_configs_of(tick: &[u8]) -> Vec<String> {
+        let listener = Tick::decode(tick).and_then(|tick| tick.secured_listener);
+        let Some(SecuredListener { name, protocol, mechanisms }) = listener else { return Vec::new() };
+        vec![
+            format!("listeners={name}://:9092"),
+            format!("listener.security.protocol.map={name}:{protocol},CONTROLLER:PLAINTEXT"),
+            format!("sasl.enabled.mechanisms={}", mechanisms.join(",")),
+        ]
     }
 
     /// Drains the pending reports, which are the reply to a tick.

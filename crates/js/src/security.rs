@@ -6,7 +6,6 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use shore_broker::{
     ClientCertificates, Listener, NodeConfig, Role, SecurityOptions, check_static_configs, configured_listeners,
-    listener_config,
 };
 use shore_client::{ClientConfig, Input, TlsConfig};
 use shore_wire::security::Password;
@@ -82,15 +81,13 @@ pub struct ListenerConfig {
 
 impl ListenerConfig {
     fn new(listener: Listener, configs: &BTreeMap<String, String>) -> Self {
+        let mechanisms = listener.mechanism_names(configs);
         let Listener { name, protocol, host, port, advertised_host, advertised_port, .. } = listener;
-        // Kafka's default is Kerberos, which a node refuses when it starts.
-        let mechanisms = listener_config(configs, &name, "sasl.enabled.mechanisms").unwrap_or("GSSAPI");
-        let mechanisms = mechanisms.split(',').filter(|_| protocol.has_sasl());
         Self {
             name: name.to_string(),
             protocol: protocol.name(),
             has_tls: protocol.has_tls(),
-            mechanisms: mechanisms.map(|mechanism| mechanism.trim().to_ascii_uppercase()).collect(),
+            mechanisms,
             client_auth: match ClientCertificates::of(configs, &name, protocol) {
                 ClientCertificates::Ignored => "none",
                 ClientCertificates::Requested => "requested",
@@ -106,12 +103,7 @@ impl ListenerConfig {
 
 /// `sasl.server.max.receive.size` for each listener of a broker, or `None` for one without SASL.
 pub fn max_login_frame_bytes(broker: &NodeConfig) -> Vec<Option<usize>> {
-    const DEFAULT: usize = 512 << 10;
-    let limit = |listener: &Listener| {
-        let limit = listener_config(&broker.static_configs, &listener.name, "sasl.server.max.receive.size");
-        listener.protocol.has_sasl().then(|| limit.and_then(|limit| limit.parse().ok()).unwrap_or(DEFAULT))
-    };
-    broker.listeners().iter().map(limit).collect()
+    broker.listeners().iter().map(|listener| listener.max_login_frame_bytes(&broker.static_configs)).collect()
 }
 
 /// What one of the package's clients presents to the first listener.
@@ -163,7 +155,7 @@ impl Cluster {
     #[wasm_bindgen(js_name = isMetadataInSync)]
     pub fn is_metadata_in_sync(&self) -> Result<bool, String> {
         self.with_host(|host| {
-            let mut offsets = host.cluster().running_nodes().map(|node| node.metadata_offset());
+            let mut offsets = host.cluster().running_nodes().map(|node| node.committed_metadata_end());
             let first = offsets.next();
             offsets.all(|offset| Some(offset) == first)
         })

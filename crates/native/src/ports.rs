@@ -145,7 +145,7 @@ mod tests {
             (&format!("--broker 5:9095 {two}"), "9095>localhost:0 9195>127.0.0.2:0"),
             (&format!("--brokers 1 --port 0 {two}"), "0>localhost:0 0>127.0.0.2:0"),
             (&format!("--brokers 1 {two} --config advertised.listeners=SSL://a:1"), "9092>localhost:0 9192>a:1"),
-            ("--brokers 1 --config listeners=CONTROLLER://:7,SSL://0.0.0.0:8", "8>localhost:0 7>localhost:0"),
+            ("--brokers 1 --config listeners=CONTROLLER://:7,PLAINTEXT://0.0.0.0:8", "8>localhost:0 7>localhost:0"),
             (&format!("--broker 1:65500 {two}"), "the port 9192 of listener SSL leaves no room"),
             (
                 "--brokers 2 --config listeners=PLAINTEXT://:9092,SSL://:9093",

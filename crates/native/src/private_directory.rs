@@ -33,15 +33,10 @@ impl PrivateDirectory {
     }
 
     fn try_write(&self, file: &Path, text: &str) -> io::Result<()> {
-        let mut directory = DirBuilder::new();
         let mut options = File::options();
         #[cfg(unix)]
-        {
-            use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
-            directory.mode(0o700);
-            options.mode(0o600);
-        }
-        directory.recursive(true).create(&self.path)?;
+        std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+        create_private(&self.path)?;
         let temporary = file.with_added_extension("tmp");
         // A file that is left over would keep its permissions.
         let _ = fs::remove_file(&temporary);
@@ -52,6 +47,14 @@ impl PrivateDirectory {
         }
         fs::rename(&temporary, file)
     }
+}
+
+/// Creates a directory that only the user can enter. An existing one keeps its permissions.
+pub fn create_private(path: &Path) -> io::Result<()> {
+    let mut directory = DirBuilder::new();
+    #[cfg(unix)]
+    std::os::unix::fs::DirBuilderExt::mode(&mut directory, 0o700);
+    directory.recursive(true).create(path)
 }
 
 impl Drop for PrivateDirectory {

@@ -3,9 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use shore_broker::{
-    ClientCertificates, Listener, ListenerId, NODE_SUBJECT, NODE_USER, NodeAddress, NodeConfig, Role, listener_config,
-};
+use shore_broker::{ClientCertificates, Listener, ListenerId, NodeAddress, NodeConfig, Role};
 use shore_cli::{ClientFiles, ClientSettings, ServeOptions};
 use shore_wire::security::SecurityProtocol;
 use shore_wire::security::sasl::Mechanism;
@@ -14,7 +12,8 @@ use crate::ports::Port;
 use crate::private_directory::PrivateDirectory;
 use crate::{log_line, tls};
 
-const DEFAULT_MAX_LOGIN_FRAME_BYTES: usize = 512 << 10;
+/// The directory of our CA, below `--data`.
+const TLS_DIRECTORY: &str = "tls";
 
 /// What the event loop needs for secured connections. The default has none.
 #[derive(Default)]
@@ -23,7 +22,7 @@ pub struct Security {
     /// `sasl.server.max.receive.size` of each listener with SASL.
     pub max_login_frame_bytes: BTreeMap<ListenerId, usize>,
     /// The files for the clients of the first listener, as a part of the ready line.
-    pub ready_words: String,
+    pub ready_line_suffix: String,
     /// For connections to the brokers of other processes.
     inter_broker_client: Option<tls::Client>,
     /// The controllers of `--join`, which have no TLS.
@@ -44,7 +43,7 @@ impl Security {
         let temporary = PrivateDirectory::temporary();
         let mut certificates = None;
         if ports.iter().any(|port| port.listener.protocol.has_tls()) {
-            let stored = data.map(|data| PrivateDirectory::at(&data.join("tls")));
+            let stored = data.map(|data| PrivateDirectory::at(&data.join(TLS_DIRECTORY)));
             let hosts = ports.iter().map(|port| port.listener.advertised_host.clone()).collect();
             certificates = Some(tls::Certificates::new(options, hosts, stored.as_ref().unwrap_or(&temporary))?);
         }
@@ -61,9 +60,7 @@ impl Security {
                     security.inter_broker_client = Some(certificates.inter_broker_client(options, listener)?);
                 }
             }
-            if listener.protocol.has_sasl() {
-                let limit = listener_config(&options.configs, &listener.name, "sasl.server.max.receive.size");
-                let limit = limit.and_then(|limit| limit.parse().ok()).unwrap_or(DEFAULT_MAX_LOGIN_FRAME_BYTES);
+            if let Some(limit) = listener.max_login_frame_bytes(&options.configs) {
                 security.max_login_frame_bytes.insert(id, limit);
             }
             if listener.role == Role::Broker && listener.protocol != SecurityProtocol::Plaintext {
@@ -71,7 +68,7 @@ impl Security {
                 let brokers = of_brokers.map(|port| format_address(&port.listener)).collect();
                 let words = publish_settings(options, listener, brokers, files, &temporary)?;
                 if id == ListenerId::FIRST {
-                    security.ready_words = words;
+                    security.ready_line_suffix = words;
                 }
             }
         }
@@ -127,19 +124,17 @@ fn format_address(listener: &Listener) -> String {
 
 /// Empty without SASL.
 fn mechanisms(options: &ServeOptions, listener: &Listener) -> Vec<Mechanism> {
-    let names = listener_config(&options.configs, &listener.name, "sasl.enabled.mechanisms");
-    let names = names.filter(|_| listener.protocol.has_sasl()).unwrap_or_default();
-    names.split(',').filter_map(|name| Mechanism::from_name(name.trim()).ok()).collect()
+    let names = listener.mechanism_names(&options.configs);
+    names.iter().filter_map(|name| Mechanism::from_name(name).ok()).collect()
 }
 
-/// Logs who is exempt from the ACLs, and warns of each listener that lets other machines in without authentication.
+/// Logs who can get in, and warns of each listener that lets other machines in without authentication.
 pub fn log_access(options: &ServeOptions, ports: &[Port]) {
-    if options.has_authorizer() {
-        let is_node = |user: &str| user.strip_prefix("User:").is_some_and(|it| [NODE_USER, NODE_SUBJECT].contains(&it));
-        let all = options.configs.get("super.users").map_or("", String::as_str).split(';');
-        let users: Vec<&str> = all.filter(|user| !user.is_empty() && !is_node(user)).collect();
-        let users = if users.is_empty() { "nobody".to_owned() } else { users.join(" and ") };
-        log_line(format_args!("ACLs are on, and {users} may do everything; choose super users with --super-user"));
+    let had_tls = options.data.as_ref().is_some_and(|data| data.join(TLS_DIRECTORY).exists());
+    if options.has_security() || had_tls {
+        for line in options.describe_access() {
+            log_line(format_args!("{line}"));
+        }
     }
     let listeners: BTreeMap<ListenerId, &Port> = ports.iter().map(|port| (port.id, port)).collect();
     for Port { listener, addresses, .. } in listeners.into_values() {

@@ -29,6 +29,7 @@ use crate::host::{Host, Limits, Listeners, Resources};
 use crate::http::{Http, Service};
 use crate::join::ExternalCluster;
 use crate::ports::{self, Port};
+use crate::private_directory::create_private;
 use crate::security::{self, Security};
 use crate::store::Store;
 use crate::{clock, join, log_line, supervisor};
@@ -78,6 +79,10 @@ impl fmt::Display for Failure {
 }
 
 pub fn run(options: &ServeOptions) -> Result<(), Failure> {
+    if let Some(data) = options.data.as_deref().filter(|_| options.is_restricted()) {
+        // Other users of the machine must not read the logs instead. `Directory::open` reports an error.
+        let _ = create_private(data);
+    }
     let directory = options.data.as_deref().map(Directory::open).transpose()?;
     let directory = directory.as_ref();
     let brokers = brokers(options, directory)?;
@@ -277,7 +282,7 @@ fn ready_line(options: &ServeOptions, cluster: &Cluster, resources: &Resources, 
             line += &format!(" listener.{}={addresses}", port.listener.name);
         }
     }
-    line += &resources.security.ready_words;
+    line += &resources.security.ready_line_suffix;
     if !cluster.controller_addresses.is_empty() {
         line += &format!(" controllers={}", join_addresses(&cluster.controller_addresses));
     }

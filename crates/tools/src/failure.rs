@@ -3,6 +3,7 @@
 
 use shore_client::{ClientError, Outcome};
 use shore_wire::error::ErrorCode;
+use shore_wire::security::SECRET_NAMES;
 
 use crate::java::join;
 use crate::options::Tool;
@@ -203,7 +204,7 @@ impl Failure {
 
 /// Kafka's tool repeats its arguments with their passwords. This one leaves out the rest of such an argument.
 fn hide_secrets(word: &str) -> String {
-    let names = ["password=", "jaas.config=", "keystore.key=", "secret="];
+    let names = SECRET_NAMES.map(|name| format!("{name}="));
     match names.iter().filter_map(|name| Some(word.find(name)? + name.len())).min() {
         Some(end) => format!("{}[hidden]", &word[..end]),
         None => word.to_owned(),

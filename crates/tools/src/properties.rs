@@ -24,7 +24,7 @@ const CONTROLLERS: &str = "--bootstrap-controller";
 pub(crate) struct Properties(pub BTreeMap<String, String>);
 
 impl Properties {
-    /// Parses a properties file. Of Java's escapes, it lacks those for Unicode.
+    /// Parses a properties file.
     pub fn parse(text: &str) -> Self {
         let text = text.replace("\\\r\n", "").replace("\\\n", "");
         let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with(['#', '!']));

@@ -48,10 +48,10 @@ export class FileStore implements Files {
   }
 
   /** Creates the directory if it is missing, and locks it. */
-  static async open(uri: string, directory: string): Promise<FileStore> {
+  static async open(uri: string, directory: string, isPrivate = false): Promise<FileStore> {
     const root = path.resolve(directory);
     try {
-      await fs.mkdir(root, { recursive: true });
+      await fs.mkdir(root, { recursive: true, mode: isPrivate ? 0o700 : 0o777 });
       await fs.access(root, fs.constants.R_OK | fs.constants.W_OK);
     } catch (error) {
       throw new StoreFailedError(`cannot write to the directory ${root}: ${reasonOf(error)}`, error);

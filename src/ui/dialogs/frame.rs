@@ -79,6 +79,11 @@ impl Form {
         Some(self.text(name)).filter(|text| !text.is_empty())
     }
 
+    /// Like [`Self::optional`], without the spaces around the text.
+    pub fn optional_name(&self, name: &str) -> Option<String> {
+        Some(self.trimmed(name)).filter(|text| !text.is_empty())
+    }
+
     pub fn checked(&self, name: &str) -> bool {
         let control = self.0.query_selector(&format!("[name='{name}']")).ok().flatten();
         control.and_then(|control| control.dyn_into::<HtmlInputElement>().ok()).is_some_and(|input| input.checked())

@@ -9,6 +9,7 @@ use yew::prelude::*;
 use super::clients::select_field;
 use super::frame::{Form, Frame, Input, OnSubmit};
 use super::use_preset;
+use crate::ui::context::use_ui;
 
 const RESOURCE_TYPES: [(&str, &str); 4] =
     [("TOPIC", "Topic"), ("GROUP", "Group"), ("TRANSACTIONAL_ID", "Transactional id"), ("CLUSTER", "Cluster")];
@@ -44,7 +45,7 @@ pub fn NewAcl() -> Html {
             user: form.trimmed("user"),
             operations: vec![Operation::from_name(&form.text("operation"))?],
             resource,
-            name: optional(&form, "name").filter(|_| resource != ResourceType::Cluster),
+            name: form.optional_name("name").filter(|_| resource != ResourceType::Cluster),
             prefixed: form.text("pattern") == "prefixed",
             deny: form.text("permission") == "deny",
             host: None,
@@ -110,8 +111,8 @@ pub fn NewQuota() -> Html {
         let action = SecurityAction::SetQuota {
             quota: form.text("quota"),
             limit: Some(form.text("limit").parse().ok()?),
-            user: optional(&form, "user"),
-            client: optional(&form, "client"),
+            user: form.optional_name("user"),
+            client: form.optional_name("client"),
             ip: None,
         };
         Some(Action::Security(action).into())
@@ -144,9 +145,12 @@ pub struct LoginProps {
 #[component]
 pub fn LoginFields(LoginProps { login }: &LoginProps) -> Html {
     let IsSecured(is_secured) = use_context().unwrap_or_default();
+    let ui = use_ui();
     if !is_secured {
         return Html::default();
     }
+    // The issued password always works, so it would be a way around a lesson's task.
+    let needs_password = ui.guide.is_lesson && login.password.is_some();
     let protocols = SecurityProtocol::ALL.iter().map(|protocol| (protocol.name(), protocol.name()));
     let protocols: Vec<_> = [("", "As the listener needs")].into_iter().chain(protocols).collect();
     let mechanisms = Mechanism::ALL.iter().map(|mechanism| (mechanism.name(), mechanism.name()));
@@ -163,7 +167,7 @@ pub fn LoginFields(LoginProps { login }: &LoginProps) -> Html {
             </div>
             <div class="pair">
                 { text_field("user", "User", login.user.clone().unwrap_or_default(), Some("the client's name")) }
-                { text_field("password", "Password", password, Some("issued by the page")) }
+                { text_field("password", "Password", password, (!needs_password).then_some("issued by the page")) }
             </div>
             { select_field("mechanism", "SASL mechanism", &mechanisms, login.mechanism.map_or("", Mechanism::name)) }
         </>
@@ -176,9 +180,9 @@ pub fn read_login(form: &Form, old: &Login) -> Login {
         return old.clone();
     }
     Login {
-        listener: optional(form, "listener"),
+        listener: form.optional_name("listener"),
         protocol: SecurityProtocol::from_name(&form.text("security")),
-        user: optional(form, "user"),
+        user: form.optional_name("user"),
         password: form.optional("password").as_deref().map(Password::new),
         mechanism: Mechanism::from_name(&form.text("mechanism")).ok(),
     }
@@ -186,8 +190,4 @@ pub fn read_login(form: &Form, old: &Login) -> Login {
 
 fn text_field(name: &'static str, label: &'static str, value: String, placeholder: Option<&'static str>) -> Html {
     html! { <label class="field"><span>{ label }</span><Input {name} {value} {placeholder} /></label> }
-}
-
-fn optional(form: &Form, name: &str) -> Option<String> {
-    Some(form.trimmed(name)).filter(|text| !text.is_empty())
 }

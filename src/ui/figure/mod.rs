@@ -58,12 +58,14 @@ fn item_buttons(ui: &Ui, app: &App) -> Vec<Html> {
     {
         items.push((format!("Producer {name}"), format!("client:{name}"), Selection::Producer { name }));
     }
-    let is_drawn = |name: &str| match app.figure() {
+    let has_button = |name: &str| match app.figure() {
         Some(Figure::Sequence(filter)) => filter.senders.iter().any(|sender| sender == name),
+        Some(Figure::Security(_)) => true,
         _ => false,
     };
-    for group in screen.groups.iter().filter(|_| ui.guide.shows(Control::Handling)) {
-        for name in group.members.iter().map(|member| member.name().clone()).filter(|name| is_drawn(name)) {
+    let shows_groups = ui.guide.shows(Control::Handling) || matches!(app.figure(), Some(Figure::Security(_)));
+    for group in screen.groups.iter().filter(|_| shows_groups) {
+        for name in group.members.iter().map(|member| member.name().clone()).filter(|name| has_button(name)) {
             let selection = Selection::Member { group: group.id.clone(), name: name.clone() };
             items.push((format!("Consumer {name}"), format!("client:{name}"), selection));
         }

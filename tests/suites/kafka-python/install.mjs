@@ -29,4 +29,5 @@ export function install(dir) {
   // The archive lacks two files of the tests. Without the first, `import test` finds a package of Python itself.
   writeFileSync(join(source, 'test/__init__.py'), '');
   cpSync(join(HERE, 'service.py'), join(source, 'test/service.py'));
+  cpSync(join(HERE, 'running_broker.py'), join(source, 'running_broker.py'));
 }

@@ -10,7 +10,7 @@ const FOLDER = 'test/integration';
 
 export const about = "kafka-python's own integration tests (3.0.12)";
 export const needs = ['python3'];
-export const locks = ['install.mjs', 'requirements.txt', 'source.txt', 'service.py'];
+export const locks = ['install.mjs', 'requirements.txt', 'source.txt', 'service.py', 'running_broker.py'];
 export const atOnce = 3;
 /** Tests that also run on three brokers. The others expect broker 0, all replicas on one broker, or the records of
  * several brokers in one response. */
@@ -38,16 +38,19 @@ export function tests(dir) {
       const name = id.replace(`${FOLDER}/test_`, '').replace('_integration.py', '');
       const setting = name.includes('acls') ? 'authorizer' : 'default';
       // The tests of transactions share a transactional id and a topic, so they pass only one after the other.
-      return { name, id, setting, alone: name.includes('transactional') };
+      const alone = name.includes('transactional');
+      return { name, id, setting, alone, secured: /^(sasl|ssl)::/.test(name) };
     });
 }
 
-export function command(test, bootstrap, dir) {
+export function command(test, bootstrap, dir, broker) {
   const [python, args] = pytest(dir);
+  const { ports = { PLAINTEXT: Number(bootstrap.split(',')[0].split(':')[1]) }, certificates } = broker;
+  const { protocol = 'PLAINTEXT', mechanism } = test;
   return {
     command: python,
-    args: [...args, '-rs', '-q', test.id],
-    env: { ...env(dir), KAFKA_URI: `kafka://${bootstrap.split(',')[0]}` },
+    args: [...args, '-p', 'running_broker', '-rs', '-q', test.id],
+    env: { ...env(dir), BROKER: JSON.stringify({ ports, certificates, protocol, mechanism }) },
     cwd: join(dir, 'source'),
   };
 }
@@ -64,8 +67,6 @@ export function verdict(_, { code, signal, out }) {
 /** Why tests fail or are skipped with both brokers. */
 export const notes = {
   'admin::test_create_partitions': 'uses broker 0, but the broker has id 1',
-  'ssl::TestSSLConnection::test_ssl_handshake': 'needs TLS',
-  'ssl::TestSSLConnection::test_legacy_kafka_client_ssl': 'needs TLS',
 };
 
 /** Why tests fail that pass with Apache Kafka. */

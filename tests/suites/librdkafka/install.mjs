@@ -45,12 +45,14 @@ export function install(dir) {
 }
 
 function build(dir) {
-  const off = ['RDKAFKA_BUILD_EXAMPLES', 'WITH_SSL', 'WITH_SASL', 'WITH_CURL', 'WITH_ZSTD', 'ENABLE_LZ4_EXT'];
+  const off = ['RDKAFKA_BUILD_EXAMPLES', 'WITH_CURL', 'WITH_ZSTD', 'ENABLE_LZ4_EXT'];
   const flags = [
     'CMAKE_BUILD_TYPE=None',
     'CMAKE_C_FLAGS=-O1',
     'CMAKE_CXX_FLAGS=-O1',
     'RDKAFKA_BUILD_STATIC=ON',
+    'WITH_SSL=ON',
+    'WITH_SASL=ON',
     ...off.map((name) => `${name}=OFF`),
   ];
   run(dir, 'cmake', ['-S', 'source', '-B', 'build', ...flags.map((flag) => `-D${flag}`)]);

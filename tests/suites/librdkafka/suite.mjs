@@ -1,13 +1,14 @@
 // The tests of librdkafka that need a broker.
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { kafkaJars, OPEN_AUTHORIZER } from '../../oracle/brokers.mjs';
+import { KEYSTORE_PASSWORD, USER } from '../secured.mjs';
 
 export { install } from './install.mjs';
 
 export const about = "librdkafka's own tests (2.16.0) that need a broker";
-export const needs = ['cargo', 'cmake', 'make', 'cc', 'c++'];
+export const needs = ['cargo', 'cmake', 'make', 'cc', 'c++', 'openssl'];
 export const locks = ['install.mjs', '../../../bench/Cargo.lock'];
 export const atOnce = 4;
 export const limit = 180;
@@ -18,8 +19,20 @@ export const settings = {
   default: CLUSTER,
   noautocreate: { ...CLUSTER, 'auto.create.topics.enable': false },
   authorizer: { ...CLUSTER, ...OPEN_AUTHORIZER },
+  'client-certificates': { ...CLUSTER, 'ssl.client.auth': 'required' },
+  // If one connection fails during the delay of another, the client closes that one, with an error that the test rejects.
+  reauthentication: { ...CLUSTER, 'connections.max.reauth.ms': 10_000, 'connection.failed.authentication.delay.ms': 0 },
 };
 const NEEDS_AUTHORIZER = /^(0081.*Acls|0109|0115|0119)/;
+/** The tests that need TLS or SASL. They run over SASL_SSL. */
+const SECURED = [
+  { names: /_with_authorized_ops$/, mechanisms: ['SCRAM-SHA-256'] },
+  { names: /^0097/, setting: 'client-certificates', mechanisms: ['PLAIN'] },
+  { names: /^0135/, mechanisms: ['PLAIN', 'SCRAM-SHA-512'] },
+  { names: /^0142/, setting: 'reauthentication', mechanisms: ['SCRAM-SHA-256'], limit: 400 },
+  // The subtest with a share consumer lets its token expire, and fails with Apache Kafka too.
+  { names: /^0142/, setting: 'reauthentication', mechanisms: ['OAUTHBEARER'], part: 'do_test_oauthbearer' },
+];
 
 /** Tests that also run on three brokers: quick ones about brokers, groups, offsets and transactions. */
 export const three =
@@ -63,7 +76,23 @@ export function allTests(dir) {
     }
   }
   const all = [...found.values()].flatMap((test) => splitIntoSubtests(test, dir));
-  return all.map((test) => (NEEDS_AUTHORIZER.test(test.name) ? { ...test, setting: 'authorizer' } : test));
+  return all.flatMap(withSecurity);
+}
+
+/** Gives a test the security that it needs. Returns one test for each of its mechanisms. */
+function withSecurity(test) {
+  // These tests start several JVMs for kafka-acls.
+  if (NEEDS_AUTHORIZER.test(test.name)) return [{ ...test, setting: 'authorizer', timeoutFactor: 3 }];
+  const variants = SECURED.filter(({ names }) => names.test(test.name)).flatMap(({ names: _, mechanisms, ...fields }) =>
+    mechanisms.map((mechanism) => ({
+      ...test,
+      ...fields,
+      name: `${test.name} with ${mechanism}`,
+      secured: true,
+      mechanism,
+    })),
+  );
+  return variants.length > 0 ? variants : [test];
 }
 
 /** Returns the subtests of a test that calls others, or the test itself. */
@@ -87,10 +116,12 @@ export function readSource(test, dir) {
   return readFileSync(join(dir, 'source/tests', file), 'utf8');
 }
 
-export function command(test, bootstrap, dir) {
+export function command(test, bootstrap, dir, broker) {
   const run = join(dir, 'run', `${bootstrap.split(':').at(-1)}-${test.name.replace(/\W+/g, '-')}`);
   mkdirSync(run, { recursive: true });
-  const configs = [`bootstrap.servers=${bootstrap}`, 'test.topic.random=true'];
+  const connection = test.secured ? securedConnection(test, broker) : [`bootstrap.servers=${bootstrap}`];
+  const configs = [...connection, 'test.topic.random=true'];
+  if (test.secured) cpSync(join(dir, 'source/tests/fixtures'), join(run, 'fixtures'), { recursive: true });
   if (test.timeoutFactor) configs.push(`test.timeout.multiplier=${test.timeoutFactor}`);
   writeFileSync(join(run, 'test.conf'), `${configs.join('\n')}\n`);
   const part = test.part && { SUBTESTS: test.part === 'a_assign_tests' ? 'assign_test' : `${test.part}:` };
@@ -103,13 +134,42 @@ export function command(test, bootstrap, dir) {
     TESTS: test.number,
     ...part,
     ...tools,
+    ...(test.secured && certificateVariables(broker)),
     ...test.env,
-    TEST_SCENARIO: test.setting === 'authorizer' ? 'default' : test.setting,
+    TEST_SCENARIO: test.setting === 'noautocreate' ? test.setting : 'default',
     TEST_KAFKA_VERSION: '4.3.1',
     CI: '',
   };
   return { command: join(dir, 'build/tests/test-runner'), args: ['-L', '-p1', '-K'], env, cwd: run };
 }
+
+/** The lines of `test.conf` for a test with TLS. */
+function securedConnection({ mechanism }, { ports, certificates }) {
+  const tls = [
+    `bootstrap.servers=127.0.0.1:${ports.SASL_SSL}`,
+    'security.protocol=SASL_SSL',
+    `ssl.ca.location=${certificates}/ca.pem`,
+    `ssl.certificate.location=${certificates}/client.pem`,
+    `ssl.key.location=${certificates}/client.key`,
+    `ssl.key.password=${KEYSTORE_PASSWORD}`,
+  ];
+  const login =
+    mechanism === 'OAUTHBEARER'
+      ? ['enable.sasl.oauthbearer.unsecure.jwt=true', `sasl.oauthbearer.config=principal=${USER.name}`]
+      : [`sasl.username=${USER.name}`, `sasl.password=${USER.password}`];
+  return [...tls, `sasl.mechanism=${mechanism}`, ...login];
+}
+
+const certificateVariables = ({ certificates }) => ({
+  SSL_password: KEYSTORE_PASSWORD,
+  SSL_pkcs: `${certificates}/client.p12`,
+  SSL_pub_pem: `${certificates}/client.pem`,
+  SSL_pub_der: `${certificates}/client.der`,
+  SSL_priv_pem: `${certificates}/client.key`,
+  SSL_priv_der: `${certificates}/client-key.der`,
+  SSL_ca_der: `${certificates}/ca.der`,
+  SSL_all_cas_pem: `${certificates}/ca.pem`,
+});
 
 /** A skipped test exits with code 0 and prints the reason. */
 export function verdict(test, { code, signal, out }) {
@@ -138,7 +198,7 @@ const LIMITS = { u_multiple_subscription_changes: 600 };
 /** Why tests fail or are skipped with both brokers. */
 export const notes = {
   '0005_order on three brokers': 'the producer is not idempotent, so a retry can change the order',
-  '0064_interceptors': 'needs a build of librdkafka with OpenSSL',
+  '0126_oauthbearer_oidc': 'needs an OIDC provider, which signs tokens',
 };
 
 /** Why tests fail that pass with Apache Kafka. */

@@ -18,8 +18,6 @@ use crate::features::FEATURES;
 use crate::protocol::{MAX_API_VERSIONS_VERSION, has_valid_software_name, text};
 use crate::request::{RequestContext, Served};
 
-pub(crate) const MAX_VERSION: i16 = MAX_API_VERSIONS_VERSION;
-
 pub(crate) fn handle(
     env: &Env,
     apis: impl Iterator<Item = (ApiKey, Versions)>,
@@ -71,7 +69,7 @@ pub(crate) fn api_versions(
 pub(crate) fn unsupported_version() -> ApiVersionsResponse {
     let mut response = ApiVersionsResponse::default();
     response.error_code = ErrorCode::UnsupportedVersion.code();
-    response.api_keys = vec![version_range((ApiKey::ApiVersions, Versions::new(0, MAX_VERSION)))];
+    response.api_keys = vec![version_range((ApiKey::ApiVersions, Versions::new(0, MAX_API_VERSIONS_VERSION)))];
     response
 }
 

@@ -15,16 +15,17 @@ use crate::api::group_request::{GroupRequest, call_group_coordinator};
 use crate::api::k18_api_versions::{self, unsupported_version};
 use crate::api::{
     forwarding, k00_produce, k01_fetch, k02_list_offsets, k03_metadata, k08_offset_commit, k09_offset_fetch,
-    k10_find_coordinator, k20_delete_topics, k21_delete_records, k22_init_producer_id, k23_offset_for_leader_epoch,
-    k24_add_partitions_to_txn, k25_add_offsets_to_txn, k26_end_txn, k27_write_txn_markers, k28_txn_offset_commit,
-    k29_describe_acls, k30_create_acls, k31_delete_acls, k32_describe_configs, k34_alter_replica_log_dirs,
-    k35_describe_log_dirs, k38_delegation_tokens, k44_incremental_alter_configs, k48_describe_client_quotas,
-    k50_describe_user_scram_credentials, k60_describe_cluster, k61_describe_producers, k65_describe_transactions,
-    k66_list_transactions, k74_list_config_resources, k75_describe_topic_partitions, k78_share_fetch,
-    k79_share_acknowledge, k83_share_group_state, k90_describe_share_group_offsets, security,
+    k10_find_coordinator, k17_sasl, k20_delete_topics, k21_delete_records, k22_init_producer_id,
+    k23_offset_for_leader_epoch, k24_add_partitions_to_txn, k25_add_offsets_to_txn, k26_end_txn, k27_write_txn_markers,
+    k28_txn_offset_commit, k29_describe_acls, k30_create_acls, k31_delete_acls, k32_describe_configs,
+    k34_alter_replica_log_dirs, k35_describe_log_dirs, k38_delegation_tokens, k44_incremental_alter_configs,
+    k48_describe_client_quotas, k50_describe_user_scram_credentials, k60_describe_cluster, k61_describe_producers,
+    k65_describe_transactions, k66_list_transactions, k74_list_config_resources, k75_describe_topic_partitions,
+    k78_share_fetch, k79_share_acknowledge, k83_share_group_state, k90_describe_share_group_offsets,
 };
 use crate::controller::{self, apis::ALTERS_CONFIGS};
 use crate::env::BrokerOutput;
+use crate::protocol::MAX_API_VERSIONS_VERSION;
 use crate::request::{RequestContext, RequestId, Served};
 use crate::security::Session;
 use crate::security::authorizer::Access;
@@ -164,8 +165,8 @@ const APIS: &[Api] = &[
         0..=5,
         OPEN.and("DESCRIBE on a group or on the cluster, or the group is not listed"),
     ),
-    api!(SaslHandshake, 0..=1, security::sasl_handshake, [], OPEN),
-    Api::new(ApiKey::ApiVersions, 0..=k18_api_versions::MAX_VERSION, OPEN, |broker, _, ctx, body| {
+    api!(SaslHandshake, 0..=1, k17_sasl::handshake, [], OPEN),
+    Api::new(ApiKey::ApiVersions, 0..=MAX_API_VERSIONS_VERSION, OPEN, |broker, _, ctx, body| {
         k18_api_versions::handle(&broker.env, served_apis(), ctx, body)
     }),
     controller_api::<CreateTopicsRequest>(ApiKey::CreateTopics, 0..=7),
@@ -258,7 +259,7 @@ const APIS: &[Api] = &[
         [env, manager.replicas],
         requires::<DescribeLogDirsRequest>(&[(Describe, Cluster)])
     ),
-    api!(SaslAuthenticate, 0..=2, security::sasl_authenticate, [], OPEN),
+    api!(SaslAuthenticate, 0..=2, k17_sasl::authenticate, [], OPEN),
     controller_api::<CreatePartitionsRequest>(ApiKey::CreatePartitions, 0..=3),
     api!(
         CreateDelegationToken,

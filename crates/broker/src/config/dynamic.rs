@@ -46,6 +46,17 @@ pub(crate) fn check_dynamic(configs: &ConfigMap, for_one_broker: bool) -> Result
     Ok(())
 }
 
+/// Refuses a change that Apache Kafka would apply to a running listener. Our nodes read these configs only when they
+/// start.
+pub(crate) fn check_listener_change(name: &str) -> Result<(), String> {
+    let of_listener = name.strip_prefix("listener.name.");
+    let is_security = of_listener.is_some_and(|name| name.contains(".ssl.") || name.contains(".sasl."));
+    if is_security || matches!(name, "listeners" | "listener.security.protocol.map") {
+        return Err(format!("kafka-shore cannot change {name} while a node runs; set it as a static config"));
+    }
+    Ok(())
+}
+
 /// Returns whether a config can only be set per broker, not cluster-wide: listeners, security and directories.
 fn is_per_broker(name: &str) -> bool {
     ["ssl.", "sasl.", "listener"].iter().any(|prefix| name.starts_with(prefix))

@@ -133,10 +133,15 @@ pub(crate) fn broker_config(name: &str) -> Option<&'static BrokerConfig> {
     BROKER_CONFIGS.binary_search_by(|config| config.name.cmp(name)).ok().map(|index| &BROKER_CONFIGS[index])
 }
 
-/// The names of the broker configs that DescribeConfigs lists.
+/// The names of all broker configs: those that DescribeConfigs lists, and those of the authorizer and of OAUTHBEARER.
 pub fn broker_config_names() -> impl Iterator<Item = &'static str> {
-    BROKER_CONFIGS.iter().map(|config| config.name)
+    BROKER_CONFIGS.iter().map(|config| config.name).chain(PLUGIN_CONFIGS)
 }
+
+const PLUGIN_CONFIGS: [&str; 3] = ["super.users", "allow.everyone.if.no.acl.found", SKIP_SIGNATURE_CHECK];
+
+/// Not a config of Apache Kafka. With `true`, OAUTHBEARER accepts signed tokens without checking their signatures.
+pub(crate) const SKIP_SIGNATURE_CHECK: &str = "sasl.oauthbearer.insecure.skip.signature.check";
 
 /// Apache Kafka's default, which is empty if the config has none. `None` if there is no such config.
 pub fn broker_config_default(name: &str) -> Option<&'static str> {

@@ -258,9 +258,14 @@ impl Controller {
     }
 
     fn dispatch(&mut self, quorum: &Quorum, access: &mut Access, received: Received) -> Result<(), DecodeError> {
+        let is_forwarded = received.is_forwarded();
         let Received { api, body, reply_to: to, session, client_id, .. } = received;
         let version = to.version;
-        let quota = || MutationQuota::new(&self.image, &self.settings, (api, version), &session.principal, &client_id);
+        let quota = || match is_forwarded {
+            true => MutationQuota::new(&self.image, &self.settings, (api, version), &session.principal, &client_id),
+            // A broker creates topics automatically. On PLAINTEXT, it would use up the quota of anonymous clients.
+            false => MutationQuota::default(),
+        };
         match api {
             ApiKey::CreateTopics => self.create_topics(to, access, quota(), frame::decode_request(body, version)?),
             ApiKey::DeleteTopics => self.delete_topics(to, access, quota(), frame::decode_request(body, version)?),

@@ -18,6 +18,7 @@ use crate::rate::{Sensors, Windows};
 const PARTITION_COST: i64 = 1_000_000_000;
 
 /// The quota of one request.
+#[derive(Default)]
 pub(crate) struct MutationQuota {
     quota: Option<(ClientQuota, Windows)>,
     is_strict: bool,

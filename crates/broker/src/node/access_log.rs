@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 use shore_base::{Duration, Instant};
 use shore_wire::security::Principal;
-use shore_wire::security::acl::{Acl, Operation};
+use shore_wire::security::acl::{Acl, Operation, WILDCARD};
 
 use super::Output;
 use crate::event::Event;
@@ -66,16 +66,19 @@ impl AccessLog {
 /// Whether this is the principal of the host or of the nodes.
 fn is_own_principal(principal: &Principal) -> bool {
     (principal.kind() == "User" && [NODE_USER, NODE_SUBJECT].contains(&principal.name()))
-        || (principal.kind() != "User" && *principal == host_principal())
+        || *principal == host_principal()
 }
 
 /// Whether a client has chosen the name `*`. In an ACL it stands for all names, so such an ACL is never suggested.
 fn has_wildcard(needed: &Acl) -> bool {
-    needed.resource_name == "*" || needed.principal == "User:*"
+    needed.resource_name == WILDCARD || needed.principal == "User:*"
 }
 
 fn describe(Check { session, api, needed, .. }: &Check, denial: &Denial) -> String {
     let remedy = match denial {
+        Denial::NoAcl if is_own_principal(&session.principal) => {
+            "add the principal of the nodes to super.users".to_owned()
+        }
         Denial::NoAcl if has_wildcard(needed) => "no ACL can allow only this name".to_owned(),
         Denial::NoAcl if needed.operation == Operation::IdempotentWrite => {
             format!("allow WRITE on a topic, or allow it with: {}", needed.add_command())

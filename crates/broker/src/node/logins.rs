@@ -59,8 +59,22 @@ impl Node {
     }
 
     /// The end of the committed metadata that this node has applied. `None` while it starts.
-    pub fn metadata_offset(&self) -> Option<i64> {
+    pub fn committed_metadata_end(&self) -> Option<i64> {
         Some(self.phase.machines()?.quorum.committed().next_offset)
+    }
+
+    /// The usual cause is a restart without the options for security.
+    pub(super) fn warn_of_unused_security(&mut self) {
+        let Some(broker) = self.phase.machines().and_then(|machines| machines.broker.as_ref()) else { return };
+        let has_sasl = || self.config.listeners().iter().any(|listener| listener.protocol.has_sasl());
+        if !broker.env.metadata.scram_credentials.is_empty() && !has_sasl() {
+            let warning = "the cluster has users, but no listener has SASL, so clients connect without a login";
+            self.outputs.push_back(Output::Log(warning.to_owned()));
+        }
+        if broker.env.metadata.acls.iter().next().is_some() && !broker.env.authorizer.is_enabled {
+            let warning = "the cluster has ACLs, but the authorizer is off, so all clients may do everything";
+            self.outputs.push_back(Output::Log(warning.to_owned()));
+        }
     }
 
     /// Opens a connection. The requests of clients have to wait until the broker is ready.
@@ -80,7 +94,7 @@ impl Node {
     pub(super) fn authenticate(&mut self, id: RequestId, conn: ConnId, frame: &Bytes) -> Option<Arc<Session>> {
         let wall = self.wall();
         let authentication = self.connections.authentication_mut(conn)?;
-        if let Some(session) = authentication.unlimited_session() {
+        if let Some(session) = authentication.session_without_expiry() {
             return Some(session);
         }
         let machines = self.phase.machines()?;
@@ -112,8 +126,16 @@ impl Node {
                 self.end_request(request, response.map_or(End::NoResponse, End::Response));
                 self.close_failed_login(conn, user, reason);
             } else if self.connections.has(conn) && self.principal(conn).is_none() {
-                self.close_failed_login(conn, None, format!("no login within {} s", LOGIN_TIMEOUT.as_secs()));
+                self.time_out_login(conn);
             }
+        }
+    }
+
+    fn time_out_login(&mut self, conn: ConnId) {
+        if self.phase.machines().is_some_and(|machines| machines.is_ready) {
+            self.close_failed_login(conn, None, format!("no login within {} s", LOGIN_TIMEOUT.as_secs()));
+        } else {
+            self.close_connection(conn, "the node is not ready for a login yet".to_owned());
         }
     }
 

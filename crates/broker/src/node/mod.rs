@@ -649,6 +649,7 @@ impl Node {
         if let Some(machines) = self.phase.machines_mut().filter(|machines| !machines.is_ready) {
             machines.is_ready = true;
             self.start_report_at = None;
+            self.warn_of_unused_security();
             self.outputs.push_back(Output::Ready);
         }
     }

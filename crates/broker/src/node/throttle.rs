@@ -53,7 +53,7 @@ impl Node {
 
     /// Closes a muted connection whose client goes on sending. Hosts apply no backpressure to requests with `acks=0`.
     pub(super) fn limit_backlog(&mut self, conn: ConnId) {
-        if self.connections.muted_bytes(conn) > MAX_MUTED_BYTES {
+        if !self.throttles.muted.is_empty() && self.connections.muted_bytes(conn) > MAX_MUTED_BYTES {
             self.drop_connection(conn);
             let reason = "the client sends far more than its quota allows; use acks=1, or raise the quota".to_owned();
             self.outputs.push_back(Output::Close { conn, reason });

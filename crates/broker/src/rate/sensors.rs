@@ -1,13 +1,15 @@
 //! The sensors of a node's clients.
 
-use shore_base::{Duration, Instant, SmallMap};
+use std::collections::BTreeMap;
+
+use shore_base::{Duration, Instant};
 
 /// Clients choose their ids, so they could create any number of sensors.
 const MAX_SENSORS: usize = 10_000;
 
 /// Sensors by name, each with its expiry time. They need no timer: each new sensor removes the expired ones.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Sensors<T>(SmallMap<String, (Instant, T)>);
+pub(crate) struct Sensors<T>(BTreeMap<String, (Instant, T)>);
 
 impl<T: Default> Sensors<T> {
     /// Returns a sensor, which is new if it did not exist, and keeps it for at least `lifetime`.

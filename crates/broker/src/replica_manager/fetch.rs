@@ -153,7 +153,7 @@ impl ReplicaManager {
                 let is_done = parked.is_due
                     || is_urgent
                     || bytes >= parked.min_bytes
-                    || (!parked.session.has_idle() && results.iter().all(|result| unknown_topic_rank(result) > 0));
+                    || (!parked.session.has_idle() && results.iter().all(|result| failed_topic_rank(result) > 0));
                 if is_done {
                     self.record_replicated_bytes(env, &parked, &ids, &results);
                     env.cancel_timer(parked.deadline, Timer::Request(request));
@@ -184,8 +184,11 @@ impl ReplicaManager {
         ids: &[Option<PartitionId>],
         results: &[FetchedPartition],
     ) {
+        if parked.replica.0 < 0 {
+            return;
+        }
         for (id, result) in ids.iter().zip(results) {
-            if let Some(id) = id.filter(|_| parked.replica.0 >= 0) {
+            if let Some(id) = *id {
                 self.leader_throttle.record(env, id, record_bytes(result));
             }
         }
@@ -369,14 +372,11 @@ impl ReplicaManager {
                 // Kafka returns an empty list of aborted transactions for unknown topics, and null for other errors.
                 Err(error) => {
                     let result = error_result(requested.partition, error);
-                    FetchedPartition {
-                        aborted_transactions: (unknown_topic_rank(&result) > 0).then(Vec::new),
-                        ..result
-                    }
+                    FetchedPartition { aborted_transactions: (failed_topic_rank(&result) > 0).then(Vec::new), ..result }
                 }
             };
             bytes += record_bytes(&result);
-            is_urgent |= (result.error != ErrorCode::None && unknown_topic_rank(&result) == 0)
+            is_urgent |= (result.error != ErrorCode::None && failed_topic_rank(&result) == 0)
                 || result.diverging_epoch.is_some();
             results.push(result);
         }
@@ -433,7 +433,7 @@ impl ReplicaManager {
             response.node_endpoints =
                 leaders.collect_set().into_iter().filter_map(|id| node_endpoint(env, &parked.ctx, id)).collect();
         }
-        included.sort_by_key(|&index| unknown_topic_rank(&results[index]));
+        included.sort_by_key(|&index| failed_topic_rank(&results[index]));
         let mut last = None;
         for index in included {
             let topic = &requested[index].topic;
@@ -499,7 +499,7 @@ fn state_of(result: &FetchedPartition) -> PartitionState {
 
 /// The sort rank of a result: 0 unless its topic is unknown or denied. Such topics come last in the response, and do
 /// not complete a fetch early.
-fn unknown_topic_rank(result: &FetchedPartition) -> u8 {
+fn failed_topic_rank(result: &FetchedPartition) -> u8 {
     match result.error {
         ErrorCode::UnknownTopicId => 1,
         ErrorCode::UnknownTopicOrPartition | ErrorCode::TopicAuthorizationFailed => 2,

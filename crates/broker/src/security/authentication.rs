@@ -115,7 +115,7 @@ impl Authentication {
     }
 
     /// The session, unless the next frame may belong to a login. This is the path of nearly all requests.
-    pub fn unlimited_session(&self) -> Option<Arc<Session>> {
+    pub fn session_without_expiry(&self) -> Option<Arc<Session>> {
         (matches!(self.state, State::Authenticated) && self.expires_at.is_none()).then(|| self.session.clone())
     }
 

@@ -45,7 +45,24 @@ pub struct Listener {
     pub advertised_port: u16,
 }
 
+pub(super) const MAP: &str = "listener.security.protocol.map";
 const MAX_LISTENERS: usize = 32;
+
+impl Listener {
+    /// The limit on a frame before the login: `sasl.server.max.receive.size`. `None` without SASL.
+    pub fn max_login_frame_bytes(&self, configs: &ConfigMap) -> Option<usize> {
+        const LIMIT: &str = "sasl.server.max.receive.size";
+        let limit = listener_config(configs, &self.name, LIMIT).or(broker_config_default(LIMIT));
+        limit.filter(|_| self.protocol.has_sasl())?.parse().ok()
+    }
+
+    /// The names in `sasl.enabled.mechanisms`, in upper case. Empty without SASL.
+    pub fn mechanism_names(&self, configs: &ConfigMap) -> Vec<String> {
+        const MECHANISMS: &str = "sasl.enabled.mechanisms";
+        let names = listener_config(configs, &self.name, MECHANISMS).or(broker_config_default(MECHANISMS));
+        items(names.filter(|_| self.protocol.has_sasl()).unwrap_or_default()).map(str::to_ascii_uppercase).collect()
+    }
+}
 
 impl NodeConfig {
     /// The listeners of the broker. The first has the node's advertised address. The configs must be valid.
@@ -146,8 +163,21 @@ pub fn configured_listeners(configs: &ConfigMap) -> Result<Vec<Listener>, Config
     }
     if !listeners.is_empty() {
         check_broker_listeners(configs, &listeners)?;
+        check_controller_listeners(configs, &listeners)?;
     }
     Ok(listeners)
+}
+
+/// A controller's listener that the map leaves out is PLAINTEXT. As in Kafka, that is an error if it has a port and other
+/// listeners are secured, because anybody who reaches a controller can create a user.
+fn check_controller_listeners(configs: &ConfigMap, listeners: &[Listener]) -> Result<(), ConfigError> {
+    let is_secured = listeners.iter().any(|listener| listener.protocol != SecurityProtocol::Plaintext);
+    match listeners.iter().find(|listener| mapped_protocol(configs, &listener.name).is_none()) {
+        Some(Listener { name, .. }) if is_secured => {
+            Err(format!("No security protocol defined for the controller listener {name}; add it to {MAP}").into())
+        }
+        _ => Ok(()),
+    }
 }
 
 fn check_broker_listeners(configs: &ConfigMap, listeners: &[Listener]) -> Result<(), ConfigError> {
@@ -184,16 +214,20 @@ fn addresses(configs: &ConfigMap, config: &str) -> Result<Vec<(String, String, u
 }
 
 fn protocol_of(configs: &ConfigMap, listener: &str) -> Result<SecurityProtocol, ConfigError> {
-    const MAP: &str = "listener.security.protocol.map";
-    let map = configs.get(MAP).map(String::as_str).or(broker_config_default(MAP)).unwrap_or_default();
-    let mut pairs = items(map).filter_map(|pair| pair.split_once(':'));
-    match pairs.find(|(name, _)| name.trim().eq_ignore_ascii_case(listener)) {
-        Some((_, protocol)) => SecurityProtocol::from_name(protocol.trim()).ok_or_else(|| {
+    match mapped_protocol(configs, listener) {
+        Some(protocol) => SecurityProtocol::from_name(protocol).ok_or_else(|| {
             format!("{MAP} has the protocol {protocol}; use PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL").into()
         }),
         None if controller_names(configs).iter().any(|name| name == listener) => Ok(SecurityProtocol::Plaintext),
         None => Err(format!("No security protocol defined for listener {listener}; add it to {MAP}").into()),
     }
+}
+
+/// The listener's entry in `listener.security.protocol.map`.
+pub(super) fn mapped_protocol<'a>(configs: &'a ConfigMap, listener: &str) -> Option<&'a str> {
+    let map = configs.get(MAP).map(String::as_str).or(broker_config_default(MAP))?;
+    let mut pairs = items(map).filter_map(|pair| pair.split_once(':'));
+    pairs.find(|(name, _)| name.trim().eq_ignore_ascii_case(listener)).map(|(_, protocol)| protocol.trim())
 }
 
 /// Never empty.
@@ -212,8 +246,12 @@ fn inter_broker_name(configs: &ConfigMap) -> Option<String> {
 
 /// The value of a config for one listener: that of `listener.name.LISTENER.NAME`, or else that of `NAME`.
 pub fn listener_config<'a>(configs: &'a ConfigMap, listener: &str, name: &str) -> Option<&'a str> {
-    let prefixed = format!("listener.name.{}.{name}", listener.to_ascii_lowercase());
-    configs.get(&prefixed).or_else(|| configs.get(name)).map(|value| value.trim())
+    configs.get(&prefixed_name(listener, name)).or_else(|| configs.get(name)).map(|value| value.trim())
+}
+
+/// The name of a config that applies to one listener.
+pub(super) fn prefixed_name(listener: &str, name: &str) -> String {
+    format!("listener.name.{}.{name}", listener.to_ascii_lowercase())
 }
 
 /// The items of a list that is separated by commas.

@@ -217,7 +217,8 @@ fn is_plain_password(policy: &ListenerPolicy, image: &MetadataImage, user: &str,
         return jaas.option(&format!("user_{user}")) == Some(password);
     }
     let find = |mechanism: &ScramMechanism| image.scram_credentials.get(&(user.to_owned(), *mechanism));
-    ScramMechanism::ALL.iter().find_map(find).is_some_and(|credential| credential.has_password(password))
+    // If the two differ, the stronger one counts. The printed settings for clients use it too.
+    ScramMechanism::ALL.iter().rev().find_map(find).is_some_and(|credential| credential.has_password(password))
 }
 
 struct ScramFirstMessage<'a> {

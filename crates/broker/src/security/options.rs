@@ -4,17 +4,13 @@ use shore_wire::security::sasl::Mechanism;
 use shore_wire::security::scram::ScramMechanism;
 use shore_wire::security::{Principal, SecurityProtocol};
 
-use super::listeners::{controller_names, items};
+use super::listeners::{MAP, controller_names, mapped_protocol, prefixed_name};
+use super::principal_mapping::PrincipalMapping;
 use super::{NODE_SUBJECT, NODE_USER};
-use crate::config::{ConfigMap, STANDARD_AUTHORIZER};
+use crate::config::{ConfigMap, SKIP_SIGNATURE_CHECK, STANDARD_AUTHORIZER};
 use crate::node_config::ConfigError;
 
-/// Not a config of Apache Kafka. With `true`, OAUTHBEARER accepts signed tokens without checking their signatures.
-pub(crate) const SKIP_SIGNATURE_CHECK: &str = "sasl.oauthbearer.insecure.skip.signature.check";
-
 const DEFAULT_PROTOCOLS: &str = "PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL";
-
-const MAP: &str = "listener.security.protocol.map";
 
 /// How a cluster is secured. The default is no security.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -62,7 +58,7 @@ impl SecurityOptions {
         if self.needs_client_certificates {
             // On a listener with SASL, only the config with the listener's prefix counts.
             for listener in [protocol.name(), "CONTROLLER"] {
-                set(&format!("listener.name.{}.ssl.client.auth", listener.to_ascii_lowercase()), "required".to_owned());
+                set(&prefixed_name(listener, "ssl.client.auth"), "required".to_owned());
             }
         }
         if self.has_acls {
@@ -78,6 +74,9 @@ impl SecurityOptions {
     /// Returns the user's own configs on top of [`Self::configs`].
     pub fn merge_configs(&self, port: u16, own: ConfigMap) -> Result<ConfigMap, ConfigError> {
         let mut configs = self.configs(port)?;
+        if let Some((super_users, rules)) = configs.get_mut("super.users").zip(own.get("ssl.principal.mapping.rules")) {
+            *super_users = map_subjects(super_users, &PrincipalMapping::parse(rules)?);
+        }
         if own.contains_key("listeners") {
             // The user's listeners can have any of the default names, and need client certificates under any name.
             if let Some(map) = configs.get_mut(MAP) {
@@ -85,7 +84,7 @@ impl SecurityOptions {
             }
             let names = own["listeners"].split(',').filter_map(|entry| entry.split_once("://"));
             for (name, _) in names.filter(|_| self.needs_client_certificates) {
-                let config = format!("listener.name.{}.ssl.client.auth", name.trim().to_ascii_lowercase());
+                let config = prefixed_name(name.trim(), "ssl.client.auth");
                 configs.insert(config, "required".to_owned());
             }
         }
@@ -98,20 +97,17 @@ impl SecurityOptions {
         Ok(configs)
     }
 
-    /// The user's configs can rename the controllers' listener, or leave it out of the map. It would then be open.
+    /// The user's configs can rename the controllers' listener, or leave it out of the map.
     fn secure_controller_listeners(&self, configs: &mut ConfigMap) {
         if self.protocol() == SecurityProtocol::Plaintext {
             return;
         }
         for name in controller_names(configs) {
-            let map = configs.entry(MAP.to_owned()).or_default();
-            let is_entry =
-                |entry: &str| entry.split(':').next().is_some_and(|it| it.trim().eq_ignore_ascii_case(&name));
-            if !items(map).any(is_entry) {
-                map.push_str(&format!(",{name}:{}", self.protocol()));
+            if mapped_protocol(configs, &name).is_none() {
+                configs.entry(MAP.to_owned()).or_default().push_str(&format!(",{name}:{}", self.protocol()));
             }
             if self.needs_client_certificates {
-                let config = format!("listener.name.{}.ssl.client.auth", name.to_ascii_lowercase());
+                let config = prefixed_name(&name, "ssl.client.auth");
                 configs.entry(config).or_insert_with(|| "required".to_owned());
             }
         }
@@ -130,6 +126,16 @@ impl SecurityOptions {
     }
 }
 
+/// Gives the super users that are subjects of certificates the names that they have after the mapping.
+fn map_subjects(super_users: &str, mapping: &PrincipalMapping) -> String {
+    let map = |principal: &str| {
+        let subject = principal.strip_prefix("User:").filter(|name| name.starts_with("CN="));
+        let name = subject.and_then(|subject| mapping.apply(subject));
+        name.map_or_else(|| principal.to_owned(), |name| Principal::user(&name).to_string())
+    };
+    super_users.split(';').map(map).collect::<Vec<_>>().join(";")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -144,7 +150,7 @@ mod tests {
         let options = SecurityOptions { has_users: true, ..SecurityOptions::default() };
         for (name, value, last_entry) in cases {
             let configs = options.merge_configs(9092, [(name.to_owned(), value.to_owned())].into()).unwrap();
-            assert_eq!(items(&configs[MAP]).last(), Some(last_entry), "{name}={value}");
+            assert_eq!(configs[MAP].rsplit(',').next(), Some(last_entry), "{name}={value}");
         }
     }
 }

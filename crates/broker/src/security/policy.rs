@@ -8,12 +8,11 @@ use shore_wire::security::jaas::JaasConfig;
 use shore_wire::security::sasl::{Credentials, Mechanism};
 use shore_wire::security::{Principal, SecurityProtocol};
 
-use super::listeners::{ListenerId, items, listener_config};
-use super::options::SKIP_SIGNATURE_CHECK;
+use super::listeners::{ListenerId, items, listener_config, prefixed_name};
 use super::principal_mapping::PrincipalMapping;
 use super::tokens::TokenRules;
 use super::{NODE_USER, Peer, issued_credentials, printable};
-use crate::config::{ConfigMap, broker_config_default, check_broker_config};
+use crate::config::{ConfigMap, SKIP_SIGNATURE_CHECK, broker_config_default, check_broker_config};
 use crate::node_config::NodeConfig;
 
 /// The policies of all listeners of a node.
@@ -53,7 +52,7 @@ pub enum ClientCertificates {
 impl ClientCertificates {
     /// On a listener with SASL, only the config with the listener's prefix counts.
     pub fn of(configs: &ConfigMap, listener: &str, protocol: SecurityProtocol) -> Self {
-        let prefixed = format!("listener.name.{}.ssl.client.auth", listener.to_ascii_lowercase());
+        let prefixed = prefixed_name(listener, "ssl.client.auth");
         let value = match protocol {
             SecurityProtocol::Ssl => listener_config(configs, listener, "ssl.client.auth"),
             SecurityProtocol::SaslSsl => configs.get(&prefixed).map(|value| value.trim()),

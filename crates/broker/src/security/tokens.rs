@@ -6,7 +6,7 @@ use serde_json::Value;
 use shore_base::{Duration, WallTime};
 use shore_wire::security::jaas::JaasConfig;
 
-use super::options::SKIP_SIGNATURE_CHECK;
+use crate::config::SKIP_SIGNATURE_CHECK;
 
 /// A session lasts at most this long, whatever its token says. It keeps the time of the expiry in range.
 const MAX_LIFETIME_MS: i64 = 1 << 42;

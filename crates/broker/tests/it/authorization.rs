@@ -237,5 +237,5 @@ fn a_broker_without_permissions_is_not_registered_and_says_why() {
         Server::boot(secure_config(&[("super.users", "")]), Default::default(), crate::harness::Disk::Works);
     server.advance(Duration::from_secs(5));
     assert!(!server.is_ready);
-    assert!(server.log.iter().any(|line| line.ends_with("--operation ClusterAction --cluster")), "{:?}", server.log);
+    assert!(server.log.iter().any(|line| line.ends_with("of the nodes to super.users")), "{:?}", server.log);
 }

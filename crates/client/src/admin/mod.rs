@@ -191,11 +191,6 @@ impl Admin {
         &mut self.network.reports
     }
 
-    /// While a broker throttles the client because of a quota: the end of the longest throttle.
-    pub fn throttled_until(&self) -> Option<Instant> {
-        self.network.throttled_until()
-    }
-
     /// How many calls have no result yet.
     pub fn pending_calls(&self) -> usize {
         self.calls.len()

@@ -472,11 +472,6 @@ impl Consumer {
         &mut self.network.reports
     }
 
-    /// While a broker throttles the client because of a quota: the end of the longest throttle.
-    pub fn throttled_until(&self) -> Option<Instant> {
-        self.network.throttled_until()
-    }
-
     /// Takes an input from the owner, who must then call [`Self::poll`].
     pub fn handle(&mut self, now: Instant, input: Input) {
         self.now = now;

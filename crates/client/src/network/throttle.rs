@@ -10,11 +10,6 @@ use shore_wire::frame::throttle_time_ms;
 use super::{Connection, Network, RequestInfo};
 
 impl<T> Network<T> {
-    /// The end of the longest throttle of any connection.
-    pub fn throttled_until(&self) -> Option<Instant> {
-        self.conns.values().filter_map(|connection| connection.throttled_until).max()
-    }
-
     /// The time from which one of the ready connections is not throttled.
     pub(super) fn first_unthrottled_time(&self) -> Instant {
         let ready = self.conns.values().filter(|connection| connection.is_ready());

@@ -378,11 +378,6 @@ impl Producer {
         &mut self.network.reports
     }
 
-    /// While a broker throttles the client because of a quota: the end of the longest throttle.
-    pub fn throttled_until(&self) -> Option<Instant> {
-        self.network.throttled_until()
-    }
-
     /// The producer id and epoch, once the broker has assigned them.
     pub fn producer_id(&self) -> Option<(i64, i16)> {
         self.identity.known()

@@ -233,14 +233,14 @@ impl Producer {
     }
 
     /// Fails batches after `delivery.timeout.ms`, and records without metadata after `max.block.ms` or a permanent
-    /// error. `denial` means that the producer may not send at all, which fails everything that is not in flight.
-    pub(super) fn give_up(&mut self, denial: Option<&ClientError>) {
+    /// error. `blocker` means that the producer may not send at all, which fails everything that is not in flight.
+    pub(super) fn give_up(&mut self, blocker: Option<&ClientError>) {
         let now = self.now;
         let mut without_metadata: Vec<(TopicPartition, Batch, ClientError)> = Vec::new();
         let mut expired: Vec<(TopicPartition, Batch, ClientError)> = Vec::new();
         for (topic, queue) in &mut self.topics {
-            let refusal = self.network.cluster.permanent_error(topic).or_else(|| denial.cloned());
-            let denial = denial.or(refusal.as_ref().filter(|error| error.is_denial()));
+            let refusal = self.network.cluster.permanent_error(topic).or_else(|| blocker.cloned());
+            let denial = blocker.or(refusal.as_ref().filter(|error| error.is_denial()));
             let is_due = |(deadline, _): &mut (Instant, _)| *deadline <= now || refusal.is_some();
             while let Some((_, queued)) = queue.waiting.pop_front_if(is_due) {
                 let error = refusal.clone().unwrap_or(ClientError::Timeout("metadata of the topic"));

@@ -175,6 +175,15 @@ impl Requests {
         self.waiting.push_back(Waiting { id, deadline: now + TIMEOUT, step });
     }
 
+    /// Responds with 403 to the requests that have had no effect yet.
+    pub fn refuse_waiting(&mut self, reason: &str) {
+        for Waiting { step, .. } in &mut self.waiting {
+            if matches!(step, Step::New(_) | Step::Syncing(..)) {
+                *step = Step::respond(error(403, reason));
+            }
+        }
+    }
+
     pub fn deadline(&self) -> Option<Instant> {
         Some(self.waiting.front()?.deadline)
     }

@@ -25,7 +25,8 @@ use shore_app::{
 };
 use shore_base::{Duration, Instant, SmallMap, SmallSort, WallTime, calendar};
 use shore_client::{
-    AdminEvent, AnyClient, AnyEvent, CallId, CallOptions, ClientConfig, Input, ProducerConfig, ProducerEvent, calls,
+    AdminEvent, AnyClient, AnyEvent, CallId, CallOptions, ClientConfig, ConsumerEvent, Input, ProducerConfig,
+    ProducerEvent, calls,
 };
 use shore_wire::messages::MetadataResponse;
 
@@ -183,6 +184,13 @@ impl Worker {
     }
 
     fn handle_event(&mut self, client: ClientId, event: AnyEvent, external: &mut External) -> Result<(), String> {
+        let is_own_consumer = self.group.as_ref().is_some_and(|group| client == group.member)
+            || self.storage.topics().is_some_and(|topics| client == topics.consumer);
+        if is_own_consumer
+            && matches!(&event, AnyEvent::Consumer(ConsumerEvent::Failed { error, .. }) if error.is_denial())
+        {
+            self.report_denial();
+        }
         match (event, &mut self.group, &mut self.storage.backend) {
             (AnyEvent::Admin(event), ..) if client == self.admin => self.handle_admin_event(event),
             (AnyEvent::Producer(event), _, Backend::Topics(topics)) if client == topics.producer => {
@@ -202,8 +210,10 @@ impl Worker {
     }
 
     fn handle_admin_event(&mut self, event: AdminEvent) {
-        if let Backend::Topics(topics) = &mut self.storage.backend {
-            topics.handle_admin_event(&event, &mut self.clients, self.clock.now);
+        if let Backend::Topics(topics) = &mut self.storage.backend
+            && topics.handle_admin_event(&event, &mut self.clients, self.clock.now)
+        {
+            self.report_denial();
         }
         if self.discovery_call.take_if(|call| *call == event.call).is_none() {
             self.requests.handle_admin_event(event);
@@ -213,6 +223,16 @@ impl Worker {
             self.cluster_topics = topics.filter_map(|topic| Some(topic.name?.into_string())).collect();
             self.cluster_topics.small_sort();
         }
+    }
+
+    /// Fails the waiting HTTP requests, which would otherwise time out. The worker's clients keep trying.
+    fn report_denial(&mut self) {
+        let topics = self.storage.topics().map(|topics| topics.names().join(", ")).unwrap_or_default();
+        let group = self.settings.group().unwrap_or_default();
+        self.requests.refuse_waiting(&format!(
+            "The worker lacks ACLs. Its user needs Create, Read and Write on the topics {topics}, and Read on the \
+             group {group}. The broker's log has the commands."
+        ));
     }
 
     fn discover_topics(&mut self) {

@@ -9,8 +9,8 @@ use shore_app::{ClientId, Clients, Clock};
 use shore_base::{Duration, Instant, SmallSort};
 use shore_client::calls::{self, NewTopic};
 use shore_client::{
-    AdminEvent, AnyCall, CallId, ClientConfig, ConsumerConfig, Isolation, OffsetReset, ProducerEvent, Record, Response,
-    SendId, TopicPartition,
+    AdminEvent, AnyCall, CallId, ClientConfig, ConsumerConfig, Isolation, OffsetReset, Outcome, ProducerEvent, Record,
+    Response, SendId, TopicPartition,
 };
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::{ListOffsetsResponse, MetadataResponse};
@@ -34,7 +34,7 @@ pub(crate) struct Topics {
     pub producer: ClientId,
     /// When the current step is given up.
     pub deadline: Option<Instant>,
-    consumer: ClientId,
+    pub consumer: ClientId,
     admin: ClientId,
     specs: [NewTopic; 3],
     unsent: VecDeque<(Topic, String, Option<String>)>,
@@ -89,6 +89,10 @@ impl Topics {
 
     pub fn offsets_topic(&self) -> &str {
         &self.specs[Topic::Offsets as usize].name
+    }
+
+    pub fn names(&self) -> [&str; 3] {
+        self.specs.each_ref().map(|spec| spec.name.as_str())
     }
 
     pub fn sync(&mut self) -> SyncTicket {
@@ -187,22 +191,29 @@ impl Topics {
         Ok(())
     }
 
-    pub fn handle_admin_event(&mut self, event: &AdminEvent, clients: &mut Clients, now: Instant) {
+    /// Returns whether the sync has failed because of a denial.
+    pub fn handle_admin_event(&mut self, event: &AdminEvent, clients: &mut Clients, now: Instant) -> bool {
         if !self.calls.remove(&event.call) {
-            return;
+            return false;
         }
         let response = event.result.clone().map_err(|error| error.to_string());
-        if let Err(problem) = response.and_then(|response| self.handle_response(response, clients, now)) {
-            self.problem = Some(problem);
-            self.step = Step::Backoff;
-            self.calls.clear();
-            self.deadline = Some(now + RETRY_BACKOFF);
-        }
+        let Err(problem) = response.and_then(|response| self.handle_response(response, clients, now)) else {
+            return false;
+        };
+        self.problem = Some(problem);
+        self.step = Step::Backoff;
+        self.calls.clear();
+        self.deadline = Some(now + RETRY_BACKOFF);
+        event.result.as_ref().is_ok_and(|response| response.outcomes.iter().any(is_denial))
     }
 
     fn handle_response(&mut self, response: Response, clients: &mut Clients, now: Instant) -> Result<(), String> {
-        let harmless = [0, ErrorCode::TopicAlreadyExists.code()];
-        if let Some(error) = response.outcomes.iter().find(|outcome| !harmless.contains(&outcome.code)) {
+        let is_harmless = |outcome: &Outcome| {
+            // As in Kafka Connect, a worker that may not create its topics assumes that they exist.
+            let is_denied_creation = matches!(self.step, Step::Creating) && is_denial(outcome);
+            [0, ErrorCode::TopicAlreadyExists.code()].contains(&outcome.code) || is_denied_creation
+        };
+        if let Some(error) = response.outcomes.iter().find(|outcome| !is_harmless(outcome)) {
             return Err(format!("{}: {}", error.name, error.text()));
         }
         match &mut self.step {
@@ -246,6 +257,10 @@ impl Topics {
         }
         Ok(())
     }
+}
+
+fn is_denial(outcome: &Outcome) -> bool {
+    outcome.code == ErrorCode::TopicAuthorizationFailed.code()
 }
 
 pub(super) fn storage_record(key: String, value: Option<String>, clock: Clock) -> Record {

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 
 use shore_base::Collect;
 use shore_wire::frame::MAX_STRING_BYTES;
+use shore_wire::security::SECRET_NAMES;
 
 use super::ActionError;
 use super::values::{Field, ValueError};
@@ -197,8 +198,8 @@ pub struct Line {
     text: String,
     /// The error for the first string that is too long.
     length_error: Option<ActionError>,
-    /// Where the value of the field `password` is in the text.
-    password: Option<Range<usize>>,
+    /// Where the values of passwords and keys are in the text.
+    secrets: Vec<Range<usize>>,
 }
 
 /// Far below the protocol's limit, because names become parts of other strings, such as member ids.
@@ -206,7 +207,7 @@ const MAX_NAME_BYTES: usize = 1_000;
 
 impl Line {
     pub fn new(verb: &str) -> Self {
-        Self { text: verb.to_owned(), length_error: None, password: None }
+        Self { text: verb.to_owned(), length_error: None, secrets: Vec::new() }
     }
 
     pub fn field(mut self, name: &str, value: &impl Field) -> Self {
@@ -220,8 +221,8 @@ impl Line {
 
     /// The text for a log or an error.
     pub fn finish_without_password(mut self) -> String {
-        if let Some(password) = self.password {
-            self.text.replace_range(password, "[hidden]");
+        for secret in self.secrets.into_iter().rev() {
+            self.text.replace_range(secret, "[hidden]");
         }
         self.text
     }
@@ -250,8 +251,8 @@ impl Line {
         self.text.push('=');
         let start = self.text.len();
         self.push_string(&value, value.is_empty());
-        if name == "password" {
-            self.password = Some(start..self.text.len());
+        if SECRET_NAMES.iter().any(|secret| name.ends_with(secret)) {
+            self.secrets.push(start..self.text.len());
         }
     }
 

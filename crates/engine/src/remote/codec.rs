@@ -94,7 +94,13 @@ mod tests {
     fn messages_survive_a_round_trip() {
         assert_eq!(Reports::decode(&reports().encode()), Some(reports()));
         let arrivals = vec![(1, Arrival::Response { conn: 2, frame: vec![3].into() })];
-        let tick = Tick { now_micros: 4, wall_millis: -5, brokers: vec![("localhost".into(), 9092)], arrivals };
+        let tick = Tick {
+            now_micros: 4,
+            wall_millis: -5,
+            brokers: vec![("localhost".into(), 9092)],
+            secured_listener: None,
+            arrivals,
+        };
         assert_eq!(Tick::decode(&tick.encode()), Some(tick));
     }
 

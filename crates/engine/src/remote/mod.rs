@@ -31,8 +31,19 @@ pub struct Tick {
     pub wall_millis: i64,
     /// The host and the port of each bootstrap broker.
     pub brokers: Vec<(String, u16)>,
+    /// The listener of these addresses. `None` if it is PLAINTEXT.
+    pub secured_listener: Option<SecuredListener>,
     /// Each event with the id of its client.
     pub arrivals: Vec<(u32, Arrival)>,
+}
+
+/// What a listener needs from a program's clients.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SecuredListener {
+    pub name: String,
+    pub protocol: String,
+    /// Empty without SASL.
+    pub mechanisms: Vec<String>,
 }
 
 /// A network event on one of a client's connections.

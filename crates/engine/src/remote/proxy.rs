@@ -5,9 +5,11 @@ use shore_app::{ActorEvent, ActorState, HttpRequest, PartitionSnapshot, Rate, Se
 use shore_base::{ConnId, NodeId};
 use shore_client::{Acks, Input, SendId, SendProgress, TopicPartition};
 use shore_wire::api::ApiKey;
+use shore_wire::security::SecurityProtocol;
 
 use super::{
-    Arrival, MAX_RECORDS, MAX_REPORTS, Partition, PartitionStatus, ProgramId, RecordNumber, Report, Status, Tick,
+    Arrival, MAX_RECORDS, MAX_REPORTS, Partition, PartitionStatus, ProgramId, RecordNumber, Report, SecuredListener,
+    Status, Tick,
 };
 use crate::action::ActionError;
 use crate::actor::{ActorId, Body};
@@ -46,8 +48,23 @@ pub(crate) struct Proxy {
 impl Engine {
     /// Builds the next tick for a program.
     pub fn tick(&self, arrivals: Vec<(u32, Arrival)>) -> Tick {
-        let brokers = self.app_host().bootstrap_servers();
-        Tick { now_micros: self.now.as_micros(), wall_millis: self.wall().as_millis(), brokers, arrivals }
+        Tick {
+            now_micros: self.now.as_micros(),
+            wall_millis: self.wall().as_millis(),
+            brokers: self.app_host().bootstrap_servers(),
+            secured_listener: self.secured_listener(),
+            arrivals,
+        }
+    }
+
+    fn secured_listener(&self) -> Option<SecuredListener> {
+        let broker = &self.nodes.values().find(|slot| slot.is_broker())?.config;
+        let listener = broker.listeners().into_iter().next()?;
+        (listener.protocol != SecurityProtocol::Plaintext).then(|| SecuredListener {
+            name: listener.name.to_string(),
+            protocol: listener.protocol.to_string(),
+            mechanisms: listener.mechanism_names(&broker.static_configs),
+        })
     }
 
     /// Replays the reports of a program's clients. After an error, the host must end the program.

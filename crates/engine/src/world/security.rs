@@ -1,6 +1,6 @@
 //! The security configs of a world's nodes, and who its clients are.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use shore_base::ConnId;
 use shore_broker::{Listener, ListenerId, Node};
@@ -32,9 +32,24 @@ impl Engine {
                 );
             }
         }
+        self.check_listener_addresses()?;
         self.shared_configs.extend(configs);
         if self.has_authorizer() && self.needed_acls.is_none() {
             self.audit_access();
+        }
+        Ok(())
+    }
+
+    fn check_listener_addresses(&self) -> Result<(), String> {
+        let mut addresses = BTreeSet::new();
+        for listener in self.nodes.values().filter(|slot| slot.is_broker()).flat_map(|slot| slot.config.listeners()) {
+            let port = listener.advertised_port;
+            if !addresses.insert((listener.advertised_host, port)) {
+                return Err(format!(
+                    "two listeners would have the port {port}; ports count up for each broker, so choose ports that \
+                     are further apart"
+                ));
+            }
         }
         Ok(())
     }

@@ -181,9 +181,9 @@ pub(super) fn acl_of(action: &str) -> Option<Acl> {
     action.acls().ok()?.pop()
 }
 
-fn acl_title(acl: &Acl) -> String {
+pub(crate) fn acl_title(acl: &Acl) -> String {
     let verb = if acl.permission == Permission::Deny { "Deny" } else { "Allow" };
-    let kind = acl.resource_type.name().to_ascii_lowercase().replace('_', " ");
+    let kind = acl.resource_type.label().to_lowercase();
     let prefix = if acl.pattern_type == PatternType::Prefixed { "prefix " } else { "" };
     format!("{verb} `{}` {} on {kind} {prefix}`{}`", acl.principal, acl.operation.tool_name(), acl.resource_name)
 }

@@ -20,8 +20,8 @@ use serde::{Deserialize, Serialize};
 use shore_base::Duration;
 use shore_sim::{Action, ClockAction, ScriptLine};
 
-pub(crate) use self::change::client_differences;
 pub use self::change::{Change, Difference, Setting};
+pub(crate) use self::change::{acl_title, client_differences};
 use self::fault::Fault;
 use self::measure::Measure;
 pub use self::measure::MeasureText;

@@ -717,11 +717,25 @@ pub const FACTS: &[Fact] = &[
         evaluate: |cluster, query| sum_of_matches(&cluster.history.denials, query),
     },
     Fact {
+        name: "last_denial",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`last_denial(u)`: the last permission that a user was denied",
+        evaluate: |cluster, query| Value::parse(cluster.history.last_denials.get(&query.argument).cloned()),
+    },
+    Fact {
         name: "surplus",
         argument: Argument::Other,
         options: &[],
         doc: "`surplus(u)`: how many permissions a user has that its requests have not needed",
         evaluate: security::surplus,
+    },
+    Fact {
+        name: "surplus_example",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`surplus_example(u)`: one of the permissions that `surplus(u)` counts",
+        evaluate: security::surplus_example,
     },
     Fact {
         name: "quota",

@@ -35,6 +35,8 @@ pub(crate) struct History {
     pub failed_logins: u64,
     /// The number of denied checks, by user.
     pub denials: SmallMap<String, u64>,
+    /// The last permission that each user was denied, such as `Read on the group billing`.
+    pub last_denials: SmallMap<String, String>,
     /// The number of throttled responses, by client id.
     pub throttles: SmallMap<String, u64>,
     /// Whether each test of the editor has passed when it last ran.
@@ -66,7 +68,12 @@ impl History {
                 }
             }
             EventKind::Node { event: NodeEvent::LoginFailed { .. }, .. } => self.failed_logins += 1,
-            EventKind::Node { event: NodeEvent::AccessDenied { principal, .. }, .. } => {
+            EventKind::Node {
+                event: NodeEvent::AccessDenied { principal, operation, resource_type, resource_name, .. },
+                ..
+            } => {
+                let permission = super::security::describe_permission(*operation, *resource_type, resource_name);
+                self.last_denials.insert(principal.name().to_owned(), permission);
                 *self.denials.entry(principal.name().to_owned()).or_default() += 1;
             }
             EventKind::Node { event: NodeEvent::Throttled { client_id, .. }, .. } => {

@@ -3,7 +3,7 @@
 use shore_base::SmallMap;
 use shore_broker::ListenerId;
 use shore_wire::security::Principal;
-use shore_wire::security::acl::{Acl, CLUSTER_NAME, Operation, ResourceType};
+use shore_wire::security::acl::{Acl, CLUSTER_NAME, Operation, ResourceType, WILDCARD};
 
 use super::{ClusterState, Query, Value};
 
@@ -40,10 +40,26 @@ pub(super) fn allowed(cluster: &ClusterState, query: &Query) -> Value {
     Value::count(u64::from(is_allowed(cluster, &acl)))
 }
 
-/// Tries each operation on the cluster, on each name that a topic or an ACL has, and on unused names.
 pub(super) fn surplus(cluster: &ClusterState, query: &Query) -> Value {
-    let Some(broker) = cluster.world.newest_broker() else { return Value::count(0_u64) };
-    let principal = Principal::user(&query.argument);
+    Value::count(surplus_permissions(cluster, &query.argument).len())
+}
+
+/// Prefers a resource that exists.
+pub(super) fn surplus_example(cluster: &ClusterState, query: &Query) -> Value {
+    let permissions = surplus_permissions(cluster, &query.argument);
+    let is_invented = |acl: &&Acl| acl.resource_name.ends_with(UNUSED_NAME) || acl.resource_name == WILDCARD;
+    let describe = |acl: &Acl| describe_permission(acl.operation, acl.resource_type, &acl.resource_name);
+    Value::parse(permissions.iter().min_by_key(is_invented).map(describe))
+}
+
+pub(super) fn describe_permission(operation: Operation, resource_type: ResourceType, name: &str) -> String {
+    format!("{} on the {} {name}", operation.tool_name(), resource_type.label().to_lowercase())
+}
+
+/// Tries each operation on the cluster, on each name that a topic or an ACL has, and on unused names.
+fn surplus_permissions(cluster: &ClusterState, user: &str) -> Vec<Acl> {
+    let Some(broker) = cluster.world.newest_broker() else { return Vec::new() };
+    let principal = Principal::user(user);
     let needed = cluster.world.needed_acls();
     let mut resources: SmallMap<(ResourceType, String), ()> = SmallMap::new();
     resources.insert((ResourceType::Cluster, CLUSTER_NAME.to_owned()), ());
@@ -57,21 +73,25 @@ pub(super) fn surplus(cluster: &ClusterState, query: &Query) -> Value {
         resources.insert((acl.resource_type, format!("{}{UNUSED_NAME}", acl.resource_name)), ());
         resources.insert((acl.resource_type, acl.resource_name), ());
     }
-    let mut surplus = 0_u64;
+    let mut surplus = Vec::new();
     for (resource_type, name) in resources.keys() {
         for &operation in resource_type.operations() {
             let probe = Acl::allow(principal.as_str(), operation, *resource_type, name);
             let implies = |need: &Acl| need.operation.implies(operation) && Acl { operation, ..need.clone() } == probe;
-            surplus += u64::from(is_allowed(cluster, &probe) && !needed.iter().any(implies));
+            if is_allowed(cluster, &probe) && !needed.iter().any(implies) {
+                surplus.push(probe);
+            }
         }
     }
-    Value::count(surplus)
+    surplus
 }
 
 pub(super) fn quota(cluster: &ClusterState, query: &Query) -> Value {
     let quotas = cluster.world.newest_broker().map(|broker| broker.quotas()).unwrap_or_default();
-    let has_name = |entity: &[(String, Option<String>)], wanted: Option<&str>| matches!(entity, [(kind, name)] if kind == "client-id" && name.as_deref() == wanted);
-    let find = |name| quotas.iter().find(|quota| quota.name == "producer_byte_rate" && has_name(&quota.entity, name));
+    let find = |client_id: Option<&str>| {
+        let entity = [("client-id".to_owned(), client_id.map(str::to_owned))];
+        quotas.iter().find(|quota| quota.name == "producer_byte_rate" && quota.entity == entity)
+    };
     Value::count(find(Some(&query.argument)).or_else(|| find(None)).map_or(0, |quota| quota.value as u64))
 }
 

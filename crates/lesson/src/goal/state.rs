@@ -139,9 +139,9 @@ impl<'a> ClusterState<'a> {
         let topics = || self.views().iter().flat_map(|view| &view.topics).map(|topic| topic.name.to_string());
         let groups = || self.groups().map(|group| group.group.to_string());
         let clients = || self.actors.iter().map(|actor| actor.name.clone());
-        if let Some(group) =
-            query.option("group").filter(|group| query.fact.name != "allowed" && self.group(group).is_none())
-        {
+        // An ACL can name a group that does not exist yet.
+        let needs_existing_group = query.fact.name != "allowed";
+        if let Some(group) = query.option("group").filter(|group| needs_existing_group && self.group(group).is_none()) {
             return Err(format!("there is no group \"{group}\""));
         }
         let (kind, names): (_, BTreeSet<String>) = match query.fact.argument {

@@ -8,13 +8,13 @@ use shore_base::{Collect, Duration, Instant, Random};
 use shore_history::recording::Recording;
 use shore_history::timeline::Watcher;
 use shore_sim::{
-    Action, AdminAction, ClientAction, ClientSpec, ConsumerSpec, Event, EventKind, LinkAction, NodeAction, StartError,
-    TerminalAction, World,
+    Action, AdminAction, ClientAction, ClientSpec, ConsumerSpec, Event, EventKind, LinkAction, NodeAction,
+    SecurityAction, StartError, TerminalAction, World,
 };
 
 use super::{Check, Incident};
 use crate::NotPermitted;
-use crate::challenge::{MeasureText, RunStep, StepKind, client_differences, permit_consumer};
+use crate::challenge::{MeasureText, RunStep, StepKind, acl_title, client_differences, permit_consumer};
 use crate::goal::{ClusterState, History, all_hold};
 use crate::lesson::FIXED_WALL_TIME;
 
@@ -290,6 +290,19 @@ impl IncidentReport {
     }
 }
 
+fn describe_security_action(action: &SecurityAction) -> Option<String> {
+    let acls = || action.acls().unwrap_or_default().iter().map(acl_title).collect::<Vec<_>>().join("; ");
+    Some(match action {
+        SecurityAction::AddUser { name, .. } => format!("You set the password of `{name}`."),
+        SecurityAction::RemoveUser { name } => format!("You delete the user `{name}`."),
+        SecurityAction::AddAcl { .. } => format!("You add an ACL: {}.", acls()),
+        SecurityAction::RemoveAcl { .. } => format!("You delete an ACL: {}.", acls()),
+        SecurityAction::SetQuota { quota, limit: Some(limit), .. } => format!("You set a `{quota}` of {limit}."),
+        SecurityAction::SetQuota { quota, limit: None, .. } => format!("You delete the quota `{quota}`."),
+        SecurityAction::ConfigureNodes { .. } => return None,
+    })
+}
+
 /// Also notes the new settings of a client in `clients`.
 fn describe_action(action: &Action, clients: &mut BTreeMap<String, String>) -> Option<String> {
     match action {
@@ -326,6 +339,7 @@ fn describe_action(action: &Action, clients: &mut BTreeMap<String, String>) -> O
             Some(format!("You bring the latency of some links to {} ms.", latency.as_millis()))
         }
         Action::Admin(AdminAction::AlterConfigs { topic, .. }) => Some(format!("You change the configs of `{topic}`.")),
+        Action::Security(action) => describe_security_action(action),
         other => Some(format!("Your action: `{other}`.")),
     }
 }

@@ -219,7 +219,7 @@ fn start_loaded(engine: &mut Engine) {
     let mut dropped = loaded.invalid_lines;
     for action in &loaded.script {
         if let Err(error) = restore_action(engine, action) {
-            dropped.push((action.to_string(), error.to_string()));
+            dropped.push((action.without_password(), error.to_string()));
         }
     }
     for (line, error) in dropped {

@@ -125,7 +125,47 @@ fn a_client_of_the_second_listener_gets_that_listeners_addresses() {
 }
 
 #[test]
+fn the_log_and_the_audit_never_suggest_a_wildcard() {
+    let options = SecurityOptions { has_users: true, has_acls: true, ..SecurityOptions::default() };
+    let mut cluster = cluster_with(options);
+    cluster.world.audit_access();
+    cluster.act("add-consumer name=thief group=* topics=orders");
+    cluster.advance(3);
+    let denials: Vec<&String> = cluster.log.iter().filter(|line| line.contains("GROUP *")).collect();
+    assert!(!denials.is_empty(), "{:?}", cluster.log);
+    assert!(denials.iter().all(|line| line.ends_with("no ACL can allow only this name")), "{denials:?}");
+    let needed = cluster.world.needed_acls();
+    assert!(!needed.is_empty() && needed.iter().all(|acl| acl.resource_name != "*"), "{needed:?}");
+}
+
+#[test]
+fn a_start_without_security_warns_of_stored_users() {
+    let mut cluster = cluster(&[]);
+    cluster.act("add-user name=alice password=hunter2");
+    cluster.advance(1);
+    cluster.act("kill-node node=1");
+    cluster.act("start-node node=1");
+    cluster.advance(15);
+    assert!(cluster.log.iter().any(|line| line.contains("has users, but no listener has SASL")), "{:?}", cluster.log);
+}
+
+#[test]
+fn internal_topics_do_not_use_up_the_mutation_quota_of_clients() {
+    let mut cluster = cluster(&[]);
+    cluster.act("set-quota quota=controller_mutation_rate limit=1 user=*");
+    cluster.advance(1);
+    cluster.act("add-consumer name=billing group=billing topics=orders");
+    cluster.advance(3);
+    cluster.act("add-producer name=shop topic=created-automatically limit=1");
+    cluster.advance(3);
+    assert!(!cluster.partitions(1, "created-automatically").is_empty());
+}
+
+#[test]
 fn an_action_can_be_shown_without_its_password() {
+    let configs: Action =
+        "configure-nodes config.sasl.jaas.config=hunter2 config.ssl.key.password=hunter2".parse().unwrap();
+    assert!(!configs.without_password().contains("hunter2"));
     for line in ["add-user name=alice password=hunter2", "add-consumer name=a group=g topics=t password=hunter2"] {
         let action: Action = line.parse().unwrap();
         assert!(!action.without_password().contains("hunter2"), "{line}");

@@ -54,6 +54,13 @@ fn security() {
     check_in("security", secured_world());
 }
 
+#[test]
+fn security_of_http_services() {
+    let mut world = secured_world();
+    world.act("add-connect-worker".parse().unwrap()).unwrap();
+    check_in("security-http", world);
+}
+
 /// One broker with ACLs, and the users `admin`, who is a super user, and `alice`. Their password is `secret`.
 pub(crate) fn secured_world() -> World {
     let super_users = vec!["admin".to_owned()];

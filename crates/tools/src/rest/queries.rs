@@ -10,7 +10,7 @@ use shore_wire::error::ErrorCode;
 
 use super::messages::{MAX_RESPONSE_BYTES, Messages};
 use super::request::{InstanceCall, Operation, Position};
-use crate::admin::partitions;
+use crate::admin::partitions_of;
 use crate::failure::{Failure, Stop};
 use crate::script::Script;
 
@@ -74,13 +74,20 @@ fn named_partitions(operation: &Operation) -> BTreeSet<TopicPartition> {
     }
 }
 
-/// Fails if a named topic or partition is missing. A client would otherwise wait for it until its timeout.
+/// Fails if a named topic or partition is missing or denied. A client would otherwise wait for it until its timeout.
 fn check_exist(script: &mut Script, named: &BTreeSet<TopicPartition>) -> Result<(), Stop> {
     if named.is_empty() {
         return Ok(());
     }
     let topics: BTreeSet<String> = named.iter().map(|tp| tp.topic.clone()).collect_set();
-    let existing = partitions(script, Some(&Vec::from_iter(topics)))?;
+    let metadata = script.try_call(calls::metadata(Some(&Vec::from_iter(topics))))?.message;
+    let denial = ErrorCode::TopicAuthorizationFailed;
+    if let Some(topic) = metadata.topics.iter().find(|topic| topic.error_code == denial.code()) {
+        let name = topic.name.as_deref().unwrap_or_default();
+        let message = format!("The REST proxy has no ACL for the topic {name}. Its principal is User:rest.");
+        return Err(Failure::of_code(denial, message).into());
+    }
+    let existing = partitions_of(metadata);
     let Some(missing) = named.iter().find(|tp| !existing.contains_key(tp)) else { return Ok(()) };
     let message = match existing.contains_key(&TopicPartition::new(&missing.topic, 0)) {
         true => format!("The topic {} has no partition {}.", missing.topic, missing.partition),

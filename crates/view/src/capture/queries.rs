@@ -5,8 +5,9 @@ use shore_broker::node_directory;
 use shore_broker::view::{LogView, TopicConfigView};
 use shore_history::recording::Recording;
 use shore_history::timeline::Input;
-use shore_sim::remote::Message;
+use shore_sim::remote::{Message, Report};
 use shore_sim::{Action, World};
+use shore_wire::api::ApiKey;
 use shore_wire::batch;
 
 use super::decode::mentions_password;
@@ -141,9 +142,16 @@ fn has_password(recording: &Recording) -> bool {
     recording.setup.script.iter().any(|line| is_in_action(&line.action))
         || recording.inputs().any(|input| match input {
             Input::Act(action) => is_in_action(action),
-            Input::Reports(_, reports) => mentions_password(&reports.encode()),
+            Input::Reports(_, reports) => {
+                reports.iter().any(|(_, report)| is_login(report)) || mentions_password(&reports.encode())
+            }
             _ => false,
         })
+}
+
+fn is_login(report: &Report) -> bool {
+    let key = ApiKey::SaslAuthenticate.key().to_be_bytes();
+    matches!(report, Report::Send { frame, .. } if frame.starts_with(&key))
 }
 
 fn unavailable(reason: &str) -> Details {

@@ -9,7 +9,7 @@ use shore_broker::view::QuotaView;
 use shore_broker::{ListenerId, NODE_SUBJECT, NODE_USER, Node, host_principal};
 use shore_sim::{Action, SecurityAction, World};
 use shore_wire::security::Principal;
-use shore_wire::security::acl::{Acl, Operation, PatternType, Permission, ResourceType, WILDCARD};
+use shore_wire::security::acl::{Acl, Operation, PatternType, Permission, WILDCARD};
 
 use super::event::EventLog;
 use crate::message::{
@@ -260,7 +260,7 @@ fn acl_rows(mut acls: Vec<Acl>) -> Vec<AclRow> {
             principal: acl.principal.clone(),
             is_denied: acl.permission == Permission::Deny,
             operations: acls.iter().map(|acl| acl.operation.tool_name()).collect::<Vec<_>>().join(", "),
-            resource_type: resource_label(acl.resource_type).to_owned(),
+            resource_type: acl.resource_type.label().to_owned(),
             resource_name: acl.resource_name.clone(),
             is_prefixed: acl.pattern_type == PatternType::Prefixed,
             host: Some(acl.host.clone()).filter(|host| host != WILDCARD),
@@ -274,13 +274,20 @@ fn users(world: &World, broker: &Node) -> Vec<UserRow> {
     let mut rows: SmallMap<String, UserRow> = SmallMap::new();
     for user in broker.users() {
         let mechanisms = user.mechanisms.iter().map(ToString::to_string).collect();
-        rows.insert(user.name.clone(), UserRow { name: user.name, mechanisms, connections: 0 });
+        rows.insert(user.name.clone(), UserRow { name: user.name, mechanisms, ..UserRow::default() });
     }
     for connection in world.client_connections() {
         let name = connection.principal.name();
         if !is_internal(connection.principal) && *connection.principal != Principal::anonymous() {
             let new_row = || UserRow { name: name.to_owned(), ..UserRow::default() };
             rows.entry(name.to_owned()).or_insert_with(new_row).connections += 1;
+        }
+    }
+    for action in world.client_actions() {
+        let Action::Add(client) = action else { continue };
+        let login = client.login().cloned().unwrap_or_default();
+        if let Some(row) = rows.get_mut(login.user.as_deref().unwrap_or(client.name())) {
+            row.has_issued_password |= login.password.is_none() && login.mechanism.is_none();
         }
     }
     rows.values().cloned().collect()
@@ -297,16 +304,5 @@ fn is_of_user(acl: &Acl) -> bool {
 
 /// Such as `Read on group`.
 fn permission(acl: &Acl) -> String {
-    format!("{} on {}", acl.operation.tool_name(), resource_label(acl.resource_type).to_lowercase())
-}
-
-fn resource_label(resource_type: ResourceType) -> &'static str {
-    match resource_type {
-        ResourceType::Topic => "Topic",
-        ResourceType::Group => "Group",
-        ResourceType::Cluster => "Cluster",
-        ResourceType::TransactionalId => "Transactional id",
-        ResourceType::DelegationToken => "Delegation token",
-        ResourceType::User => "User",
-    }
+    format!("{} on {}", acl.operation.tool_name(), acl.resource_type.label().to_lowercase())
 }

@@ -66,11 +66,13 @@ pub struct UserRow {
     /// Its SCRAM mechanisms. Empty for a user without stored credentials.
     pub mechanisms: Vec<String>,
     pub connections: u32,
+    /// Whether a simulated client logs in as this user with a password from the host.
+    pub has_issued_password: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct QuotaRow {
-    /// Such as `User shop` or `Default client`.
+    /// Such as `user shop` or `default client-id`.
     pub entity: String,
     /// Such as `producer_byte_rate`.
     pub quota: String,
@@ -83,7 +85,7 @@ pub struct QuotaRow {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NeededAcl {
     pub principal: String,
-    /// Such as `Read group`.
+    /// Such as `Read on group`.
     pub permission: String,
     pub resource_name: String,
     /// The `kafka-acls` command that adds it.

@@ -154,6 +154,18 @@ coded_enum! {
 }
 
 impl ResourceType {
+    /// The name for people.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Topic => "Topic",
+            Self::Group => "Group",
+            Self::Cluster => "Cluster",
+            Self::TransactionalId => "Transactional id",
+            Self::DelegationToken => "Delegation token",
+            Self::User => "User",
+        }
+    }
+
     /// The operations that exist for resources of this type, apart from [`Operation::All`].
     pub const fn operations(self) -> &'static [Operation] {
         use Operation::*;

@@ -5,8 +5,6 @@ use super::Password;
 /// A value such as `org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b";`.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct JaasConfig {
-    /// The name of the Java class.
-    pub login_module: String,
     /// Any value can be a password.
     pub options: Vec<(String, Password)>,
 }
@@ -19,7 +17,7 @@ shore_base::message_error! {
 impl JaasConfig {
     pub fn parse(text: &str) -> Result<Self, JaasError> {
         let mut rest = text;
-        let login_module = take_word(&mut rest).ok_or("Login module not specified in JAAS config")?;
+        take_word(&mut rest).ok_or("Login module not specified in JAAS config")?;
         let flag = take_word(&mut rest).ok_or("Login module control flag not specified in JAAS config")?;
         if !["required", "requisite", "sufficient", "optional"].iter().any(|known| known.eq_ignore_ascii_case(&flag)) {
             return Err("Invalid login module control flag in JAAS config; write `required` after the class".into());
@@ -34,7 +32,7 @@ impl JaasConfig {
         if !rest.trim().is_empty() {
             return Err("JAAS config property contains several login modules, should be 1 module".into());
         }
-        Ok(Self { login_module, options })
+        Ok(Self { options })
     }
 
     /// The value of an option. If the option is repeated, the last value counts.

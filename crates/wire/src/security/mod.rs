@@ -2,6 +2,9 @@
 //!
 //! TLS belongs to the hosts. The core only knows that a connection uses it, and the subject of the client's certificate.
 
+/// The value of a config or a field is secret if its name ends with one of these.
+pub const SECRET_NAMES: [&str; 4] = ["password", "jaas.config", "keystore.key", "secret"];
+
 /// Declares an enum whose variants have a number in the protocol and a name in configs and tools.
 macro_rules! coded_enum {
     ($(#[$doc:meta])* $name:ident { $($(#[$variant_doc:meta])* $variant:ident = $code:literal $text:literal,)* }) => {
@@ -102,7 +105,7 @@ impl Principal {
         Self::user("ANONYMOUS")
     }
 
-    /// The type, which is `User` for all principals that our brokers create.
+    /// The type: `User` for clients, and `Shore` for the host.
     pub fn kind(&self) -> &str {
         self.0.split_once(':').map_or("", |(kind, _)| kind)
     }

@@ -54,8 +54,8 @@ impl Draft {
         self.edit().epoch = GroupEpoch { epoch, metadata_hash: self.metadata_hash(metadata) };
     }
 
-    /// Matches the members' regular expressions against the topics. As in Kafka, only topics count that the member
-    /// may describe whose heartbeat this is.
+    /// Matches the members' regular expressions against the topics. As in Kafka, a topic matches only if the sender
+    /// of the heartbeat may describe it.
     pub(super) fn resolve_regexes(&mut self, now: WallTime, access: &Access, metadata: &dyn ClusterMetadata) {
         let mut has_changed = false;
         for regex in self.used_regexes() {

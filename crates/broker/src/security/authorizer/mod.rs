@@ -161,9 +161,14 @@ impl Access {
     }
 
     /// Like [`Self::check`], but passes if the client has another permission that also suffices.
-    pub fn check_unless(&mut self, has_other: bool, operation: Operation, resource: Resource) -> Result<(), ErrorCode> {
+    pub fn check_unless(
+        &mut self,
+        is_already_allowed: bool,
+        operation: Operation,
+        resource: Resource,
+    ) -> Result<(), ErrorCode> {
         let Some(client) = &self.client else { return Ok(()) };
-        let decision = if has_other { Ok(()) } else { client.decide(operation, resource) };
+        let decision = if is_already_allowed { Ok(()) } else { client.decide(operation, resource) };
         if (decision.is_err() || client.is_audited) && self.reports.len() < MAX_REPORTS {
             let name = truncate(resource.1, MAX_REPORTED_NAME_BYTES);
             let is_same = |Check { needed, .. }: &Check| {

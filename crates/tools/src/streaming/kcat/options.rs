@@ -57,7 +57,8 @@ const PROPERTIES: &str = "acks allow.auto.create.topics auto.commit.interval.ms 
 /// The security properties, which `ClientConfig::set_security` reads under librdkafka's names.
 const SECURITY_PROPERTIES: &str = "security.protocol sasl.mechanism sasl.mechanisms sasl.username sasl.password \
     sasl.oauthbearer.config enable.sasl.oauthbearer.unsecure.jwt ssl.ca.location ssl.certificate.location \
-    ssl.key.location ssl.endpoint.identification.algorithm";
+    ssl.key.location ssl.endpoint.identification.algorithm enable.ssl.certificate.verification ssl.ca.pem \
+    ssl.certificate.pem ssl.key.pem";
 
 /// Other names that librdkafka has for some of `PROPERTIES`.
 const ALIASES: [(&str, &str); 7] = [
@@ -263,7 +264,8 @@ fn read_properties(given: &Given, files: &dyn Files) -> Result<Properties, Stop>
     let mut pairs = Vec::new();
     if let Some(path) = given.last("-F") {
         let bytes = files.read(path).or_else(|reason| fail(format!("Failed to open {path}: {reason}")))?;
-        pairs.extend(Properties::parse(&String::from_utf8_lossy(&bytes)).0);
+        // librdkafka's files have no escapes.
+        pairs.extend(Properties::parse(&String::from_utf8_lossy(&bytes).replace('\\', "\\\\")).0);
     }
     for pair in given.values("-X") {
         let Some((key, value)) = pair.split_once('=') else {
