@@ -150,6 +150,8 @@ function checkSecurityOptions(options: SecurityOptions): void {
   const { users, superUsers = [], tls, clientCertificates = [] } = options;
   if (users && Object.keys(users).length === 0)
     throw new InvalidOptionError('users is empty; add a user, or leave it out');
+  if (options.clientCertificates?.length === 0)
+    throw new InvalidOptionError('clientCertificates is empty; add a name, or leave it out');
   for (const [name, password] of Object.entries(users ?? {})) {
     if (NAME.isValid(password)) continue;
     throw new InvalidOptionError(`the password of the user '${name}' must be ${NAME.expected}`);

@@ -215,6 +215,19 @@ test('a transactional service passes with the needed ACLs, and fails if any one 
   }
 });
 
+test('a transaction can be aborted after its offsets were denied', async (context) => {
+  const acls = [allow('a', 'WRITE', 'TRANSACTIONAL_ID', 'x'), allow('a', 'READ', 'GROUP', 'g')];
+  const shore = await create(context, { ...TOKENS, acls });
+  await shore.createTopic('t');
+  await connected(ours(shore, shore.clientSettings('a').kafkajs).producer({ transactionalId: 'x' }), async (sender) => {
+    const transaction = await sender.transaction();
+    const offsets = { consumerGroupId: 'g', topics: [{ topic: 't', partitions: [{ partition: 0, offset: '0' }] }] };
+    await assert.rejects(transaction.sendOffsets(offsets), /Topic authorization failed/);
+    await transaction.abort();
+    await (await sender.transaction()).abort();
+  });
+});
+
 test('a restart keeps the changed ACLs and the audit, and reset returns to the option', async (context) => {
   const shore = await create(context, { ...TOKENS, acls: [allow('a', 'ALL', 'TOPIC', 't')] }, { brokers: 3 });
   const sendAsA = () => send(ours(shore, shore.clientSettings('a').kafkajs));
@@ -328,6 +341,7 @@ test('an invalid option is refused with the way out, and without its password', 
     [{ security: { ...TOKENS, acls: [{ ...allow('a', 'READ', 'TOPIC', 't'), principal: 'a' }] } }, /like 'User:alice'/],
     [{ security: { ...TOKENS, acls: [allow('a', 'ANY', 'TOPIC', 't')] } }, /cannot create the ACLs/],
     [{ security: { tls: { cert: './cert.pem', key: 'hunter2' } } }, /contents of a PEM file, not its path/],
+    [{ security: { tls: true, clientCertificates: [] } }, /clientCertificates is empty/],
     [{ security: { clientCertificates: ['a,O=b'] } }, /up to 64 letters/],
     [{ security: { tls: true }, config: { listeners: 'PLAINTEXT://:1' } }, /no listener with SSL/],
     [{ config: { 'ssl.keystore.location': 'a.pem' } }, /with the option security.tls/],

@@ -105,7 +105,7 @@ fn acls(ui: &Ui, page: &SecurityPage) -> Html {
         html! {
             <tbody><tr>
                 <td>{ principal(name) }</td><td class="muted">{ "Super user" }</td>
-                <td class="muted">{ "All" }</td><td class="muted">{ "All" }</td><td colspan="2"></td>
+                <td class="muted" colspan="3">{ "All operations on all resources" }</td><td></td>
             </tr></tbody>
         }
     };
@@ -119,7 +119,9 @@ fn acls(ui: &Ui, page: &SecurityPage) -> Html {
                     <span class="muted">{ &acl.resource_type }{ " " }</span><code>{ &acl.resource_name }</code>
                     if acl.is_prefixed { { " " }<span class="tag">{ "prefixed" }</span> }
                 </td>
-                <td>{ acl.host.as_deref().unwrap_or("Any") }</td>
+                <td class={classes!(acl.host.is_none().then_some("any-host"))}>
+                    { acl.host.as_deref().unwrap_or("Any") }
+                </td>
                 <td>{ acl.remove_action.as_deref().map(|action| remove_button(ui, "Delete this ACL", action)) }</td>
             </tr>
         }

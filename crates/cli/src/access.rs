@@ -14,7 +14,10 @@ impl ServeOptions {
         let mut lines: Vec<String> = self.listeners.iter().map(describe).collect();
         lines.push(self.describe_permissions());
         if !self.users.is_empty() {
-            lines.push("each --user has credentials for SCRAM-SHA-256 and SCRAM-SHA-512; change or delete both".into());
+            lines.push(
+                "each --user has credentials for SCRAM-SHA-256 and SCRAM-SHA-512; change or delete both, one by one"
+                    .into(),
+            );
         }
         lines
     }
@@ -51,6 +54,12 @@ impl ServeOptions {
         let all = self.configs.get("super.users").map_or("", String::as_str).split(';');
         let users: Vec<&str> = all.filter(|user| !user.is_empty() && !is_node(user)).collect();
         let users = if users.is_empty() { "nobody".to_owned() } else { users.join(" and ") };
+        let allows_without_acls = self.configs.get("allow.everyone.if.no.acl.found");
+        if allows_without_acls.is_some_and(|value| value.trim().eq_ignore_ascii_case("true")) {
+            return "ACLs are on, but EACH admitted client may do everything with a resource without ACLs, including the \
+                    cluster and its users"
+                .to_owned();
+        }
         format!("ACLs are on, and {users} may do everything; choose super users with --super-user")
     }
 }

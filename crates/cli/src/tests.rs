@@ -169,6 +169,7 @@ fn the_log_says_who_can_get_in() {
         ("--user a:b --acls", "ACLs are on, and User:a may do everything"),
         ("--user a:b --config listeners=SASL_PLAINTEXT://:1,PLAINTEXT://:2", "(PLAINTEXT) admits ANYBODY"),
         ("--user a:b --tls --config ssl.client.auth=required", "WITHOUT a certificate; with SASL, only listener.name."),
+        ("--user a:b --acls --config allow.everyone.if.no.acl.found=true", "EACH admitted client may do everything"),
         ("--client-certificate a", "admits clients with any certificate of a trusted CA"),
     ];
     for (line, expected) in cases {

@@ -74,7 +74,7 @@ pub struct Solver {
 
 /// The real time after which a task counts as stalled, probably by a change that the lesson does not expect.
 const STALL_TIME: Duration = Duration::from_secs(45);
-const STALL_NOTICE: &str = "If you have done this and nothing happens, another change is in the way. Press *Reset*.";
+const STALL_NOTICE: &str = "If you have done this and nothing happens, check your values. *Reset* undoes other changes that may be in the way.";
 
 shore_base::message_error! {
     /// Why a challenge or an incident does not let the learner do something.

@@ -17,7 +17,7 @@ use shore_wire::messages::{
 
 use super::forwarding::Forwarder;
 use crate::config::alter::{Alteration, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP, Operation, TOPIC};
-use crate::config::dynamic::{check_dynamic, check_listener_change, check_reconfiguration};
+use crate::config::dynamic::{check_dynamic, check_reconfiguration, check_security_change};
 use crate::config::{ConfigMap, Dynamic};
 use crate::controller::{Altered, ApiError, incremental_response, legacy_response};
 use crate::env::Env;
@@ -117,18 +117,18 @@ fn check_broker(env: &Env, alteration: &Alteration) -> Result<(), ApiError> {
     let current = env.metadata.configs(BROKER, name).cloned().unwrap_or_default();
     let outcome = alteration.outcome(&current).map_err(|message| (ErrorCode::InvalidConfig, message))?;
     let mut configs = if alteration.replaces { ConfigMap::new() } else { current };
-    let mut listener_check = Ok(());
+    let mut security_check = Ok(());
     for (name, value) in outcome {
         match value {
             Some(value) => {
-                listener_check = listener_check.and(check_listener_change(&name));
+                security_check = security_check.and(check_security_change(&name));
                 configs.insert(name, value)
             }
             None => configs.remove(&name),
         };
     }
     // Apache Kafka's own errors come first.
-    check_dynamic(&configs, !name.is_empty()).and(listener_check).map_err(invalid)?;
+    check_dynamic(&configs, !name.is_empty()).and(security_check).map_err(invalid)?;
     let current_dynamic = env.metadata.dynamic_configs(env.id());
     let dynamic = match name {
         "" => Dynamic { cluster_wide: Some(&configs), ..current_dynamic },

@@ -1,7 +1,8 @@
 //! Checks of the dynamic configs of a broker. Error messages are those of Apache Kafka, oddities included.
 
 use super::{
-    BrokerConfig, ConfigMap, Dynamic, Settings, THROTTLES, broker_config, check_broker, topic_config, topic_value,
+    BrokerConfig, ConfigMap, Dynamic, Effect, PLUGIN_CONFIGS, Settings, THROTTLES, broker_config, check_broker,
+    topic_config, topic_value,
 };
 
 /// Sizes of thread pools. A change can at most halve or double them.
@@ -46,12 +47,13 @@ pub(crate) fn check_dynamic(configs: &ConfigMap, for_one_broker: bool) -> Result
     Ok(())
 }
 
-/// Refuses a change that Apache Kafka would apply to a running listener. Our nodes read these configs only when they
-/// start.
-pub(crate) fn check_listener_change(name: &str) -> Result<(), String> {
+/// Refuses a change of the listeners or of security. Nodes read these configs only when they start.
+pub(crate) fn check_security_change(name: &str) -> Result<(), String> {
     let of_listener = name.strip_prefix("listener.name.");
-    let is_security = of_listener.is_some_and(|name| name.contains(".ssl.") || name.contains(".sasl."));
-    if is_security || matches!(name, "listeners" | "listener.security.protocol.map") {
+    let is_of_listener = of_listener.is_some_and(|name| name.contains(".ssl.") || name.contains(".sasl."));
+    let has_effect = broker_config(name).is_some_and(|config| config.effect == Effect::Used);
+    let is_of_all_listeners = ["ssl.", "sasl.", "listener"].iter().any(|prefix| name.starts_with(prefix));
+    if is_of_listener || (is_of_all_listeners && has_effect) || PLUGIN_CONFIGS.contains(&name) {
         return Err(format!("kafka-shore cannot change {name} while a node runs; set it as a static config"));
     }
     Ok(())
@@ -153,6 +155,14 @@ mod tests {
             let configs = ConfigMap::from([(name.to_owned(), value.to_owned())]);
             assert_eq!(check_dynamic(&configs, for_one_broker), result.map_err(str::to_owned), "{name}");
         }
+    }
+
+    #[test]
+    fn security_configs_that_have_an_effect_cannot_change() {
+        for name in ["ssl.client.auth", "sasl.enabled.mechanisms", "listener.name.a.ssl.client.auth", "super.users"] {
+            assert!(check_security_change(name).is_err(), "{name}");
+        }
+        assert_eq!(check_security_change("listener.name.a.max.connections"), Ok(()));
     }
 
     #[test]

@@ -52,6 +52,14 @@ struct Throttle {
     until: Instant,
 }
 
+impl Throttle {
+    /// A long throttle counts down in seconds.
+    fn remaining_millis(&self, now: Instant) -> u32 {
+        let seconds = self.until.since(now).as_secs().max(1);
+        u64::from(self.millis).min(seconds * 1_000) as u32
+    }
+}
+
 impl Refusals {
     /// `node` is the subject if the connection is not that of a client.
     pub fn handle_event(
@@ -126,7 +134,7 @@ impl Refusals {
             let principal = principal.map(|connection| connection.principal).filter(|_| is_secured);
             ClientAccess {
                 principal: principal.filter(|principal| !is_internal(principal)).map(|it| it.as_str().into()),
-                throttle_millis: throttle.map_or(0, |throttle| throttle.millis),
+                throttle_millis: throttle.map_or(0, |throttle| throttle.remaining_millis(world.now())),
             }
         };
         for producer in &mut screen.producers {
@@ -194,12 +202,13 @@ impl Refusals {
             };
             throttle.until > now && throttle.quota == quota.name && quota.entity.iter().all(is_named)
         };
+        let throttles = self.throttles.values().filter(applies).map(|throttle| throttle.remaining_millis(now));
         let is_byte_rate = quota.name.ends_with("byte_rate");
         QuotaRow {
             entity: quota.entity.iter().map(describe).collect::<Vec<_>>().join(", "),
             quota: quota.name.clone(),
             limit: if is_byte_rate { format!("{}/s", text::size(quota.value as u64)) } else { quota.value.to_string() },
-            throttle_millis: self.throttles.values().filter(applies).map(|throttle| throttle.millis).max().unwrap_or(0),
+            throttle_millis: throttles.max().unwrap_or(0),
             remove_action: set_quota(quota, None).to_string(),
         }
     }

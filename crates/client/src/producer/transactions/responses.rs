@@ -52,6 +52,8 @@ fn error_action(step: &CoordinatorStep, code: ErrorCode) -> ErrorAction {
         (GroupAuthorizationFailed, FindGroupCoordinator(_) | AddOffsets(_) | CommitOffsets(_)) => {
             ErrorAction::Abortable
         }
+        // In Java this is fatal, but kafkajs can abort.
+        (TopicAuthorizationFailed, CommitOffsets(_)) => ErrorAction::Abortable,
         (FencedInstanceId | UnknownMemberId | IllegalGeneration, CommitOffsets(_)) => ErrorAction::Abortable,
         (
             InvalidProducerEpoch
