@@ -41,12 +41,12 @@ const CLUSTER = { ...COMMON, 'auto.leader.rebalance.enable': false };
 /** How each side starts the brokers for each `setup` of a transcript. */
 const SHORE = {
   single: () => startShore(COMMON, ['--controller-port', 0]),
-  secure: startSecureShore,
+  secure: () => startSecureShore(),
   cluster: () => startCluster(CLUSTER),
 };
 const KAFKA = {
   single: startKafka,
-  secure: startSecureKafka,
+  secure: (version) => startSecureKafka(version),
   cluster: (version) => startKafkaCluster(version, CLUSTER),
 };
 
