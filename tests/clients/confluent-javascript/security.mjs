@@ -32,5 +32,7 @@ const lifetime = Date.now() + 600_000;
 const value = `${encode({ alg: 'none' })}.${encode({ sub: 'alice', exp: Math.floor(lifetime / 1000) })}.`;
 const oauthBearerProvider = async () => ({ value, principal: 'alice', lifetime });
 assert.equal(await produce({ mechanism: 'oauthbearer', oauthBearerProvider }), records++);
-await assert.rejects(produce({ mechanism: 'scram-sha-512', username: 'alice', password: 'wrong' }), /authentication/i);
+// This client reports a wrong password as a transport failure, also with Apache Kafka.
+const wrong = { mechanism: 'scram-sha-512', username: 'alice', password: 'wrong' };
+await assert.rejects(produce(wrong), { name: 'KafkaJSConnectionError' });
 console.log(`${records} mechanisms`);
