@@ -65,7 +65,7 @@ function start({ wasm, source, system }: Start): void {
   reply();
 }
 
-/** Makes the options `ssl` and `sasl` count on a cluster whose listener needs them. */
+/** Describes the cluster's listener, so that clients use their options `ssl` and `sasl` if it needs them. */
 function securityOf(tick: Uint8Array): ClusterSecurity {
   const configs = Cluster.listenerConfigsOf(tick).map((line) => line.split('='));
   return new ClusterSecurity({}, Object.fromEntries(configs));

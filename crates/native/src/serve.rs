@@ -80,7 +80,7 @@ impl fmt::Display for Failure {
 
 pub fn run(options: &ServeOptions) -> Result<(), Failure> {
     if let Some(data) = options.data.as_deref().filter(|_| options.is_restricted()) {
-        // Other users of the machine must not read the logs instead. `Directory::open` reports an error.
+        // Readable log files would bypass the logins and ACLs. If this fails, `Directory::open` reports why.
         let _ = create_private(data);
     }
     let directory = options.data.as_deref().map(Directory::open).transpose()?;

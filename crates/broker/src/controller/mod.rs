@@ -263,7 +263,7 @@ impl Controller {
         let version = to.version;
         let quota = || match is_forwarded {
             true => MutationQuota::new(&self.image, &self.settings, (api, version), &session.principal, &client_id),
-            // A broker creates topics automatically. On PLAINTEXT, it would use up the quota of anonymous clients.
+            // Automatic topic creation is not forwarded. It must not use up the quota of anonymous clients.
             false => MutationQuota::default(),
         };
         match api {

@@ -63,7 +63,7 @@ impl Node {
         Some(self.phase.machines()?.quorum.committed().next_offset)
     }
 
-    /// The usual cause is a restart without the options for security.
+    /// Warns of stored users or ACLs that have no effect, as after a restart without the security options.
     pub(super) fn warn_of_unused_security(&mut self) {
         let Some(broker) = self.phase.machines().and_then(|machines| machines.broker.as_ref()) else { return };
         let has_sasl = || self.config.listeners().iter().any(|listener| listener.protocol.has_sasl());

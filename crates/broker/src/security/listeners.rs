@@ -168,8 +168,8 @@ pub fn configured_listeners(configs: &ConfigMap) -> Result<Vec<Listener>, Config
     Ok(listeners)
 }
 
-/// A controller's listener that the map leaves out is PLAINTEXT. As in Kafka, that is an error if it has a port and other
-/// listeners are secured, because anybody who reaches a controller can create a user.
+/// In a secured cluster, the map must name the protocol of a controller's port. The default is PLAINTEXT, which would
+/// let anybody create a user.
 fn check_controller_listeners(configs: &ConfigMap, listeners: &[Listener]) -> Result<(), ConfigError> {
     let is_secured = listeners.iter().any(|listener| listener.protocol != SecurityProtocol::Plaintext);
     match listeners.iter().find(|listener| mapped_protocol(configs, &listener.name).is_none()) {

@@ -217,7 +217,7 @@ fn is_plain_password(policy: &ListenerPolicy, image: &MetadataImage, user: &str,
         return jaas.option(&format!("user_{user}")) == Some(password);
     }
     let find = |mechanism: &ScramMechanism| image.scram_credentials.get(&(user.to_owned(), *mechanism));
-    // If the two differ, the stronger one counts. The printed settings for clients use it too.
+    // The SCRAM-SHA-512 credential has precedence, because the printed client settings use it.
     ScramMechanism::ALL.iter().rev().find_map(find).is_some_and(|credential| credential.has_password(password))
 }
 

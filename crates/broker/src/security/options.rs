@@ -126,7 +126,7 @@ impl SecurityOptions {
     }
 }
 
-/// Gives the super users that are subjects of certificates the names that they have after the mapping.
+/// Applies `ssl.principal.mapping.rules` to the super users whose names are certificate subjects.
 fn map_subjects(super_users: &str, mapping: &PrincipalMapping) -> String {
     let map = |principal: &str| {
         let subject = principal.strip_prefix("User:").filter(|name| name.starts_with("CN="));

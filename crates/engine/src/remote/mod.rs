@@ -31,13 +31,13 @@ pub struct Tick {
     pub wall_millis: i64,
     /// The host and the port of each bootstrap broker.
     pub brokers: Vec<(String, u16)>,
-    /// The listener of these addresses. `None` if it is PLAINTEXT.
+    /// The listener of the bootstrap brokers. `None` if it is PLAINTEXT.
     pub secured_listener: Option<SecuredListener>,
     /// Each event with the id of its client.
     pub arrivals: Vec<(u32, Arrival)>,
 }
 
-/// What a listener needs from a program's clients.
+/// The security protocol and the SASL mechanisms of the listener that a program connects to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SecuredListener {
     pub name: String,

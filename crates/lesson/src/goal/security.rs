@@ -44,7 +44,7 @@ pub(super) fn surplus(cluster: &ClusterState, query: &Query) -> Value {
     Value::count(surplus_permissions(cluster, &query.argument).len())
 }
 
-/// Prefers a resource that exists.
+/// One surplus permission, if possible for a resource that exists.
 pub(super) fn surplus_example(cluster: &ClusterState, query: &Query) -> Value {
     let permissions = surplus_permissions(cluster, &query.argument);
     let is_invented = |acl: &&Acl| acl.resource_name.ends_with(UNUSED_NAME) || acl.resource_name == WILDCARD;
