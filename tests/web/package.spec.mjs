@@ -26,16 +26,38 @@ test('a failed run of explore opens on the page', { tag: '@long' }, async ({ pag
   );
   assert.equal(error.code, 'RUN_FAILED', error.stack);
 
-  await page.goto(SANDBOX);
-  await chooseInCluster(page, 'Storage and files');
-  await page.getByLabel('Open a run from a file').setInputFiles(error.file);
-  await page.getByText(/^Replayed the shared run/).waitFor();
-  rmSync(error.file);
+  await openRun(page, error.file);
   await takePicture(page, 'explore');
   // 100 orders and one duplicate.
   await until(async () => (await highWatermarks(page)).reduce((sum, end) => sum + end, 0) === 101);
   await page.getByRole('article').getByText('1 duplicated').waitFor();
 });
+
+test('a failed run of explore with a login opens on the page', { tag: '@long' }, async ({ page }) => {
+  const { explore } = await import('../../js/dist/node.js');
+  const security = { users: { alice: 'hunter2' }, acls: true, superUsers: ['alice'] };
+  const error = await explore({ security }, async (shore) => {
+    await shore.createTopic('orders');
+    const producer = shore.kafka(shore.clientSettings('alice').kafkajs).producer();
+    await producer.connect();
+    await producer.send({ topic: 'orders', messages: [{ value: 'tea' }] });
+    throw new Error('wrong');
+  }).catch((error) => error);
+  assert.match(error.message, /Then the test threw: wrong/);
+
+  await openRun(page, error.file);
+  await until(async () => (await highWatermarks(page)).includes(1));
+  await page.getByRole('button', { name: 'Share' }).click();
+  await page.getByText('This run seems to contain a password').waitFor();
+});
+
+async function openRun(page, file) {
+  await page.goto(SANDBOX);
+  await chooseInCluster(page, 'Storage and files');
+  await page.getByLabel('Open a run from a file').setInputFiles(file);
+  await page.getByText(/^Replayed the shared run/).waitFor();
+  rmSync(file);
+}
 
 test('the npm package and the page open the same cluster', async ({ page, context, baseURL }) => {
   // Only this test needs the packages of js/.

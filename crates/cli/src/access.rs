@@ -1,6 +1,6 @@
 //! Tells the user who can get into a cluster. A config that does not do what they meant shows up here.
 
-use shore_broker::{ClientCertificates, Listener, NODE_SUBJECT, NODE_USER, listener_config};
+use shore_broker::{ClientCertificates, Listener, NODE_SUBJECT, NODE_USER, listener_config, prefixed_name};
 use shore_wire::security::SecurityProtocol;
 
 use crate::ServeOptions;
@@ -40,7 +40,7 @@ impl ServeOptions {
         };
         let is_meant_to_need_certificate = listener_config(&self.configs, name, "ssl.client.auth") == Some("required");
         if *protocol == SecurityProtocol::SaslSsl && is_meant_to_need_certificate && !needs_certificate {
-            let config = format!("listener.name.{}.ssl.client.auth", name.to_lowercase());
+            let config = prefixed_name(name, "ssl.client.auth");
             return format!("{clients}, and WITHOUT a certificate; with SASL, only {config} counts");
         }
         clients.to_owned()

@@ -120,7 +120,7 @@ impl NodeSlot {
     pub fn protocol(&self, listener: ListenerId) -> SecurityProtocol {
         match listener {
             ListenerId::Broker(index) => self.config.listeners()[usize::from(index)].protocol,
-            ListenerId::Controller => self.config.controller_listener().1,
+            ListenerId::Controller => self.config.controller_listener().protocol,
         }
     }
 

@@ -52,8 +52,7 @@ pub(crate) fn check_security_change(name: &str) -> Result<(), String> {
     let of_listener = name.strip_prefix("listener.name.");
     let is_of_listener = of_listener.is_some_and(|name| name.contains(".ssl.") || name.contains(".sasl."));
     let has_effect = broker_config(name).is_some_and(|config| config.effect == Effect::Used);
-    let is_of_all_listeners = ["ssl.", "sasl.", "listener"].iter().any(|prefix| name.starts_with(prefix));
-    if is_of_listener || (is_of_all_listeners && has_effect) || PLUGIN_CONFIGS.contains(&name) {
+    if is_of_listener || (is_about_listeners(name) && has_effect) || PLUGIN_CONFIGS.contains(&name) {
         return Err(format!("kafka-shore cannot change {name} while a node runs; set it as a static config"));
     }
     Ok(())
@@ -61,8 +60,11 @@ pub(crate) fn check_security_change(name: &str) -> Result<(), String> {
 
 /// Returns whether a config can only be set per broker, not cluster-wide: listeners, security and directories.
 fn is_per_broker(name: &str) -> bool {
+    is_about_listeners(name) || matches!(name, "principal.builder.class" | "cordoned.log.dirs")
+}
+
+fn is_about_listeners(name: &str) -> bool {
     ["ssl.", "sasl.", "listener"].iter().any(|prefix| name.starts_with(prefix))
-        || matches!(name, "principal.builder.class" | "cordoned.log.dirs")
 }
 
 fn is_per_listener(name: &str) -> bool {

@@ -51,7 +51,7 @@ use crate::quorum::Quorum;
 use crate::rate::Sensors;
 use crate::reply::{Received, ReplyTo};
 use crate::request::RequestId;
-use crate::security::authorizer::{Access, Authorizer, Check};
+use crate::security::authorizer::{Access, Authorizer, Check, Operation, Resource};
 use mutation_quota::{MutationQuota, TokenBucket};
 
 pub(crate) use alter_configs::{Altered, incremental_response, legacy_response};
@@ -258,13 +258,13 @@ impl Controller {
     }
 
     fn dispatch(&mut self, quorum: &Quorum, access: &mut Access, received: Received) -> Result<(), DecodeError> {
-        let is_forwarded = received.is_forwarded();
+        // Brokers create internal and missing topics in their own name, which must not use up the quota of a client.
+        let is_from_broker = !received.is_forwarded() && access.allows(Operation::ClusterAction, Resource::CLUSTER);
         let Received { api, body, reply_to: to, session, client_id, .. } = received;
         let version = to.version;
-        let quota = || match is_forwarded {
-            true => MutationQuota::new(&self.image, &self.settings, (api, version), &session.principal, &client_id),
-            // Automatic topic creation is not forwarded. It must not use up the quota of anonymous clients.
-            false => MutationQuota::default(),
+        let quota = || match is_from_broker {
+            true => MutationQuota::default(),
+            false => MutationQuota::new(&self.image, &self.settings, (api, version), &session.principal, &client_id),
         };
         match api {
             ApiKey::CreateTopics => self.create_topics(to, access, quota(), frame::decode_request(body, version)?),

@@ -70,15 +70,7 @@ impl NodeConfig {
         let mut listeners = configured_listeners(&self.static_configs).unwrap_or_default();
         listeners.retain(|listener| listener.role == Role::Broker);
         if listeners.is_empty() {
-            listeners.push(Listener {
-                name: "PLAINTEXT".into(),
-                role: Role::Broker,
-                protocol: protocol_of(&self.static_configs, "PLAINTEXT").unwrap_or(SecurityProtocol::Plaintext),
-                host: String::new(),
-                port: self.advertised_port,
-                advertised_host: String::new(),
-                advertised_port: self.advertised_port,
-            });
+            listeners.push(self.default_listener("PLAINTEXT", Role::Broker, self.advertised_port));
         }
         let distance = self.advertised_port.wrapping_sub(listeners[0].advertised_port);
         for (index, listener) in listeners.iter_mut().enumerate() {
@@ -101,11 +93,23 @@ impl NodeConfig {
         }
     }
 
-    /// The name and the protocol of the controllers' listener. Its addresses are in `controller.quorum.voters`.
-    pub fn controller_listener(&self) -> (Arc<str>, SecurityProtocol) {
+    /// The controllers' listener, without addresses. Those are in `controller.quorum.voters`.
+    pub fn controller_listener(&self) -> Listener {
         let name = controller_names(&self.static_configs).swap_remove(0);
-        let protocol = protocol_of(&self.static_configs, &name).unwrap_or(SecurityProtocol::Plaintext);
-        (name.into(), protocol)
+        self.default_listener(&name, Role::Controller, 0)
+    }
+
+    /// A listener that needs no entry in `listeners`.
+    fn default_listener(&self, name: &str, role: Role, port: u16) -> Listener {
+        Listener {
+            name: name.into(),
+            role,
+            protocol: protocol_of(&self.static_configs, name).unwrap_or(SecurityProtocol::Plaintext),
+            host: String::new(),
+            port,
+            advertised_host: String::new(),
+            advertised_port: port,
+        }
     }
 
     /// The listener to which other brokers connect.
@@ -250,7 +254,7 @@ pub fn listener_config<'a>(configs: &'a ConfigMap, listener: &str, name: &str) -
 }
 
 /// The name of a config that applies to one listener.
-pub(super) fn prefixed_name(listener: &str, name: &str) -> String {
+pub fn prefixed_name(listener: &str, name: &str) -> String {
     format!("listener.name.{}.{name}", listener.to_ascii_lowercase())
 }
 

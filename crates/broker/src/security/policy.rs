@@ -8,7 +8,7 @@ use shore_wire::security::jaas::JaasConfig;
 use shore_wire::security::sasl::{Credentials, Mechanism};
 use shore_wire::security::{Principal, SecurityProtocol};
 
-use super::listeners::{ListenerId, items, listener_config, prefixed_name};
+use super::listeners::{Listener, ListenerId, listener_config, prefixed_name};
 use super::principal_mapping::PrincipalMapping;
 use super::tokens::TokenRules;
 use super::{NODE_USER, Peer, issued_credentials, printable};
@@ -69,13 +69,12 @@ impl ClientCertificates {
 impl Policies {
     pub fn new(node: &NodeConfig) -> Result<Self, String> {
         check_listener_configs(&node.static_configs)?;
-        let policy = |name, protocol| ListenerPolicy::new(&node.static_configs, name, protocol).map(Arc::new);
+        let policy = |listener| ListenerPolicy::new(&node.static_configs, listener).map(Arc::new);
         let mut brokers = Vec::new();
         for listener in node.listeners() {
-            brokers.push(policy(listener.name, listener.protocol)?);
+            brokers.push(policy(listener)?);
         }
-        let (name, protocol) = node.controller_listener();
-        let controller = policy(name, protocol)?;
+        let controller = policy(node.controller_listener())?;
         let inter_broker = node.inter_broker_listener();
         let mut policies = Self { brokers, controller, inter_broker, broker_login: None, controller_login: None };
         policies.broker_login = policies.get(inter_broker).login(node, "sasl.mechanism.inter.broker.protocol")?;
@@ -92,13 +91,15 @@ impl Policies {
 }
 
 impl ListenerPolicy {
-    fn new(configs: &ConfigMap, name: Arc<str>, protocol: SecurityProtocol) -> Result<Self, String> {
+    fn new(configs: &ConfigMap, listener: Listener) -> Result<Self, String> {
+        let mechanism_names = listener.mechanism_names(configs);
+        let max_login_frame_bytes = listener.max_login_frame_bytes(configs).unwrap_or(0);
+        let Listener { name, protocol, .. } = listener;
         let config = |config: &str| {
             listener_config(configs, &name, config).or_else(|| broker_config_default(config)).unwrap_or_default()
         };
-        let number = |name: &str| config(name).parse::<u64>().unwrap_or(0);
         let mut mechanisms = Vec::new();
-        for mechanism in items(config("sasl.enabled.mechanisms")).filter(|_| protocol.has_sasl()) {
+        for mechanism in &mechanism_names {
             let mechanism = Mechanism::from_name(mechanism)
                 .map_err(|error| format!("sasl.enabled.mechanisms of the listener {name}: {error}"))?;
             let max_session = mechanism_config(configs, &name, mechanism, "connections.max.reauth.ms");
@@ -109,6 +110,7 @@ impl ListenerPolicy {
             return Err(format!("the listener {name} has no SASL mechanism; set sasl.enabled.mechanisms"));
         }
         let token_jaas = jaas_config(configs, &name, Mechanism::OAuthBearer)?.unwrap_or_default();
+        let failure_delay_ms = config("connection.failed.authentication.delay.ms").parse().unwrap_or(0);
         Ok(Self {
             protocol,
             client_certificates: ClientCertificates::of(configs, &name, protocol),
@@ -116,8 +118,8 @@ impl ListenerPolicy {
             mechanisms,
             plain_users: jaas_config(configs, &name, Mechanism::Plain)?,
             tokens: TokenRules::new(&token_jaas, config(SKIP_SIGNATURE_CHECK).eq_ignore_ascii_case("true"))?,
-            max_login_frame_bytes: number("sasl.server.max.receive.size") as usize,
-            failure_delay: Duration::from_millis(number("connection.failed.authentication.delay.ms")),
+            max_login_frame_bytes,
+            failure_delay: Duration::from_millis(failure_delay_ms),
             name,
         })
     }

@@ -2,21 +2,22 @@
 
 use shore_base::Duration;
 use shore_broker::event::Event;
-use shore_broker::{NodeConfig, Origin, Peer, STANDARD_AUTHORIZER, SecurityOptions};
+use shore_broker::{ListenerId, NodeConfig, Origin, Peer, STANDARD_AUTHORIZER, SecurityOptions};
 use shore_wire::batch::BatchOptions;
 use shore_wire::error::ErrorCode;
 use shore_wire::message;
 use shore_wire::messages::alter_user_scram_credentials_request::ScramCredentialUpsertion;
 use shore_wire::messages::create_acls_request::AclCreation;
 use shore_wire::messages::*;
-use shore_wire::security::acl::Operation::{Describe, Read, Write};
+use shore_wire::security::acl::Operation::{Create, Describe, Read, Write};
 use shore_wire::security::acl::ResourceType::{Group, Topic};
 use shore_wire::security::acl::{Acl, Permission, smallest_set};
 
 use crate::fetch::{fetch_request, values};
 use crate::groups::{commit, find_coordinator};
-use crate::harness::{Server, batch_with, config, produce_request, produced};
+use crate::harness::{Server, batch_with, config, new_topic, produce_request, produced};
 use crate::network::{CONTROLLERS, Network};
+use crate::quotas;
 
 const ALICE: &str = "User:CN=alice";
 const TOPIC_DENIED: i16 = ErrorCode::TopicAuthorizationFailed as i16;
@@ -217,6 +218,20 @@ fn acls_and_users_survive_a_restart_with_and_without_a_snapshot() {
         assert_eq!(server.by("alice").produce("t", 0, &["a"]).1, 0);
         assert_eq!(server.by("bob").produce("t", 0, &["a"]).1, TOPIC_DENIED);
     }
+}
+
+#[test]
+fn a_client_of_the_controllers_listener_has_its_mutation_quota() {
+    let mut server = Server::with(secure_config(&[]));
+    server.add_acls(&[Acl::allow(ALICE, Create, Topic, "*")]);
+    quotas::alter(server.by_host(), 1, &[(&[("user", None)], &[("controller_mutation_rate", Some(0.5))])]);
+    let mut request = message!(CreateTopicsRequest { timeout_ms: 1000 });
+    for name in ["a", "b"] {
+        request.topics.push_mut(new_topic(name)).num_partitions = 6;
+    }
+    let conn = server.by("alice").connect_to(ListenerId::Controller);
+    let errors: Vec<i16> = server.call_on(conn, 6, &request).topics.iter().map(|topic| topic.error_code).collect();
+    assert_eq!(errors, [0, ErrorCode::ThrottlingQuotaExceeded.code()]);
 }
 
 #[test]

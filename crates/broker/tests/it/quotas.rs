@@ -13,7 +13,7 @@ type Entity<'a> = &'a [(&'a str, Option<&'a str>)];
 /// New values for the quotas of an entity; `None` removes a quota.
 type Alteration<'a> = (Entity<'a>, &'a [(&'a str, Option<f64>)]);
 
-fn alter(server: &mut Server, version: i16, alterations: &[Alteration]) -> Vec<(i16, String)> {
+pub fn alter(server: &mut Server, version: i16, alterations: &[Alteration]) -> Vec<(i16, String)> {
     let mut request = AlterClientQuotasRequest::default();
     for (entity, ops) in alterations {
         let mut entry = EntryData::default();

@@ -77,15 +77,16 @@ fn records_pass_over_sasl_ssl_with_the_generated_settings() {
 
 #[test]
 fn both_sides_verify_certificates() {
-    let data = TempDir::new();
-    let file = |name: &str| format!("{}/tls/{name}.pem", data.as_str());
-    let options = ["--data", data.as_str(), "--client-certificate", "alice"];
+    let directory = TempDir::new();
+    let data = format!("{}/new", directory.as_str());
+    let file = |name: &str| format!("{data}/tls/{name}.pem");
+    let options = ["--data", &data, "--client-certificate", "alice"];
     Broker::start(&options).stop();
     let first_keystore = fs::read(file("client-alice")).unwrap();
     #[cfg(unix)]
-    for name in ["ca-key", "client-alice"] {
+    for (path, mode) in [(data.clone(), 0o700), (file("ca-key"), 0o600), (file("client-alice"), 0o600)] {
         use std::os::unix::fs::PermissionsExt;
-        assert_eq!(fs::metadata(file(name)).unwrap().permissions().mode() & 0o777, 0o600);
+        assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, mode, "{path}");
     }
     // A subject without a rule is refused, which shows that the node gets the subject.
     let rules = ["--config", "ssl.principal.mapping.rules=RULE:^CN=(alice|shore-broker)$/$1/"];

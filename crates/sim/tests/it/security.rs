@@ -125,6 +125,16 @@ fn a_client_of_the_second_listener_gets_that_listeners_addresses() {
 }
 
 #[test]
+fn listeners_whose_ports_would_collide_are_refused() {
+    let map = "A:PLAINTEXT,B:PLAINTEXT,CONTROLLER:PLAINTEXT";
+    let configs = [("listeners", "A://:9092,B://:9093"), ("listener.security.protocol.map", map)];
+    let mut cluster = Cluster::with_configs(1, &configs);
+    let action = "configure-nodes config.listeners=A://:9092,B://:9093".parse().unwrap();
+    let error = cluster.world.act(action).unwrap_err().to_string();
+    assert!(error.starts_with("two listeners would have the port 9093"), "{error}");
+}
+
+#[test]
 fn the_log_and_the_audit_never_suggest_a_wildcard() {
     let options = SecurityOptions { has_users: true, has_acls: true, ..SecurityOptions::default() };
     let mut cluster = cluster_with(options);

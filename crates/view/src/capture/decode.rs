@@ -10,6 +10,7 @@ use shore_wire::error::ErrorCode;
 use shore_wire::fields::{self as wire, Direction, Label, Value};
 use shore_wire::frame::{decode_request, decode_request_head, decode_response, decode_response_head};
 use shore_wire::messages::*;
+use shore_wire::security::SECRET_NAMES;
 
 use super::fields;
 use super::schemas::Schemas;
@@ -269,7 +270,7 @@ fn has_secret(api_key: i16, body: &Bytes) -> bool {
 
 pub(super) fn mentions_password(bytes: &[u8]) -> bool {
     let contains = |word: &str| bytes.windows(word.len()).any(|window| window.eq_ignore_ascii_case(word.as_bytes()));
-    ["password", "jaas.config", "keystore.key"].into_iter().any(contains)
+    SECRET_NAMES.into_iter().any(contains)
 }
 
 fn hidden_body() -> Field {

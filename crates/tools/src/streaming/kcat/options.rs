@@ -264,8 +264,14 @@ fn read_properties(given: &Given, files: &dyn Files) -> Result<Properties, Stop>
     let mut pairs = Vec::new();
     if let Some(path) = given.last("-F") {
         let bytes = files.read(path).or_else(|reason| fail(format!("Failed to open {path}: {reason}")))?;
-        // librdkafka's files have no escapes.
-        pairs.extend(Properties::parse(&String::from_utf8_lossy(&bytes).replace('\\', "\\\\")).0);
+        // Unlike Java's properties files, these have no escapes and no continuation lines.
+        for (index, line) in String::from_utf8_lossy(&bytes).lines().map(str::trim).enumerate() {
+            match line.split_once('=') {
+                _ if line.is_empty() || line.starts_with('#') => {}
+                Some((key, value)) => pairs.push((key.trim_end().to_owned(), value.trim_start().to_owned())),
+                None => return fail(format!("{path}:{}: expected \"key=value\" format", index + 1)),
+            }
+        }
     }
     for pair in given.values("-X") {
         let Some((key, value)) = pair.split_once('=') else {
