@@ -260,7 +260,7 @@ fn unit() -> Outcome {
     docs::run(&["--check".to_owned()])
 }
 
-/// These tests mostly wait for downloads and timers, so two groups of them run at once.
+/// These tests mostly wait for downloads and timers, so their groups run at once.
 fn clients() -> Outcome {
     // These sessions need no Java.
     let sessions = "acls cluster console features groups offsets streams three-brokers three-controllers three-reassign topics tutorials";
@@ -268,10 +268,9 @@ fn clients() -> Outcome {
     let programs =
         native::script("tests/clients/run.mjs kafkajs confluent-kafka confluent-kafka-faults kafka-node-program")?;
     thread::scope(|scope| {
-        let tools = scope.spawn(|| suite(&selection));
+        let suites = [&selection, "kafka-python:group"].map(|tests| scope.spawn(move || suite(tests)));
         programs.go()?;
-        suite("kafka-python:group")?;
-        tools.join().expect("the thread does not panic")
+        suites.into_iter().try_for_each(|suite| suite.join().expect("the thread does not panic"))
     })
 }
 

@@ -1,8 +1,10 @@
 //! Listeners, logins and ACLs in a cluster whose nodes log in to each other.
 
+use shore_base::Uuid;
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::{STANDARD_AUTHORIZER, SecurityOptions};
-use shore_sim::{Action, EventKind};
+use shore_sim::layout::{Layout, base_config, on_localhost};
+use shore_sim::{Action, Disk, DiskModel, EventKind, World};
 
 use crate::replication::Cluster;
 
@@ -128,9 +130,14 @@ fn a_client_of_the_second_listener_gets_that_listeners_addresses() {
 fn listeners_whose_ports_would_collide_are_refused() {
     let map = "A:PLAINTEXT,B:PLAINTEXT,CONTROLLER:PLAINTEXT";
     let configs = [("listeners", "A://:9092,B://:9093"), ("listener.security.protocol.map", map)];
-    let mut cluster = Cluster::with_configs(1, &configs);
+    let mut base = base_config(Uuid([1; 16]), 2, 7);
+    base.static_configs.extend(configs.map(|(name, value)| (name.to_owned(), value.to_owned())));
+    let mut world = World::new(7);
+    for node in Layout::new(2).node_configs(&base, on_localhost) {
+        world.boot(node, Disk::Model(DiskModel::default()));
+    }
     let action = "configure-nodes config.listeners=A://:9092,B://:9093".parse().unwrap();
-    let error = cluster.world.act(action).unwrap_err().to_string();
+    let error = world.act(action).unwrap_err().to_string();
     assert!(error.starts_with("two listeners would have the port 9093"), "{error}");
 }
 
