@@ -61,7 +61,12 @@ fn Security(props: &Props) -> Html {
         SecurityPart::Listeners => listeners(page),
     };
     if let Some(only) = props.only {
-        return html! { <div class="security as-figure">{ part(only) }</div> };
+        return html! {
+            <div class="security as-figure">
+                <h2 class="sr-only">{ "Security" }</h2>
+                { part(only) }
+            </div>
+        };
     }
     let has_sasl = page.listeners.iter().any(|listener| listener.has_sasl);
     let open_example = on_open_example(&ui, SECURED_CLUSTER, props.is_stored);

@@ -242,7 +242,7 @@ test('a lesson has topics of its own', { tag: '@long' }, async ({ page }) => {
   await page.getByRole('button', { name: 'Record 2 of partition 0' }).waitFor();
   assert.match(page.url(), /#\/learn\/consumers\/topics\/orders$/);
   await lesson(page).getByText('Step 1 of').waitFor();
-  await page.getByRole('link', { name: 'Cluster', exact: true }).click();
+  await page.getByRole('navigation', { name: 'Path' }).getByRole('link', { name: 'Cluster', exact: true }).click();
   await records(page).first().waitFor();
 });
 

@@ -8,6 +8,7 @@ mod requests;
 pub mod terminal;
 
 use std::collections::BTreeSet;
+use std::iter::successors;
 use std::rc::Rc;
 
 use shore_base::Collect;
@@ -126,16 +127,18 @@ fn DrawerHead(props: &HeadProps) -> Html {
     // As usual for tabs: the Tab key focuses the current tab, and the arrow keys switch.
     let on_arrow = {
         let ui = ui.clone();
-        let tab = props.tab;
         Callback::from(move |event: KeyboardEvent| {
             if !matches!(event.key().as_str(), "ArrowRight" | "ArrowLeft") {
                 return;
             }
             event.prevent_default();
             let step = if event.key() == "ArrowRight" { 1 } else { TABS.len() - 1 };
-            let index = (tab as usize + step) % TABS.len();
+            // The focus moves at once, but `props.tab` only with the next frame. A second key can come in between.
+            let focused = event.target_unchecked_into::<Element>();
+            let position = successors(focused.previous_element_sibling(), Element::previous_element_sibling).count();
+            let index = (position + step) % TABS.len();
             let (next, _) = TABS[index];
-            let tabs = event.target_unchecked_into::<Element>().parent_element();
+            let tabs = focused.parent_element();
             let button = tabs.and_then(|tabs| tabs.child_nodes().item(index as u32));
             ui.send(Msg::ShowTab(next));
             if let Some(button) = button.and_then(|button| button.dyn_into::<HtmlElement>().ok()) {

@@ -9,7 +9,10 @@ use yew::prelude::*;
 use super::ClusterProps;
 use super::layout::TopicLayout;
 
+/// The room that the label of a high watermark needs before its line.
 const WATERMARK_LABEL_WIDTH: f64 = 150.0;
+/// After its line, the label can also use the gap between the columns.
+const WATERMARK_LABEL_WIDTH_AFTER: f64 = 100.0;
 
 /// Narrower columns have no room for the label before the offset.
 const SHORT_WIDTH: f64 = 170.0;
@@ -21,7 +24,8 @@ pub fn high_watermarks<'a>(layout: &'a TopicLayout<'_>) -> impl Iterator<Item = 
         let right = tape.width - tape.x_of(partition.high_watermark);
         // At the left end there is no room for the label before the line.
         let is_left = layout.columns.width - right < WATERMARK_LABEL_WIDTH;
-        let label = if layout.columns.width < SHORT_WIDTH { "" } else { "high watermark " };
+        let reaches_next_column = is_left && right < WATERMARK_LABEL_WIDTH_AFTER;
+        let label = if layout.columns.width < SHORT_WIDTH || reaches_next_column { "" } else { "high watermark " };
         html! {
             <p key={format!("{}-{}", layout.topic.name, partition.index)} class={classes!(is_left.then_some("left"))}
                 style={format!("grid-column:{};--line:{right:.1}px", layout.line + column)}>

@@ -269,7 +269,7 @@ fn read_properties(given: &Given, files: &dyn Files) -> Result<Properties, Stop>
             match line.split_once('=') {
                 _ if line.is_empty() || line.starts_with('#') => {}
                 Some((key, value)) => pairs.push((key.trim_end().to_owned(), value.trim_start().to_owned())),
-                None => return fail(format!("{path}:{}: expected \"key=value\" format", index + 1)),
+                None => return fail(format!("{path}:{}: expected property=value", index + 1)),
             }
         }
     }
