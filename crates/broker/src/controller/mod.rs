@@ -258,19 +258,27 @@ impl Controller {
     }
 
     fn dispatch(&mut self, quorum: &Quorum, access: &mut Access, received: Received) -> Result<(), DecodeError> {
-        // Brokers create internal and missing topics in their own name, which must not use up the quota of a client.
-        let is_from_broker = !received.is_forwarded() && access.allows(Operation::ClusterAction, Resource::CLUSTER);
+        let is_forwarded = received.is_forwarded();
         let Received { api, body, reply_to: to, session, client_id, .. } = received;
         let version = to.version;
-        let quota = || match is_from_broker {
-            true => MutationQuota::default(),
-            false => MutationQuota::new(&self.image, &self.settings, (api, version), &session.principal, &client_id),
+        let quota = |access: &Access| {
+            // Brokers create internal and missing topics in their own name, which must not use up a client's quota.
+            // Without an authorizer, a broker cannot be told from a client that connects to the controller.
+            let may_be_broker = !is_forwarded && access.allows(Operation::ClusterAction, Resource::CLUSTER);
+            if may_be_broker {
+                return MutationQuota::default();
+            }
+            MutationQuota::new(&self.image, &self.settings, (api, version), &session.principal, &client_id)
         };
         match api {
-            ApiKey::CreateTopics => self.create_topics(to, access, quota(), frame::decode_request(body, version)?),
-            ApiKey::DeleteTopics => self.delete_topics(to, access, quota(), frame::decode_request(body, version)?),
+            ApiKey::CreateTopics => {
+                self.create_topics(to, access, quota(access), frame::decode_request(body, version)?)
+            }
+            ApiKey::DeleteTopics => {
+                self.delete_topics(to, access, quota(access), frame::decode_request(body, version)?)
+            }
             ApiKey::CreatePartitions => {
-                self.create_partitions(to, access, quota(), frame::decode_request(body, version)?)
+                self.create_partitions(to, access, quota(access), frame::decode_request(body, version)?)
             }
             ApiKey::AlterConfigs => self.alter_configs(to, access, frame::decode_request(body, version)?),
             ApiKey::IncrementalAlterConfigs => {
