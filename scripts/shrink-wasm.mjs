@@ -8,15 +8,24 @@ import { installPackages } from './install-packages.mjs';
 
 const binaryen = fileURLToPath(new URL('../xtask/binaryen', import.meta.url));
 
+/** These take seconds and save 1 % of the download. All of wasm-opt's optimizations take minutes and save 2 %. */
+const FAST_OPTIMIZATIONS = [
+  '--remove-unused-names',
+  '--remove-unused-brs',
+  '--vacuum',
+  '--reorder-locals',
+  '--duplicate-function-elimination',
+];
+
 /**
  * Sorts the functions by name, and then removes the names. The copies of a generic function become neighbours, so gzip
- * finds what they share, which saves a tenth of the download. wasm-opt's optimizations take minutes and save 2 % more.
+ * finds what they share, which saves a tenth of the download.
  */
 export function shrinkWasm(path) {
   installPackages(binaryen);
   numberCopies(path);
   const wasmOpt = join(binaryen, 'node_modules/binaryen/bin/wasm-opt');
-  const passes = ['--reorder-functions-by-name', '--strip-debug', '--strip-producers'];
+  const passes = [...FAST_OPTIMIZATIONS, '--reorder-functions-by-name', '--strip-debug', '--strip-producers'];
   execFileSync(process.execPath, [wasmOpt, path, ...passes, '--output', path], { stdio: 'inherit' });
 }
 
