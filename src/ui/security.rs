@@ -13,7 +13,7 @@ use shore_view::text;
 use yew::prelude::*;
 
 use super::context::{Ui, use_query, use_ui};
-use super::dialogs::{CopyField, on_open_example};
+use super::dialogs::{CopyButton, on_open_example};
 use super::icons::{self, icon};
 
 const REFRESH_MILLIS: u64 = 500;
@@ -117,7 +117,7 @@ fn acls(ui: &Ui, page: &SecurityPage) -> Html {
     let row = |(index, acl): (usize, &AclRow)| {
         html! {
             <tr>
-                <td>if index == 0 { { principal(&acl.principal) } }</td>
+                { principal_cell(&acl.principal, index) }
                 <td>if acl.is_denied { <b>{ "Deny" }</b> } else { { "Allow" } }</td>
                 <td>{ &acl.operations }</td>
                 <td>
@@ -207,7 +207,7 @@ fn listeners(page: &SecurityPage) -> Html {
 }
 
 fn needed_acls(ui: &Ui, needed: &[NeededAcl]) -> Html {
-    let row = |acl: &NeededAcl| {
+    let row = |(index, acl): (usize, &NeededAcl)| {
         let status = match &acl.status {
             AclStatus::Allowed => html! { <span class="muted">{ "Allowed" }</span> },
             AclStatus::Forbidden { pattern } => html! { <span class="tag bad">{ format!("Deny on {pattern}") }</span> },
@@ -217,29 +217,74 @@ fn needed_acls(ui: &Ui, needed: &[NeededAcl]) -> Html {
             }
         };
         html! {
-            <tbody><tr>
-                <td>{ principal(&acl.principal) }</td>
+            <tr>
+                { principal_cell(&acl.principal, index) }
                 <td>{ &acl.permission }{ " " }<code>{ &acl.resource_name }</code></td>
                 <td>{ status }</td>
-            </tr></tbody>
+            </tr>
         }
     };
+    let groups = needed.chunk_by(|one, next| one.principal == next.principal);
+    let groups = groups.map(|acls| html! { <tbody>{ for acls.iter().enumerate().map(row) }</tbody> });
     let first_missing = needed.iter().find_map(|acl| match &acl.status {
-        AclStatus::Missing { add_action, .. } => Some((acl, Command::Act(add_action.as_str().into()))),
+        AclStatus::Missing { add_action, .. } => Some(Command::Act(add_action.as_str().into())),
         AclStatus::Allowed | AclStatus::Forbidden { .. } => None,
     });
     html! {
         <aside class="needed-acls" aria-label="Needed ACLs">
             <h3>{ "ACLs that were needed in this run" }</h3>
             <p class="muted">{ "Taken from the requests of your clients." }</p>
-            { table(&["Principal", "Needed", ""], needed.iter().map(row).collect()) }
-            if let Some((acl, command)) = first_missing {
-                <CopyField label="The command that adds the first missing ACL" action="Copy"
-                    text={acl.command.clone()} />
+            { table(&["Principal", "Needed", ""], groups.collect()) }
+            if !needed.is_empty() {
+                <AclCommands needed={needed.to_vec()} />
+            }
+            if let Some(command) = first_missing {
                 <p class="small muted">{ "A denied client stops early, so it may need more ACLs after this one." }</p>
                 <button class="button primary" onclick={ui.on_command(command)}>{ "Add the first missing ACL" }</button>
             }
         </aside>
+    }
+}
+
+#[derive(PartialEq, Properties)]
+struct AclCommandsProps {
+    needed: Vec<NeededAcl>,
+}
+
+/// The `kafka-acls` commands that add the missing ACLs, or all needed ones.
+#[component]
+fn AclCommands(AclCommandsProps { needed }: &AclCommandsProps) -> Html {
+    let prefers_all = use_state(|| false);
+    let is_missing = |acl: &NeededAcl| matches!(acl.status, AclStatus::Missing { .. });
+    let missing_count = needed.iter().filter(|acl| is_missing(acl)).count();
+    let shows_all = *prefers_all || missing_count == 0;
+    let shown = needed.iter().filter(|acl| shows_all || is_missing(acl));
+    let commands: Vec<&str> = shown.map(|acl| acl.command.as_str()).collect();
+    let text = AttrValue::from(commands.join("\n"));
+    let choice = |label: &str, count: usize, is_all: bool| {
+        let prefers_all = prefers_all.setter();
+        let onclick = Callback::from(move |_| prefers_all.set(is_all));
+        let is_pressed = shows_all == is_all;
+        html! {
+            <button class="button slim" aria-pressed={is_pressed.to_string()} disabled={count == 0} {onclick}>
+                { format!("{label} ({count})") }
+            </button>
+        }
+    };
+    // A browser would otherwise break a line at the hyphens of an option.
+    let words =
+        |command: &str| -> Html { command.split_inclusive(' ').map(|word| html! { <span>{ word }</span> }).collect() };
+    html! {
+        <div class="acl-commands">
+            <header>
+                <div class="tabs" role="group" aria-label="Commands">
+                    { choice("Missing", missing_count, false) }
+                    { choice("All", needed.len(), true) }
+                </div>
+                <CopyButton label="Copy" {text} />
+            </header>
+            <ul>{ for commands.iter().map(|command| html! { <li><code>{ words(command) }</code></li> }) }</ul>
+        </div>
     }
 }
 
@@ -266,6 +311,11 @@ fn table(headings: &[&'static str], bodies: Vec<Html>) -> Html {
             <table><thead><tr>{ for headings.iter().map(heading) }</tr></thead>{ for bodies }</table>
         </div>
     }
+}
+
+/// `index` is the position of the row among those of its principal.
+fn principal_cell(name: &str, index: usize) -> Html {
+    html! { <td class={classes!((index > 0).then_some("repeated"))}>{ principal(name) }</td> }
 }
 
 fn principal(principal: &str) -> Html {

@@ -16,6 +16,14 @@ test('a denied consumer gets its ACL on the Security screen', async ({ page }) =
   await needed.getByText(/^Denied \d+ times?$/).waitFor();
   await assertAccessible(page, 'the Security screen');
 
+  await test.step('the commands add the missing ACLs, or all', async () => {
+    const commands = needed.getByRole('listitem');
+    assert.equal(await commands.count(), 1);
+    assert.match(await commands.textContent(), /--allow-principal User:billing .*--group billing/);
+    await needed.getByRole('button', { name: /^All/ }).click();
+    await commands.filter({ hasText: /User:shop .*--topic orders/ }).waitFor();
+  });
+
   for (const operation of ['Describe', 'Read']) {
     await needed.getByRole('row', { name: new RegExp(`${operation} on group billing Denied`) }).waitFor();
     await needed.getByRole('button', { name: 'Add the first missing ACL' }).click();

@@ -39,7 +39,7 @@ use self::until::RunUntil;
 use super::context::Ui;
 
 pub use self::examples::{on_open_example, on_undo_replacement};
-pub use self::share::CopyField;
+pub use self::share::{CopyButton, CopyField};
 
 /// The command that the open dialog has sent, and whether the cluster is paused. A paused cluster does not respond.
 #[derive(Clone, Debug, Default, PartialEq)]

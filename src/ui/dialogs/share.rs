@@ -100,15 +100,33 @@ fn embed_code(label: &'static str, route: &Route) -> Html {
 }
 
 #[derive(PartialEq, Properties)]
-pub struct CopyProps {
+pub struct CopyFieldProps {
     pub label: &'static str,
     pub action: &'static str,
     pub text: AttrValue,
 }
 
 #[component]
-pub fn CopyField(props: &CopyProps) -> Html {
+pub fn CopyField(props: &CopyFieldProps) -> Html {
+    html! {
+        <div class="link">
+            <input type="text" readonly=true aria-label={props.label} value={props.text.clone()} />
+            <CopyButton label={props.action} text={props.text.clone()} />
+        </div>
+    }
+}
+
+#[derive(PartialEq, Properties)]
+pub struct CopyButtonProps {
+    pub label: &'static str,
+    pub text: AttrValue,
+}
+
+#[component]
+pub fn CopyButton(props: &CopyButtonProps) -> Html {
     let status = use_state(|| "");
+    let clear_status = status.setter();
+    use_effect_with(props.text.clone(), move |_| clear_status.set(""));
     let copy = {
         let status = status.setter();
         let text = props.text.clone();
@@ -126,10 +144,9 @@ pub fn CopyField(props: &CopyProps) -> Html {
         })
     };
     html! {
-        <div class="link">
-            <input type="text" readonly=true aria-label={props.label} value={props.text.clone()} />
+        <>
             <span class="small muted" role="status">{ *status }</span>
-            <button type="button" class="button" onclick={copy}>{ props.action }</button>
-        </div>
+            <button type="button" class="button" onclick={copy}>{ props.label }</button>
+        </>
     }
 }
