@@ -16,6 +16,7 @@ import {
   highWatermarks,
   panel,
   partitions,
+  pause,
   removeClient,
   resume,
   SANDBOX,
@@ -101,14 +102,14 @@ test('topics can be created, configured, extended and truncated', { tag: '@long'
   await waitForDialogClose(page);
   await fact(page, 'Log start offset').getByText('2', { exact: true }).waitFor();
   await panel(page).getByText('Deleted offsets 0 to 1').waitFor();
-  // The batches move, so click without waiting for them to stand still.
-  await batches(page, 'orders-1')
-    .last()
-    .evaluate((batch) => batch.click());
+  // A batch leaves this narrow tape within two seconds, which a busy machine can need for a click.
+  await pause(page);
+  await batches(page, 'orders-1').last().click();
   const offset = (await page.getByRole('heading', { name: /^Batch at offset/ }).innerText()).replace(
     'Batch at offset ',
     '',
   );
+  await resume(page);
   await panel(page).getByRole('button', { name: 'Delete all records before it' }).click();
   await dialog(page).getByRole('button', { name: 'Delete', exact: true }).click();
   await waitForDialogClose(page);
