@@ -173,13 +173,14 @@ impl Refusals {
         let is_covered = |denied: &Acl| {
             acl.operation.implies(denied.operation) && *denied == Acl { operation: denied.operation, ..acl.clone() }
         };
+        let denials: u64 = self.denials.iter().filter(|(denied, _)| is_covered(denied)).map(|(_, count)| count).sum();
+        // Write on any topic also grants this. It is listed until the producer's first record shows which topic.
+        let is_granted_by_write = acl.operation == Operation::IdempotentWrite && denials == 0;
         let status = match broker.check_access(acl, &host) {
             Ok(()) => AclStatus::Allowed,
+            Err(None) if is_granted_by_write => AclStatus::Allowed,
             Err(Some(deny)) => AclStatus::Forbidden { pattern: deny.resource_name },
-            Err(None) => AclStatus::Missing {
-                denials: self.denials.iter().filter(|(denied, _)| is_covered(denied)).map(|(_, count)| count).sum(),
-                add_action: Action::add_acl(acl).to_string(),
-            },
+            Err(None) => AclStatus::Missing { denials, add_action: Action::add_acl(acl).to_string() },
         };
         NeededAcl {
             principal: acl.principal.clone(),
