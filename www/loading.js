@@ -1,7 +1,7 @@
 // Downloads both wasm modules while #loading shows the progress, and starts the UI (src/app.rs).
 import { assetSize, fetchAsset, fetchLessons } from './assets.js';
 import { keepOffline } from './offline.js';
-import { currentPath, isEmbedded } from './urls.js';
+import { currentPath, isEmbedded, liveToken } from './urls.js';
 import { startFirstWorker } from './workers.js';
 
 const CORE = 'page-core_bg.wasm';
@@ -15,8 +15,9 @@ export async function load() {
   const opensSandbox = path === '/' && !isEmbedded;
   try {
     if (/^\/(learn|glossary)/.test(path)) fetchLessons();
-    const core = download(CORE);
-    startFirstWorker(core.module, opensSandbox);
+    // The cluster of a running broker needs no core.
+    const core = liveToken ? {} : download(CORE);
+    if (!liveToken) startFirstWorker(core.module, opensSandbox);
     // The core gets the whole bandwidth, so that its cluster can start during the download of the UI.
     if (opensSandbox) await core.isAlmostComplete;
     const ui = download(UI);

@@ -3,13 +3,23 @@ import './theme.js';
 import './splitter.js';
 import { assetUrl, fetchLessons } from './assets.js';
 import { editorPane } from './code_loader.js';
+import { postToBroker } from './live.js';
 import { finishLoading, load } from './loading.js';
 import { isServedOffline } from './offline.js';
 import * as urls from './urls.js';
 import { startWorker } from './workers.js';
 
 // For the UI in src/ui, and for the editor in code/.
-Object.assign(globalThis, { assetUrl, editorPane, fetchLessons, finishLoading, isServedOffline, startWorker, urls });
+Object.assign(globalThis, {
+  assetUrl,
+  editorPane,
+  fetchLessons,
+  finishLoading,
+  isServedOffline,
+  postToBroker,
+  startWorker,
+  urls,
+});
 
 // The browser would resolve these again whenever a route changes the path.
 for (const link of document.querySelectorAll('[rel=icon], [rel=manifest]')) link.setAttribute('href', link.href);

@@ -1,5 +1,7 @@
 // Runs before the first paint. Otherwise the page would flash in the wrong theme.
-import { isEmbedded } from './urls.js';
+import { isEmbedded, liveToken } from './urls.js';
+
+if (liveToken) document.documentElement.classList.add('live');
 
 if (isEmbedded) {
   // An embedded page must not touch the visitor's storage.

@@ -6,13 +6,24 @@ const ROOT = new URL('..', document.currentScript.src);
 /** scripts/static-pages.mjs writes these. The name of a shared lesson or of a drawn incident does not match. */
 const ROUTES_WITH_FILES = /^\/(glossary|learn(\/[a-z0-9-]+)?)$/;
 
-export const isEmbedded = new URLSearchParams(location.search).has('embed');
+/** The routes that a running broker's page has itself. Its other routes lead to the simulator. */
+const LIVE_ROUTES = /^\/(topics|schemas|security|\?|$)/;
+
+const query = new URLSearchParams(location.search);
+
+export const isEmbedded = query.has('embed');
+
+/** Set if a running broker serves this page, which then shows its cluster. */
+export const liveToken =
+  /^[0-9a-f]{32}$/.test(query.get('token')) && ROOT.pathname === '/' ? query.get('token') : undefined;
 
 export const ofFile = (path) => new URL(path, ROOT).href;
 
 export function ofRoute(route, embeds) {
   const search = embeds ? '?embed' : '';
-  return ofFile(ROUTES_WITH_FILES.test(route) ? `.${route}/${search}` : `${search}#${route}`);
+  const url = ROUTES_WITH_FILES.test(route) ? `.${route}/${search}` : `${search}#${route}`;
+  if (!liveToken) return ofFile(url);
+  return ofFile(LIVE_ROUTES.test(route) ? `?token=${liveToken}#${route}` : `simulator/${url}`);
 }
 
 export function currentPath() {

@@ -32,6 +32,8 @@ jobs:
           - codecs
           - fuzz
           - clients
+          - guides
+          - export
           - suites
           - librdkafka
           - librdkafka-groups

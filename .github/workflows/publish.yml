@@ -1,9 +1,11 @@
-# Publishes the npm package for a tag like v0.1.0. Needs the secret NPM_TOKEN.
+# Publishes a release for a tag like v0.1.0: the npm package, the binaries, the Python wheels and a container image.
+# Needs the secret NPM_TOKEN, and this workflow as a trusted publisher on PyPI. A manual run only builds them.
 name: Publish
 
 on:
   push:
     tags: ["v*"]
+  workflow_dispatch:
 
 permissions:
   contents: read
@@ -12,22 +14,140 @@ jobs:
   test:
     uses: ./.github/workflows/test.yml
 
-  publish:
-    needs: test
+  page:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/setup
-      - name: Check that the tag matches the package's version
-        run: test "$GITHUB_REF_NAME" = "v$(node -p "require('./js/package.json').version")"
-      - name: Build and test the release
+      - name: Check that the tag matches the packages' versions
+        if: github.ref_type == 'tag'
+        run: |
+          test "$GITHUB_REF_NAME" = "v$(node -p "require('./js/package.json').version")"
+          test "$GITHUB_REF_NAME" = "v$(cargo pkgid -p shore | sed 's/.*@//')"
+      - name: Build and test the page and the npm package
         run: cargo xtask test --long --strict release
-      - name: Publish
-        working-directory: js
+      - run: npm pack --pack-destination target ./js
+      - uses: actions/upload-artifact@v4
+        with:
+          name: npm
+          path: target/kafka-shore-*.tgz
+      - uses: actions/upload-artifact@v4
+        with:
+          name: page
+          path: dist
+
+  # The binary of each archive is that of the wheel. On Linux, the wheel needs only an old glibc.
+  binary:
+    needs: page
+    strategy:
+      matrix:
+        include:
+          - { os: ubuntu-24.04, name: linux-amd64 }
+          - { os: ubuntu-24.04-arm, name: linux-arm64 }
+          - { os: macos-15, name: macos-arm64 }
+          - { os: macos-15-intel, name: macos-amd64 }
+          - { os: windows-2025, name: windows-amd64 }
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 90
+    defaults:
+      run:
+        shell: bash
+    env:
+      SHORE_EMBED_PAGE: dist
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/download-artifact@v4
+        with:
+          name: page
+          path: dist
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.12"
+      - uses: PyO3/maturin-action@v1
+        with:
+          args: --locked --release --out wheels
+          working-directory: python
+          manylinux: "2_28"
+          docker-options: -e SHORE_EMBED_PAGE
+      - name: Try the wheel, and pack its binary
+        run: |
+          pip install --no-index --find-links python/wheels kafka-shore
+          python -c "import kafka_shore; kafka_shore.Cluster(ui=True).close()"
+          python -m zipfile --extract python/wheels/*.whl unpacked
+          cp LICENSE unpacked/*.data/scripts
+          chmod +x unpacked/*.data/scripts/shore*
+          tar -czf shore-${{ matrix.name }}.tar.gz -C unpacked/*.data/scripts .
+      - uses: actions/upload-artifact@v4
+        with:
+          name: binary-${{ matrix.name }}
+          path: shore-*.tar.gz
+      - uses: actions/upload-artifact@v4
+        with:
+          name: wheel-${{ matrix.name }}
+          path: python/wheels
+
+  image:
+    needs: [test, binary]
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: read
+      packages: write
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: binary-linux-*
+          path: context
+          merge-multiple: true
+      - uses: docker/setup-buildx-action@v3
+      - uses: docker/login-action@v3
+        with:
+          registry: ghcr.io
+          username: ${{ github.actor }}
+          password: ${{ github.token }}
+      - id: names
+        uses: docker/metadata-action@v5
+        with:
+          images: ghcr.io/${{ github.repository }}
+      - uses: docker/build-push-action@v6
+        with:
+          context: context
+          file: .github/Dockerfile
+          platforms: linux/amd64,linux/arm64
+          tags: ${{ steps.names.outputs.tags }}
+          labels: ${{ steps.names.outputs.labels }}
+          push: ${{ github.ref_type == 'tag' }}
+
+  publish:
+    if: github.ref_type == 'tag'
+    needs: [test, binary]
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+      id-token: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: "{npm,binary-*}"
+          path: files
+          merge-multiple: true
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: wheel-*
+          path: wheels
+          merge-multiple: true
+      - name: Create the release
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --generate-notes files/* wheels/*
+      - uses: pypa/gh-action-pypi-publish@release/v1
+        with:
+          packages-dir: wheels
+      - name: Publish the npm package
         env:
           NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
         run: |
           registry=$(npm config get registry)
           npm config set "${registry#https:}:_authToken" "$NPM_TOKEN"
-          npm publish
+          npm publish ./files/kafka-shore-*.tgz

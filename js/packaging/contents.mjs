@@ -4,11 +4,12 @@ import assert from 'node:assert/strict';
 
 const ALLOWED = [
   /^(package\.json|README\.md|LICENSE)$/,
-  /^(docs|docs\/start|guides)\/[\w-]+\.md$/,
+  /^(docs|docs\/start|docs\/guides|guides)\/[\w-]+\.md$/,
   /^dist\/(node|slim-node|core|browser|slim-browser|cli|register)\.js$/,
   /^dist\/(node|browser)-[A-Z0-9]+\.js$/,
   /^dist\/(node|slim-node|core|register)\.cjs$/,
   /^dist\/kafka-shore\.wasm$/,
+  /^dist\/page\/(?!.*page-core_bg)/,
   /^dist\/types(-cjs)?\/.+\.d\.ts$/,
   /^dist\/types-cjs\/package\.json$/,
 ];

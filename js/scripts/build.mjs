@@ -6,13 +6,11 @@
 // core is built within seconds, but the WebAssembly is larger and slower.
 
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 import { build as bundle } from 'esbuild';
-
-import { shrinkWasm } from '../../scripts/shrink-wasm.mjs';
 
 const js = fileURLToPath(new URL('..', import.meta.url));
 const root = join(js, '..');
@@ -21,25 +19,45 @@ const core = join(dist, 'kafka-shore.wasm');
 const glue = join(js, 'src', 'wasm');
 const target = process.env.CARGO_TARGET_DIR ?? join(root, 'target');
 
-/** The page's core includes the package's exports, so a dev build of the page leaves nothing to compile. */
-const DEV_CORE = { crate: 'kafka-shore', binary: 'page-core', profile: 'dev', folder: 'debug' };
-const RELEASE_CORE = { crate: 'shore-js', binary: 'package-core', profile: 'wasm', folder: 'wasm' };
+/** The release of the page, which `cargo xtask package` builds first. */
+const page = join(root, 'dist');
 
 async function build({ isDev }) {
   rmSync(dist, { recursive: true, force: true });
   mkdirSync(dist, { recursive: true });
   buildCore(isDev);
-  cpSync(join(glue, 'kafka_shore_bg.wasm'), core);
-  if (!isDev) shrinkWasm(core);
+  if (isDev) cpSync(join(glue, 'page-core_bg.wasm'), core);
+  else copyPage();
   await buildHost();
   buildTypes();
   cpSync(join(root, 'LICENSE'), join(js, 'LICENSE'));
   copyDocuments();
 }
 
+/** Moves the page's core to the place of the package's. */
+function copyPage() {
+  const isNeeded = (path) => !['docs', 'service_worker.js', 'sitemap.xml'].some((name) => path === join(page, name));
+  cpSync(page, join(dist, 'page'), { recursive: true, filter: isNeeded });
+  const assets = join(dist, 'page', 'assets');
+  const pageCore = readdirSync(assets).find((name) => name.startsWith('page-core_bg-'));
+  renameSync(join(assets, pageCore), core);
+}
+
 /** Copies the documents that the guides refer to. A link to a file that the package lacks becomes plain text. */
 function copyDocuments() {
-  const names = ['actions', 'CONNECT', 'FIDELITY', 'options', 'SCHEMAS', 'start/any-client', 'STREAMS', 'streams-api'];
+  const names = [
+    'actions',
+    'ADVICE',
+    'CONNECT',
+    'FIDELITY',
+    'guides/javascript',
+    'LIVE',
+    'options',
+    'SCHEMAS',
+    'start/any-client',
+    'STREAMS',
+    'streams-api',
+  ];
   const paths = names.map((name) => `docs/${name}.md`);
   for (const path of paths) {
     const adaptLink = (link, text, target) => {
@@ -56,15 +74,17 @@ function copyDocuments() {
  * Writes the WebAssembly, the JavaScript that loads it and its types into src/wasm, where the TypeScript imports them.
  */
 function buildCore(isDev) {
-  const { crate, binary, profile, folder } = isDev ? DEV_CORE : RELEASE_CORE;
-  const selection = ['--package', crate, '--bin', binary, '--target', 'wasm32-unknown-unknown', '--profile', profile];
-  run('cargo', ['build', '--locked', ...selection], root);
-  const built = join(target, 'wasm32-unknown-unknown', folder, `${binary}.wasm`);
+  // The page's core includes the package's exports, so the package can serve the page with one core for both.
+  const selection = ['--package', 'kafka-shore', '--bin', 'page-core', '--target', 'wasm32-unknown-unknown'];
+  run('cargo', ['build', '--locked', ...selection, '--profile', isDev ? 'dev' : 'wasm'], root);
+  const built = join(target, 'wasm32-unknown-unknown', isDev ? 'debug' : 'wasm', 'page-core.wasm');
   // Bundlers would try to resolve the default module path.
-  const options = ['--target=web', '--omit-default-module-path'];
-  // A release needs the names of its functions until it is shrunk.
-  if (isDev) options.push('--remove-name-section');
-  run('wasm-bindgen', [...options, `--out-dir=${glue}`, '--out-name=kafka_shore', built], root);
+  const options = ['--target=web', '--omit-default-module-path', '--remove-name-section'];
+  // The name is a part of the module's imports, so it must be the one that Trunk uses.
+  run('wasm-bindgen', [...options, `--out-dir=${glue}`, '--out-name=page-core', built], root);
+  for (const extension of ['js', 'd.ts']) {
+    renameSync(join(glue, `page-core.${extension}`), join(glue, `kafka_shore.${extension}`));
+  }
 }
 
 async function buildHost() {

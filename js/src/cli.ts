@@ -6,11 +6,13 @@ import { createInterface } from 'node:readline';
 import { logAccess, publishSettings, readSecurityOptions } from './cli-security.js';
 import { KafkaShore, ListenError, StoreFailedError, StoreLockedError, provideWasmFile } from './entry/node-core.js';
 import { InvalidOptionError, KafkaShoreError, messageOf } from './errors.js';
+import type { HttpResponse } from './host.js';
+import { openRun } from './open-run.js';
 import { listenForHttp } from './http.js';
 import { newestCluster } from './kafka/kafka.js';
 import { loadCore } from './platform.js';
 import { runTool } from './tool.js';
-import { parseCommandLine, type ServeOptions } from './wasm/kafka_shore.js';
+import { checkReset, parseCommandLine, type ServeOptions } from './wasm/kafka_shore.js';
 
 const TOPIC_ALREADY_EXISTS = 36;
 
@@ -18,6 +20,7 @@ async function main(args: string[]): Promise<void> {
   provideWasmFile(new URL('./kafka-shore.wasm', import.meta.url).href);
   await loadCore(undefined);
   if (runTool(args[0] ?? '', args.slice(1))) return;
+  if (args[0] === 'open') return openRun(args.slice(1));
   const command = parseCommandLine(args);
   switch (command.type) {
     case 'serve':
@@ -54,14 +57,10 @@ async function serve(options: ServeOptions): Promise<void> {
   try {
     const [advertisedHost, advertisedPort] = advertise ?? [];
     await shore.listen({ port, host: listen ?? undefined, advertisedHost, advertisedPort });
-    for (const [name, partitions] of options.topics) {
-      await shore.createTopic(name, { partitions }).catch((error: unknown) => {
-        if ((error as { errorCode?: number }).errorCode !== TOPIC_ALREADY_EXISTS) throw error;
-      });
-    }
+    await createTopics(shore, options);
     const listeners = await describeListeners(shore, options);
     const http = await serveHttp(shore, options);
-    closeOnSignals(shore);
+    closeOnSignals(shore, options.stopsAtEof);
     process.stdout.write(
       `shore ready: ${shore.brokers.join(',')} cluster=${shore.clusterId} data=${data ?? 'memory'}${listeners}${http}\n`,
     );
@@ -70,6 +69,22 @@ async function serve(options: ServeOptions): Promise<void> {
     await shore.close();
     throw error;
   }
+}
+
+async function createTopics(shore: KafkaShore, options: ServeOptions): Promise<void> {
+  for (const [name, partitions] of options.topics) {
+    await shore.createTopic(name, { partitions }).catch((error: unknown) => {
+      if ((error as { errorCode?: number }).errorCode !== TOPIC_ALREADY_EXISTS) throw error;
+    });
+  }
+}
+
+async function reset(shore: KafkaShore, options: ServeOptions, method: string): Promise<HttpResponse> {
+  const refusal = checkReset(method, (await newestCluster()).security!.hasAuthorizer, options.data !== null);
+  if (refusal) return { status: JSON.parse(refusal).status, body: refusal };
+  await shore.reset();
+  await createTopics(shore, options);
+  return { status: 200, body: '{"result":"Success","error":"","status":200}' };
 }
 
 async function runActions(): Promise<void> {
@@ -107,15 +122,18 @@ async function serveHttp(shore: KafkaShore, options: ServeOptions): Promise<stri
   if (connectPort !== null) text += ` connect=${await shore.kafkaConnect({ ...shared, port: connectPort })}`;
   if (httpPort !== null) {
     const service = { ...shared, port: httpPort, name: 'rest', title: '--http', credentials };
-    const { url } = await listenForHttp(await newestCluster(), service);
+    const onReset = (method: string) => reset(shore, options, method);
+    const { url } = await listenForHttp(await newestCluster(), { ...service, reset: onReset });
     text += ` http=${url}`;
   }
   const usesCredentials = httpPort !== null || (options.protectsAllHttpPorts && text !== '');
-  return usesCredentials && !httpCredentials ? `${text} http-auth=${credentials.user}:${credentials.password}` : text;
+  if (usesCredentials && !httpCredentials) text += ` http-auth=${credentials.user}:${credentials.password}`;
+  if (options.uiPort !== null) text += ` ui=${await shore.ui({ port: options.uiPort, host, allowedHosts })}`;
+  return text;
 }
 
 /** The first signal stops the broker cleanly, the second ends the process. */
-function closeOnSignals(shore: KafkaShore): void {
+function closeOnSignals(shore: KafkaShore, stopsAtEof: boolean): void {
   let isClosing = false;
   const stop = (): void => {
     if (isClosing) process.exit(130);
@@ -124,6 +142,9 @@ function closeOnSignals(shore: KafkaShore): void {
   };
   process.on('SIGINT', stop);
   process.on('SIGTERM', stop);
+  if (!stopsAtEof) return;
+  process.stdin.on('end', () => isClosing || stop()).resume();
+  process.stdin.unref?.();
 }
 
 function version(): string {

@@ -1,4 +1,4 @@
-// The TCP ports of the REST proxy, the schema registry and Kafka Connect.
+// The TCP ports of the page, the REST proxy, the schema registry and Kafka Connect.
 
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server } from 'node:http';
@@ -20,8 +20,8 @@ const TIMEOUT_MILLIS = 30_000;
 const JSDOM_WARNING =
   'kafka-shore: a request from jsdom was refused, like one from a web site. See kafka-shore/guides/schema-registry.md.';
 
-/** The port does not keep the process alive. */
-export async function listenForHttp(host: ClusterHost, service: HttpService): Promise<HttpListener> {
+/** The port does not keep the process alive. Without a host, it serves only the files of the page. */
+export async function listenForHttp(host: ClusterHost | undefined, service: HttpService): Promise<HttpListener> {
   const limits = { requestTimeout: TIMEOUT_MILLIS, headersTimeout: TIMEOUT_MILLIS, connectionsCheckingInterval: 1_000 };
   const address = service.host ?? '127.0.0.1';
   const urlHost = hostForUrl(address);
@@ -33,11 +33,20 @@ export async function listenForHttp(host: ClusterHost, service: HttpService): Pr
     response.once('close', () => closed.abort());
     const refusal = checkSender(request, service, allowedHosts);
     if (refusal && request.headers['user-agent']?.includes('jsdom')) console.warn(JSDOM_WARNING);
+    const isForFile = service.page !== undefined && !request.url!.startsWith('/api/');
+    if (!refusal && isForFile) {
+      // A file needs no token, so the connection stays anonymous.
+      const file = await service.page.respond(request.url!);
+      const missing = failure(404, 'The page has no such file.').body;
+      return void response.writeHead(file ? 200 : 404, file?.headers).end(file?.body ?? missing);
+    }
     if (!refusal) anonymous.delete(request.socket);
     const unavailable = (error: unknown) => failure(503, messageOf(error));
     const serve = async (): Promise<HttpResponse> => {
       const body = await readBody(request, largeRequests);
-      return Buffer.isBuffer(body) ? respond(host, service, request, body, closed.signal) : body;
+      if (!Buffer.isBuffer(body)) return body;
+      if (service.reset && request.url === '/reset') return service.reset(request.method!);
+      return host ? respond(host, service, request, body, closed.signal) : failure(404, 'No cluster runs here.');
     };
     const { status, body } = refusal ?? (await serve().catch(unavailable));
     // Discard the rest of a refused body, or the client could not finish sending it.
@@ -53,7 +62,12 @@ export async function listenForHttp(host: ClusterHost, service: HttpService): Pr
   });
   server.on('connection', (socket) => socket.unref()).unref();
   const { port } = server.address() as AddressInfo;
-  return { port, url: `http://${urlHost}:${port}`, close: () => server.close().closeAllConnections() };
+  return {
+    port,
+    url: `http://${urlHost}:${port}`,
+    hold: () => void server.ref(),
+    close: () => server.close().closeAllConnections(),
+  };
 }
 
 function hostForUrl(address: string): string {
@@ -80,10 +94,12 @@ function limitConnections(server: Server, anonymous: Set<Socket>): void {
 
 function checkSender(
   request: IncomingMessage,
-  { credentials }: HttpService,
+  { credentials, page }: HttpService,
   allowedHosts: string[],
 ): HttpResponse | undefined {
-  const body = checkHttpSender(request.rawHeaders, credentials?.user, credentials?.password, allowedHosts);
+  const { method, url, rawHeaders } = request;
+  const { user, password } = credentials ?? {};
+  const body = checkHttpSender(method!, url!, rawHeaders, user, password, allowedHosts, page?.token);
   return body === undefined ? undefined : { status: JSON.parse(body).status, body };
 }
 

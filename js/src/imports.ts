@@ -52,6 +52,8 @@ export interface Files {
   commit(): Promise<void>;
   /** Returns fewer bytes if the file ends earlier. Fails with the code `ENOENT` if the file is absent. */
   read(file: string, position: number, length: number): Promise<Uint8Array>;
+  /** Like `read`, for the page. The core calls it at any time. */
+  readSync(file: string, position: number, length: number): Uint8Array;
   /** Name and length of each file below the directory, sorted by name. */
   list(directory: string): Promise<[file: string, length: number][]>;
   /** Returns the stored cluster id. A new store saves and returns `idIfNew`. */

@@ -9,6 +9,7 @@ import { createCertificates } from './certificates.js';
 import { StoreFailedError, UnsupportedError, messageOf } from './errors.js';
 import { listenForHttp } from './http.js';
 import { listen } from './listener.js';
+import { openPage } from './page-server.js';
 import type { AsyncContext, Platform, Sleep } from './platform.js';
 import { FileStore } from './store/file.js';
 import { decodePath } from './uri.js';
@@ -41,6 +42,7 @@ export const node: Platform = {
   randomBytes,
   createCertificates,
   listenForHttp,
+  openPage,
   globals: runInThisContext('globalThis'),
   soon: (callback) => void setImmediate(callback),
   // When called from a microtask, `process.nextTick` runs its callback after the microtask queue is empty.

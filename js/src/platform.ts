@@ -1,6 +1,6 @@
 import { isSameBytes } from './bytes.js';
 import { InvalidOptionError, messageOf } from './errors.js';
-import type { ClusterHost } from './host.js';
+import type { ClusterHost, HttpResponse } from './host.js';
 import type { HttpPortOptions, Listener, ListenOptions, TlsOptions, WasmSource } from './types.js';
 import type { StoreUri } from './uri.js';
 import type { ListenerConfig, Store } from './wasm/kafka_shore.js';
@@ -18,6 +18,8 @@ export interface Platform {
   /** Throws if the user's own certificates are invalid. */
   createCertificates?(own: TlsOptions | undefined, clientNames: readonly string[]): Certificates;
   listenForHttp?(host: ClusterHost, service: HttpService): Promise<HttpListener>;
+  /** Finds the page, and the token for this port. Throws if the package has no page. */
+  openPage?(port: number): Page;
   /** The global object outside of a test runner's sandbox. */
   readonly globals?: typeof globalThis;
   /** Calls back once the event loop has handled the events that are pending now. */
@@ -68,11 +70,28 @@ export interface HttpService extends HttpPortOptions {
   readonly name: string;
   /** Names the port in errors. */
   readonly title: string;
+  /** Set for the port of the page. */
+  readonly page?: Page;
+  /** Responds to `/reset`, which the core cannot do by itself. */
+  reset?(method: string): Promise<HttpResponse>;
+}
+
+export interface Page {
+  readonly token: string;
+  /** `undefined` if the page has no file at this path. */
+  respond(path: string): Promise<PageResponse | undefined>;
+}
+
+export interface PageResponse {
+  readonly headers: Record<string, string>;
+  readonly body: Uint8Array | string;
 }
 
 export interface HttpListener {
   readonly port: number;
   readonly url: string;
+  /** Lets the port keep the process alive. */
+  hold(): void;
   close(): void;
 }
 

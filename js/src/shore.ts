@@ -30,6 +30,7 @@ import {
 import { toBuffer } from './bytes.js';
 import { createClientSettings } from './client-settings.js';
 import { groupHasConsumed, querySucceeds, readTotalLag, topicExists, topicHasRecords } from './conditions.js';
+import { Deferred } from './deferred.js';
 import { decodeRecords } from './decode.js';
 import {
   ClosedError,
@@ -60,6 +61,7 @@ import type {
   ClientSettingsOptions,
   CreateOptions,
   Fault,
+  Finding,
   GroupControl,
   HttpPortOptions,
   HttpRuleOptions,
@@ -77,6 +79,7 @@ import type {
   StoredRecord,
   TopicOptions,
   TransactionState,
+  UiOptions,
   WaitForRecordsOptions,
   WaitOptions,
 } from './types.js';
@@ -108,6 +111,7 @@ const FAKE = {
   isValid: (value: unknown) => !Object.isFrozen(value),
 };
 const CONNECT_SERVICE = 'kafka-connect';
+const PAGE_SERVICE = 'page';
 const LISTENER_PREFIX = /^listener\.name\.[^.]+\.((plain|scram-sha-256|scram-sha-512|oauthbearer)\.)?/;
 const SECRET_BYTES = 32;
 const METADATA_POLL_MILLIS = 5;
@@ -160,6 +164,8 @@ export class KafkaShore implements AsyncDisposable {
   #crash: Error | undefined;
   #crashes = 0;
   #ruleCount = 0;
+  #pageUrl: string | undefined;
+  readonly #hasClosed = new Deferred();
 
   private constructor(
     platform: Platform,
@@ -485,6 +491,31 @@ export class KafkaShore implements AsyncDisposable {
     });
   }
 
+  /**
+   * Serves the page, which shows this cluster, its clients and the advice about them. Prints its URL and returns it. The
+   * URL stays valid until `close`.
+   */
+  async ui(options: UiOptions = {}): Promise<string> {
+    this.#refuseIfSealed('ui', 'If a run fails, its error has the command that opens it on the page.');
+    const { wait, ...portOptions } = checkOptions(options, { port: PORT, host: NAME, allowedHosts: NAMES, wait: FLAG });
+    const url = await this.#exclusively(() => this.#openPage(portOptions));
+    if (wait) {
+      this.#httpPorts.get(PAGE_SERVICE)!.hold();
+      await this.#hasClosed.promise;
+    }
+    return url;
+  }
+
+  /**
+   * The mistakes that clients have made since the cluster was created, reset or restarted by `listen`. A test can assert
+   * that there are none.
+   */
+  async advice(): Promise<Finding[]> {
+    this.#refuseIfSealed('advice', 'Call it in a test without explore().');
+    await this.#work.catch(() => undefined);
+    return JSON.parse(this.#hostOrThrow().use((cluster) => cluster.advice()));
+  }
+
   /** Creates a topic with a CreateTopics request. */
   async createTopic(name: string, options: TopicOptions = {}): Promise<void> {
     check('a topic', name, NAME);
@@ -722,6 +753,29 @@ export class KafkaShore implements AsyncDisposable {
     return listener.url;
   }
 
+  async #openPage(options: HttpPortOptions): Promise<string> {
+    if (this.#pageUrl) {
+      const hasOtherPort = options.port && options.port !== this.#httpPorts.get(PAGE_SERVICE)!.port;
+      if (!hasOtherPort && !options.host && !options.allowedHosts) return this.#pageUrl;
+      throw new ListenError(`the page is already at ${this.#pageUrl}; use that URL`);
+    }
+    const page = this.#platform.openPage?.(options.port ?? 0);
+    if (!page) throw new UnsupportedError('A browser cannot serve the page. Call ui() in Node.');
+    const service = { ...options, name: PAGE_SERVICE, title: 'the page', page };
+    const listener = await this.#platform.listenForHttp!(this.#host, service);
+    this.#httpPorts.set(PAGE_SERVICE, listener);
+    this.#pageUrl = `${listener.url}/?token=${page.token}`;
+    this.#enablePage();
+    console.warn(`kafka-shore: open the page at ${this.#pageUrl}`);
+    return this.#pageUrl;
+  }
+
+  #enablePage(): void {
+    const { protocol, mechanisms } = this.#security.listeners[0]!;
+    const mechanism = mechanisms.find((name) => name.startsWith('SCRAM')) ?? mechanisms[0];
+    this.#host.use((cluster) => cluster.enablePage({ bootstrap: this.brokers[0]!, protocol, mechanism }));
+  }
+
   #reportFailure(failure: ApplicationFailure): void {
     if (this.#listeners.applicationFailed.size > 0) this.#emit('applicationFailed', failure);
     else console.warn(`kafka-shore: the application '${failure.application}' has failed: ${failure.reason}`);
@@ -857,6 +911,7 @@ export class KafkaShore implements AsyncDisposable {
       { ...this.#options, configs, isAudited, secret, addresses: this.#addresses, controllers },
       wall,
     );
+    if (this.#pageUrl) this.#enablePage();
     if (addsUsers) await this.#addUsersAndAcls();
     if (this.#options.isSealed) return;
     await this.#host.resumeApplications(removesMembers ? await this.#listGroups() : []);
@@ -910,6 +965,7 @@ export class KafkaShore implements AsyncDisposable {
     await this.#host.stop();
     await this.#store.close();
     this.#store.free();
+    this.#hasClosed.resolve();
   }
 }
 

@@ -340,3 +340,30 @@ type WasmCode = ArrayBuffer | ArrayBufferView | WasmModule | WasmResponse;
 /** Programs without the type declarations of these globals can use this package, too. */
 type WasmModule = typeof globalThis extends { WebAssembly: { Module: { prototype: infer T } } } ? T : never;
 type WasmResponse = typeof globalThis extends { Response: { prototype: infer T } } ? T : never;
+
+/** The options of {@link KafkaShore.ui}. */
+export interface UiOptions extends Omit<HttpPortOptions, 'credentials'> {
+  /** Resolves only when the cluster is closed, so that a test stops here while you look at the page. */
+  readonly wait?: boolean;
+}
+
+/** A mistake of a client. `docs/ADVICE.md` lists the checks. */
+export interface Finding {
+  /** The name of the mistake, such as `commit-per-record`. */
+  readonly check: string;
+  /** `warning` if the mistake causes duplicates, loss or downtime. */
+  readonly severity: 'warning' | 'info';
+  /** The id of the client whose code has to change. */
+  readonly client: string;
+  readonly group: string | null;
+  readonly title: string;
+  readonly explanation: string;
+  readonly evidence: string;
+  /** The code to use, in the spelling of the client's library. Empty if no setting helps. */
+  readonly setting: string;
+  readonly note: string;
+  /** The path of a lesson, relative to the simulator. */
+  readonly lesson: string;
+  /** The client has made the mistake earlier, but does not make it now. */
+  readonly resolved: boolean;
+}

@@ -22,8 +22,7 @@ test('a failure without faults is reported at once, with its cause and its file'
     error.message,
     /^Run 1 of 100 has failed, without any fault from explore:\nThen the test threw: wrong\n.*replay: 'seed=1'/,
   );
-  assert.match(error.message, /cargo xtask serve.*http:\/\/localhost:8080.*Cluster menu.*Open a run from a file/s);
-  assert.ok(error.message.endsWith(error.file));
+  assert.ok(error.message.endsWith(`run: npx kafka-shore open ${error.file}`));
   assert.equal(error.cause, cause);
   assert.deepEqual(new Uint8Array(readFileSync(error.file)), error.recording);
 });

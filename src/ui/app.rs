@@ -6,7 +6,7 @@ use std::rc::{Rc, Weak};
 use gloo::timers::callback::Timeout;
 use gloo::timers::future::TimeoutFuture;
 use shore_view::message::{FromWorker, STORE, Start, ToWorker};
-use shore_view::state::{App, FlowState, Msg, WorkerState};
+use shore_view::state::{App, Filter, FlowState, Msg, Tab, WorkerState};
 use yew::prelude::*;
 
 use super::browser;
@@ -20,6 +20,7 @@ use super::header::Header;
 use super::keys::listen_for_shortcuts;
 use super::learn::challenge::replay_banner;
 use super::learn::saved;
+use super::live::is_live;
 use super::motion::Motion;
 use super::not_running::NotRunning;
 use super::notices::{Announcer, Banners, Toast, replay_progress};
@@ -61,7 +62,10 @@ pub fn Page(props: &PageProps) -> Html {
         let notes = props.lesson.as_deref().map(saved::notes).unwrap_or_default();
         let is_stored = props.start == Start::Stored;
         let flow = FlowState { is_stored, is_shown: is_stored && flow::is_preferred(), ..FlowState::default() };
+        let is_live = props.start == Start::Live;
         PageState(App {
+            tab: if is_live { Tab::Advice } else { Tab::default() },
+            filter: Filter { range_seconds: is_live.then_some(300), ..Filter::default() },
             flow: Rc::new(flow),
             notes: Rc::new(notes),
             is_drawer_closed: props.lesson.is_some(),
@@ -120,6 +124,11 @@ pub fn Page(props: &PageProps) -> Html {
         move |&(shown, ..)| link.send(&ToWorker::ShowNodeRequests(shown))
     });
 
+    use_effect_with(app.is_frozen, {
+        let link = ui.link.clone();
+        move |is_frozen| link.freeze(*is_frozen)
+    });
+
     let screen = &app.screen;
     let has_cluster = matches!(app.worker_state, WorkerState::Starting | WorkerState::Running);
     let awaits_lesson =
@@ -131,7 +140,8 @@ pub fn Page(props: &PageProps) -> Html {
         }
     });
     use_effect_with(app.header().map(|header| header.title.clone()), |title| {
-        browser::set_title(title.as_deref().unwrap_or("A Kafka cluster in this tab"))
+        let default = if is_live() { "Your running broker" } else { "A Kafka cluster in this tab" };
+        browser::set_title(title.as_deref().unwrap_or(default))
     });
     let is_temporary = props.start != Start::Stored;
     let replay = match &app.challenge {
@@ -143,7 +153,7 @@ pub fn Page(props: &PageProps) -> Html {
     html! {
         <ContextProvider<Ui> context={ui.clone()}>
             <div class={classes!("page", screen.clock.paused.then_some("paused"))}>
-                <Header clock={screen.clock} outage={screen.outage()} worker_state={app.worker_state.clone()}
+                <Header clock={screen.clock} outage={screen.outage()} worker_state={app.worker_state.clone()} live={screen.live.clone()}
                     {is_temporary} />
                 <Banners running={is_running} storage={screen.storage.clone()} crash={app.crash.clone()} />
                 { replay }
@@ -174,7 +184,7 @@ fn start_worker(ui: Ui, motion: Motion, start: Start, lesson: Option<AttrValue>)
     let dispatch = ui.dispatch.clone();
     let pending_exchanges = Rc::new(RefCell::new(Vec::new()));
     let updates = Cell::new(0_u32);
-    if !ui.link.has_open_cluster() && !browser::is_embedded() {
+    if !ui.link.has_open_cluster() && !browser::is_embedded() && !is_live() {
         report_storage_estimate(Rc::downgrade(&ui.link));
     }
     ui.link.start(

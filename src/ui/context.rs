@@ -7,6 +7,7 @@ use shore_view::message::{Command, Query};
 use shore_view::state::{App, Dialog, Guide, Msg, Question, Selection};
 use yew::prelude::*;
 
+use super::live::{self, is_live};
 use super::worker_link::WorkerLink;
 
 /// Wraps the page's state to implement Yew's `Reducible`.
@@ -40,7 +41,20 @@ impl Ui {
     }
 
     pub fn command(&self, command: impl Into<Command>) {
-        self.link.command(command.into());
+        match command.into() {
+            Command::GoTo { micros } if is_live() => self.send(Msg::ShowTime(micros)),
+            fault if is_live() && live::faults::is_fault(&fault) => {
+                let [title, text, action] = live::faults::QUESTION;
+                let link = self.link.clone();
+                let on_confirm = Rc::new(move || {
+                    link.command(fault.clone());
+                });
+                self.open(Dialog::Confirm(Question { title, text, action, on_confirm }));
+            }
+            command => {
+                self.link.command(command);
+            }
+        }
     }
 
     /// Sends the command of the open dialog. The dialog closes when the command succeeds.

@@ -1,6 +1,8 @@
 //! The bar at the top: the cluster's state, sharing, theme and help.
 
-use shore_view::message::{Clock, Outage};
+use std::rc::Rc;
+
+use shore_view::message::{Clock, LiveStatus, Outage};
 use shore_view::state::{Dialog, WorkerState};
 use yew::prelude::*;
 
@@ -8,6 +10,7 @@ use super::app::PageView;
 use super::browser;
 use super::context::use_ui;
 use super::icons::{self, icon, logo};
+use super::live::{self, is_live};
 use super::router::{Link, url_of_file, use_current_route};
 use super::site::Route;
 
@@ -18,10 +21,22 @@ pub struct HeaderProps {
     /// The cluster belongs to a lesson or a shared link, not to the sandbox.
     pub is_temporary: bool,
     pub worker_state: WorkerState,
+    pub live: Option<Rc<LiveStatus>>,
 }
 
 #[component]
 pub fn Header(props: &HeaderProps) -> Html {
+    let ui = use_ui();
+    if is_live() {
+        let status = props.live.as_deref().filter(|_| props.worker_state == WorkerState::Running);
+        return html! {
+            <Bar>
+                <div class="group push">
+                    { live::bars::address(&ui, status, props.outage.is_none()) }<ThemeButton /><HelpButton />
+                </div>
+            </Bar>
+        };
+    }
     let (dot, state) = match props.worker_state {
         WorkerState::Running if props.clock.paused => ("busy", "Paused"),
         WorkerState::Running if props.outage.is_none() => ("on", "Running"),
@@ -59,23 +74,25 @@ pub struct BarProps {
 pub fn Bar(props: &BarProps) -> Html {
     let current = use_current_route();
     let view = current.view();
-    let is_learning = matches!(
-        current,
-        Route::Learn | Route::Glossary | Route::Review { .. } | Route::Practice | Route::Write | Route::Lesson { .. }
-    );
+    let is_learning = current.is_of_course();
     // The cluster of a link or a lesson exists only in memory, so the way back from its topics must not leave it.
     let (cluster, cluster_name) = match current.clone().cluster() {
         linked @ (Route::Shared { .. } | Route::Run { .. }) => (linked, "Cluster"),
         lesson @ Route::Lesson { .. } if view != PageView::Cluster => (lesson, "Cluster"),
+        _ if is_live() => (Route::Sandbox, "Cluster"),
         _ => (Route::Sandbox, "Sandbox"),
     };
-    let routes = [
+    let mut routes = [
         (cluster, cluster_name, !is_learning && view == PageView::Cluster),
         (Route::Learn, "Learn", is_learning),
         (current.clone().topics(), "Topics", matches!(view, PageView::Topics | PageView::Topic(_))),
         (current.clone().schemas(), "Schemas", view == PageView::Schemas),
         (current.security(), "Security", view == PageView::Security),
     ];
+    if is_live() {
+        // Learn leaves this cluster, so it comes last.
+        routes[1..].rotate_left(1);
+    }
     html! {
         <header class="bar">
             <h1 class="brand">{ logo() }{ "kafka-shore" }</h1>

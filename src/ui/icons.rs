@@ -34,6 +34,7 @@ pub const FORK: &str = "M6 4v16M6 14c0-5 12-3 12-10M15 7l3-3 3 3";
 pub const HELP: &str =
     "M9.2 9a3 3 0 1 1 4.2 3.2c-.9.5-1.4 1-1.4 2M12 17.5v.01M21.5 12a9.5 9.5 0 1 1-19 0 9.5 9.5 0 0 1 19 0";
 pub const IMPORT: &str = "M12 3v12M7.5 10.5L12 15l4.5-4.5M5 12v8h14v-8";
+pub const INFO: &str = "M12 11v6M12 7.5v.01M21.5 12a9.5 9.5 0 1 1-19 0 9.5 9.5 0 0 1 19 0";
 pub const ISOLATE: &str = "M12 4a8 8 0 1 0 0 16 8 8 0 0 0 0-16zM6.500 6.500l11 11";
 pub const LIGHTNING: &str = "M13 3L5 14h6l-1 7 8-11h-6z";
 pub const LINKS: &str = "M9 15l6-6M10.5 6.5l2-2a4.2 4.2 0 0 1 6 6l-2 2M13.5 17.5l-2 2a4.2 4.2 0 0 1-6-6l2-2";
@@ -59,3 +60,4 @@ pub const SUN: &str = "M12 4V2M12 22v-2M4 12H2M22 12h-2M6.3 6.3L4.9 4.9M19.1 19.
                        M6.3 17.7l-1.4 1.4M19.1 4.9l-1.4 1.4M16 12a4 4 0 1 1-8 0 4 4 0 0 1 8 0";
 pub const TOPIC: &str = "M3 8h18v8H3zM9 8v8M15 8v8";
 pub const UNDO: &str = "M9 5L4 10l5 5M4 10h11a5 5 0 0 1 0 10h-3";
+pub const WARNING: &str = "M12 3.5L22 20.5H2zM12 10v5M12 17.7v.01";

@@ -10,6 +10,7 @@ use web_sys::{Element, HtmlElement, KeyboardEvent};
 
 use super::browser::query_all;
 use super::context::Ui;
+use super::live::is_live;
 
 /// Handles the shortcuts that the help lists, until the listener is dropped.
 pub fn listen_for_shortcuts(ui: Ui, paused: bool) -> EventListener {
@@ -41,6 +42,8 @@ pub fn listen_for_shortcuts(ui: Ui, paused: bool) -> EventListener {
                 click_if_found(|| query_all(&document_element(), &button).pop());
             }
             "p" | "P" => click_if_found(|| query_all(&document_element(), ".topic-list li:focus-within .pin").pop()),
+            // A running broker has no clock to control.
+            " " | "," | "." | "End" | "u" | "U" if is_live() => {}
             " " if !is_typing && !is_in("button, summary") => {
                 event.prevent_default();
                 ui.command(Action::Clock(if paused { ClockAction::Resume } else { ClockAction::Pause }));

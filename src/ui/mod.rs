@@ -15,6 +15,7 @@ mod header;
 mod icons;
 mod keys;
 mod learn;
+mod live;
 mod measure;
 mod motion;
 mod not_running;

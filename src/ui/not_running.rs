@@ -42,6 +42,18 @@ pub fn NotRunning(props: &NotRunningProps) -> Html {
     let format_reason = |reason: &Rc<str>| Some(format!("Reason: {reason}"));
     let to_sandbox = html! { <Link classes="button primary" to={Route::Sandbox}>{ "Go to your sandbox" }</Link> };
     let (title, advice, details, actions) = match &props.worker_state {
+        WorkerState::Disconnected { is_refused: false } => (
+            "The broker does not respond",
+            "It has stopped, or its process is paused. This page continues as soon as the broker is back.",
+            None,
+            Html::default(),
+        ),
+        WorkerState::Disconnected { is_refused: true } => (
+            "The broker has another token",
+            "Open the URL that the broker has printed at its start.",
+            None,
+            Html::default(),
+        ),
         WorkerState::StartFailed(StartError::Failed { reason }) if props.is_temporary => (
             "This cluster could not start",
             "If you have followed a link, check that it is complete. Your own cluster is unchanged.",

@@ -11,6 +11,7 @@ use yew::prelude::*;
 use yew_router::Routable;
 
 use super::browser::to_js;
+use super::live::is_live;
 use super::site::Route;
 
 #[wasm_bindgen(js_namespace = urls)]
@@ -103,6 +104,12 @@ pub struct LinkProps {
 
 #[component]
 pub fn Link(props: &LinkProps) -> Html {
+    if is_live() && props.to.is_of_course() {
+        // The lessons need the simulator, and the visitor wants to come back to the running broker.
+        return html! {
+            <a class={props.classes.clone()} href={props.to.url()} target="_blank" rel="noreferrer">{ props.children.clone() }</a>
+        };
+    }
     let route = props.to.clone();
     let onclick = move |event: MouseEvent| {
         let opens_elsewhere = event.ctrl_key() || event.meta_key() || event.shift_key() || event.alt_key();

@@ -13,6 +13,7 @@ use yew_router::Routable;
 use super::app::{Page, PageView};
 use super::browser::{self, from_base64, to_base64};
 use super::learn::{Learn, LearnView};
+use super::live::is_live;
 use super::router::{Location, url_of_route, use_location};
 
 #[derive(Clone, Debug, PartialEq, Routable)]
@@ -95,6 +96,14 @@ impl Route {
             | Self::RunSecurity { run } => Self::Run { run },
             route => route,
         }
+    }
+
+    /// Whether the route is a part of the course.
+    pub fn is_of_course(&self) -> bool {
+        matches!(
+            self,
+            Self::Learn | Self::Glossary | Self::Review { .. } | Self::Practice | Self::Write | Self::Lesson { .. }
+        )
     }
 
     /// The topics of the same cluster.
@@ -205,6 +214,7 @@ pub fn Site() -> Html {
 fn page_of(route: Route) -> Html {
     let view = route.view();
     let (key, start) = match route.cluster() {
+        _ if is_live() => ("live".to_owned(), Start::Live),
         Route::Sandbox if browser::is_embedded() => {
             ("sandbox".to_owned(), Start::Shared { brokers: 3, script: format_script(&demo::script()).into() })
         }

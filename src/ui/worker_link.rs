@@ -13,6 +13,7 @@ use web_sys::{ErrorEvent, Event, MessageEvent, Worker};
 
 use super::browser;
 use super::editor;
+use super::live::link::BrokerLink;
 use super::other_tabs::{OtherTabs, TabMessage};
 
 /// The maximum number of automatic restarts after crashes. Only the visitor can start the cluster after that.
@@ -27,6 +28,8 @@ pub struct WorkerLink {
     weak_self: Weak<Self>,
     store: Rc<str>,
     worker: RefCell<Option<RunningWorker>>,
+    /// Takes the place of the worker on the page of a running broker.
+    broker: Option<Rc<BrokerLink>>,
     restarts: Cell<u32>,
     next_id: Cell<u32>,
     on_message: RefCell<Box<dyn Fn(Msg)>>,
@@ -90,6 +93,7 @@ impl WorkerLink {
             weak_self: weak_self.clone(),
             store: store.into(),
             worker: RefCell::new(None),
+            broker: (*start == Start::Live).then(Rc::default),
             restarts: Cell::new(0),
             next_id: Cell::new(1),
             on_message: RefCell::new(Box::new(|_| {})),
@@ -108,7 +112,18 @@ impl WorkerLink {
     /// Starts or resumes the worker, and passes its messages to `on_message`.
     pub fn start(&self, start: Start, on_message: impl Fn(Msg) + 'static) {
         *self.on_message.borrow_mut() = Box::new(on_message);
-        if self.has_open_cluster() { self.send(&ToWorker::Resume) } else { self.spawn(start) }
+        match &self.broker {
+            Some(broker) => wasm_bindgen_futures::spawn_local(broker.clone().run(self.weak_self.clone())),
+            None if self.has_open_cluster() => self.send(&ToWorker::Resume),
+            None => self.spawn(start),
+        }
+    }
+
+    /// Stops or resumes the updates from a running broker.
+    pub fn freeze(&self, is_frozen: bool) {
+        if let Some(broker) = &self.broker {
+            broker.is_frozen.set(is_frozen);
+        }
     }
 
     /// Whether the worker has a cluster for [`Self::start`] to resume.
@@ -191,6 +206,9 @@ impl WorkerLink {
     }
 
     pub fn send(&self, message: &ToWorker) {
+        if let Some(broker) = &self.broker {
+            return broker.send(message);
+        }
         if let Some(running) = &mut *self.worker.borrow_mut() {
             running.send(message);
         }

@@ -15,6 +15,7 @@ use super::figure::figure;
 use super::flow::FlowView;
 use super::learn::LessonColumn;
 use super::learn::challenge::{pane_tabs, system_card};
+use super::live::{self, connect::ConnectCard};
 use super::motion::Motion;
 use super::panel::Panel;
 use super::schemas::schemas;
@@ -28,13 +29,18 @@ use super::welcome::{self, Welcome};
 pub fn workspace(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
     let screen = &app.screen;
     let lesson = &props.lesson;
+    if let Some(status) = screen.live.as_ref().filter(|_| props.view == PageView::Cluster && app.shows_connect_card()) {
+        let can_close = app.shows_address && status.has_had_clients;
+        return html! { <main class="connecting"><ConnectCard live={status.clone()} {can_close} /></main> };
+    }
     let shows_stage = props.view == PageView::Cluster;
     let shows_editor = shows_stage && app.is_editor_open;
     let drawer_class = match app.tab {
         _ if !shows_stage => Some("with-topics"),
         _ if app.is_drawer_closed => Some("without-drawer"),
         Tab::Metrics => Some("with-metrics"),
-        Tab::Terminal => Some("with-terminal"),
+        Tab::Terminal | Tab::Advice => Some("with-terminal"),
+        Tab::Requests if app.filter.evidence.is_some() => Some("with-metrics"),
         _ => None,
     };
     let class = classes!(
@@ -57,7 +63,9 @@ pub fn workspace(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html
                 { toolbar(ui, app) }
             }
             { main_region(ui, props, app, motion) }
-            if app.worker_state == WorkerState::Running {
+            if screen.live.is_some() {
+                { live::bars::time_bar(ui, app) }
+            } else if app.worker_state == WorkerState::Running {
                 <TimeBar clock={screen.clock} history={screen.history.clone()}
                     is_paused_by_lesson={app.progress.is_pausing} />
             } else {

@@ -109,7 +109,7 @@ impl Worker {
                         spawn_local(async move { worker.run(Cluster::start_recorded(&bytes).await) })
                     }
                     Start::Test { file, solution, runs } => test::run(&file, solution, &runs),
-                    Start::WithoutCluster => {}
+                    Start::WithoutCluster | Start::Live => {}
                 }
             }
             (ToWorker::Command { command: Command::Export, .. }, cluster) => {

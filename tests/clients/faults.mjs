@@ -1,5 +1,5 @@
 // Injects errors into a broker through its HTTP port, for the clients called `…-faults`.
-import { freePort, startShore } from '../oracle/brokers.mjs';
+import { startWithHttp } from './http.mjs';
 
 /** Each of these must be hit. */
 const RULES = [
@@ -23,18 +23,11 @@ const RULES = [
 
 /** Returns a broker with the rules, and a function that fails if a client has not met them all. */
 export async function startWithFaults() {
-  const port = await freePort();
-  const broker = await startShore({}, ['--http', port, '--http-auth', 'test:test']);
-  const call = async (path, body) => {
-    const headers = { Authorization: `Basic ${btoa('test:test')}` };
-    const response = await fetch(`http://127.0.0.1:${port}${path}`, { method: body ? 'POST' : 'GET', body, headers });
-    if (!response.ok) throw new Error(`${body}: ${await response.text()}`);
-    return response.json();
-  };
-  for (const rule of RULES) await call('/actions', rule);
-  async function checkHits() {
-    const missed = (await call('/rules')).flatMap(({ active }, index) => (active ? RULES[index] : []));
+  const broker = await startWithHttp();
+  for (const rule of RULES) await broker.call('/actions', rule);
+  async function check() {
+    const missed = (await broker.call('/rules')).flatMap(({ active }, index) => (active ? RULES[index] : []));
     if (missed.length > 0) throw new Error(`these rules have hits left:\n${missed.join('\n')}`);
   }
-  return { ...broker, checkHits };
+  return { ...broker, check };
 }

@@ -5,96 +5,17 @@
 //
 // With --bootstrap the clients use that broker instead, for example Apache Kafka. A client fails if its
 // toolchain is missing. Clients are installed below target/clients.
-import { spawn } from 'node:child_process';
-import { cpSync, readdirSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { freePort, SHORE, startCluster, startShore, TARGET } from '../oracle/brokers.mjs';
-import { atOnce, installOnce, missingPrograms, run } from '../programs.mjs';
+import { atOnce, missingPrograms } from '../programs.mjs';
 import { checkFailover, killBrokers } from './failover.mjs';
 import { startWithFaults } from './faults.mjs';
+import { startWithHttp } from './http.mjs';
+import { GO, install, JAVA, NODE, NODE_ADDON, PYTHON, startClient } from './toolchains.mjs';
 
-const HERE = fileURLToPath(new URL('.', import.meta.url));
 const TIMEOUT_S = 300;
 const SECURITY_OPTIONS =
   '--client-certificate alice --user alice:secret --oauth-without-signature-check --acls --topic secured';
-
-/**
- * @typedef {object} Toolchain
- * @property {string[]} needs  programs on the PATH
- * @property {string[]} files  copied to the client's installation directory; a change installs the client again
- * @property {(installDir: string) => void} install
- * @property {(installDir: string, program: string) => string[]} command  the command that runs a program of the
- * client's folder
- */
-
-/** @type {Toolchain} */
-const NODE = {
-  needs: ['node', 'npm'],
-  files: ['package.json', 'package-lock.json', '.npmrc'],
-  install: (installDir) => run(installDir, 'npm', ['ci', '--no-audit', '--no-fund', '--silent']),
-  command: (_installDir, program) => ['node', program],
-};
-
-/** For a native addon. If it cannot download its binary, it compiles one with the local OpenSSL and Node headers. */
-const NODE_ADDON = {
-  ...NODE,
-  install(installDir) {
-    const env = { CKJS_LINKING: 'dynamic', npm_config_nodedir: dirname(dirname(process.execPath)) };
-    run(installDir, 'npm', ['ci', '--no-audit', '--no-fund'], env);
-  },
-};
-
-/** @type {Toolchain} */
-const PYTHON = {
-  needs: ['python3'],
-  files: ['requirements.txt'],
-  install(installDir) {
-    run(installDir, 'python3', ['-m', 'venv', 'venv']);
-    run(installDir, 'venv/bin/python', [
-      '-m',
-      'pip',
-      'install',
-      '--quiet',
-      '--disable-pip-version-check',
-      '-r',
-      'requirements.txt',
-    ]);
-  },
-  command: (installDir, program) => [join(installDir, 'venv/bin/python'), program],
-};
-
-/** @type {Toolchain} */
-const GO = {
-  needs: ['go'],
-  files: ['go.mod', 'go.sum', 'failover/main.go', 'faults/main.go', 'lifecycle/main.go', 'transactions/main.go'],
-  install: (installDir) => run(installDir, 'go', ['build', '-o', 'bin/', './...']),
-  command: (installDir, program) => [join(installDir, 'bin', dirname(program).split('/').at(-1))],
-};
-
-/** @type {Toolchain} */
-const JAVA = {
-  needs: ['java', 'javac', 'mvn'],
-  files: ['pom.xml', ...readdirSync(join(HERE, 'java')).filter((file) => file.endsWith('.java'))],
-  install(installDir) {
-    run(installDir, 'mvn', ['-q', '-B', '-f', 'pom.xml', 'dependency:copy-dependencies', '-DoutputDirectory=lib']);
-    // Only for programs in their own process (Application.java): the test prints their log if it fails.
-    run(installDir, 'mvn', [
-      '-q',
-      '-B',
-      'dependency:copy',
-      '-Dartifact=org.slf4j:slf4j-simple:1.7.36',
-      '-DoutputDirectory=log',
-    ]);
-    run(installDir, 'javac', ['-cp', 'lib/*', '-d', 'classes', ...JAVA.files.slice(1)]);
-  },
-  command: (installDir, program) => [
-    'java',
-    '-cp',
-    `${join(installDir, 'classes')}:${join(installDir, 'lib')}/*`,
-    program.match(/(\w+)\.java$/)[1],
-  ],
-};
 
 /** The toolchain of each client, its program, and a function that returns the program's arguments. */
 const CLIENTS = {
@@ -105,6 +26,7 @@ const CLIENTS = {
   'confluent-kafka': [PYTHON, 'confluent-kafka/lifecycle.py'],
   'confluent-kafka-transactions': [PYTHON, 'confluent-kafka/transactions.py'],
   'confluent-kafka-faults': [PYTHON, 'confluent-kafka/faults.py'],
+  'confluent-kafka-advice': [PYTHON, 'confluent-kafka/advice.py'],
   'confluent-kafka-security': [PYTHON, 'confluent-kafka/security.py'],
   'confluent-kafka-old': [PYTHON, 'confluent-kafka/old_versions.py'],
   'kafka-node': [NODE, 'kafka-node/lifecycle.mjs'],
@@ -136,41 +58,20 @@ const FAILOVER = {
   'java-failover-transactions': [JAVA, 'java/Failover.java', () => ['transactions']],
 };
 
-const installDirOf = (program) => join(TARGET, 'clients', program.split('/')[0]);
-
-/** Installs what all clients in the folder of `program` need. */
-function install([toolchain, program]) {
-  const installDir = installDirOf(program);
-  const folder = join(HERE, program.split('/')[0]);
-  installOnce(
-    installDir,
-    toolchain.files.map((file) => join(folder, file)),
-    () => {
-      for (const file of toolchain.files) cpSync(join(folder, file), join(installDir, file));
-      toolchain.install(installDir);
-    },
-  );
-}
-
 /** Runs a client and returns the last line of its output. With `failover`, brokers die meanwhile. */
-async function runClient([toolchain, program, args = () => []], bootstrap, failover) {
-  const installDir = installDirOf(program);
-  const broker = bootstrap ? undefined : await startBrokerFor(program, failover);
-  const env = {
-    ...process.env,
+async function runClient(client, bootstrap, failover) {
+  const broker = bootstrap ? undefined : await startBrokerFor(client[1], failover);
+  const child = startClient(client, {
     BOOTSTRAP: bootstrap ?? broker.address,
     REGISTRY: broker?.registry ?? process.env.REGISTRY,
     TLS: broker?.data ? join(broker.data, 'tls') : process.env.TLS,
-    CLIENT_HOME: installDir,
-    KEYS: join(HERE, 'keys.json'),
-  };
-  const [command, ...options] = toolchain.command(installDir, join(HERE, program));
-  const child = spawn(command, [...options, ...args()], { env, stdio: ['ignore', 'pipe', 'pipe'] });
+  });
+  child.stdin.end();
   const kills = failover && broker && killBrokers(broker, child);
   try {
     const output = await outputOf(child);
     if (kills && (await kills) === 0) throw new Error('no broker was killed; the client must print `ready`');
-    await broker?.checkHits?.();
+    await broker?.check?.();
     return failover ? checkFailover(output) : output;
   } catch (error) {
     throw new Error(`${error.message}\n${broker?.log() ?? ''}`);
@@ -184,7 +85,18 @@ function startBrokerFor(program, failover) {
   if (failover) return startCluster();
   if (program.startsWith('registry-')) return startWithRegistry();
   if (/\/security\./i.test(program)) return startShore({}, SECURITY_OPTIONS.split(' '));
+  if (/\/(lifecycle|transactions)/i.test(program)) return startWithAdvice();
   return program.includes('/faults') ? startWithFaults() : startShore({});
+}
+
+/** For clients that behave well. */
+async function startWithAdvice() {
+  const broker = await startWithHttp();
+  async function check() {
+    const advice = await broker.call('/advice');
+    if (advice.length > 0) throw new Error(`the client got advice: ${JSON.stringify(advice, null, 2)}`);
+  }
+  return { ...broker, check };
 }
 
 async function startWithRegistry() {

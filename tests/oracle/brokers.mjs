@@ -322,7 +322,7 @@ function launchKafka(version, { file, port, controller, data }, program = ['kafk
 }
 
 /** Kafka runs only briefly, so the optimizing JIT compiler is not worth its cost. */
-const javaOptions = (version) => [
+export const javaOptions = (version) => [
   '-Xmx1g',
   '-XX:TieredStopAtLevel=1',
   '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn',

@@ -51,13 +51,14 @@ const MAY_USE: &[(&str, &[&[&str]])] = &[
     ("shore-cli", &[CORE]),
     ("shore-lesson", &[CORE, AROUND_WORLD]),
     ("shore-view", &[CORE, AROUND_WORLD, &["shore-lesson"]]),
+    ("shore-live", &[CORE, AROUND_WORLD, &["shore-view"]]),
     ("shore-web", &[CORE, AROUND_WORLD]),
-    ("shore", &[CORE, &["shore-cli"]]),
+    ("shore", &[CORE, &["shore-cli", "shore-live"]]),
     ("shore-fuzz", &[CORE]),
     ("bench-wasm", &[CORE, &["shore-web"]]),
     ("codec-tests", &[&["shore-base", "shore-wire"]]),
     ("xtask", &[]),
-    ("shore-js", &[CORE, AROUND_WORLD, &["shore-cli", "shore-web"]]),
+    ("shore-js", &[CORE, AROUND_WORLD, &["shore-cli", "shore-live", "shore-web"]]),
     ("kafka-shore", &[CORE, AROUND_WORLD, &["shore-lesson", "shore-view", "shore-web", "shore-js"]]),
 ];
 
@@ -85,6 +86,7 @@ const SANS_IO: &[&str] = &[
     "shore-cli",
     "shore-lesson",
     "shore-view",
+    "shore-live",
 ];
 
 /// Crates that do I/O. Only hosts may use them.

@@ -65,10 +65,7 @@ pub fn check_sources() -> Outcome {
     setup::wasm_target()?;
     // `--all-targets` would include the binary of bench-wasm, which is native.
     let packages = "-p kafka-shore -p shore-web -p shore-js -p bench-wasm";
-    clippy(&format!(
-        "--target wasm32-unknown-unknown {packages} --lib --bin app --bin page-core --bin package-core --test store"
-    ))
-    .go()?;
+    clippy(&format!("--target wasm32-unknown-unknown {packages} --lib --bin app --bin page-core --test store")).go()?;
     lint_benchmarks()
 }
 

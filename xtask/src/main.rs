@@ -1,6 +1,7 @@
 //! All commands for developers. CI uses them too.
 
 mod bench;
+mod binary;
 mod bugs;
 mod crates;
 mod docs;
@@ -48,6 +49,18 @@ const COMMANDS: &[Command] = &[
         arguments: "",
         about: "Build the npm package, and pack it into a tarball",
         run: package::run,
+    },
+    Command {
+        name: "binary",
+        arguments: "",
+        about: "Build the program `shore` for release, with the page of --ui",
+        run: binary::run,
+    },
+    Command {
+        name: "wheel",
+        arguments: "",
+        about: "Build the Python package, which has that program",
+        run: binary::wheel,
     },
     Command {
         name: "test",

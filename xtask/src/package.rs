@@ -22,9 +22,10 @@ pub fn build(profile: Profile) -> Outcome {
     setup::wasm_target()?;
     setup::wasm_bindgen()?;
     setup::npm_packages("js")?;
-    if profile == Profile::Dev {
-        // A dev build uses the page's core. Compiling the UI beside it keeps both cores busy.
-        page::compile(profile)?;
+    match profile {
+        // A dev build has no page, but uses its core. Compiling the UI beside it keeps both cores busy.
+        Profile::Dev => page::compile(profile)?,
+        Profile::Release => page::build(profile)?,
     }
     let build = Run::line("node js/scripts/build.mjs").args((profile == Profile::Dev).then_some("--dev"));
     build.step("Building the npm package")?;

@@ -12,7 +12,7 @@ use std::thread;
 
 use crate::parts::{self, Part};
 use crate::runner::{Outcome, Profile, Run};
-use crate::{bugs, docs, fuzz, layers, lint, native, package, page, setup, test_build};
+use crate::{binary, bugs, docs, fuzz, layers, lint, native, package, page, setup, test_build};
 
 /// `cargo xtask test [--long] [--strict] [PART]...`
 pub fn run(arguments: &[String]) -> Outcome {
@@ -207,6 +207,22 @@ pub const LONG_RUN: &[Part] = &[
         run: || native::script("tests/clients/run.mjs")?.go(),
     },
     Part {
+        name: "guides",
+        about: "The Python wheel, and the samples of the guides for Python, Java, Go and other JavaScript clients",
+        needs: &[setup::node, setup::python, setup::java, setup::go, setup::wasm_target, setup::wasm_bindgen],
+        run: || {
+            build_dev_package()?;
+            let wheels = binary::build_wheel(Profile::Dev)?;
+            native::script("tests/guides/run.mjs")?.env("SHORE_WHEELS", wheels).go()
+        },
+    },
+    Part {
+        name: "export",
+        about: "Apache Kafka continues with the records, offsets, users and ACLs of an exported cluster",
+        needs: &[setup::node, setup::java],
+        run: || native::script("tests/oracle/export.mjs")?.go(),
+    },
+    Part {
         name: "suites",
         about: "The test suite of kafka-python, also over SASL_SSL, and sessions with Kafka's shell tools and ours",
         needs: &[setup::node, setup::python, setup::java],
@@ -248,7 +264,15 @@ pub const LONG_RUN: &[Part] = &[
     Part {
         name: "release",
         about: "Release builds of the page and the package: their sizes, their tests, and all packaging tests",
-        needs: &[setup::node, setup::wasm_target, setup::trunk, setup::wasm_bindgen, setup::chromium],
+        needs: &[
+            setup::node,
+            setup::python,
+            setup::java,
+            setup::wasm_target,
+            setup::trunk,
+            setup::wasm_bindgen,
+            setup::chromium,
+        ],
         run: release,
     },
 ];
@@ -265,8 +289,8 @@ fn clients() -> Outcome {
     // These sessions need no Java.
     let sessions = "acls cluster console features groups offsets streams three-brokers three-controllers three-reassign topics tutorials";
     let selection = format!("shore-tools:{}", sessions.replace(' ', " shore-tools:"));
-    let programs =
-        native::script("tests/clients/run.mjs kafkajs confluent-kafka confluent-kafka-faults kafka-node-program")?;
+    let names = "confluent-kafka-advice kafkajs confluent-kafka confluent-kafka-faults kafka-node-program";
+    let programs = native::script(&format!("tests/clients/run.mjs {names}"))?;
     thread::scope(|scope| {
         let suites = [&selection, "kafka-python:group"].map(|tests| scope.spawn(move || suite(tests)));
         programs.go()?;

@@ -1,7 +1,9 @@
 //! Events: what happened inside a node, for observers such as the page and the simulator's checks.
 
+use std::ops::Range;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use shore_base::{ConnId, Uuid};
 use shore_log::{CleanableRange, Cleaned};
 use shore_wire::api::ApiKey;
@@ -19,8 +21,8 @@ use crate::txn::event::TxnEvent;
 pub enum Event {
     /// This node became the quorum leader.
     ControllerElected { epoch: i32 },
-    /// The node began to serve a request.
-    RequestReceived { conn: ConnId, api: ApiKey, version: i16, correlation_id: i32, client_id: String, bytes: usize },
+    /// The node began to serve a request. The frame has no length prefix.
+    RequestReceived { conn: ConnId, api: ApiKey, version: i16, correlation_id: i32, frame: Bytes },
     /// The node passed a response to its host.
     ResponseSent { conn: ConnId, api: ApiKey, version: i16, correlation_id: i32, bytes: usize },
     /// A connection has failed to authenticate, and closes. `user` is the name that its client has claimed.
@@ -53,7 +55,11 @@ pub enum Event {
         bytes: usize,
         /// The connection and the correlation id of the Produce request. `None` for what the broker writes itself.
         request: Option<(ConnId, i32)>,
+        /// The batch as its producer has sent it. Empty for what the broker writes itself.
+        sent: Bytes,
     },
+    /// A response to a consumer's Fetch request has the records at these offsets.
+    Fetched { conn: ConnId, topic: Arc<str>, partition: i32, offsets: Range<i64>, is_read_committed: bool },
     /// A replica moves its log end back from `end` to `to`. `epochs` has each of its old leader epochs with its start
     /// offset. `to` is `i64::MAX` if the replica instead starts again at the leader's log start offset.
     Truncated { topic: Arc<str>, partition: i32, to: i64, end: i64, epochs: Vec<(i32, i64)> },

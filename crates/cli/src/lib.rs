@@ -63,7 +63,11 @@ impl Host {
         };
         let example = format!("{program} topics --bootstrap-server localhost:9092 --list");
         let tools: String = TOOLS.iter().map(|tool| format!("  {:27}{}\n", tool.name, tool.about)).collect();
-        format!("Kafka's tools, for any cluster, as in `{example}`:\n{tools}\n{AFTER_HELP}")
+        let own = match self {
+            Self::Native => "",
+            Self::Npm => "`kafka-shore open FILE` shows a run that explore() has recorded.\n\n",
+        };
+        format!("Kafka's tools, for any cluster, as in `{example}`:\n{tools}\n{own}{AFTER_HELP}")
     }
 
     fn command(self) -> clap::Command {

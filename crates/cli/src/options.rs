@@ -18,6 +18,8 @@ use crate::values::{
 };
 use crate::{AFTER_HELP, Host};
 
+const DEFAULT_UI_PORT: u16 = 9080;
+
 // The doc comments are the help text. They keep their line breaks, because clap needs another dependency to wrap lines.
 /// Start a cluster and serve it until Ctrl-C
 #[derive(Parser)]
@@ -92,8 +94,19 @@ pub struct ServeArgs {
     #[arg(long, value_name = "-", value_parser = ["-"], hide_possible_values = true, verbatim_doc_comment)]
     actions: Option<String>,
 
+    /// Stop when standard input is closed. With a pipe, the cluster then ends with
+    /// the test process that has started it, even if that is killed
+    #[arg(long, conflicts_with = "actions", verbatim_doc_comment)]
+    stop_at_eof: bool,
+
+    /// Serve the page, which shows this cluster and its clients, and gives
+    /// advice; 0 picks a free port [default: 9080, or 0 with --port 0]
+    #[arg(long, value_name = "PORT", value_parser = parse_port, verbatim_doc_comment)]
+    ui: Option<Option<u16>>,
+
     /// Serve a REST proxy with the API of @upstash/kafka on this port, and
-    /// POST /actions and GET /rules for faults; 0 picks a free one
+    /// /actions, /rules, /records, /lag, /advice and /reset for tests; 0 picks a
+    /// free one
     #[arg(long, value_name = "PORT", value_parser = parse_port, verbatim_doc_comment)]
     http: Option<u16>,
 
@@ -113,8 +126,8 @@ pub struct ServeArgs {
     #[arg(long, value_name = "PORT", value_parser = parse_port, verbatim_doc_comment)]
     connect: Option<u16>,
 
-    /// The IP address on which --http, --schema-registry and --connect listen
-    /// [default: 127.0.0.1]
+    /// The IP address on which --ui, --http, --schema-registry and --connect
+    /// listen [default: 127.0.0.1]
     #[arg(long, value_name = "ADDRESS", verbatim_doc_comment)]
     http_listen: Option<IpAddr>,
 
@@ -165,6 +178,9 @@ pub struct ServeOptions {
     pub configs: BTreeMap<String, String>,
     /// Whether to read actions from standard input.
     pub reads_actions: bool,
+    pub stops_at_eof: bool,
+    /// `None` without `--ui`.
+    pub ui_port: Option<u16>,
     /// `None` for no REST proxy.
     pub http_port: Option<u16>,
     /// `None` lets the host choose random ones.
@@ -257,8 +273,8 @@ impl ServeArgs {
             return Err("--durability written and synced need --data".to_owned());
         }
         let has_http_port = self.http.or(self.schema_registry).or(self.connect).is_some();
-        if !has_http_port && (self.http_listen.is_some() || !self.allowed_hosts.is_empty()) {
-            return Err("--http-listen and --allow-host need --http, --schema-registry or --connect".to_owned());
+        if !has_http_port && self.ui.is_none() && (self.http_listen.is_some() || !self.allowed_hosts.is_empty()) {
+            return Err("--http-listen and --allow-host need --ui, --http, --schema-registry or --connect".to_owned());
         }
         if !has_http_port && self.http_auth.is_some() {
             return Err("--http-auth needs --http, --schema-registry or --connect".to_owned());
@@ -284,6 +300,8 @@ impl ServeArgs {
             tls_files: security.tls_files,
             configs,
             reads_actions: self.actions.is_some(),
+            stops_at_eof: self.stop_at_eof,
+            ui_port: self.ui.map(|given| given.unwrap_or(if port == 0 { 0 } else { DEFAULT_UI_PORT })),
             http_port: self.http,
             http_credentials: self.http_auth.as_deref().map(parse_credentials).transpose()?,
             protects_all_http_ports: self.http_auth.is_some() && self.http.is_none(),

@@ -57,6 +57,10 @@ pub enum EventKind {
         node: NodeId,
         /// The node that opened the connection. `None` if a client did.
         from: Option<NodeId>,
+        /// The client's IP address.
+        host: String,
+        /// The user's own code has opened it: from outside the world, or with a client of the npm package.
+        is_of_user: bool,
     },
     /// The node closed a connection, or noticed that it has ended.
     Closed { conn: ConnId, reason: String },

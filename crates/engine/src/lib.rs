@@ -33,4 +33,4 @@ pub use observer::Observer;
 pub use program::ProgramEvent;
 pub use rules::{HOST_CLIENT_ID, RuleState};
 pub use snapshot::{NodeSnapshot, NodeState};
-pub use world::{ApplicationFailure, ClientConnection, Engine, WorldOutput};
+pub use world::{ApplicationFailure, ClientConnection, Engine, HostFiles, WorldOutput};

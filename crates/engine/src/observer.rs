@@ -14,12 +14,17 @@ pub trait Observer: DynClone + Any {
 
     /// Called after each step. Periodic work belongs here, because a replay has its steps at the same times.
     fn finish_step(&mut self, engine: &Engine);
+
+    /// Whether the clients of the world must report the progress of each record.
+    fn tracks_records(&self) -> bool {
+        true
+    }
 }
 
 dyn_clone::clone_trait_object!(Observer);
 
 impl Engine {
-    /// Sets the observer and subscribes to events. From now on, new clients report the progress of each record.
+    /// Sets the observer and subscribes to events.
     pub fn set_observer(&mut self, observer: impl Observer) {
         self.subscribe();
         self.observer = Some(Box::new(observer));
@@ -29,6 +34,16 @@ impl Engine {
     pub fn observer<O: Observer>(&self) -> Option<&O> {
         let observer: &dyn Any = self.observer.as_deref()?;
         observer.downcast_ref()
+    }
+
+    /// Calls the observer if it has this type, for work that the host paces.
+    pub fn with_observer<O: Observer>(&mut self, call: impl FnOnce(&mut O, &Self)) {
+        self.update_observer();
+        let Some(mut observer) = self.observer.take() else { return };
+        if let Some(typed) = (&mut *observer as &mut dyn Any).downcast_mut() {
+            call(typed, self);
+        }
+        self.observer = Some(observer);
     }
 
     pub(crate) fn update_observer(&mut self) {

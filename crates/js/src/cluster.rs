@@ -10,6 +10,7 @@ use shore_app::{HttpRequest, HttpResponse};
 use shore_base::{ConnId, Duration, NodeId, Random, SmallMap, WallTime};
 use shore_broker::{ListenerId, Peer};
 use shore_history::recording::Setup;
+use shore_live::Live;
 use shore_sim::{
     Action, ApplicationFailure, LinkAction, ParseActionError, ScriptLine, SecurityAction, Ticket, World, WorldOutput,
 };
@@ -76,6 +77,8 @@ pub struct Cluster {
 #[derive(Default)]
 pub struct State {
     pub host: Option<Host>,
+    /// `None` in a sealed cluster, and in the editor.
+    pub live: Option<Live>,
     is_ready: bool,
     random: Option<Random>,
     /// The actions that JavaScript waits for.
@@ -152,6 +155,9 @@ impl Cluster {
         }
         let mut world = World::new(nodes[0].seed);
         world.set_wall(WallTime::from_millis(wall as i64));
+        let live = Live::start(&mut world);
+        let files = store.clone();
+        world.set_host_files(Rc::new(move |range| files.read_now(range)));
         world.load_applications(applications.0);
         if is_audited {
             world.audit_access();
@@ -164,7 +170,9 @@ impl Cluster {
         if has_seed {
             host.make_deterministic();
         }
-        self.state.borrow_mut().host = Some(host);
+        let mut state = self.state.borrow_mut();
+        state.host = Some(host);
+        state.live = Some(live);
         Ok(())
     }
 
@@ -264,7 +272,11 @@ impl Cluster {
         body: Vec<u8>,
     ) -> Result<(), String> {
         let headers = headers.chunks_exact(2).map(|pair| (pair[0].clone(), pair[1].clone())).collect();
-        self.with_world(|world| world.request_http(number, HttpRequest { method, path, headers, body: body.into() }))
+        let request = HttpRequest { method, path, headers, body: body.into() };
+        match self.with_live(|live, world| live.serve(world, &request)) {
+            Ok(Some(response)) => self.with_world(|world| world.respond_http(number, response)),
+            _ => self.with_world(|world| world.request_http(number, request)),
+        }
     }
 
     /// The ids of the brokers that serve requests. Empty while the cluster is not running.
@@ -500,6 +512,9 @@ impl State {
     }
 
     fn prepare_sleep(&mut self) -> Option<Duration> {
+        if let Some((live, host)) = self.live.as_mut().zip(self.host.as_mut()) {
+            live.observe(host.world());
+        }
         let has_clients = !self.connections.is_empty();
         self.host.as_mut()?.prepare_sleep(has_clients)
     }

@@ -6,6 +6,7 @@ mod command_line;
 mod connection;
 mod decoder;
 mod explore;
+mod live;
 mod options;
 mod panics;
 mod remote;

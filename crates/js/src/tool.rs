@@ -63,15 +63,18 @@ const MAX_RESPONSE_BYTES: usize = 1 << 30;
 /// name and the value of each header.
 #[wasm_bindgen(js_name = checkHttpSender)]
 pub fn check_http_sender(
+    method: String,
+    path: String,
     headers: Vec<String>,
     user: Option<String>,
     password: Option<String>,
     allowed_hosts: Vec<String>,
+    page_token: Option<String>,
 ) -> Option<String> {
     let headers = headers.chunks_exact(2).map(|pair| (pair[0].clone(), pair[1].clone())).collect();
-    let request = HttpRequest { method: String::new(), path: String::new(), headers, body: Bytes::new() };
+    let request = HttpRequest { method, path, headers, body: Bytes::new() };
     let credentials = user.zip(password).map(|(user, password)| Credentials { user, password });
-    Access { credentials, allowed_hosts }.check(&request).err().map(|response| response.body)
+    Access { credentials, allowed_hosts, page_token }.check(&request).err().map(|response| response.body)
 }
 
 #[wasm_bindgen]

@@ -96,6 +96,13 @@ impl Ledger {
         client.and_then(|client| client.consumption.as_ref()).into_iter().flat_map(|consumption| &consumption.last)
     }
 
+    /// The lag of a group that continues at `position`.
+    pub fn group_lag(&self, group: &str, (topic, partition): (&str, i32), position: i64) -> Option<i64> {
+        let log = self.partition(topic, partition)?;
+        let skips_aborted = self.live().and_then(|live| live.group(group)).is_some_and(|it| it.is_read_committed);
+        Some(if skips_aborted { log.committed_lag(position) } else { log.lag(position) })
+    }
+
     /// The lag of all groups, sorted by group, topic and partition.
     pub fn lags(&self, engine: &Engine) -> Vec<Lag> {
         let mut positions: BTreeMap<(Rc<str>, Rc<str>, i32), i64> = BTreeMap::new();
@@ -109,7 +116,8 @@ impl Ledger {
             positions.extend(group.offsets.iter().map(|offset| (key(&offset.topic, offset.partition), offset.offset)));
         }
         let mut of_consumers = Vec::new();
-        for (_, actor) in engine.actors() {
+        // Brokers know only the committed offsets.
+        for (_, actor) in engine.actors().filter(|_| self.live.is_none()) {
             let state = actor.state();
             let Some(member) = state.membership() else { continue };
             of_consumers.extend(member.partitions.iter().filter_map(|assigned| {
@@ -120,7 +128,7 @@ impl Ledger {
         of_consumers.small_sort_by_key(|(_, position)| *position);
         positions.extend(of_consumers);
         let lag = |((group, topic, partition), position): ((Rc<str>, Rc<str>, i32), i64)| {
-            let lag = self.partition(&topic, partition)?.lag(position);
+            let lag = self.group_lag(&group, (&topic, partition), position)?;
             Some(Lag { group, topic, partition, position, lag })
         };
         let mut lags: Vec<Lag> = positions.into_iter().filter_map(lag).collect();

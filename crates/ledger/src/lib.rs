@@ -12,6 +12,7 @@
 //! - `lineage`: which records were computed from which
 //! - `shares`: the deliveries in share groups
 //! - `metrics`: throughput, latency and lag over time
+//! - `live`: replaces the reports of clients with what the brokers see, for real clients
 //!
 //! A producer reports which records are in a request, and a broker reports which request it has appended. The
 //! correlation id connects the two. After each election, the ledger compares its entries with the new leader's log, by
@@ -20,6 +21,7 @@
 mod groups;
 mod keys;
 mod lineage;
+pub mod live;
 mod metrics;
 mod offset_set;
 mod order;
@@ -38,6 +40,7 @@ use shore_sim::ActorEvent;
 
 use self::groups::{Consumption, GroupLedger};
 use self::keys::Keys;
+use self::live::LiveLedger;
 use self::producing::{Connection, Sends};
 use shore_sim::ActorId;
 use shore_sim::{Action, ClientAction};
@@ -73,6 +76,8 @@ pub struct Ledger {
     /// The batches that each client or group has finished within the [`RATE_WINDOW`].
     recent: BTreeMap<RateOwner, VecDeque<RecentBatches>>,
     metrics: Metrics,
+    /// Set after [`WithLedger::keep_live_ledger`].
+    live: Option<Box<LiveLedger>>,
 }
 
 #[derive(Clone, Default)]
@@ -111,6 +116,9 @@ pub trait WithLedger {
     /// Starts the ledger, and subscribes to events. Call this before the first node boots.
     fn keep_ledger(&mut self);
 
+    /// Like [`Self::keep_ledger`], for a ledger that knows only [what the brokers see](live).
+    fn keep_live_ledger(&mut self);
+
     /// `None` before [`Self::keep_ledger`].
     fn ledger(&self) -> Option<&Ledger>;
 }
@@ -122,6 +130,10 @@ impl WithLedger for Engine {
         }
     }
 
+    fn keep_live_ledger(&mut self) {
+        self.set_observer(Ledger { live: Some(Box::default()), metrics: Metrics::of_last_hour(), ..Ledger::default() });
+    }
+
     fn ledger(&self) -> Option<&Ledger> {
         self.observer()
     }
@@ -129,9 +141,16 @@ impl WithLedger for Engine {
 
 impl Observer for Ledger {
     fn observe(&mut self, engine: &Engine, events: &[Event]) {
+        if self.live.is_some() {
+            return self.observe_live(engine, events);
+        }
         for event in events {
             self.record_event(engine, event);
         }
+    }
+
+    fn tracks_records(&self) -> bool {
+        self.live.is_none()
     }
 
     /// Samples the lag and the ISRs once a second.
@@ -139,6 +158,9 @@ impl Observer for Ledger {
         let now = engine.now();
         if !self.metrics.is_sample_due(now) {
             return;
+        }
+        if self.live.is_some() {
+            return self.sample_live(engine);
         }
         let lags = self.lags(engine);
         let under_replicated = self.under_replicated(engine);
@@ -152,6 +174,11 @@ impl Ledger {
     /// What has happened to each record.
     pub fn records(&self) -> &Records {
         &self.records
+    }
+
+    /// What the brokers have seen of their clients. `None` unless this is a live ledger.
+    pub fn live(&self) -> Option<&LiveLedger> {
+        self.live.as_deref()
     }
 
     /// Throughput, latency and lag over time.
@@ -187,6 +214,9 @@ impl Ledger {
 
     /// The records per second that a producer has delivered, or that a consumer has handled.
     pub fn rate(&self, name: &str, now: Instant) -> f64 {
+        if let Some(live) = &self.live {
+            return live.client(name).map_or(0.0, |client| client.rate(now, |activity| activity.records));
+        }
         self.rate_of(&RateOwner::Client(name.into()), now)
     }
 
@@ -273,7 +303,7 @@ impl Ledger {
     fn record_node_event(&mut self, engine: &Engine, now: Instant, node: NodeId, event: &NodeEvent) {
         match event {
             NodeEvent::BecameLeader { topic, partition, leader_epoch, .. } => {
-                self.record_leader(engine, now, node, (topic, *partition), *leader_epoch);
+                self.record_leader(engine, now, node, (topic, *partition), *leader_epoch, false);
             }
             NodeEvent::Appended { topic, partition, base_offset, request: Some(request), bytes, .. } => {
                 let ids = self.take_transmitted(*request, (topic, *partition));

@@ -18,6 +18,8 @@ pub struct Metrics {
     doublings: u32,
     /// The first second without a sample.
     next_sample: u64,
+    /// If set, older buckets are dropped, and none are merged.
+    kept_seconds: Option<u64>,
 }
 
 type Bucket = Vec<(Rc<str>, Traffic)>;
@@ -51,6 +53,16 @@ pub struct Histogram {
 const SIGNIFICANT_BITS: u32 = 6;
 
 impl Metrics {
+    /// For a cluster that runs for days, whose last minutes matter most.
+    pub(crate) fn of_last_hour() -> Self {
+        Self { kept_seconds: Some(3_600), ..Self::default() }
+    }
+
+    /// The first second that still has its metrics.
+    pub fn first_second(&self, now: Instant) -> u64 {
+        self.kept_seconds.map_or(0, |kept| now.since(Instant::ZERO).as_secs().saturating_sub(kept))
+    }
+
     /// The length of one bucket.
     pub fn resolution_seconds(&self) -> u64 {
         1 << self.doublings
@@ -81,11 +93,12 @@ impl Metrics {
 
     pub(crate) fn traffic_at(&mut self, at: Instant, topic: &str) -> &mut Traffic {
         let second = at.since(Instant::ZERO).as_secs();
-        while (second >> self.doublings) as i64 >= MAX_BUCKETS {
+        while self.kept_seconds.is_none() && (second >> self.doublings) as i64 >= MAX_BUCKETS {
             self.halve_resolution();
         }
         let key = (second >> self.doublings) as i64;
         if self.buckets.get(key).is_none() {
+            self.buckets.remove_range(0..self.first_second(at) as i64);
             self.buckets.insert(key, Bucket::new());
         }
         entry(self.buckets.get_mut(key).expect("the bucket was added"), topic)
@@ -95,10 +108,14 @@ impl Metrics {
         now.since(Instant::ZERO).as_secs() >= self.next_sample
     }
 
+    pub(crate) fn skip_sample(&mut self, now: Instant) {
+        self.next_sample = now.since(Instant::ZERO).as_secs() + 1;
+    }
+
     /// Adds the gauges to all seconds since the last sample: nothing has happened in between.
     pub(crate) fn add_sample(&mut self, now: Instant, lags: &[Lag], under_replicated: &[(Rc<str>, u32)]) {
         let last = now.since(Instant::ZERO).as_secs();
-        let first = std::mem::replace(&mut self.next_sample, last + 1);
+        let first = std::mem::replace(&mut self.next_sample, last + 1).max(self.first_second(now));
         // An ISR that is incomplete now has shrunk in the second of the previous sample, or earlier.
         for (topic, count) in under_replicated.iter().filter(|(_, count)| *count > 0 && first > 0) {
             let traffic = self.traffic_at(Instant::ZERO + Duration::from_secs(first - 1), topic);

@@ -48,6 +48,14 @@ impl OffsetSet {
         ranges.insert(before.map_or(offsets.start, |(&start, _)| start), end);
     }
 
+    /// Forgets the lowest offsets if the set has more than this many ranges.
+    pub(crate) fn limit_ranges(&mut self, max_ranges: usize) {
+        while self.ranges.len() > max_ranges {
+            let (start, end) = Rc::make_mut(&mut self.ranges).pop_first().expect("the set is not empty");
+            self.count -= end - start;
+        }
+    }
+
     pub(crate) fn remove(&mut self, offsets: Range<i64>) {
         for removed in self.within(offsets).collect::<Vec<_>>() {
             self.count -= removed.end - removed.start;

@@ -20,7 +20,7 @@ use shore_sim::Engine;
 /// Which record is at which offset in the log of a partition's leader.
 #[derive(Clone)]
 pub struct PartitionLedger {
-    topic_id: Uuid,
+    pub(crate) topic_id: Uuid,
     /// The broker that has led the newest leader epoch. It may be down by now.
     leader: NodeId,
     leader_epoch: i32,
@@ -37,6 +37,10 @@ pub struct PartitionLedger {
     pub high_watermark: i64,
     /// The offsets without a record: transaction markers, and what compaction has removed.
     pub gaps: OffsetSet,
+    /// The records of aborted transactions. Only a live ledger knows them.
+    pub(crate) aborted: OffsetSet,
+    /// The offsets that a live ledger has yet to read, to find `gaps` and `aborted`. `None` in other ledgers.
+    pub(crate) uncounted: Option<Range<i64>>,
     /// The records in the leader's log, by offset.
     appends: SharedMap<Append>,
     /// The appends that the leader lacks, with their offsets. A later leader may have them.
@@ -45,7 +49,7 @@ pub struct PartitionLedger {
     /// those of earlier leaders can be on other replicas.
     rolled_back: Rc<Vec<(i64, Append)>>,
     /// The offsets of the open transaction of each producer id.
-    transactions: BTreeMap<i64, OffsetSet>,
+    pub(crate) transactions: BTreeMap<i64, OffsetSet>,
 }
 
 #[derive(Clone, Copy)]
@@ -86,9 +90,17 @@ impl PartitionLedger {
         self.appends.get(offset).map(|append| append.record)
     }
 
-    /// The offsets from a consumer's position to the high watermark.
+    /// The offsets from a consumer's position to the high watermark, as Kafka's tools count them. In a live ledger,
+    /// only those with a record.
     pub fn lag(&self, position: i64) -> i64 {
-        (self.high_watermark - position.max(self.start_offset)).max(0)
+        let offsets = position.max(self.start_offset)..self.high_watermark;
+        let gaps = if self.uncounted.is_some() { self.gaps.count_within(offsets.clone()) } else { 0 };
+        (offsets.end - offsets.start - gaps).max(0)
+    }
+
+    /// Like [`Self::lag`], without the aborted records, which a consumer with `read_committed` skips.
+    pub fn committed_lag(&self, position: i64) -> i64 {
+        (self.lag(position) - self.aborted.count_within(position..self.high_watermark)).max(0)
     }
 
     /// The records that a former leader has appended and the current one lacks, with their offsets.
@@ -103,7 +115,7 @@ impl PartitionLedger {
 }
 
 impl Ledger {
-    fn partition_mut(&mut self, (topic, partition): PartitionName) -> Option<&mut PartitionLedger> {
+    pub(crate) fn partition_mut(&mut self, (topic, partition): PartitionName) -> Option<&mut PartitionLedger> {
         self.topics.get_mut(topic)?.partitions.get_mut(&partition)
     }
 
@@ -118,6 +130,7 @@ impl Ledger {
         node: NodeId,
         name: PartitionName,
         epoch: i32,
+        is_live: bool,
     ) {
         let Some((topic_id, log)) = replica(engine, node, name).filter(|_| !is_internal_topic(name.0)) else { return };
         if self.deleted_topics.contains(&topic_id) {
@@ -130,6 +143,9 @@ impl Ledger {
         let partitions = &mut self.topics.entry(name.0.into()).or_default().partitions;
         let is_new = !partitions.contains_key(&name.1);
         let partition = partitions.entry(name.1).or_insert_with(|| PartitionLedger::new(topic_id, node));
+        if is_live {
+            partition.uncounted.get_or_insert(0..0);
+        }
         partition.led_epochs.insert(node, epoch);
         if epoch < partition.leader_epoch {
             return;
@@ -393,6 +409,7 @@ impl Ledger {
         partition.start_offset = start;
         partition.deleted_to = partition.deleted_to.max(start);
         partition.gaps.remove(0..start);
+        partition.aborted.remove(0..start);
         let deleted = partition.appends.remove_range(0..start);
         self.forget_handled(name, 0..start);
         self.record_removal(now, deleted, &RecordEvent::Deleted);
@@ -402,6 +419,13 @@ impl Ledger {
     pub(crate) fn find_gaps(&mut self, engine: &Engine, now: Instant, name: PartitionName) {
         let Some(partition) = self.partition_mut(name) else { return };
         let Some((leader, log)) = partition.leader_log(engine, name.1) else { return };
+        if let Some(uncounted) = &mut partition.uncounted {
+            // The log can have gigabytes, so `count_records` reads it in steps.
+            *uncounted = log.start_offset()..log.end_offset();
+            partition.gaps.remove(log.end_offset()..i64::MAX);
+            partition.aborted.remove(log.end_offset()..i64::MAX);
+            return;
+        }
         // Another replica may have the records that a damaged log lacks.
         if log.damaged_from().is_some() {
             return;
@@ -413,13 +437,7 @@ impl Ledger {
             next = next.max(offsets.end);
         };
         let is_complete = engine.read_batches(leader, log, log.start_offset()..log.end_offset(), |batch| {
-            if !batch.is_control() && batch.count() > batch.last_offset_delta() {
-                add_records(batch.base_offset()..batch.next_offset());
-            } else if let Some(records) = batch.records(MAX_DECOMPRESSED).ok().filter(|_| !batch.is_control()) {
-                for record in records.iter().flatten() {
-                    add_records(record.offset..record.offset + 1);
-                }
-            }
+            visit_record_offsets(batch, &mut add_records);
             ControlFlow::Continue(())
         });
         if is_complete {
@@ -538,6 +556,8 @@ impl PartitionLedger {
             deleted_to: 0,
             high_watermark: 0,
             gaps: OffsetSet::default(),
+            aborted: OffsetSet::default(),
+            uncounted: None,
             appends: SharedMap::default(),
             orphans: Rc::default(),
             rolled_back: Rc::default(),
@@ -563,6 +583,20 @@ impl RecordEntry {
     fn remove_copy(&mut self) {
         self.copies = self.copies.saturating_sub(1);
         self.remaining_copies = self.remaining_copies.saturating_sub(1);
+    }
+}
+
+/// Visits the offsets of a batch that have records, in order.
+pub(crate) fn visit_record_offsets(batch: &BatchView<'_>, visit: &mut dyn FnMut(Range<i64>)) {
+    if batch.is_control() {
+        return;
+    }
+    if batch.count() > batch.last_offset_delta() {
+        visit(batch.base_offset()..batch.next_offset());
+    } else if let Ok(records) = batch.records(MAX_DECOMPRESSED) {
+        for record in records.iter().flatten() {
+            visit(record.offset..record.offset + 1);
+        }
     }
 }
 

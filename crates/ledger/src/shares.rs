@@ -39,16 +39,7 @@ impl Ledger {
 
     pub(crate) fn record_share_event(&mut self, now: Instant, event: &ShareEvent) {
         let ShareEvent { span, change, .. } = event;
-        if matches!(change, Change::Stored | Change::Skipped) {
-            return;
-        }
-        let step = ShareStep {
-            group: (*event.group).into(),
-            consumer: span.holder.as_ref().map_or("", |holder| &holder.client_id).into(),
-            change: *change,
-            state: span.state,
-            delivery_count: span.delivery_count,
-        };
+        let Some(step) = ShareStep::of(event) else { return };
         let counts = &mut self.groups.entry(step.group.clone()).or_default().counts;
         if *change == Change::Expired {
             counts.expired += span.count() as u64;
@@ -59,6 +50,19 @@ impl Ledger {
         let Some(log) = self.partition(&event.topic, event.partition) else { return };
         let ids: Vec<_> = span.offsets.clone().filter_map(|offset| log.record_at(offset)).collect();
         self.records.add_event(&ids, now, &RecordEvent::Shared(Rc::new(step)));
+    }
+}
+
+impl ShareStep {
+    /// `None` for a change that is no part of a delivery.
+    pub(crate) fn of(ShareEvent { group, span, change, .. }: &ShareEvent) -> Option<Self> {
+        (!matches!(change, Change::Stored | Change::Skipped)).then(|| Self {
+            group: (**group).into(),
+            consumer: span.holder.as_ref().map_or("", |holder| &holder.client_id).into(),
+            change: *change,
+            state: span.state,
+            delivery_count: span.delivery_count,
+        })
     }
 }
 

@@ -204,7 +204,7 @@ pub fn replace_file(file: &Path, bytes: &[u8], durability: Durability) -> io::Re
     fs::rename(&temporary, file)
 }
 
-fn directory_error(path: &Path, error: &io::Error) -> Failure {
+pub fn directory_error(path: &Path, error: &io::Error) -> Failure {
     Failure::Directory(format!("cannot use {}: {error}", path.display()))
 }
 

@@ -1,4 +1,4 @@
-//! The TCP ports of the REST proxy, the schema registry and Kafka Connect. Each connection has a thread, which passes
+//! The TCP ports of the page, the REST proxy, the schema registry and Kafka Connect. Each connection has a thread, which passes
 //! its requests to the host.
 
 use std::collections::{HashMap, VecDeque};
@@ -13,6 +13,8 @@ use shore_sim::World;
 use shore_tools::rest::http::{Access, parse_request};
 use shore_tools::rest::{HttpRequest, HttpResponse};
 
+use crate::page::Page;
+
 const MAX_CONNECTIONS: usize = 256;
 /// Without this limit, the connections of a port could buffer a gigabyte.
 const MAX_LARGE_REQUESTS: usize = 32;
@@ -25,8 +27,6 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The host's end of the connections.
 pub struct Http {
-    /// The addresses of the ports, for the ready line.
-    pub addresses: String,
     sender: Sender<(HttpRequest, Caller)>,
     requests: Receiver<(HttpRequest, Caller)>,
     pending: HashMap<u32, Caller>,
@@ -42,6 +42,8 @@ pub struct Service {
     /// The command-line option for the port, without its dashes.
     pub option: &'static str,
     pub access: Access,
+    /// The files that the port serves itself.
+    pub page: Option<Page>,
 }
 
 struct Caller {
@@ -65,10 +67,11 @@ struct Server {
 impl Http {
     pub fn new() -> Self {
         let (sender, requests) = channel();
-        Self { addresses: String::new(), sender, requests, pending: HashMap::new(), unsent: Vec::new(), last_number: 0 }
+        Self { sender, requests, pending: HashMap::new(), unsent: Vec::new(), last_number: 0 }
     }
 
-    pub fn listen(&mut self, address: SocketAddr, service: Service, waker: Arc<Waker>) -> Result<(), String> {
+    /// Returns the URL of the port.
+    pub fn listen(&mut self, address: SocketAddr, service: Service, waker: Arc<Waker>) -> Result<String, String> {
         let option = service.option;
         let port = address.port();
         let failed = |error: io::Error| match error.kind() {
@@ -80,7 +83,6 @@ impl Http {
         if address.ip().is_unspecified() {
             address.set_ip(Ipv4Addr::LOCALHOST.into());
         }
-        self.addresses += &format!(" {option}=http://{address}");
         let server = Arc::new(Server {
             service,
             requests: self.sender.clone(),
@@ -93,15 +95,12 @@ impl Http {
                 accept(socket, &server);
             }
         });
-        Ok(())
+        Ok(format!("http://{address}"))
     }
 
-    /// Passes the next request to the world, and cancels the requests of disconnected clients. Call this before the
-    /// world gets other input, so that no record goes to such a client.
-    pub fn pass_requests(&mut self, world: &mut World) {
-        if let Some((number, request)) = self.admit_next() {
-            world.request_http(number, request);
-        }
+    /// Cancels the requests of disconnected clients. Call this before the world gets other input, so that no record goes
+    /// to such a client.
+    pub fn cancel_abandoned_requests(&self, world: &mut World) {
         for (number, caller) in &self.pending {
             if caller
                 .socket
@@ -114,7 +113,7 @@ impl Http {
     }
 
     /// Takes one request at a time, so that the brokers run between expensive ones, and each response is counted.
-    fn admit_next(&mut self) -> Option<(u32, HttpRequest)> {
+    pub fn admit_next(&mut self) -> Option<(u32, HttpRequest)> {
         let (request, caller) = self.requests.try_recv().ok()?;
         // More requests may be waiting.
         let _ = caller.waker.wake();
@@ -137,9 +136,9 @@ impl Http {
         let _ = self.pending.remove(&number).map(|caller| caller.responder.send(response));
     }
 
-    /// Fails the pending requests with status 503, because their world is gone.
-    pub fn abandon(&mut self) {
-        self.pending.clear();
+    /// Fails the pending requests with status 503, because their world is gone. The request `kept` still waits.
+    pub fn abandon(&mut self, kept: Option<u32>) {
+        self.pending.retain(|number, _| Some(*number) == kept);
     }
 }
 
@@ -202,13 +201,10 @@ fn serve(socket: Arc<TcpStream>, server: &Server) -> io::Result<()> {
             Ok(None) => buffer.extend_from_slice(read(&socket, &mut chunk, deadline)?),
             Ok(Some((mut request, size))) => {
                 request.address_to(server.service.name);
-                server.remove_anonymous(&socket);
                 buffer.drain(..size);
                 buffer.shrink_to(LARGE_REQUEST_BYTES);
                 let closes = request.header("Connection").is_some_and(|value| value.eq_ignore_ascii_case("close"));
-                let response = exchange(&socket, request, server)?;
-                permit = None;
-                write(&socket, &response)?;
+                respond(&socket, request, server, permit.take())?;
                 if closes {
                     return Ok(());
                 }
@@ -217,6 +213,21 @@ fn serve(socket: Arc<TcpStream>, server: &Server) -> io::Result<()> {
             Err(response) => return refuse(&socket, &response),
         }
     }
+}
+
+/// `permit` is that of a large request.
+fn respond(socket: &Arc<TcpStream>, request: HttpRequest, server: &Server, permit: Option<Arc<()>>) -> io::Result<()> {
+    if let Some(page) = server.service.page.as_ref().filter(|_| !request.path.starts_with("/api/")) {
+        // A file needs no token, so the connection stays anonymous.
+        return match page.respond(&request.path) {
+            Some((head, body)) => (&**socket).write_all(head.as_bytes()).and_then(|()| (&**socket).write_all(&body)),
+            None => write(socket, &HttpResponse::error(404, "The page has no such file.")),
+        };
+    }
+    server.remove_anonymous(socket);
+    let response = exchange(socket, request, server)?;
+    drop(permit);
+    write(socket, &response)
 }
 
 /// Sends an error, and ends the connection.
@@ -285,10 +296,10 @@ mod tests {
         let poll = mio::Poll::new().unwrap();
         let waker = Arc::new(Waker::new(poll.registry(), mio::Token(0)).unwrap());
         let mut http = Http::new();
-        let service = Service { name: "test", option: "test", access: Access::default() };
-        http.listen((Ipv4Addr::LOCALHOST, 0).into(), service, waker).unwrap();
+        let service = Service { name: "test", option: "test", access: Access::default(), page: None };
+        let url = http.listen((Ipv4Addr::LOCALHOST, 0).into(), service, waker).unwrap();
         let send = |length: usize| {
-            let mut socket = TcpStream::connect(http.addresses.split_once("//").unwrap().1).unwrap();
+            let mut socket = TcpStream::connect(url.split_once("//").unwrap().1).unwrap();
             socket.set_read_timeout(Some(TIMEOUT)).unwrap();
             write!(socket, "POST / HTTP/1.1\r\nContent-Length: {length}\r\n\r\n{}", " ".repeat(length)).unwrap();
             socket

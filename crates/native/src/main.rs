@@ -14,6 +14,7 @@ mod buffers;
 mod clock;
 mod connection;
 mod directory;
+mod export;
 mod file_store;
 mod host;
 mod http;
@@ -21,6 +22,7 @@ mod inbound;
 mod join;
 mod listener;
 mod outbound;
+mod page;
 mod peer;
 mod ports;
 mod private_directory;
@@ -47,6 +49,7 @@ struct Cli {
 #[derive(Subcommand)]
 enum Command {
     Serve(Box<ServeArgs>),
+    Export(export::ExportArgs),
     /// Print a completion script for a shell
     #[command(after_help = "Example for bash: source <(shore completions bash)")]
     Completions {
@@ -77,15 +80,16 @@ fn main() -> ExitCode {
         }
         Some(Command::Serve(args)) => {
             let options = Host::Native.validate(*args).unwrap_or_else(|error| error.exit());
-            match serve::run(&options) {
-                Ok(()) => ExitCode::SUCCESS,
-                Err(failure) => {
-                    log_line(format_args!("{failure}"));
-                    ExitCode::from(failure.exit_code())
-                }
-            }
+            report(serve::run(&options))
         }
+        Some(Command::Export(args)) => report(export::run(&args)),
     }
+}
+
+fn report(result: Result<(), serve::Failure>) -> ExitCode {
+    let Err(failure) = result else { return ExitCode::SUCCESS };
+    log_line(format_args!("{failure}"));
+    ExitCode::from(failure.exit_code())
 }
 
 fn print(text: &[u8]) -> ExitCode {

@@ -1,7 +1,7 @@
 //! The host's part of security: TLS and the limits before a login, the settings for clients, and warnings.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use shore_broker::{ClientCertificates, Listener, ListenerId, NodeAddress, NodeConfig, Role};
 use shore_cli::{ClientFiles, ClientSettings, ServeOptions};
@@ -23,6 +23,8 @@ pub struct Security {
     pub max_login_frame_bytes: BTreeMap<ListenerId, usize>,
     /// The files for the clients of the first listener, as a part of the ready line.
     pub ready_line_suffix: String,
+    /// What the clients of the first listener need: their mechanism, and the file of the CA.
+    pub client_settings: (Option<Mechanism>, Option<PathBuf>),
     /// For connections to the brokers of other processes.
     inter_broker_client: Option<tls::Client>,
     /// The controllers of `--join`, which have no TLS.
@@ -66,9 +68,11 @@ impl Security {
             if listener.role == Role::Broker && listener.protocol != SecurityProtocol::Plaintext {
                 let of_brokers = ports.iter().filter(|port| port.id == id);
                 let brokers = of_brokers.map(|port| format_address(&port.listener)).collect();
+                let ca = files.ca.clone();
                 let words = publish_settings(options, listener, brokers, files, &temporary)?;
                 if id == ListenerId::FIRST {
                     security.ready_line_suffix = words;
+                    security.client_settings = (ClientSettings::choose_mechanism(&mechanisms(options, listener)), ca);
                 }
             }
         }

@@ -15,6 +15,7 @@ use shore_broker::{
 };
 use shore_cli::ServeOptions;
 use shore_client::calls::NewTopic;
+use shore_live::{Address, Live, PAGE_SERVICE};
 use shore_sim::layout::{FIRST_BROKER, choose_controllers, fixed_node_configs};
 use shore_sim::{CONNECT_SERVICE, Disk, World};
 use shore_tools::rest::Credentials;
@@ -26,8 +27,9 @@ use crate::application_files::ApplicationFiles;
 use crate::buffers::Buffers;
 use crate::directory::{Directory, Owner};
 use crate::host::{Host, Limits, Listeners, Resources};
-use crate::http::{Http, Service};
+use crate::http::Service;
 use crate::join::ExternalCluster;
+use crate::page::{self, Page};
 use crate::ports::{self, Port};
 use crate::private_directory::create_private;
 use crate::security::{self, Security};
@@ -83,6 +85,7 @@ pub fn run(options: &ServeOptions) -> Result<(), Failure> {
         // Readable log files would bypass the logins and ACLs. If this fails, `Directory::open` reports why.
         let _ = create_private(data);
     }
+    let page = options.ui_port.map(|_| Page::find()).transpose().map_err(Failure::Usage)?;
     let directory = options.data.as_deref().map(Directory::open).transpose()?;
     let directory = directory.as_ref();
     let brokers = brokers(options, directory)?;
@@ -92,11 +95,12 @@ pub fn run(options: &ServeOptions) -> Result<(), Failure> {
     let _ = rlimit::increase_nofile_limit(limits.max_connections as u64 + 1_000);
 
     let (cluster, listeners) = Cluster::open(options, directory, &brokers)?;
-    let credentials = options.http_credentials.clone().unwrap_or_else(|| Credentials {
-        user: "shore".to_owned(),
-        password: random_secret().0[..16].iter().map(|byte| format!("{byte:02x}")).collect(),
-    });
-    let mut resources = open_resources(options, &cluster, listeners, limits, &credentials)?;
+    let credentials = options
+        .http_credentials
+        .clone()
+        .unwrap_or_else(|| Credentials { user: "shore".to_owned(), password: random_token() });
+    let mut resources = open_resources(options, &cluster, listeners, limits)?;
+    let http_words = open_http_ports(options, &mut resources, &credentials, page)?;
     let nodes = cluster.node_configs(options, configs)?;
     for node in &nodes {
         Node::new(node.clone(), Instant::ZERO, clock::wall()).map_err(|error| Failure::Usage(error.into()))?;
@@ -111,7 +115,8 @@ pub fn run(options: &ServeOptions) -> Result<(), Failure> {
     resources.security = Security::new(options, &cluster.ports, broker, own_directory).map_err(Failure::Usage)?;
     security::log_access(options, &cluster.ports);
 
-    let ready_line = ready_line(options, &cluster, &resources, &credentials);
+    resources.page_address = options.ui_port.map(|_| page_address(&cluster, &resources.security));
+    let ready_line = ready_line(options, &cluster, &resources.security) + &http_words + "\n";
     let ready = move || {
         let _ = std::io::stdout().write_all(ready_line.as_bytes());
     };
@@ -227,32 +232,21 @@ fn static_configs(options: &ServeOptions, broker_count: usize) -> Result<BTreeMa
     Ok(configs)
 }
 
-/// Sets up everything that the event loop waits for: sockets, signals, standard input, HTTP and the store.
+/// Sets up everything that the event loop waits for: sockets, signals, standard input and the store.
 fn open_resources(
     options: &ServeOptions,
     cluster: &Cluster,
     listeners: Listeners,
     limits: Limits,
-    credentials: &Credentials,
 ) -> Result<Resources, Failure> {
     let crash = |error: std::io::Error| Failure::Crash(error.to_string());
     let poll = Poll::new().map_err(crash)?;
     let waker = Resources::waker(&poll).map_err(crash)?;
     let stop = stop_on_signal(waker.clone()).map_err(Failure::Crash)?;
-    let actions = options.reads_actions.then(|| Actions::from_stdin(waker.clone())).transpose().map_err(crash)?;
-    let mut http = Http::new();
-    let shared_credentials = options.protects_all_http_ports.then(|| credentials.clone());
-    let services = [
-        (options.registry_port, shore_registry::NAME, "schema-registry", shared_credentials.clone()),
-        (options.connect_port, CONNECT_SERVICE, "connect", shared_credentials),
-        (options.http_port, "rest", "http", Some(credentials.clone())),
-    ];
-    for (port, name, option, credentials) in services {
-        let Some(port) = port else { continue };
-        let access = Access { credentials, allowed_hosts: options.allowed_hosts.clone() };
-        let address = (options.http_listen, port).into();
-        http.listen(address, Service { name, option, access }, waker.clone()).map_err(Failure::Listen)?;
+    if options.stops_at_eof {
+        stop_at_end_of_input(stop.clone(), waker.clone());
     }
+    let actions = options.reads_actions.then(|| Actions::from_stdin(waker.clone())).transpose().map_err(crash)?;
     let buffers = Buffers::default();
     let store = match &cluster.owner {
         Some(owner) => {
@@ -261,9 +255,10 @@ fn open_resources(
         }
         None => Store::memory(),
     };
-    let mut resources = Resources::new(poll, listeners, store, buffers, stop, limits).map_err(crash)?;
+    let mut resources = Resources::new(poll, waker, listeners, store, buffers, stop, limits).map_err(crash)?;
     resources.actions = actions;
-    resources.http = http;
+    resources.store_root = cluster.owner.as_ref().map(|owner| owner.root.clone());
+    resources.gives_advice = options.ui_port.or(options.http_port).is_some();
     resources.users.clone_from(&options.users);
     resources.needs_connect_worker = options.connect_port.is_some();
     if let Some(directory) = &options.data {
@@ -273,7 +268,60 @@ fn open_resources(
     Ok(resources)
 }
 
-fn ready_line(options: &ServeOptions, cluster: &Cluster, resources: &Resources, credentials: &Credentials) -> String {
+/// Returns their part of the ready line.
+fn open_http_ports(
+    options: &ServeOptions,
+    resources: &mut Resources,
+    credentials: &Credentials,
+    page: Option<Page>,
+) -> Result<String, Failure> {
+    let access = Access { allowed_hosts: options.allowed_hosts.clone(), ..Access::default() };
+    let mut listen = |port: u16, service: Service| {
+        resources
+            .http
+            .listen((options.http_listen, port).into(), service, resources.waker.clone())
+            .map_err(Failure::Listen)
+    };
+    let shared_credentials = options.protects_all_http_ports.then(|| credentials.clone());
+    let services = [
+        (options.registry_port, shore_registry::NAME, "schema-registry", shared_credentials.clone()),
+        (options.connect_port, CONNECT_SERVICE, "connect", shared_credentials),
+        (options.http_port, "rest", "http", Some(credentials.clone())),
+    ];
+    let mut words = String::new();
+    let mut needs_credentials = false;
+    for (port, name, option, credentials) in services {
+        let Some(port) = port else { continue };
+        needs_credentials |= credentials.is_some();
+        let url = listen(port, Service { name, option, access: Access { credentials, ..access.clone() }, page: None })?;
+        words += &format!(" {option}={url}");
+    }
+    if needs_credentials && options.http_credentials.is_none() {
+        words += &format!(" http-auth={}:{}", credentials.user, credentials.password);
+    }
+    if let Some(port) = options.ui_port {
+        let token = page::token(port);
+        let access = Access { page_token: Some(token.clone()), ..access };
+        let url = listen(port, Service { name: PAGE_SERVICE, option: "ui", access, page })?;
+        log_line(format_args!("open the page at {url}/?token={token}"));
+        words += &format!(" ui={url}/?token={token}");
+    }
+    Ok(words)
+}
+
+fn page_address(cluster: &Cluster, security: &Security) -> Address {
+    let first = cluster.ports.iter().find(|port| port.id == ListenerId::FIRST).expect("a cluster has a broker");
+    let (mechanism, ca_file) = &security.client_settings;
+    Address {
+        bootstrap: join_addresses(&cluster.brokers[..1]),
+        protocol: first.listener.protocol.to_string(),
+        mechanism: mechanism.map(|mechanism| mechanism.name().to_owned()),
+        ca_file: ca_file.as_ref().map(|path| path.display().to_string()),
+    }
+}
+
+/// Without the part of the HTTP ports.
+fn ready_line(options: &ServeOptions, cluster: &Cluster, security: &Security) -> String {
     let data = options.data.as_ref().map_or("memory".to_owned(), |path| path.display().to_string());
     let mut line = format!("shore ready: {} cluster={} data={data}", join_addresses(&cluster.brokers), cluster.id);
     for port in cluster.ports.iter().filter(|port| port.node == cluster.brokers[0].id) {
@@ -282,16 +330,11 @@ fn ready_line(options: &ServeOptions, cluster: &Cluster, resources: &Resources, 
             line += &format!(" listener.{}={addresses}", port.listener.name);
         }
     }
-    line += &resources.security.ready_line_suffix;
+    line += &security.ready_line_suffix;
     if !cluster.controller_addresses.is_empty() {
         line += &format!(" controllers={}", join_addresses(&cluster.controller_addresses));
     }
-    line += &resources.http.addresses;
-    let has_protected_port = options.protects_all_http_ports && !resources.http.addresses.is_empty();
-    if (options.http_port.is_some() || has_protected_port) && options.http_credentials.is_none() {
-        line += &format!(" http-auth={}:{}", credentials.user, credentials.password);
-    }
-    line + "\n"
+    line
 }
 
 /// Returns the ids and ports of the brokers: from the command line, or else from the data directory.
@@ -402,27 +445,44 @@ pub fn run_nodes(
 ) -> Result<(), String> {
     let mut attempt = 0;
     let result = supervisor::supervise(trace_directory, || {
-        attempt += 1;
-        if let Some(actions) = &mut resources.actions {
-            actions.abandon();
+        loop {
+            attempt += 1;
+            let (world, live) = start_world(resources, nodes, attempt);
+            let topics = topics.iter().map(|(name, partitions)| NewTopic::new(name, *partitions as i32)).collect();
+            Host::new(resources, world, live, topics, ready.clone()).run()?;
+            if resources.reset_request.is_none() || resources.stop.load(Ordering::Relaxed) {
+                return Ok(());
+            }
+            resources.store.clear_memory();
         }
-        resources.http.abandon();
-        resources.store.abandon_calls();
-        let mut world = World::new(nodes[0].seed.wrapping_add(attempt));
-        world.set_wall(clock::wall());
-        // The cluster can have nodes in other processes.
-        world.allow_peers();
-        for node in nodes {
-            // A new seed gives the restarted node new random ids.
-            world.boot(NodeConfig { seed: node.seed.wrapping_add(attempt), ..node.clone() }, Disk::External);
-        }
-        let topics = topics.iter().map(|(name, partitions)| NewTopic::new(name, *partitions as i32)).collect();
-        Host::new(resources, world, topics, ready.clone()).run()
     });
     if let Some(actions) = &mut resources.actions {
         actions.abandon();
     }
     result
+}
+
+/// Forgets the previous world, and boots the nodes in a new one.
+fn start_world(resources: &mut Resources, nodes: &[NodeConfig], attempt: u64) -> (World, Option<Live>) {
+    if let Some(actions) = &mut resources.actions {
+        actions.abandon();
+    }
+    resources.http.abandon(resources.reset_request);
+    resources.store.abandon_calls();
+    let mut world = World::new(nodes[0].seed.wrapping_add(attempt));
+    world.set_wall(clock::wall());
+    // The cluster can have nodes in other processes.
+    world.allow_peers();
+    let mut live = resources.gives_advice.then(|| Live::start(&mut world));
+    if let Some((live, address)) = live.as_mut().zip(resources.page_address.clone()) {
+        world.set_host_files(resources.store.reader(resources.store_root.as_deref()));
+        live.enable_page(&mut world, address);
+    }
+    for node in nodes {
+        // A new seed gives the restarted node new random ids.
+        world.boot(NodeConfig { seed: node.seed.wrapping_add(attempt), ..node.clone() }, Disk::External);
+    }
+    (world, live)
 }
 
 /// The node id in the configs.
@@ -462,8 +522,21 @@ fn stop_on_signal(waker: Arc<mio::Waker>) -> Result<Arc<AtomicBool>, String> {
     Ok(stop)
 }
 
+fn stop_at_end_of_input(stop: Arc<AtomicBool>, waker: Arc<mio::Waker>) {
+    std::thread::spawn(move || {
+        let _ = std::io::copy(&mut std::io::stdin(), &mut std::io::sink());
+        stop.store(true, Ordering::Relaxed);
+        let _ = waker.wake();
+    });
+}
+
 pub fn random_seed() -> u64 {
     u64::from_le_bytes(*random_secret().0.first_chunk().expect("a secret has 32 bytes"))
+}
+
+/// 32 hexadecimal digits.
+pub fn random_token() -> String {
+    random_secret().0[..16].iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 pub fn random_secret() -> Secret {

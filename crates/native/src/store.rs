@@ -3,21 +3,27 @@
 //! Each node has a thread that writes and syncs its files, so a node that waits for the disk delays no other node.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::io::{Read, Seek, SeekFrom};
 use std::path::Path;
-use std::sync::Arc;
+use std::rc::Rc;
 use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 
+use bytes::Bytes;
 use mio::Waker;
 use shore_base::NodeId;
 use shore_log::memory::MemoryStore;
-use shore_log::storage::{StoreCall, StoreReply};
+use shore_log::storage::{ReadRange, StoreCall, StoreError, StoreReply};
+use shore_sim::HostFiles;
 
 use crate::buffers::Buffers;
 use crate::file_store::FileStore;
 
 pub enum Store {
-    Memory(MemoryStore),
+    /// The page reads these files too.
+    Memory(Arc<Mutex<MemoryStore>>),
     Files(BTreeMap<NodeId, FileThread>),
     #[cfg(test)]
     Faulty(tests::FaultyStore),
@@ -25,7 +31,7 @@ pub enum Store {
 
 impl Store {
     pub fn memory() -> Self {
-        Self::Memory(MemoryStore::default())
+        Self::Memory(Arc::default())
     }
 
     pub fn files(
@@ -43,10 +49,27 @@ impl Store {
 
     pub fn start(&mut self, node: NodeId, call: StoreCall, replies: &mut Vec<(NodeId, StoreReply)>) {
         match self {
-            Self::Memory(store) => replies.push((node, store.execute(call))),
+            Self::Memory(store) => replies.push((node, lock(store).execute(call))),
             Self::Files(threads) => threads.get_mut(&node).expect("each node has a thread").queued.push(call),
             #[cfg(test)]
             Self::Faulty(store) => replies.push((node, store.execute(call))),
+        }
+    }
+
+    /// Reads files on the calling thread. `root` is the directory of a store with files.
+    pub fn reader(&self, root: Option<&Path>) -> HostFiles {
+        if let Self::Memory(store) = self {
+            let store = store.clone();
+            return Rc::new(move |range| lock(&store).read(range));
+        }
+        let root = root.map(Path::to_owned).unwrap_or_default();
+        Rc::new(move |range| read_range(&root, range).map_err(|error| StoreError::Failed(error.to_string())))
+    }
+
+    /// Deletes all files of a store in memory. Other stores stay as they are.
+    pub fn clear_memory(&mut self) {
+        if let Self::Memory(store) = self {
+            *lock(store) = MemoryStore::default();
         }
     }
 
@@ -69,6 +92,19 @@ impl Store {
             }
         }
     }
+}
+
+fn lock(store: &Mutex<MemoryStore>) -> MutexGuard<'_, MemoryStore> {
+    store.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Opens the file each time, because the node's thread may replace it.
+fn read_range(root: &Path, range: &ReadRange) -> std::io::Result<Bytes> {
+    let mut file = File::open(root.join(range.file.as_str()))?;
+    file.seek(SeekFrom::Start(range.position))?;
+    let mut bytes = Vec::new();
+    file.take(range.len).read_to_end(&mut bytes)?;
+    Ok(bytes.into())
 }
 
 /// The thread that executes a node's store calls. Calls that arrive while it is busy form the next batch.
@@ -115,10 +151,9 @@ impl FileThread {
 
 #[cfg(test)]
 pub mod tests {
-    use std::sync::Mutex;
     use std::time::Duration;
 
-    use shore_log::storage::{StoreError, Token};
+    use shore_log::storage::Token;
 
     use super::*;
 

@@ -35,8 +35,8 @@ pub use shore_engine::action::{
 pub use shore_engine::disk::{self, Disk, DiskFault, DiskModel};
 pub use shore_engine::event::{self, Event, EventId, EventKind};
 pub use shore_engine::{
-    ActorId, ApplicationFailure, Engine, HOST_CLIENT_ID, NO_GROUP, NodeClock, Observer, ProgramEvent, RACK_CONFIG,
-    RuleState, WorldOutput, layout, pace, remote, testing,
+    ActorId, ApplicationFailure, Engine, HOST_CLIENT_ID, HostFiles, NO_GROUP, NodeClock, Observer, ProgramEvent,
+    RACK_CONFIG, RuleState, WorldOutput, layout, pace, remote, testing,
 };
 pub use shore_wire::compress::Codec;
 pub use snapshot::Snapshot;

@@ -126,6 +126,12 @@ pub fn clock(micros: u64) -> String {
     }
 }
 
+/// The time since midnight, with milliseconds: `14:32:10.912`.
+pub fn clock_of_day(micros: u64) -> String {
+    const HOUR: u64 = 3_600_000_000;
+    format!("{:02}:{}", micros / HOUR % 24, clock(micros % HOUR))
+}
+
 /// Like [`clock`], in tenths of a second: `00:12.3`.
 pub fn clock_in_tenths(micros: u64) -> String {
     let mut time = clock(micros);

@@ -58,6 +58,8 @@ pub struct FetchedPartition {
     pub preferred_read_replica: i32,
     /// The batches, as consecutive slices. Unless they are small, they are sent without being copied.
     pub records: Vec<Bytes>,
+    /// The offset after `records`, for observers. It is not encoded.
+    pub next_offset: i64,
 }
 
 impl Default for FetchedPartition {
@@ -74,6 +76,7 @@ impl Default for FetchedPartition {
             aborted_transactions: None,
             preferred_read_replica: -1,
             records: Vec::new(),
+            next_offset: -1,
         }
     }
 }

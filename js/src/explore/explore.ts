@@ -338,13 +338,9 @@ class Search {
       caveat,
       `To repeat it, add this option: replay: '${replay}'`,
     ];
-    const instructions = [
-      'To rewind and inspect it:',
-      '  1. Run `cargo xtask serve` in the clone of the kafka-shore repository that has built this package.',
-      '  2. Open http://localhost:8080, and choose "Storage and files" in the Cluster menu.',
-      `  3. Under "Open a run from a file", choose ${file ?? 'a file with the bytes of error.recording'}`,
-      problem,
-    ];
+    const command = `npx kafka-shore open ${file === undefined ? 'FILE' : quoteForShell(file)}`;
+    const remark = file === undefined ? ', where FILE has the bytes of error.recording' : '';
+    const instructions = [`To rewind and inspect it, run: ${command}${remark}`, problem];
     const summary = lines.filter(Boolean).join('\n');
     const message = [summary, ...instructions].filter(Boolean).join('\n');
     return new ExploreError(message, error, { replay, faults: fired.length, file, recording, summary });
@@ -418,4 +414,8 @@ function isSameFailure(one: Failure, other: Failure): boolean {
 
 function hasTimedOut({ error }: Failure): boolean {
   return error instanceof WaitTimeoutError;
+}
+
+function quoteForShell(path: string): string {
+  return /^[\w./:\\-]+$/.test(path) ? path : `"${path}"`;
 }

@@ -1,4 +1,5 @@
 import type { Stats } from 'node:fs';
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 
@@ -124,6 +125,17 @@ export class FileStore implements Files {
       read += bytesRead;
     }
     return bytes.subarray(0, read);
+  }
+
+  readSync(file: string, position: number, length: number): Uint8Array {
+    // An open handle may belong to a queued change, so this opens its own.
+    const descriptor = openSync(this.#path(file), 'r');
+    try {
+      const bytes = new Uint8Array(Math.max(0, Math.min(length, fstatSync(descriptor).size - position)));
+      return bytes.subarray(0, readSync(descriptor, bytes, 0, bytes.length, position));
+    } finally {
+      closeSync(descriptor);
+    }
   }
 
   async list(directory: string): Promise<[file: string, length: number][]> {

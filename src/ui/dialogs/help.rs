@@ -3,6 +3,7 @@
 use yew::prelude::*;
 
 use super::frame::Frame;
+use crate::ui::live::is_live;
 use crate::ui::panel::Legend;
 
 #[component]
@@ -25,6 +26,23 @@ pub fn Help() -> Html {
         ("Esc", "Close the menu, panel or dialog"),
         ("?", "Help"),
     ];
+    if is_live() {
+        let is_of_simulator = |key: &str| ["Space", ",  .", "U", "[  ]", "N", "C", "A  R  X"].contains(&key);
+        return html! {
+            <Frame title="Your running broker" wide=true>
+                <p>
+                    { "This page shows the cluster of the process that serves it, and your applications as its brokers \
+                       see them. Connections with the same client id and principal share a card." }
+                </p>
+                <p>
+                    { "Everything that you do here is real: faults hit your clients, and nothing can be rewound. Learn \
+                       opens the simulator, where you can try things safely." }
+                </p>
+                <Legend />
+                { key_list(keys.iter().filter(|(key, _)| !is_of_simulator(key))) }
+            </Frame>
+        };
+    }
     html! {
         <Frame title="A Kafka cluster in this tab" wide=true>
             <p>
@@ -41,9 +59,15 @@ pub fn Help() -> Html {
                    tab and continues when you open it again." }
             </p>
             <Legend />
-            <dl class="keys">
-                { for keys.iter().map(|(key, action)| html! { <><dt><kbd>{ *key }</kbd></dt><dd>{ *action }</dd></> }) }
-            </dl>
+            { key_list(keys.iter()) }
         </Frame>
+    }
+}
+
+fn key_list<'a>(keys: impl Iterator<Item = &'a (&'static str, &'static str)>) -> Html {
+    html! {
+        <dl class="keys">
+            { for keys.map(|(key, action)| html! { <><dt><kbd>{ *key }</kbd></dt><dd>{ *action }</dd></> }) }
+        </dl>
     }
 }

@@ -28,7 +28,7 @@ use self::brokers::AssignRacks;
 use self::clients::{
     AddConsumer, AddProcessor, AddProducer, ClientSettings, ExistingGroup, ResetOffsets, locked_fields,
 };
-use self::frame::{Confirm, Frame};
+use self::frame::Confirm;
 use self::help::Help;
 use self::records::{DeleteRecords, SendRecord};
 use self::security::IsSecured;
@@ -39,6 +39,7 @@ use self::until::RunUntil;
 use super::context::Ui;
 
 pub use self::examples::{on_open_example, on_undo_replacement};
+pub use self::frame::{Form, Frame, Input, OnSubmit};
 pub use self::share::{CopyButton, CopyField};
 
 /// The command that the open dialog has sent, and whether the cluster is paused. A paused cluster does not respond.
@@ -149,6 +150,10 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
                 command={Command::Reset} />
         },
         Dialog::Confirm(question) => ask(question),
+        Dialog::NewFault => match &app.screen.live {
+            Some(live) => super::live::faults::dialog(ui, &app.screen, live),
+            None => Html::default(),
+        },
         Dialog::AssignRacks => {
             html! { <AssignRacks brokers={app.screen.brokers().map(|broker| broker.id).collect::<Vec<_>>()} /> }
         }

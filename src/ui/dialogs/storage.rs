@@ -46,7 +46,10 @@ pub fn StorageDialog(StorageProps { storage }: &StorageProps) -> Html {
             }
             <div class="field">
                 <button type="button" class="button" onclick={export}>{ "Save a copy" }</button>
-                <small>{ "A tar archive of a directory for " }<code>{ "shore serve --data" }</code></small>
+                <small>
+                    { "A tar archive of a directory for " }<code>{ "shore serve --data" }</code>{ ". " }
+                    <code>{ "shore export" }</code>{ " converts it for Apache Kafka." }
+                </small>
             </div>
             <label class="field">
                 <span>{ "Open a run from a file" }</span>

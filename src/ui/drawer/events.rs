@@ -4,12 +4,12 @@ use std::rc::Rc;
 
 use shore_view::message::{Cause, EventEntry, EventType, OutcomeFilter, Subject};
 use shore_view::state::{EventCategory, Msg, Selection};
-use shore_view::text;
 use yew::prelude::*;
 
 use super::use_row_count;
 use crate::ui::browser;
 use crate::ui::context::{Ui, use_ui};
+use crate::ui::live::clock::time_text;
 use crate::ui::panel::event_text;
 
 #[derive(PartialEq, Properties)]
@@ -92,7 +92,7 @@ fn EventRow(props: &EventRowProps) -> Html {
     let class = classes!(is_loss.then_some("loss"), props.is_linked.then_some("selected"));
     html! {
         <tr {class} onclick={ui.on_select(selection)}>
-            <td class="mono muted">{ text::clock(event.at_micros) }</td>
+            <td class="mono muted">{ time_text(event.at_micros) }</td>
             <td>
                 <button ref={button}>
                     <i class={format!("swatch kind-{}", EventCategory::of(event).slug())}></i>

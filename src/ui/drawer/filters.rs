@@ -11,9 +11,23 @@ use yew::prelude::*;
 use super::HeadProps;
 use crate::ui::context::Ui;
 use crate::ui::elements::{name_option, slim_button};
+use crate::ui::icons::{self, icon};
+use crate::ui::live::is_live;
 
 pub(super) fn of_tab(ui: &Ui, props: &HeadProps) -> Html {
     match props.tab {
+        Tab::Requests if let Some((title, _)) = &props.filter.evidence => {
+            let onclick = ui.on_send(Msg::SetFilter(Filter { evidence: None, ..props.filter.clone() }));
+            html! {
+                <>
+                    <button class="chip evidence-chip" aria-pressed="true" title="Show all requests" {onclick}>
+                        { title.clone() }{ icon(icons::CLOSE) }
+                    </button>
+                    { freeze_chip(ui, &props.filter) }
+                </>
+            }
+        }
+        Tab::Advice => html! { <span class="small muted">{ "From the requests of the last 5 minutes" }</span> },
         Tab::Events if ui.guide.is_limited => Html::default(),
         Tab::Requests if ui.guide.is_limited || props.filter.diagram_client.is_some() => {
             html! { <>{ view_choice(ui, props) }{ freeze_chip(ui, &props.filter) }</> }
@@ -42,7 +56,7 @@ fn record_filters(ui: &Ui, props: &HeadProps) -> Html {
             <div class="group choices">{ for OutcomeFilter::ALL.into_iter().filter(is_shown).map(outcome_chip) }</div>
             { search(ui, filter, "Key or value", "Find a key or value") }
             { freeze_chip(ui, filter) }
-            if !ui.guide.is_limited {
+            if !ui.guide.is_limited && !is_live() {
                 { slim_button("Send a record", ui.on_open(Dialog::Send { topic: filter.topic.clone() })) }
             }
         </>

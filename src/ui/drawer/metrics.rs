@@ -5,11 +5,11 @@ use std::rc::Rc;
 
 use shore_view::message::{Chart, Charts, Command, History, MetricsQuery, Query, Series};
 use shore_view::state::RefreshKey;
-use shore_view::text;
 use web_sys::Element;
 use yew::prelude::*;
 
 use crate::ui::context::{use_query, use_ui};
+use crate::ui::live::clock::time_in_seconds;
 
 /// The colours and dashes of the lines repeat after this many.
 const STYLES: usize = 4;
@@ -84,13 +84,13 @@ pub fn MetricCharts(props: &MetricsProps) -> Html {
                 <div class="chart-axis">
                     <div aria-hidden="true">
                         <>{ for ticks.map(|micros| html! {
-                            <span style={at(micros)}>{ text::clock_in_seconds(micros) }</span>
+                            <span style={at(micros)}>{ time_in_seconds(micros) }</span>
                         }) }</>
                         if let Some(micros) = cursor {
-                            <b style={at(micros)}>{ text::clock_in_seconds(micros) }</b>
+                            <b style={at(micros)}>{ time_in_seconds(micros) }</b>
                         }
                     </div>
-                    <p>{ format!("Values at {}", text::clock_in_seconds(charts.start_micros(point))) }</p>
+                    <p>{ format!("Values at {}", time_in_seconds(charts.start_micros(point))) }</p>
                 </div>
                 <>{ for shown_charts.map(|index| html! { <ChartRow charts={charts.clone()} {index} {point} /> }) }</>
                 <div class="chart-rules" ref={overlay} aria-hidden="true">

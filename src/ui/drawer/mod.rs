@@ -28,6 +28,8 @@ use super::context::{Ui, use_ui};
 use super::elements::tabindex;
 use super::figure::sequence_diagram;
 use super::icons::{self, icon};
+use super::live::advice::{AdviceList, Timeline};
+use super::live::is_live;
 use super::measure::use_size;
 
 /// Older requests are not listed. The filter still finds them.
@@ -35,8 +37,9 @@ const MAX_REQUESTS: usize = 120;
 const RECORDS_REFRESH_MILLIS: u64 = 250;
 const METRICS_REFRESH_MILLIS: u64 = 1_000;
 
-/// In the order of [`Tab`].
-const TABS: [(Tab, &str); 5] = [
+/// The simulator lacks the first one.
+const TABS: [(Tab, &str); 6] = [
+    (Tab::Advice, "Advice"),
     (Tab::Records, "Records"),
     (Tab::Events, "Events"),
     (Tab::Metrics, "Metrics"),
@@ -44,14 +47,19 @@ const TABS: [(Tab, &str); 5] = [
     (Tab::Terminal, "Terminal"),
 ];
 
+fn tabs() -> &'static [(Tab, &'static str)] {
+    &TABS[usize::from(!is_live())..]
+}
+
 pub fn drawer(app: &App) -> Html {
     let topics: Vec<_> =
         app.screen.topics.iter().filter(|topic| !topic.internal).map(|topic| topic.name.clone()).collect();
     let counts = app.sent.as_ref().filter(|_| app.tab == Tab::Records).map(|page| page.counts).unwrap_or_default();
+    let findings = app.screen.live.iter().flat_map(|live| &live.findings).filter(|it| !it.is_resolved).count();
     html! {
         <section class="drawer" aria-label="Records, events, metrics, requests and terminal">
             <DrawerHead filter={app.filter.clone()} tab={app.tab} clients={diagram_clients(app)} {topics}
-                {counts} is_closed={app.is_drawer_closed} />
+                {counts} {findings} is_closed={app.is_drawer_closed} />
             { tab_content(app) }
         </section>
     }
@@ -73,6 +81,16 @@ fn client_diagram(app: &App) -> Html {
     }
 }
 
+/// The timeline of a group, if the requests are the evidence of a finding about it.
+fn evidence_figure(app: &App) -> Html {
+    let group = app.filter.evidence.as_ref().and_then(|(_, evidence)| evidence.group.clone());
+    html! {
+        if let Some(group) = group {
+            <Timeline {group} timeline={app.group_timeline.clone()} refresh={app.refresh_key(METRICS_REFRESH_MILLIS)} />
+        }
+    }
+}
+
 fn tab_content(app: &App) -> Html {
     let (selected_request, selected_record) = match app.selection {
         Some(Selection::Exchange { id }) => (Some(id), None),
@@ -81,6 +99,9 @@ fn tab_content(app: &App) -> Html {
     };
     match app.tab {
         _ if app.is_drawer_closed => Html::default(),
+        Tab::Advice => {
+            html! { { for app.screen.live.iter().map(|live| html! { <AdviceList live={live.clone()} /> }) } }
+        }
         Tab::Records => html! {
             <SentList page={app.sent.clone()} filter={app.filter.clone()} selected={selected_record}
                 refresh={app.refresh_key(RECORDS_REFRESH_MILLIS)} />
@@ -92,13 +113,13 @@ fn tab_content(app: &App) -> Html {
         Tab::Metrics => html! {
             <MetricCharts charts={app.charts.clone()} query={app.filter.metrics_query()}
                 history={app.screen.history.clone()}
-                shown_micros={(!app.screen.history.is_live).then_some(app.screen.clock.now_micros)}
+                shown_micros={(!app.screen.history.is_live).then_some(app.screen.clock.now_micros).or(app.marked_micros)}
                 refresh={app.refresh_key(METRICS_REFRESH_MILLIS)} />
         },
         Tab::Requests if app.filter.diagram_client.is_some() => client_diagram(app),
         Tab::Requests => html! {
             <RequestList requests={app.filtered_log().take(MAX_REQUESTS).cloned().collect::<Vec<_>>()}
-                has_requests={!app.log.is_empty()} selected={selected_request} />
+                has_requests={!app.log.is_empty()} selected={selected_request} figure={evidence_figure(app)} />
         },
         Tab::Terminal => html! {
             <TerminalPanes terminals={app.terminals.clone()} views={app.screen.terminals.clone()}
@@ -117,6 +138,8 @@ struct HeadProps {
     topics: Vec<Rc<str>>,
     /// For the filters of the Records tab.
     counts: Counts,
+    /// The findings that are not resolved.
+    findings: usize,
 }
 
 /// The tabs, and the filters of the current one.
@@ -132,14 +155,14 @@ fn DrawerHead(props: &HeadProps) -> Html {
                 return;
             }
             event.prevent_default();
-            let step = if event.key() == "ArrowRight" { 1 } else { TABS.len() - 1 };
+            let step = if event.key() == "ArrowRight" { 1 } else { tabs().len() - 1 };
             // The focus moves at once, but `props.tab` only with the next frame. A second key can come in between.
             let focused = event.target_unchecked_into::<Element>();
             let position = successors(focused.previous_element_sibling(), Element::previous_element_sibling).count();
-            let index = (position + step) % TABS.len();
-            let (next, _) = TABS[index];
-            let tabs = focused.parent_element();
-            let button = tabs.and_then(|tabs| tabs.child_nodes().item(index as u32));
+            let index = (position + step) % tabs().len();
+            let (next, _) = tabs()[index];
+            let list = focused.parent_element();
+            let button = list.and_then(|list| list.child_nodes().item(index as u32));
             ui.send(Msg::ShowTab(next));
             if let Some(button) = button.and_then(|button| button.dyn_into::<HtmlElement>().ok()) {
                 let _ = button.focus();
@@ -150,7 +173,7 @@ fn DrawerHead(props: &HeadProps) -> Html {
     html! {
         <div class="drawer-head">
             <div class="tabs" role="tablist" aria-label="Drawer" onkeydown={on_arrow}>
-                { for TABS.map(|(tab, label)| tab_button(&ui, props, tab, label)) }
+                { for tabs().iter().map(|&(tab, label)| tab_button(&ui, props, tab, label)) }
             </div>
             if is_open {
                 { filters::of_tab(&ui, props) }
@@ -171,6 +194,7 @@ fn tab_button(ui: &Ui, props: &HeadProps, tab: Tab, label: &'static str) -> Html
             aria-controls={is_open.then_some("drawer-list")} data-anchor={format!("tab:{}", label.to_lowercase())}
             tabindex={tabindex(is_current)} onclick={ui.on_send(Msg::ShowTab(tab))}>
             { label }
+            if tab == Tab::Advice && props.findings > 0 { <span class="tab-count">{ props.findings }</span> }
         </button>
     }
 }

@@ -10,6 +10,8 @@ use yew::prelude::*;
 
 use super::use_row_count;
 use crate::ui::context::{use_query, use_ui};
+use crate::ui::live::clock::time_text;
+use crate::ui::live::is_live;
 use crate::ui::record_text;
 
 #[derive(PartialEq, Properties)]
@@ -30,6 +32,7 @@ pub fn SentList(props: &SentListProps) -> Html {
     let rows = props.page.as_ref().map_or(&[][..], |page| &page.rows);
     let empty_text = match props.page.as_ref().map(|page| filter.outcome.count(&page.counts)) {
         None => "Loading",
+        Some(_) if is_live() => "None of the newest records match. Topics has all records.",
         Some(0) if filter.outcome == OutcomeFilter::All && filter.topic.is_none() => {
             "No records have been sent since this page was loaded"
         }
@@ -42,7 +45,7 @@ pub fn SentList(props: &SentListProps) -> Html {
             <table class="log sent">
                 <thead>
                     <tr>
-                        <th class="col-time">{ "Sent" }</th>
+                        <th class="col-time">{ if is_live() { "Appended" } else { "Sent" } }</th>
                         <th class="col-name wide">{ "Producer" }</th>
                         <th class="col-name wide">{ "Partition" }</th>
                         <th class="col-offset number wide">{ "Offset" }</th>
@@ -77,10 +80,13 @@ fn SentRow(props: &RowProps) -> Html {
     let ui = use_ui();
     let record = &props.record;
     let (outcome, tone) = outcomes::describe_record(record);
-    let select = ui.on_select(Selection::Sent { id: record.id });
+    let select = ui.on_select(match record.partition.zip(record.offset).filter(|_| is_live()) {
+        Some((partition, offset)) => Selection::Record { topic: record.topic.clone(), partition, offset },
+        None => Selection::Sent { id: record.id },
+    });
     html! {
         <tr class={classes!(props.selected.then_some("selected"))} onclick={select}>
-            <td class="mono muted">{ text::clock(record.sent_micros) }</td>
+            <td class="mono muted">{ time_text(record.sent_micros) }</td>
             <td class="wide">{ record.producer.clone() }</td>
             <td class="mono wide">{ record.partition_name() }</td>
             <td class="mono number wide">{ record.offset.map_or("none".into(), text::format_number) }</td>

@@ -9,6 +9,7 @@ use yew::prelude::*;
 
 use super::use_row_count;
 use crate::ui::context::use_ui;
+use crate::ui::live::clock::time_text;
 
 #[derive(PartialEq, Properties)]
 pub struct RequestListProps {
@@ -17,6 +18,8 @@ pub struct RequestListProps {
     pub has_requests: bool,
     /// The id of the request in the panel.
     pub selected: Option<u64>,
+    /// Drawn above the list.
+    pub figure: Html,
 }
 
 #[component]
@@ -27,6 +30,7 @@ pub fn RequestList(props: &RequestListProps) -> Html {
     html! {
         <div class="drawer-list" id="drawer-list" ref={scroll} {onscroll} tabindex="0" role="tabpanel"
             aria-label="Requests, newest first">
+            { props.figure.clone() }
             <table class="log">
                 <thead>
                     <tr>
@@ -69,7 +73,7 @@ fn RequestRow(props: &RowProps) -> Html {
     let error = request.response.as_ref().and_then(|response| response.error.clone());
     html! {
         <tr class={classes!(props.selected.then_some("selected"))} onclick={select}>
-            <td class="mono muted">{ text::clock(request.sent_micros) }</td>
+            <td class="mono muted">{ time_text(request.sent_micros) }</td>
             <td>
                 <button>
                     <i class={format!("swatch kind-{}", RequestKind::of(request.api_key).slug())}></i>

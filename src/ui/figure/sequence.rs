@@ -5,11 +5,11 @@ use std::rc::Rc;
 use shore_lesson::SequenceFilter;
 use shore_view::message::{Append, AppendedBatch, Arrow, Query, Sequence};
 use shore_view::state::{App, RefreshKey, RequestKind};
-use shore_view::text;
 use yew::prelude::*;
 
 use super::REFRESH_MILLIS;
 use crate::ui::context::use_query;
+use crate::ui::live::clock::time_text;
 
 pub fn sequence_diagram(app: &App, filter: SequenceFilter, is_frozen: bool) -> Html {
     let sequence = app.sequences.get(&filter).cloned().unwrap_or_default();
@@ -78,7 +78,7 @@ fn row(sequence: &Sequence, index: usize, shows_log: bool) -> Html {
     let loss = (arrow.is_lost && !arrow.is_response).then_some(" (lost)");
     html! {
         <li>
-            <time>{ text::clock(arrow.at_micros) }</time>
+            <time>{ time_text(arrow.at_micros) }</time>
             <div class="lifelines">
                 <p {class} {style}>
                     <span class="sr-only">{ format!("From {} to {}: ", arrow.from, arrow.to) }</span>

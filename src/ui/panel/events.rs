@@ -4,10 +4,10 @@ use std::rc::Rc;
 
 use shore_view::message::{EventEntry, Subject};
 use shore_view::state::App;
-use shore_view::text;
 use yew::prelude::*;
 
 use super::summary::folded;
+use crate::ui::live::clock::{time_in_seconds, time_text};
 
 const MAX_EVENTS: usize = 40;
 
@@ -24,13 +24,13 @@ pub fn list(events: &[Rc<EventEntry>]) -> Html {
         <ol class="event-list" tabindex="0" aria-label="Events">
             { for events.iter().map(|event| html! {
                 <li key={event.id}>
-                    <time class="mono small muted">{ text::clock(event.at_micros) }</time>
+                    <time class="mono small muted">{ time_text(event.at_micros) }</time>
                     <p>{ event_text(event) }</p>
                 </li>
             }) }
         </ol>
     };
-    folded("Events", &format!("last at {}", text::clock_in_seconds(events[0].at_micros)), content)
+    folded("Events", &format!("last at {}", time_in_seconds(events[0].at_micros)), content)
 }
 
 pub fn event_text(event: &EventEntry) -> Html {

@@ -15,6 +15,7 @@ use super::{Sheet, events, facts, state_diagram};
 use crate::ui::context::use_ui;
 use crate::ui::elements::{anchored_button, table_head};
 use crate::ui::figure::assignment_table;
+use crate::ui::live;
 use crate::ui::stage::rebalance;
 
 pub fn group(app: &App, id: &Rc<str>) -> Html {
@@ -24,8 +25,11 @@ pub fn group(app: &App, id: &Rc<str>) -> Html {
         KeyFigure::new("State", group.state.to_string()).warn_if(!has_coordinator(group)),
         KeyFigure::new("Members", group.members.len().to_string()),
         KeyFigure::new("Lag", text::format_number(app.screen.lag(group))),
-        KeyFigure::new("Handled twice", text::format_number(group.handled_twice as i64))
-            .warn_if(group.handled_twice > 0),
+        match &group.live {
+            Some(live) => KeyFigure::new("Rebalances", live.rebalances.len().to_string()),
+            None => KeyFigure::new("Handled twice", text::format_number(group.handled_twice as i64))
+                .warn_if(group.handled_twice > 0),
+        },
     ]);
     if group.kind != GroupType::Classic && has_coordinator(group) {
         rows.extend([
@@ -62,7 +66,9 @@ pub fn group(app: &App, id: &Rc<str>) -> Html {
             { members(group) }
             { folded("States", "", state_diagram::state_diagram(diagram, &group.state, &events)) }
             { folded("Details", "", facts(&rows)) }
-            if let Some(comparison) = rebalance::comparison(&app.screen, group) {
+            if let Some(live) = group.live.as_ref().filter(|live| !live.rebalances.is_empty()) {
+                { unfolded("Last rebalances", "", live::clients::rebalances(live)) }
+            } else if let Some(comparison) = rebalance::comparison(&app.screen, group) {
                 { folded("Rebalances", "", comparison) }
             }
             { events::list(&events) }
@@ -167,6 +173,16 @@ fn StartOffsets(StartOffsetsProps { group }: &StartOffsetsProps) -> Html {
 }
 
 fn committed_offsets(app: &App, group: &Group) -> Html {
+    let lag_note = match group.live {
+        Some(_) => {
+            "The lag is the number of records after the committed offset. kafka-consumer-groups also counts \
+                    transaction markers, aborted records and what compaction has removed."
+        }
+        None => {
+            "The lag counts from the consumer's position, or from the committed offset if there is no consumer. \
+                 kafka-consumer-groups always counts from the committed offset."
+        }
+    };
     let content = html! {
         if !has_coordinator(group) {
             <p class="muted">{ "Unknown until the group's partition of __consumer_offsets has a leader" }</p>
@@ -179,8 +195,7 @@ fn committed_offsets(app: &App, group: &Group) -> Html {
             </table>
             <ResetButton group={group.id.clone()} />
             <p class="small muted">
-                { "The lag counts from the consumer's position, or from the committed offset if there is no \
-                   consumer. kafka-consumer-groups always counts from the committed offset." }
+                { lag_note }
             </p>
         }
     };
@@ -192,9 +207,10 @@ fn offset_row(app: &App, group: &Group, committed: &CommittedOffset) -> Html {
     let end = partition.map(|partition| partition.high_watermark);
     let assigned = group.members.iter().flat_map(|member| &member.assignment);
     let assigned = assigned.filter(|it| it.topic == committed.topic && it.partition == committed.partition);
-    let position = assigned.filter_map(|assigned| assigned.position).max();
+    // A broker does not know the position of a real consumer.
+    let position = assigned.filter_map(|assigned| assigned.position).max().filter(|_| group.live.is_none());
     let start = partition.map_or(0, |partition| partition.log_start);
-    let lag = end.map(|end| (end - position.unwrap_or(committed.offset).max(start)).max(0));
+    let lag = committed.lag.or(end.map(|end| (end - position.unwrap_or(committed.offset).max(start)).max(0)));
     let partition_name = text::partition(&committed.topic, committed.partition);
     html! {
         <tr key={partition_name.clone()}>

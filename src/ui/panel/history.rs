@@ -10,6 +10,8 @@ use yew::prelude::*;
 
 use super::Sheet;
 use crate::ui::context::{use_query, use_ui};
+use crate::ui::live::clock::time_text;
+use crate::ui::live::is_live;
 use crate::ui::record_text;
 
 const REFRESH_MILLIS: u64 = 250;
@@ -58,6 +60,9 @@ fn HistorySection(props: &HistoryProps) -> Html {
             let is_internal = matches!(&props.record, RecordRef::Stored { topic, .. } if topic.starts_with("__"));
             let text = if is_internal {
                 "Records that brokers write themselves have no history.".to_owned()
+            } else if is_live() {
+                "There is no history. The broker keeps it for the newest few thousand batches, until it stops."
+                    .to_owned()
             } else {
                 format!("There is no history. The record {reason}, or is older than the last 10,000 records.")
             };
@@ -92,10 +97,15 @@ fn HistorySection(props: &HistoryProps) -> Html {
                 <h3>{ "History" }</h3>
                 <ol class="record-history">
                     { for history.steps.iter().map(|(micros, step)| html! {
-                        <li><time class="mono small muted">{ text::clock(*micros) }</time><p>{ step.clone() }</p></li>
+                        <li><time class="mono small muted">{ time_text(*micros) }</time><p>{ step.clone() }</p></li>
                     }) }
                 </ol>
             </section>
+            if is_live() {
+                <p class="small muted">
+                    { "The broker cannot see when the application sent the record, or whether a consumer processed it." }
+                </p>
+            }
             if let Some(selection) = whole_record {
                 <div class="actions">
                     <button class="button" onclick={ui.on_select(selection)}>{ "Show the full record" }</button>

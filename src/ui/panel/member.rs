@@ -12,6 +12,7 @@ use super::summary::{KeyFigure, folded, key_figures, unfolded};
 use super::{Sheet, facts, partition_button};
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::elements::{anchored_button, slim_button, table_head};
+use crate::ui::live;
 use crate::ui::stage::share_group::acknowledge_button;
 
 pub fn member(app: &App, group: &str, name: &str) -> Html {
@@ -33,6 +34,21 @@ struct MemberProps {
 fn MemberPanel(props: &MemberProps) -> Html {
     let ui = use_ui();
     let member = &props.member;
+    if let Some(client) = &member.live {
+        let unseen = "The broker cannot see whether the application has processed the records that it has fetched.";
+        let details = html! {
+            <>
+                { unfolded("Assigned partitions", "", assignment(&ui, props)) }
+                { folded("Details", "", facts(&fact_rows(props))) }
+            </>
+        };
+        return html! {
+            <Sheet title={member.client_id.to_string()} subtitle="Consumer">
+                { member.silence.map(|silence| html! { <p class="form-error">{ silence.text() }</p> }) }
+                { live::clients::panel(&ui, client, details, unseen) }
+            </Sheet>
+        };
+    }
     let subtitle = match member.processing {
         Some(_) => "Processor",
         None if member.is_streams_instance() => "Instance of Kafka Streams",
@@ -68,7 +84,8 @@ fn MemberPanel(props: &MemberProps) -> Html {
     }
 }
 
-fn assignment(ui: &Ui, MemberProps { member, kind, .. }: &MemberProps) -> Html {
+fn assignment(ui: &Ui, MemberProps { member, kind, group, .. }: &MemberProps) -> Html {
+    let is_committed = member.live.is_some() && **group != *shore_sim::NO_GROUP;
     html! {
         if member.assignment.is_empty() {
             <p class="muted">{ "None" }</p>
@@ -78,7 +95,7 @@ fn assignment(ui: &Ui, MemberProps { member, kind, .. }: &MemberProps) -> Html {
             </div>
         } else {
             <table class="table">
-                { table_head(&["Partition", "Next offset", "Lag"]) }
+                { table_head(&["Partition", if is_committed { "Committed" } else { "Next offset" }, "Lag"]) }
                 <tbody>
                     { for member.assignment.iter().map(|assigned| html! {
                         <tr key={text::partition(&assigned.topic, assigned.partition)}>

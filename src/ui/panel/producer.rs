@@ -12,6 +12,7 @@ use super::summary::{KeyFigure, folded, key_figures};
 use super::{Sheet, facts};
 use crate::ui::context::use_ui;
 use crate::ui::elements::anchored_button;
+use crate::ui::live;
 use crate::ui::stage::RateControl;
 
 pub fn producer(app: &App, name: &str) -> Html {
@@ -31,6 +32,14 @@ struct ProducerProps {
 fn ProducerPanel(props: &ProducerProps) -> Html {
     let ui = use_ui();
     let producer = &props.producer;
+    if let Some(client) = &producer.live {
+        let unseen = "The broker cannot see linger.ms, or the records that never left the client.";
+        return html! {
+            <Sheet title={producer.name.to_string()} subtitle="Producer">
+                { live::clients::panel(&ui, client, Html::default(), unseen) }
+            </Sheet>
+        };
+    }
     let counts = &producer.counts;
     let number = text::format_number;
     let acknowledged = if producer.expects_acks() { number(counts.acknowledged) } else { "not requested".to_owned() };

@@ -12,6 +12,8 @@ use yew::prelude::*;
 use super::fields::Fields;
 use super::{Sheet, facts, placeholder};
 use crate::ui::context::{use_query, use_ui};
+use crate::ui::live::clock::time_text;
+use crate::ui::live::is_live;
 
 pub fn request(app: &App) -> Html {
     match &app.exchange {
@@ -37,7 +39,7 @@ fn RequestPanel(props: &RequestProps) -> Html {
     let mut rows = vec![
         ("Client", exchange.client.to_string()),
         ("Broker", exchange.broker.to_string()),
-        ("Sent at", text::clock(exchange.sent_micros)),
+        ("Sent at", time_text(exchange.sent_micros)),
         ("Correlation id", exchange.correlation.to_string()),
     ];
     rows.push(("Latency", exchange.latency_text()));
@@ -88,7 +90,10 @@ fn MakeFail(props: &MakeFailProps) -> Html {
             let index = select.cast::<HtmlSelectElement>().map_or(0, |select| select.selected_index());
             if let Some((_, rule)) = choices.get(index as usize) {
                 ui.command(Action::Rule(rule.clone()));
-                ui.notify(&notice, false);
+                // The page of a running broker asks first.
+                if !is_live() {
+                    ui.notify(&notice, false);
+                }
             }
         })
     };

@@ -14,6 +14,7 @@ use super::{member_color, rebalance, share_group};
 use crate::ui::context::use_ui;
 use crate::ui::elements::{counter, on_toggle};
 use crate::ui::icons::{self, icon};
+use crate::ui::live::{self, is_live};
 use crate::ui::record_text;
 use crate::ui::security::client_access;
 
@@ -41,6 +42,11 @@ pub fn GroupCard(props: &GroupProps) -> Html {
         "Empty" => ("off", "empty"),
         _ => ("busy", "no coordinator"),
     };
+    let state = match group.live.as_ref().and_then(|live| live.stable_seconds).filter(|_| state == "stable") {
+        Some(seconds @ ..120) => format!("stable for {seconds} s"),
+        Some(seconds) => format!("stable for {} min", seconds / 60),
+        None => state.to_owned(),
+    };
     let is_unfolded = use_state_eq(|| false);
     let members = if props.is_foldable && !*is_unfolded { &[][..] } else { &group.members };
     let toggle = on_toggle(&is_unfolded);
@@ -57,6 +63,7 @@ pub fn GroupCard(props: &GroupProps) -> Html {
                 </button>
                 <span class="group small muted"><i class={classes!("dot", dot)}></i>{ state }</span>
             </header>
+            { group.live.as_ref().map(|live| live::clients::findings_button(&ui, live.findings)) }
             if let Some(summary) = summary(group) { <p class="small muted">{ summary }</p> }
             if group.handled_twice > 0 && ui.guide.shows(Control::Handling) {
                 <button class="outcome small tone-warning" title="Show these records" onclick={show_repeated}>
@@ -163,7 +170,11 @@ fn MemberCard(props: &MemberProps) -> Html {
             if member.settings.contains("isolation=read_committed") {
                 <p class="small muted target"><code>{ "read_committed" }</code></p>
             }
-            { client_access(&member.access) }
+            if let Some(client) = &member.live {
+                { live::clients::card_lines(client, &member.access) }
+            } else {
+                { client_access(&member.access) }
+            }
             if let Some(error) = &member.last_error {
                 <p class="small failing">{ error.clone() }</p>
             }
@@ -249,7 +260,7 @@ fn assigned(assigned: &AssignedPartition) -> Html {
     html! {
         <li key={partition.clone()} {class}>
             <code>{ partition }</code>
-            <span>{ assigned.position.map_or("–".into(), text::format_number) }</span>
+            <span title={is_live().then_some("The committed offset")}>{ assigned.position.map_or("–".into(), text::format_number) }</span>
             <span class={classes!("lag", lag_class)}>{ status_text }</span>
         </li>
     }

@@ -62,7 +62,7 @@ pub fn Stage(props: &StageProps) -> Html {
     let excerpt = props.topic_choice.excerpt(&props.screen).filter(|_| !ui.guide.is_limited);
     let screen = excerpt.as_ref().map_or(&props.screen, |excerpt| &excerpt.screen);
     let has_rows = has_partition_rows(screen);
-    let has_send_form = has_rows && ui.guide.shows(Control::SendForm);
+    let has_send_form = has_rows && ui.guide.shows(Control::SendForm) && screen.live.is_none();
     let topics = screen.topics.iter().filter(|topic| has_send_form && !topic.internal);
     let form_topics: Vec<_> = topics.map(|topic| (topic.name.clone(), topic.partitions.len())).collect();
     // The producer behind the form and the dialog has no topic.

@@ -12,6 +12,7 @@ use yew::prelude::*;
 
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::elements::counter;
+use crate::ui::live;
 use crate::ui::security::client_access;
 
 #[derive(PartialEq, Properties)]
@@ -42,8 +43,22 @@ pub fn ProducerCard(props: &ProducerProps) -> Html {
             if !producer.topic.is_empty() {
                 <p class="small muted target">{ "to " }<code>{ producer.topic.clone() }</code></p>
             }
+            if let Some(client) = &producer.live {
+                { live::clients::card_lines(client, &producer.access) }
+                { live::clients::findings_button(&ui, client.findings) }
+            } else {
+                { simulated_state(&ui, producer) }
+            }
+        </article>
+    }
+}
+
+/// What a producer reports about itself.
+fn simulated_state(ui: &Ui, producer: &Rc<Producer>) -> Html {
+    html! {
+        <>
             { client_access(&producer.access) }
-            { record_counts(&ui, producer) }
+            { record_counts(ui, producer) }
             { buffer_state(producer) }
             if let Some(transactions) = &producer.transactions {
                 <p class="figures">
@@ -61,7 +76,7 @@ pub fn ProducerCard(props: &ProducerProps) -> Html {
                 </p>
             }
             <RateControl producer={producer.clone()} />
-        </article>
+        </>
     }
 }
 

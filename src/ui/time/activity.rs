@@ -4,10 +4,10 @@ use std::rc::Rc;
 
 use shore_lesson::Control;
 use shore_view::message::{Command, EventMark, History};
-use shore_view::text;
 use yew::prelude::*;
 
 use crate::ui::context::{Ui, use_ui};
+use crate::ui::live::clock::time_in_seconds;
 use crate::ui::measure::use_size;
 
 #[derive(PartialEq, Properties)]
@@ -59,7 +59,7 @@ fn mark_button(ui: &Ui, mark: &EventMark, left_percent: f64, label_side: &str, s
         _ => "behind",
     };
     let class = format!("event kind-{} {label_side} {order}", mark.kind);
-    let title = format!("{} at {}", mark.text, text::clock_in_seconds(at_micros));
+    let title = format!("{} at {}", mark.text, time_in_seconds(at_micros));
     // Stops the event, so that the time bar does not start a drag.
     let onpointerdown = Callback::from(|event: PointerEvent| event.stop_propagation());
     let onclick = ui.on_command(Command::GoTo { micros: at_micros });

@@ -12,7 +12,7 @@ use shore_view::text;
 use web_sys::{Element, HtmlSelectElement};
 use yew::prelude::*;
 
-use self::activity::ActivityChart;
+pub use self::activity::ActivityChart;
 use super::browser;
 use super::context::{Ui, use_ui};
 use super::icons::{self, icon};

@@ -12,12 +12,13 @@ use shore_view::state::summary::replica::health_summary;
 use shore_view::state::{App, Dialog, FlowMsg, Msg};
 use yew::prelude::*;
 
-use self::menu::{Menu, MenuItem};
+pub use self::menu::{Menu, MenuItem};
 use super::browser;
 use super::context::{Ui, use_ui};
 use super::dialogs::{on_open_example, on_undo_replacement};
 use super::elements::view_button;
 use super::icons::{self, icon};
+use super::live;
 use super::router::{HistoryEntry, navigate};
 use super::site::Route;
 
@@ -27,11 +28,15 @@ pub fn toolbar(ui: &Ui, app: &App) -> Html {
         <section class="toolbar" aria-label="Toolbar">
             { view_switch(ui, app) }
             { status(screen) }
-            <Actions has_tasks={app.lesson.is_some()} has_code={app.has_code()} is_editor_open={app.is_editor_open}
-                is_sandbox={app.flow.is_stored} is_stored={app.is_stored()}
-                has_several_brokers={screen.brokers().count() > 1}
-                can_undo_replacement={screen.storage.can_undo_replacement}
-                new_application={app.flow.unused_application_id()} />
+            if let Some(live) = &screen.live {
+                { live::bars::actions(ui, app, live) }
+            } else {
+                <Actions has_tasks={app.lesson.is_some()} has_code={app.has_code()} is_editor_open={app.is_editor_open}
+                    is_sandbox={app.flow.is_stored} is_stored={app.is_stored()}
+                    has_several_brokers={screen.brokers().count() > 1}
+                    can_undo_replacement={screen.storage.can_undo_replacement}
+                    new_application={app.flow.unused_application_id()} />
+            }
         </section>
     }
 }

@@ -49,6 +49,7 @@ impl Inner {
             }),
             Command::AddBroker if self.has_fixed_brokers() => Err("this cluster has a fixed number of brokers".into()),
             Command::AddBroker => self.add_broker(),
+            Command::Dismiss(_) => Err("only a running broker gives advice".into()),
             Command::SaveToSandbox
             | Command::Export
             | Command::Reset

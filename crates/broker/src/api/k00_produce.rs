@@ -234,6 +234,7 @@ fn append(
                 last_offset: appended.last_offset,
                 bytes: appended.bytes,
                 request: Some((ctx.conn, ctx.correlation_id)),
+                sent: data.records.clone().unwrap_or_default(),
             });
             Ok(AppendResult {
                 id,

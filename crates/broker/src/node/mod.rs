@@ -396,6 +396,12 @@ impl Node {
         broker.map(|broker| broker.coordinators.groups.runtime().view(&broker.env)).unwrap_or_default()
     }
 
+    /// The transactional ids that this node coordinates.
+    pub fn transactions(&self) -> Vec<crate::txn::TransactionView> {
+        let broker = self.phase.machines().and_then(|machines| machines.broker.as_ref());
+        broker.map(|broker| broker.coordinators.transactions.runtime().view()).unwrap_or_default()
+    }
+
     /// The ACLs that this broker has applied, sorted by resource name and principal.
     pub fn acls(&self) -> Vec<Acl> {
         let broker = self.phase.machines().and_then(|machines| machines.broker.as_ref());

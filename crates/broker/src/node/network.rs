@@ -1,6 +1,7 @@
 //! A node's inbound and outbound requests. A channel to the node itself is a loopback connection that the host does not
 //! see.
 
+use bytes::Bytes;
 use shore_base::ConnId;
 
 use super::{Machines, Node, Output, Phase, controller_listener};
@@ -116,7 +117,7 @@ impl Node {
             (Role::Broker, Some(broker)) => {
                 let ctx = broker.serve(id, conn, &session, &frame);
                 if let Some(ctx) = ctx.filter(|_| self.observed && !is_loopback(conn)) {
-                    self.outputs.push_back(Output::Event(request_event(&ctx, frame.len())));
+                    self.outputs.push_back(Output::Event(request_event(&ctx, frame)));
                     self.connections.set_context(id, ctx);
                 }
             }
@@ -201,13 +202,12 @@ fn response_event(ctx: &RequestContext, bytes: usize) -> Event {
     }
 }
 
-fn request_event(ctx: &RequestContext, bytes: usize) -> Event {
+fn request_event(ctx: &RequestContext, frame: Bytes) -> Event {
     Event::RequestReceived {
         conn: ctx.conn,
         api: ctx.api,
         version: ctx.api_version,
         correlation_id: ctx.correlation_id,
-        client_id: ctx.client_id().to_owned(),
-        bytes,
+        frame,
     }
 }

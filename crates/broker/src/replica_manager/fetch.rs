@@ -16,6 +16,7 @@ use shore_wire::messages::FetchRequest;
 use super::ReplicaManager;
 use super::repair::record_blocked_fetch;
 use crate::env::{Env, LoadFor, Timer};
+use crate::event::Event;
 use crate::protocol::{text, to_wire};
 use crate::quota::{CONSUMER_BYTE_RATE, ClientQuota};
 use crate::replica::damaged_read::{LogRead, epoch_to_compare};
@@ -409,6 +410,7 @@ impl ReplicaManager {
                 convert_to_message_set(result, requested, parked.ctx.api_version);
             }
         }
+        report_fetched_records(env, parked, &results);
         let names_leaders = parked.ctx.api_version >= CURRENT_LEADER_VERSION
             && results.iter().any(|result| result.error != ErrorCode::None);
         if names_leaders {
@@ -453,6 +455,22 @@ impl ReplicaManager {
             env.record_bytes(quota, frame.len());
         }
         env.respond(parked.ctx.id, frame);
+    }
+}
+
+fn report_fetched_records(env: &mut Env, parked: &ParkedFetch, results: &[FetchedPartition]) {
+    if parked.replica.0 != CONSUMER {
+        return;
+    }
+    for (result, requested) in results.iter().zip(parked.session.requested()) {
+        let Some(topic) = requested.topic.name.as_ref().filter(|_| !result.records.is_empty()) else { continue };
+        env.emit(|| Event::Fetched {
+            conn: parked.ctx.conn,
+            topic: topic.clone(),
+            partition: requested.partition,
+            offsets: requested.fetch_offset..result.next_offset,
+            is_read_committed: parked.read_committed,
+        });
     }
 }
 
@@ -600,6 +618,7 @@ fn read_partition(
                 result.aborted_transactions = Some(aborted.iter().map(to_wire_aborted).collect());
             }
             result.records = slices;
+            result.next_offset = next_offset;
             let bytes = bytes as u32;
             Ok((result, if next_offset < end { bytes.max(limit) } else { bytes }))
         }

@@ -260,6 +260,7 @@ impl Replicas {
             last_offset,
             bytes,
             request: None,
+            sent: bytes::Bytes::new(),
         });
         Ok(())
     }

@@ -124,7 +124,7 @@ impl Checker {
             }
             EventKind::NodeStopped { node } => self.clear_node_state(*node),
             EventKind::NodeBootFailed { reason, .. } => self.report(at, [("nodes start", reason.clone())]),
-            EventKind::Connected { conn, node, from: None } => {
+            EventKind::Connected { conn, node, from: None, .. } => {
                 self.connections.insert(*conn, *node);
             }
             EventKind::Request { conn, frame } => {

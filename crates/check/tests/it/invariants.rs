@@ -71,7 +71,13 @@ impl Fixture {
     fn send_request<M: KafkaRequest>(&mut self, version: i16, request: &M) {
         self.correlation_id += 1;
         let frame = encode_request(self.correlation_id, None, version, request).expect("encodes").body();
-        self.observe(EventKind::Connected { conn: CONN, node: NODE, from: None });
+        self.observe(EventKind::Connected {
+            conn: CONN,
+            node: NODE,
+            from: None,
+            host: String::new(),
+            is_of_user: false,
+        });
         self.observe(EventKind::Request { conn: CONN, frame });
     }
 
@@ -125,6 +131,7 @@ fn appended(last_offset: i64) -> NodeEvent {
         last_offset,
         bytes: 70,
         request: None,
+        sent: Default::default(),
     }
 }
 
@@ -153,14 +160,12 @@ fn produce_at(fixture: &mut Fixture, values: &[&str], appended_at: Option<i64>, 
     );
     let correlation_id = fixture.correlation_id;
     let api = ApiKey::Produce;
-    let client_id = String::new();
     fixture.observe_node(NodeEvent::RequestReceived {
         conn: CONN,
         api,
         version: 9,
         correlation_id,
-        client_id,
-        bytes: 1,
+        frame: Default::default(),
     });
     if let Some(offset) = appended_at {
         fixture.observe_node(appended(offset + values.len() as i64 - 1));

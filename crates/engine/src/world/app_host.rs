@@ -80,7 +80,7 @@ impl Engine {
         AppHost {
             clock: self.clock(),
             seed: self.seed,
-            tracks_records: self.observer.is_some() || self.uplink.is_some(),
+            tracks_records: self.observer.as_ref().is_some_and(|it| it.tracks_records()) || self.uplink.is_some(),
             user: None,
             nodes: &self.nodes,
             version_limits: &self.version_limits,

@@ -11,6 +11,7 @@ use crate::actor::ActorId;
 use crate::event::{Direction, EventKind};
 use crate::links::{Client, Connection, Endpoint, Transport};
 use crate::node::NodeSlot;
+use crate::program::ProgramApp;
 use crate::queue::Pending;
 use crate::trace::EntryKind;
 
@@ -37,6 +38,12 @@ impl Engine {
 
     /// Delivers a request, without its length prefix, on a connection from outside.
     pub fn receive(&mut self, conn: ConnId, frame: Bytes) {
+        let is_external = |connection: &Connection| matches!(connection.client, Client::External(_));
+        if self.recorder.is_enabled() && self.links.get(conn).is_some_and(is_external) {
+            // The cause of the previous event may still be set.
+            self.recorder.cause = None;
+            self.recorder.add(self.now, || EventKind::RequestSent { conn, frame: frame.clone() });
+        }
         match self.links.get(conn) {
             Some(connection) if self.links.is_direct(connection) => self.deliver_request(connection.node, conn, frame),
             Some(_) => {
@@ -135,7 +142,9 @@ impl Engine {
             Client::Inside { endpoint: Endpoint::Node(from), .. } => Some(from),
             _ => None,
         };
-        self.recorder.add(self.now, || EventKind::Connected { conn, node, from });
+        let actor = self.actor_of_connection(conn).and_then(|actor| self.actors.get(actor));
+        let is_of_user = peer.origin == Origin::Outside || actor.is_some_and(|it| it.app::<ProgramApp>().is_some());
+        self.recorder.add(self.now, || EventKind::Connected { conn, node, from, host: peer.host.clone(), is_of_user });
         self.drive_node(node, Input::Connected { conn, listener, peer });
     }
 

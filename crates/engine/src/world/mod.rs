@@ -40,6 +40,7 @@ use crate::rules::Rules;
 use crate::trace::{EntryKind, Trace};
 pub use app_log::ApplicationFailure;
 use http::Http;
+pub use logs::HostFiles;
 pub use security::ClientConnection;
 use shore_wire::security::acl::{Acl, smallest_set};
 use shutdown::Shutdown;
@@ -91,6 +92,7 @@ pub struct Engine {
     needed_acls: Option<BTreeSet<Acl>>,
     pub(crate) recorder: EventRecorder,
     pub(crate) observer: Option<Box<dyn Observer>>,
+    host_files: Option<HostFiles>,
     pub(crate) trace: Trace,
     /// Decides which writes survive a crash.
     crashes: Random,
@@ -165,6 +167,7 @@ impl Engine {
             recorder: EventRecorder::default(),
             needed_acls: None,
             observer: None,
+            host_files: None,
             trace: Trace::new(seed),
             crashes: Random::stream(seed, "crashes"),
         }

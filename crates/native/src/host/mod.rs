@@ -6,6 +6,7 @@ mod handshakes;
 use std::collections::HashMap;
 use std::io::ErrorKind;
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -16,9 +17,11 @@ use shore_base::{ConnId, NodeId, SmallMap};
 use shore_broker::ListenerId;
 use shore_client::calls::{self, NewTopic};
 use shore_client::{AnyClient, CallOptions, ClientError, Response};
+use shore_live::{Address, Live};
 use shore_log::storage::StoreReply;
 use shore_sim::pace::Budget;
 use shore_sim::{Action, LinkAction, ProgramEvent, Ticket, World, WorldOutput};
+use shore_tools::rest::HttpResponse;
 use shore_wire::error::ErrorCode;
 use shore_wire::frame::Frame;
 use shore_wire::security::Password;
@@ -79,6 +82,7 @@ pub type Listeners = Vec<((NodeId, ListenerId), TcpListener)>;
 /// The resources that survive when a node panics and is restarted.
 pub struct Resources {
     pub poll: Poll,
+    pub waker: Arc<Waker>,
     pub listeners: Listeners,
     pub store: Store,
     pub buffers: Buffers,
@@ -94,11 +98,20 @@ pub struct Resources {
     pub security: Security,
     /// The users of `--user`.
     pub users: Vec<(String, Password)>,
+    /// `None` without `--data`.
+    pub store_root: Option<PathBuf>,
+    /// Whether a port can ask for advice.
+    pub gives_advice: bool,
+    /// `None` without `--ui`.
+    pub page_address: Option<Address>,
+    /// The number of a `POST /reset`, until the new cluster is ready.
+    pub reset_request: Option<u32>,
 }
 
 impl Resources {
     pub fn new(
         poll: Poll,
+        waker: Arc<Waker>,
         mut listeners: Listeners,
         store: Store,
         buffers: Buffers,
@@ -110,6 +123,7 @@ impl Resources {
         }
         Ok(Self {
             poll,
+            waker,
             listeners,
             store,
             buffers,
@@ -121,6 +135,10 @@ impl Resources {
             limits,
             security: Security::default(),
             users: Vec::new(),
+            store_root: None,
+            gives_advice: false,
+            page_address: None,
+            reset_request: None,
         })
     }
 
@@ -132,6 +150,8 @@ impl Resources {
 pub struct Host<'a> {
     resources: &'a mut Resources,
     world: World,
+    /// `None` unless a port can ask for advice.
+    live: Option<Live>,
     /// With a single node, log lines do not name the node.
     has_one_node: bool,
     clock: Clock,
@@ -176,6 +196,7 @@ impl<'a> Host<'a> {
     pub fn new(
         resources: &'a mut Resources,
         mut world: World,
+        live: Option<Live>,
         topics: Vec<NewTopic>,
         on_ready: impl FnOnce() + 'static,
     ) -> Self {
@@ -192,6 +213,7 @@ impl<'a> Host<'a> {
             adding_user: None,
             resources,
             world,
+            live,
             has_one_node,
             clock: Clock::start(),
             budget: Budget::start(clock::now_micros),
@@ -249,14 +271,44 @@ impl<'a> Host<'a> {
         self.resume_accepting(now);
         self.receive(now);
         if self.on_ready.is_none() {
-            self.resources.http.pass_requests(&mut self.world);
+            self.serve_http();
         }
         self.stop_on_signal(now);
         self.run_until_idle()?;
         self.run_actions()?;
         self.send(now);
+        // The ledger must learn who a client is before its connection closes.
+        if let Some(live) = &mut self.live {
+            live.observe(&mut self.world);
+        }
         self.close_connections(now);
         Ok(())
+    }
+
+    fn serve_http(&mut self) {
+        if let Some((number, request)) = self.resources.http.admit_next() {
+            if request.address().0 == "rest" && request.path == "/reset" {
+                self.begin_reset(number, &request.method);
+            } else if let Some(response) = self.live.as_mut().and_then(|live| live.serve(&mut self.world, &request)) {
+                self.resources.http.respond(number, response);
+            } else {
+                self.world.request_http(number, request);
+            }
+        }
+        self.resources.http.cancel_abandoned_requests(&mut self.world);
+    }
+
+    /// Ends this host. The next one starts with an empty store, and responds when it is ready.
+    fn begin_reset(&mut self, number: u32, method: &str) {
+        let has_other_data = self.resources.store_root.is_some() || !self.peers.is_empty();
+        match shore_live::check_reset(method, self.world.has_authorizer(), has_other_data) {
+            Ok(()) if self.stopping_since.is_none() => {
+                self.resources.reset_request = Some(number);
+                self.has_stopped = true;
+            }
+            Ok(()) => self.resources.http.respond(number, HttpResponse::error(503, "The cluster is stopping.")),
+            Err(refusal) => self.resources.http.respond(number, refusal),
+        }
     }
 
     /// Continues with the actions of `--actions`, from the ready line until a signal.
@@ -621,7 +673,10 @@ impl<'a> Host<'a> {
         if self.resources.needs_connect_worker && self.stopping_since.is_none() {
             self.world.ensure_connect_worker();
         }
-        ready();
+        match self.resources.reset_request.take() {
+            Some(number) => self.resources.http.respond(number, HttpResponse::success()),
+            None => ready(),
+        }
         self.resume_accepting_at = Some(Instant::now());
     }
 

@@ -77,7 +77,7 @@ fn an_idle_node_stops_in_the_iteration_that_notices_the_signal() {
     let (mut resources, waker, config) = resources_on_a_free_port(Store::memory(), stop.clone());
     let mut world = World::new(config.seed);
     world.boot(config, Disk::External);
-    let mut host = Host::new(&mut resources, world, Vec::new(), || {});
+    let mut host = Host::new(&mut resources, world, None, Vec::new(), || {});
     let mut events = Events::with_capacity(8);
     host.run_until_idle().unwrap();
     while host.on_ready.is_some() {
@@ -110,7 +110,7 @@ fn resources_on_a_free_port(store: Store, stop: Arc<AtomicBool>) -> (Resources, 
         seed: 1,
         secret: Default::default(),
     };
-    (Resources::new(poll, listeners, store, Buffers::default(), stop, limits).unwrap(), waker, config)
+    (Resources::new(poll, waker.clone(), listeners, store, Buffers::default(), stop, limits).unwrap(), waker, config)
 }
 
 struct RunningNode {

@@ -5,6 +5,7 @@ mod broker;
 mod client;
 mod cluster;
 mod crash;
+mod export;
 mod hostile;
 mod kafka_directory;
 #[cfg(feature = "tls")]

@@ -85,20 +85,53 @@ pub struct Access {
     pub credentials: Option<Credentials>,
     /// The names that a Host header may have, beside the local ones.
     pub allowed_hosts: Vec<String>,
+    /// Set for the port of the page, which has no credentials.
+    pub page_token: Option<String>,
 }
 
 impl Access {
     /// Checks the request's site, and then its credentials. In this order, another site cannot make the browser ask for
     /// the password.
     pub fn check(&self, request: &HttpRequest) -> Result<(), HttpResponse> {
-        check_site(request, &self.allowed_hosts)?;
+        check_host(request, &self.allowed_hosts)?;
+        if let Some(token) = &self.page_token {
+            return check_page_request(request, token);
+        }
+        check_site(request)?;
         self.credentials.as_ref().map_or(Ok(()), |credentials| credentials.check(request.header("Authorization")))
     }
 }
 
-/// Refuses a request that a web site has made a browser send. Every port needs this, with or without a password:
-/// a browser reaches the loopback address, and adds the credentials of an earlier login.
-fn check_site(request: &HttpRequest, allowed_hosts: &[String]) -> Result<(), HttpResponse> {
+/// The files of the page are public, and frames without an origin load some of them. Only the page's address needs the
+/// token, so that nobody takes the simulator for the running broker.
+fn check_page_request(request: &HttpRequest, token: &str) -> Result<(), HttpResponse> {
+    let (path, query) = request.path.split_once('?').unwrap_or((&request.path, ""));
+    let has_body = ["Content-Length", "Transfer-Encoding"].iter().any(|name| request.header(name).is_some());
+    let given = if path.starts_with("/api/") {
+        check_site(request)?;
+        request.header("Authorization").and_then(|value| value.strip_prefix("Bearer "))
+    } else if request.method != "GET" || has_body {
+        return Err(HttpResponse::error(405, "Use GET for the files of the page."));
+    } else if path == "/" {
+        query.split('&').find_map(|pair| pair.strip_prefix("token="))
+    } else {
+        return Ok(());
+    };
+    match is_secret(given.unwrap_or_default().as_bytes(), token) {
+        true => Ok(()),
+        false => {
+            Err(HttpResponse::error(403, "The token is missing or wrong. Use the URL that the broker has printed."))
+        }
+    }
+}
+
+/// Compares all bytes, which takes the same time wherever they differ.
+pub(super) fn is_secret(given: &[u8], secret: &str) -> bool {
+    let difference = given.iter().zip(secret.bytes()).fold(0, |all, (one, other)| all | (one ^ other));
+    given.len() == secret.len() && difference == 0
+}
+
+fn check_host(request: &HttpRequest, allowed_hosts: &[String]) -> Result<(), HttpResponse> {
     let host = request.header("Host");
     // A site can point its own domain at 127.0.0.1, and is then the same origin (DNS rebinding).
     if let Some(name) = host.map(host_name).filter(|name| !is_allowed_host(name, allowed_hosts)) {
@@ -108,6 +141,13 @@ fn check_site(request: &HttpRequest, allowed_hosts: &[String]) -> Result<(), Htt
         );
         return Err(HttpResponse::error(403, &message));
     }
+    Ok(())
+}
+
+/// Refuses a request that a web site has made a browser send. Every port needs this, with or without a password:
+/// a browser reaches the loopback address, and adds the credentials of an earlier login.
+fn check_site(request: &HttpRequest) -> Result<(), HttpResponse> {
+    let host = request.header("Host");
     let is_own_url = |url: &str| url.strip_prefix("http://").and_then(|rest| rest.split('/').next()) == host;
     let mut urls = ["Origin", "Referer"].into_iter().filter_map(|name| request.header(name));
     let has_foreign_url = urls.any(|url| host.is_none() || !is_own_url(url));

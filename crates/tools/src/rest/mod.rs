@@ -355,9 +355,7 @@ impl Credentials {
         let (scheme, token) = authorization.and_then(|value| value.split_once(' ')).unwrap_or_default();
         let given = BASE64_STANDARD.decode(token.trim()).unwrap_or_default();
         let expected = format!("{}:{}", self.user, self.password);
-        // Comparing all bytes takes the same time wherever they differ.
-        let difference = given.iter().zip(expected.bytes()).fold(0, |all, (one, other)| all | (one ^ other));
-        match scheme.eq_ignore_ascii_case("Basic") && given.len() == expected.len() && difference == 0 {
+        match scheme.eq_ignore_ascii_case("Basic") && http::is_secret(&given, &expected) {
             true => Ok(()),
             false => Err(HttpResponse::error(401, "Unauthorized: the user or the password is wrong.")),
         }

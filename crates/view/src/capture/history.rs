@@ -37,6 +37,12 @@ impl EventMarks {
         self.marks.retain(|(event, _)| *event <= self.last_event_id);
     }
 
+    /// Drops the marks before a point in time.
+    pub fn forget_before(&mut self, micros: u64) {
+        self.marks.retain(|(_, mark)| mark.at_micros >= micros);
+        self.marks.drain(..self.marks.len().saturating_sub(MAX_MARKS));
+    }
+
     /// The marks that the time bar shows, oldest first.
     pub fn newest(&self) -> Vec<Rc<EventMark>> {
         let newest = &self.marks[self.marks.len().saturating_sub(MAX_MARKS)..];

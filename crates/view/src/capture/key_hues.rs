@@ -19,6 +19,9 @@ pub fn add_to_screen(screen: &mut Screen, ledger: &Ledger) {
 }
 
 fn batch_hues(batch: &Batch, topic: &str, partition: i32, ledger: &Ledger) -> KeyHues {
+    if let Some(live) = ledger.live() {
+        return live.batch_hues(topic, partition, batch.base_offset).iter().copied().collect();
+    }
     let hue = |offset| {
         let (_, entry) = ledger.record_at(topic, partition, offset)?;
         let (key, _) = entry.details.as_ref()?.content.as_ref()?;

@@ -15,6 +15,18 @@ pub fn window(length: u64, shown: u64, end: u64) -> Range<u64> {
     start..start + length
 }
 
+/// A broker sees neither the call of `send` nor the arrival of its response.
+pub fn describe_as_seen_by_brokers(charts: &mut Charts) {
+    for chart in &mut charts.charts {
+        match &*chart.name {
+            "produce-latency" => chart.subtitle = "From request to response, log scale".into(),
+            "end-to-end-latency" => chart.subtitle = "From append to fetch, log scale".into(),
+            "lag" => chart.subtitle = "Records after the committed offsets, by group".into(),
+            _ => {}
+        }
+    }
+}
+
 /// The figures of a topic, or of all, in at most `max_points` points. Leaves out the last point if it is incomplete.
 pub fn charts(metrics: &Metrics, seconds: Range<u64>, topic: Option<&str>, max_points: u64) -> Charts {
     // Powers of two keep the old points in place while the history grows.

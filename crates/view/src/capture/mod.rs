@@ -17,6 +17,7 @@ mod fields;
 mod flow;
 pub mod history;
 pub mod key_hues;
+pub mod live;
 pub mod metrics;
 mod nodes;
 mod observer;

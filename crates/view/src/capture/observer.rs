@@ -5,8 +5,12 @@ use std::rc::Rc;
 
 use shore_base::{Instant, NodeId, SmallMap};
 use shore_broker::event::Event as NodeEvent;
+use shore_broker::group::{GroupEvent, StateName};
+use shore_broker::txn::{TransactionState, TxnEvent};
 use shore_history::timeline::{Input, Watcher};
+use shore_ledger::live::LiveLedger;
 use shore_ledger::{Ledger, WithLedger};
+use shore_sim::snapshot::ActorState;
 use shore_sim::{Action, ActorEvent, ActorId, Event, EventKind, TransactionStep, World};
 
 use super::applications::Applications;
@@ -16,8 +20,12 @@ use super::rebalance::Rebalances;
 use super::screen::{self, Errors};
 use super::security::Refusals;
 use super::stored_batches::StoredBatches;
-use super::{Nodes, share_groups};
-use crate::message::{EventEntry, EventType, Screen, Subject};
+use super::{Nodes, live, share_groups};
+use crate::message::{Cause, EventEntry, EventType, Screen, Subject};
+use crate::text;
+
+/// A program that creates a client for each record must not displace all other events.
+const MAX_CONNECTIONS_PER_CHECK: usize = 2;
 
 /// Records recent requests and events, because a world only holds its current state. The observer is cloned with the
 /// world, so rewinding restores these lists too.
@@ -76,6 +84,7 @@ impl Watcher for Observer {
         }
         self.read_cleaned_batches(&nodes, world, &screen);
         self.add_losses(world);
+        self.add_new_clients(world);
         self.applications.check(world, &screen);
         self.repeats.report(world, &screen.groups, &mut self.events);
         for entry in self.truncations.drain(..) {
@@ -90,9 +99,31 @@ impl Observer {
     /// Creates an observer for a restarted cluster, whose disks hold older batches.
     pub fn for_existing_cluster(world: &World) -> Self {
         let mut observer = Self::default();
-        observer.nodes.update(&world.snapshot(), world, true);
-        Rc::make_mut(&mut observer.stored_batches).read(&observer.nodes, world, |_, _| true);
+        observer.read_stored_batches(world);
         observer
+    }
+
+    /// Reads the last batches of all partitions from the disks, because the nodes may not have them in memory.
+    pub fn read_stored_batches(&mut self, world: &World) {
+        self.nodes.update(&world.snapshot(), world, true);
+        Rc::make_mut(&mut self.stored_batches).read(&self.nodes, world, |_, _| true);
+    }
+
+    /// The replicas of all topics at the last check, without the internal ones.
+    pub fn replica_count(&self) -> u32 {
+        let partitions = self.screen.topics.iter().flat_map(|topic| &topic.partitions);
+        partitions.map(|partition| partition.replicas.len() as u32).sum()
+    }
+
+    /// Reports the real clients that have connected since the last check.
+    fn add_new_clients(&mut self, world: &World) {
+        let clients = ledger(world).live().into_iter().flat_map(LiveLedger::clients);
+        let new = clients.filter(|client| client.is_of_user && client.since.as_micros() > self.screen.clock.now_micros);
+        for client in new.take(MAX_CONNECTIONS_PER_CHECK) {
+            let subject = Subject::Client(live::shown(&client.name));
+            let text = format!("Connected from {}", client.host);
+            self.events.add(client.since, EventEntry::new(EventType::ClientConnected, subject, text));
+        }
     }
 
     /// Reads the partitions whose clean part has changed since the last check.
@@ -117,6 +148,13 @@ impl Observer {
         let mut snapshot = world.snapshot();
         // The card of the registry stands for its clients and for its transactional id.
         snapshot.actors.retain(|actor| !world.is_registry_client(actor.id));
+        let live_ledger = ledger(world).live();
+        if live_ledger.is_some() {
+            // The others are drawn like real clients.
+            let is_application =
+                |state: &ActorState| matches!(state, ActorState::Streams { .. } | ActorState::Worker { .. });
+            snapshot.actors.retain(|actor| actor.spec.is_some() || is_application(&actor.state));
+        }
         let mut nodes = self.nodes.clone();
         nodes.update(&snapshot, world, internal_partitions);
         let mut screen = screen::screen(&snapshot, &nodes, ledger(world), &self.errors);
@@ -129,6 +167,9 @@ impl Observer {
         }
         self.stored_batches.add_to_screen(&mut screen);
         self.rebalances.add_to_screen(&mut screen);
+        if let Some(live_ledger) = live_ledger {
+            live::clients::add_to_screen(&mut screen, ledger(world), live_ledger, world.now());
+        }
         self.refusals.add_to_screen(&mut screen, world);
         share_groups::add_to_screen(&mut screen, world, &nodes);
         for node in &mut screen.nodes {
@@ -171,7 +212,11 @@ impl Observer {
                 describe_action(action, &self.screen)
             }
             EventKind::RuleHit { client, node, api, effect } => Some(describe_rule_hit(client, node.0, *api, *effect)),
-            EventKind::Node { node, event } => self.handle_node_event(*node, event),
+            EventKind::Node { node, event: node_event } => match ledger(world).live() {
+                Some(_) if is_routine(node_event) => None,
+                Some(live) => self.handle_node_event(*node, node_event).map(|it| with_rebalance(it, node_event, live)),
+                None => self.handle_node_event(*node, node_event),
+            },
             EventKind::NodeKilled { node, .. } => Some(of_node(node, EventType::Killed, "Killed")),
             EventKind::NodeStopped { node } => Some(of_node(node, EventType::Stopped, "Stopped")),
             EventKind::NodeStarted { node } => {
@@ -244,6 +289,26 @@ impl Observer {
             }
         }
     }
+}
+
+/// A real application can commit ten transactions a second, whose events would displace all others.
+fn is_routine(event: &NodeEvent) -> bool {
+    match event {
+        NodeEvent::Transaction(TxnEvent::StateChanged { to, .. }) => *to != TransactionState::CompleteAbort,
+        NodeEvent::Group(GroupEvent::OffsetsPending { .. }) => true,
+        _ => false,
+    }
+}
+
+/// Adds the duration and the reason to the event that ends a rebalance of real clients.
+fn with_rebalance(mut entry: EventEntry, event: &NodeEvent, live: &LiveLedger) -> EventEntry {
+    let NodeEvent::Group(GroupEvent::StateChanged { group, to: StateName::Stable, .. }) = event else { return entry };
+    let last = live.group(group).and_then(|group| group.rebalances.iter().rfind(|it| it.end.is_some()));
+    if let Some((rebalance, end)) = last.and_then(|rebalance| Some((rebalance, rebalance.end?))) {
+        entry.text = format!("Rebalanced in {}", text::duration(end.since(rebalance.start).as_micros() as u64)).into();
+        entry.cause = Some(Cause { text: format!("{}.", live::shown(&rebalance.reason)).into(), link: None });
+    }
+    entry
 }
 
 /// Whether this is a follower's event that duplicates an event of its leader.

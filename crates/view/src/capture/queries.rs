@@ -1,5 +1,7 @@
 //! Responds to the page's queries for data that is too large for the regular updates.
 
+use std::ops::ControlFlow;
+
 use bytes::Bytes;
 use shore_broker::node_directory;
 use shore_broker::view::{LogView, TopicConfigView};
@@ -11,6 +13,8 @@ use shore_wire::api::ApiKey;
 use shore_wire::batch;
 
 use super::decode::mentions_password;
+use super::live::groups::timeline;
+use super::live::records::Reader;
 use super::records::{self, RecoveredLogs};
 use super::screen::topics::cleaning;
 use super::{
@@ -44,7 +48,19 @@ pub struct Sources<'a> {
 pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromWorker {
     let Sources { world, last_world, observer, recovered, record } = sources;
     let nodes = || observer.capture(world, true).0;
+    let live = ledger(world).live();
     let details = match query {
+        Query::Sent(query) if let Some(live) = live => {
+            Details::Sent(Reader { world, live, nodes: &observer.nodes(world), recovered }.page(query))
+        }
+        Query::History(record @ RecordRef::Stored { topic, partition, offset }) if let Some(live) = live => {
+            let mut reader = Reader { world, live, nodes: &observer.nodes(world), recovered };
+            Details::History(record.clone(), reader.history(topic, *partition, *offset))
+        }
+        Query::GroupTimeline(id) => {
+            let group = live.and_then(|live| live.group(id));
+            Details::GroupTimeline(group.map(|group| timeline(group, world.now())).unwrap_or_default().into())
+        }
         Query::Sent(query) => Details::Sent(sent::page(query, ledger(world), &observer.nodes(world))),
         Query::History(record) => Details::History(record.clone(), history(record, world, observer)),
         Query::Tape(query) => Details::Tape(record_tape::read(query, world, &observer.nodes(world), recovered)),
@@ -121,9 +137,15 @@ fn history(record: &RecordRef, world: &World, observer: &Observer) -> Option<Rec
 /// Builds the charts from the metrics of `last_world`, so that they stay complete after a rewind.
 fn charts(query: &MetricsQuery, world: &World, last_world: &World, max_points: u64) -> Charts {
     let end = last_world.now().as_micros() / 1_000_000;
+    let ledger = ledger(last_world);
     let window = query.range_seconds.map(|length| metrics::window(length, world.now().as_micros() / 1_000_000, end));
+    // The time bar of a running broker is shorter than its metrics.
+    let window = window.or_else(|| ledger.live().map(|_| ledger.metrics().first_second(world.now())..end.max(1)));
     let seconds = window.as_ref().map_or(0..end, |window| window.start..window.end.min(end));
-    let charts = metrics::charts(ledger(last_world).metrics(), seconds, query.topic.as_deref(), max_points);
+    let mut charts = metrics::charts(ledger.metrics(), seconds, query.topic.as_deref(), max_points);
+    if ledger.live().is_some() {
+        metrics::describe_as_seen_by_brokers(&mut charts);
+    }
     Charts { window, ..charts }
 }
 
@@ -161,8 +183,13 @@ fn unavailable(reason: &str) -> Details {
 /// The batch with an offset, from memory or from the disk.
 fn batch_at(world: &World, nodes: &Nodes, topic: &str, partition: i32, offset: i64) -> Option<Bytes> {
     let (id, broker, log) = nodes.find(topic, partition)?;
-    if let Some(bytes) = world.node(broker).and_then(|node| node.batch_at(id, partition, offset)) {
-        return Some(bytes);
+    if let Some(log) = world.node(broker).and_then(|node| node.log(id, partition)) {
+        let mut found = None;
+        world.read_batches(broker, log, offset..offset.saturating_add(1), |batch| {
+            found = Some(Bytes::copy_from_slice(batch.bytes()));
+            ControlFlow::Break(())
+        });
+        return found;
     }
     let segment = log.segments.iter().rev().find(|segment| segment.base_offset <= offset)?;
     let bytes = stored_batches::read_segment(world, broker, topic, partition, segment.base_offset)?;

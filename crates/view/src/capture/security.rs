@@ -12,6 +12,7 @@ use shore_wire::security::Principal;
 use shore_wire::security::acl::{Acl, Operation, PatternType, Permission, WILDCARD};
 
 use super::event::EventLog;
+use super::{ledger, live};
 use crate::message::{
     AclRow, AclStatus, ClientAccess, EventEntry, EventType, ListenerRow, NeededAcl, QuotaRow, Screen, SecurityPage,
     Subject, UserRow,
@@ -70,7 +71,11 @@ impl Refusals {
         world: &World,
         log: &mut EventLog,
     ) {
-        let client_of = |conn: &ConnId| world.client_name_of(*conn).map(|name| Subject::Client(name.into()));
+        let name_of = |conn: &ConnId| {
+            let real_client = ledger(world).live().and_then(|live| live.client_of(*conn));
+            real_client.map(|client| live::shown(&client.name)).or_else(|| world.client_name_of(*conn).map(Into::into))
+        };
+        let client_of = |conn: &ConnId| name_of(conn).map(Subject::Client);
         let (kind, subject, text): (fn(u64) -> EventType, _, _) = match event {
             NodeEvent::LoginFailed { conn, user, reason } => {
                 // The connection may be gone by now, but most clients log in under their own names.
@@ -90,7 +95,7 @@ impl Refusals {
                 (|burst| EventType::AccessDenied { burst }, client_of(conn), text)
             }
             NodeEvent::Throttled { conn, principal, client_id, quota, millis } => {
-                let name = world.client_name_of(*conn).unwrap_or(client_id).to_owned();
+                let name = name_of(conn).as_deref().unwrap_or(client_id).to_owned();
                 let until = at + Duration::from_millis((*millis).into()) + THROTTLE_MARGIN;
                 let throttle = Throttle {
                     principal: principal.clone(),
@@ -137,11 +142,19 @@ impl Refusals {
                 throttle_millis: throttle.map_or(0, |throttle| throttle.remaining_millis(world.now())),
             }
         };
-        for producer in &mut screen.producers {
-            Rc::make_mut(producer).access = access(&producer.name);
+        // A real client has its principal already.
+        let complete = |known: &mut ClientAccess, name: &str| {
+            let found = access(name);
+            *known = ClientAccess { principal: known.principal.take().or(found.principal), ..found };
+        };
+        for producer in screen.producers.iter_mut().map(Rc::make_mut) {
+            complete(&mut producer.access, &producer.name);
         }
         for member in screen.groups.iter_mut().flat_map(|group| &mut Rc::make_mut(group).members) {
-            Rc::make_mut(member).access = member.actor.as_deref().map(access).unwrap_or_default();
+            let member = Rc::make_mut(member);
+            if let Some(name) = member.actor.as_ref().or(member.live.as_ref().map(|_| &member.client_id)) {
+                complete(&mut member.access, name);
+            }
         }
     }
 

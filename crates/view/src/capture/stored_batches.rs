@@ -2,10 +2,11 @@
 //! A node loads them only when a client fetches them, but the page shows them immediately.
 
 use std::collections::BTreeMap;
+use std::ops::ControlFlow;
 use std::rc::Rc;
 
 use bytes::Bytes;
-use shore_base::{Collect, NodeId};
+use shore_base::{Collect, NodeId, Uuid};
 use shore_broker::node_directory;
 use shore_log::storage::{FileName, ReadRange};
 use shore_sim::World;
@@ -14,6 +15,9 @@ use shore_wire::batch;
 use super::screen::topics::MAX_BATCHES;
 use super::{Nodes, batch_state};
 use crate::message::{Batch, Partition, Screen};
+
+const HOST_BYTES_PER_PARTITION: u64 = 256 << 10;
+const MAX_HOST_BYTES: u64 = 32 << 20;
 
 /// The last batches of each partition.
 #[derive(Clone, Debug, Default)]
@@ -26,10 +30,16 @@ impl StoredBatches {
     /// Reads the last batches of the partitions that `is_wanted`, unless they are internal.
     pub fn read(&mut self, nodes: &Nodes, world: &World, is_wanted: impl Fn(&str, i32) -> bool) {
         let topics = nodes.metadata().map_or(&[][..], |view| &view.topics);
+        let mut host_bytes = MAX_HOST_BYTES;
         for topic in topics.iter().filter(|topic| !topic.is_internal) {
             for partition in topic.partitions.iter().filter(|it| is_wanted(&topic.name, it.partition)) {
                 let Some((broker, log)) = nodes.reference_replica(topic, partition) else { continue };
                 let index = partition.partition;
+                if world.files_of(broker).is_none() {
+                    let batches = read_from_host(world, broker, topic.id, index, &mut host_bytes);
+                    self.batches.insert((topic.name.to_string(), index), batches.unwrap_or_default());
+                    continue;
+                }
                 let segments = log
                     .segments
                     .iter()
@@ -77,6 +87,22 @@ impl StoredBatches {
     pub fn remove_topic(&mut self, topic: &str) {
         self.batches.retain(|(name, _), _| name != topic);
     }
+}
+
+/// The segments of a real disk can have a gigabyte, so this reads only the end of the log, and at most `budget` bytes.
+fn read_from_host(world: &World, broker: NodeId, topic: Uuid, partition: i32, budget: &mut u64) -> Option<Vec<Batch>> {
+    let log = world.node(broker)?.log(topic, partition)?;
+    let bytes = log.size_bytes().min(HOST_BYTES_PER_PARTITION);
+    *budget = budget.checked_sub(bytes)?;
+    let offsets = log.end_offset() - log.start_offset();
+    let count = (offsets as f64 * bytes as f64 / log.size_bytes().max(1) as f64).ceil() as i64;
+    let mut batches = Vec::new();
+    world.read_batches(broker, log, log.end_offset() - count.min(offsets)..log.end_offset(), |batch| {
+        batches.push(batch_state::stored_batch(batch));
+        ControlFlow::Continue(())
+    });
+    batches.drain(..batches.len().saturating_sub(MAX_BATCHES));
+    Some(batches)
 }
 
 fn last_batches(segment: &Bytes) -> Vec<Batch> {

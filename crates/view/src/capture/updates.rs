@@ -7,7 +7,9 @@ use shore_sim::{Speed, World};
 
 use super::exchanges::SentExchanges;
 use super::{Observer, key_hues, ledger};
-use crate::message::{BackgroundTasks, Delta, EventEntry, EventType, Faults, History, Screen, Storage};
+use crate::message::{
+    BackgroundTasks, Delta, EventEntry, EventType, Faults, Finding, History, LiveStatus, Screen, Storage,
+};
 
 /// The shortest time between two updates, however fast the page draws.
 const MIN_INTERVAL: Duration = Duration::from_millis(45);
@@ -26,6 +28,8 @@ pub struct ScreenUpdates {
     pub storage: Storage,
     /// The replay or rolling restart in progress. The host keeps it up to date.
     pub tasks: BackgroundTasks,
+    /// Set by a running broker that serves the page. The host keeps it up to date.
+    pub live: Option<Rc<LiveStatus>>,
     /// The screen that was last sent to the page.
     sent: Screen,
     exchanges: SentExchanges,
@@ -45,6 +49,7 @@ impl ScreenUpdates {
             hides_faults: false,
             storage,
             tasks: BackgroundTasks::default(),
+            live: None,
             sent: Screen::default(),
             exchanges: SentExchanges::default(),
             shows_node_requests: false,
@@ -90,6 +95,10 @@ impl ScreenUpdates {
         next.storage = Rc::new(self.storage.clone());
         next.history = history;
         next.tasks = Rc::new(self.tasks.clone());
+        if let Some(live) = &self.live {
+            count_findings(&mut next, &live.findings);
+            next.live = Some(live.clone());
+        }
         key_hues::add_to_screen(&mut next, ledger(world));
         next.terminals = world.shell().views().into_iter().map(Rc::new).collect();
         if self.hides_faults {
@@ -113,6 +122,23 @@ impl ScreenUpdates {
     pub fn mark_sent(&mut self, now_micros: u64) {
         self.sent_at_micros = now_micros;
         self.is_requested = false;
+    }
+}
+
+/// Puts the number of open findings on the cards of their clients and groups.
+fn count_findings(screen: &mut Screen, findings: &[Finding]) {
+    let count = |is_about: &dyn Fn(&Finding) -> bool| {
+        findings.iter().filter(|it| !it.is_resolved && is_about(it)).count() as u32
+    };
+    for producer in screen.producers.iter_mut().map(Rc::make_mut) {
+        if let Some(live) = &mut producer.live {
+            Rc::make_mut(live).findings = count(&|it| it.group.is_none() && it.client.as_ref() == Some(&producer.name));
+        }
+    }
+    for group in screen.groups.iter_mut().map(Rc::make_mut) {
+        if let Some(live) = &mut group.live {
+            Rc::make_mut(live).findings = count(&|it| it.group.as_ref() == Some(&group.id));
+        }
     }
 }
 

@@ -27,6 +27,7 @@ pub struct Delta {
     pub storage: Option<Rc<Storage>>,
     pub history: Option<Rc<History>>,
     pub tasks: Option<Rc<BackgroundTasks>>,
+    pub live: Option<Rc<super::LiveStatus>>,
     /// The cluster has jumped in time. The page must replace its requests and events with those in this delta.
     pub has_jumped: bool,
     /// New exchanges, and earlier ones that have received their response or lost their connection.
@@ -53,6 +54,7 @@ impl Screen {
             storage: (self.storage != next.storage).then(|| next.storage.clone()),
             history: (self.history != next.history).then(|| next.history.clone()),
             tasks: (self.tasks != next.tasks).then(|| next.tasks.clone()),
+            live: next.live.clone().filter(|_| self.live != next.live),
             has_jumped: false,
             exchanges: Vec::new(),
             events: Vec::new(),
@@ -95,6 +97,9 @@ impl Screen {
         }
         if let Some(history) = delta.history {
             self.history = history;
+        }
+        if delta.live.is_some() {
+            self.live = delta.live;
         }
         if let Some(tasks) = delta.tasks {
             self.tasks = tasks;

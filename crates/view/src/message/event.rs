@@ -50,6 +50,7 @@ impl EventEntry {
             _ if matches!(&self.subject, Subject::Topic(name) if name.starts_with("__")) => return None,
             EventType::FaultSet { .. } => ("fault injected", "error"),
             EventType::FaultCleared { .. } => ("fault cleared", "good"),
+            EventType::ClientConnected => ("connected", "produce"),
             EventType::ClientCrashed => ("crashed", "error"),
             EventType::Killed => ("killed", "error"),
             EventType::Stopped => ("stopped", "error"),
@@ -84,6 +85,7 @@ pub enum EventType {
     FaultCleared {
         other: Option<i32>,
     },
+    ClientConnected,
     ClientCrashed,
     Killed,
     ShutdownRequested,

@@ -34,6 +34,8 @@ pub struct Group {
     pub out_of_order: u64,
     /// A share group has these instead of committed offsets.
     pub share_partitions: Vec<SharePartition>,
+    /// Set on the page of a running broker.
+    pub live: Option<Rc<super::LiveGroup>>,
 }
 
 impl Group {
@@ -108,6 +110,8 @@ pub struct Member {
     pub is_streams: bool,
     /// The tasks of a worker of Kafka Connect. `None` for other members.
     pub connect_tasks: Option<Vec<String>>,
+    /// Set for a real client.
+    pub live: Option<Rc<super::LiveClient>>,
 }
 
 impl Member {
@@ -190,6 +194,8 @@ pub struct CommittedOffset {
     pub topic: Rc<str>,
     pub partition: i32,
     pub offset: i64,
+    /// The records after `offset`, on the page of a running broker. Other pages count offsets, as Kafka's tools do.
+    pub lag: Option<i64>,
 }
 
 /// The state of a group that has no coordinator now.

@@ -21,6 +21,7 @@ pub mod format;
 mod group;
 mod history;
 mod key_hues;
+mod live;
 mod metrics;
 mod node;
 mod producer;
@@ -60,6 +61,10 @@ pub use self::group::{
 };
 pub use self::history::{Branch, EventMark, History};
 pub use self::key_hues::{KeyHues, MAX_HUES};
+pub use self::live::{
+    Address, Evidence, Finding, GroupTimeline, HeartbeatLane, LiveClient, LiveGroup, LiveRequest, LiveResponse,
+    LiveStatus, RebalanceRow,
+};
 pub use self::metrics::{Chart, ChartUnit, Charts, MetricsQuery, Series};
 pub use self::node::{DiskState, Faults, MachineMetrics, Node, NodeState};
 pub use self::producer::{Producer, Transaction, TransactionStats};
@@ -133,6 +138,8 @@ pub enum Start {
     Recorded(Rc<[u8]>),
     /// Takes these runs of the test of a challenge. The replies are [`FromWorker::Test`].
     Test { file: Rc<str>, solution: Solution, runs: Vec<u32> },
+    /// Shows the cluster of the broker that serves the page. No worker runs.
+    Live,
     /// Runs no cluster. The worker can only export or delete the store.
     WithoutCluster,
 }
@@ -286,6 +293,8 @@ pub enum Command {
     Reset,
     /// Replaces the stored cluster with one that starts with this script, or else as the current one has started.
     Replace(Option<Rc<str>>),
+    /// Hides the finding with this id until the broker restarts.
+    Dismiss(u32),
     /// Brings back the cluster from before the last [`Command::Replace`].
     UndoReplacement,
 }

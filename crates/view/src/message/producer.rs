@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{ClientAccess, Counts, SentRecord};
 
-/// A simulated producer, or a program's producer.
+/// A simulated producer, a program's producer, or a real one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Producer {
     pub name: Rc<str>,
@@ -37,6 +37,8 @@ pub struct Producer {
     pub transactions: Option<TransactionStats>,
     /// The action that adds this client, as text. Empty if it belongs to a program.
     pub settings: Rc<str>,
+    /// Set on the page of a running broker.
+    pub live: Option<Rc<super::LiveClient>>,
 }
 
 impl Producer {

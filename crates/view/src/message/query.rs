@@ -63,6 +63,8 @@ pub enum Query {
     /// A topic's newest record in each format.
     Samples(String),
     Security,
+    /// The last minutes of a group with real members.
+    GroupTimeline(Rc<str>),
     Metrics(MetricsQuery),
     /// The metrics as CSV, at full resolution. The reply is [`FromWorker::Exported`](super::FromWorker::Exported).
     MetricsFile(MetricsQuery),
@@ -95,6 +97,7 @@ pub enum Details {
     Schemas(Rc<SchemaPage>),
     Samples(Rc<Samples>),
     Security(Rc<SecurityPage>),
+    GroupTimeline(Rc<super::GroupTimeline>),
     Metrics(Charts),
     Configs {
         topic: Option<Rc<str>>,

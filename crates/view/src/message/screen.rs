@@ -32,6 +32,8 @@ pub struct Screen {
     pub storage: Rc<Storage>,
     pub history: Rc<History>,
     pub tasks: Rc<BackgroundTasks>,
+    /// `None` unless a running broker serves the page.
+    pub live: Option<Rc<super::LiveStatus>>,
 }
 
 impl Screen {
@@ -92,7 +94,7 @@ impl Screen {
     pub fn committed_lag(&self, group: &Group) -> i64 {
         let lag = |committed: &CommittedOffset| {
             let partition = self.partition(&committed.topic, committed.partition)?;
-            Some((partition.high_watermark - committed.offset.max(partition.log_start)).max(0))
+            Some(committed.lag.unwrap_or((partition.high_watermark - committed.offset.max(partition.log_start)).max(0)))
         };
         group.committed.iter().filter_map(lag).sum()
     }

@@ -59,6 +59,8 @@ pub enum Dialog {
     StreamsConfigs {
         application: Rc<str>,
     },
+    /// A rule for the requests of real clients.
+    NewFault,
     AssignRacks,
     RollingRestart,
     RunUntil,

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use super::RequestKind;
-use crate::message::{EventEntry, EventType, Exchange, MetricsQuery, OutcomeFilter, Subject};
+use crate::message::{EventEntry, EventType, Evidence, Exchange, MetricsQuery, OutcomeFilter, Subject};
 use crate::text;
 
 /// The filters of the drawer's tabs.
@@ -29,6 +29,8 @@ pub struct Filter {
     pub shows_node_requests: bool,
     /// Draws the requests of this client as a sequence diagram, instead of listing all.
     pub diagram_client: Option<Rc<str>>,
+    /// Lists only the requests behind the finding with this title, whatever the other filters are.
+    pub evidence: Option<(Rc<str>, Evidence)>,
 }
 
 impl Filter {
@@ -49,6 +51,10 @@ impl Filter {
     }
 
     pub(super) fn matches(&self, exchange: &Exchange) -> bool {
+        if let Some((_, Evidence { client, api_keys, .. })) = &self.evidence {
+            return exchange.client.starts_with(&**client)
+                && (api_keys.is_empty() || api_keys.contains(&exchange.api_key));
+        }
         let has_text = || {
             let error = exchange.response.as_ref().and_then(|response| response.error.as_deref()).unwrap_or_default();
             let api = text::api_name(exchange.api_key);

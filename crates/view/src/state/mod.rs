@@ -16,6 +16,7 @@ mod record_list;
 pub mod request_faults;
 mod request_kind;
 mod selection;
+pub mod snippets;
 pub mod summary;
 mod terminals;
 mod topic_choice;
@@ -39,9 +40,9 @@ pub use self::terminals::{Menu, TerminalMsg, Terminals};
 pub use self::topic_choice::{Excerpt, TopicChoice, shared_prefix};
 use crate::message::format::Format;
 use crate::message::{
-    Charts, Config, Details, EventEntry, Exchange, FlowQuery, FromWorker, LOG_LENGTH, LessonProgress, OutcomeFilter,
-    RecordHistory, RecordPage, RecordRef, RecordTape, Samples, SchemaPage, Screen, SecurityPage, SegmentFiles,
-    SentPage, Sequence, Share, StartError, Subject,
+    Charts, Config, Details, EventEntry, Evidence, Exchange, FlowQuery, FromWorker, GroupTimeline, LOG_LENGTH,
+    LessonProgress, OutcomeFilter, RecordHistory, RecordPage, RecordRef, RecordTape, Samples, SchemaPage, Screen,
+    SecurityPage, SegmentFiles, SentPage, Sequence, Share, StartError, Subject,
 };
 
 /// Everything that the page knows. Each change clones it, so its large parts are in an `Rc`.
@@ -107,6 +108,13 @@ pub struct App {
     pub samples: Rc<Samples>,
     pub schemas: Option<Rc<SchemaPage>>,
     pub security: Option<Rc<SecurityPage>>,
+    pub group_timeline: Option<Rc<GroupTimeline>>,
+    /// On the page of a running broker: the point in time that the visitor has chosen on the time bar.
+    pub marked_micros: Option<u64>,
+    /// The page of a running broker shows how to connect, although clients have connected.
+    pub shows_address: bool,
+    /// The page of a running broker asks for no updates.
+    pub is_frozen: bool,
     /// The last crash of the worker, until it is dismissed.
     pub crash: Option<Crash>,
 }
@@ -139,6 +147,8 @@ pub enum Tab {
     Metrics,
     Requests,
     Terminal,
+    /// Only on the page of a running broker.
+    Advice,
 }
 
 /// The state of the worker.
@@ -154,6 +164,10 @@ pub enum WorkerState {
     CrashLoop,
     /// Another tab has taken over the stored cluster.
     TakenOver,
+    /// The broker that serves the page does not respond, or has refused the token. The page keeps trying.
+    Disconnected {
+        is_refused: bool,
+    },
 }
 
 /// The content of a toast.
@@ -198,6 +212,12 @@ pub enum Msg {
     },
     /// Follows the link of a cause.
     ShowEvent(u64),
+    /// Shows the requests behind a finding.
+    ShowEvidence(Rc<str>, Evidence),
+    /// Scrolls the events and the metrics of a running broker to a point in time.
+    ShowTime(u64),
+    ShowAddress(bool),
+    Freeze(bool),
     ShowInternal(bool),
     Format(Format),
     Notify {
@@ -292,6 +312,10 @@ impl App {
                 next.linked_event = Some(id);
                 next.filter = Filter { category: None, text: Rc::default(), ..next.filter };
             }
+            Msg::ShowEvidence(title, evidence) => next.show_evidence(title, evidence),
+            Msg::ShowTime(micros) => next.show_time(micros),
+            Msg::ShowAddress(shown) => next.shows_address = shown,
+            Msg::Freeze(is_frozen) => next.is_frozen = is_frozen,
             Msg::ShowInternal(shown) => next.show_internal = shown,
             Msg::Format(format) => next.format = format,
             Msg::Notify { text, is_error } => next.notify(text, is_error),
@@ -335,11 +359,34 @@ impl App {
         self.screen.topic(&name).is_some_and(|topic| !topic.internal).then_some(name)
     }
 
+    fn show_evidence(&mut self, title: Rc<str>, evidence: Evidence) {
+        self.show_tab(Tab::Requests);
+        self.group_timeline = None;
+        self.filter.diagram_client = None;
+        self.filter.evidence = Some((title, evidence));
+    }
+
+    fn show_time(&mut self, micros: u64) {
+        self.marked_micros = Some(micros);
+        if self.tab != Tab::Metrics || self.is_drawer_closed {
+            self.show_tab(Tab::Events);
+            let nearest = self.filtered_events().min_by_key(|event| event.at_micros.abs_diff(micros));
+            self.linked_event = nearest.map(|event| event.id);
+        }
+    }
+
+    /// Whether the page of a running broker shows how to connect, in place of the stage.
+    pub fn shows_connect_card(&self) -> bool {
+        let has_topics = self.screen.topics.iter().any(|topic| topic.partitions.iter().any(|it| it.log_end > 0));
+        self.screen.live.as_ref().is_some_and(|live| self.shows_address || !(live.has_had_clients || has_topics))
+    }
+
     fn show_tab(&mut self, tab: Tab) {
         self.is_drawer_closed = false;
         if std::mem::replace(&mut self.tab, tab) != tab {
             self.filter.text = Rc::default();
             self.filter.is_frozen = false;
+            self.filter.evidence = None;
             self.linked_event = None;
         }
     }
@@ -453,6 +500,7 @@ impl App {
             }
             Details::Segments(files) => self.segments = Rc::new(files),
             Details::Samples(samples) => self.samples = samples,
+            Details::GroupTimeline(timeline) => self.group_timeline = Some(timeline),
             Details::Security(page) => self.security = Some(page),
             Details::Schemas(page) => self.schemas = Some(page),
             Details::Share(share) => self.share = Some(Rc::new(share)),

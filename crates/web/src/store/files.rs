@@ -29,6 +29,8 @@ extern "C" {
     async fn commit(this: &Files) -> Result<JsValue, JsValue>;
     #[wasm_bindgen(method, catch)]
     async fn read(this: &Files, file: &str, position: f64, length: f64) -> Result<JsValue, JsValue>;
+    #[wasm_bindgen(method, catch, js_name = readSync)]
+    pub(super) fn read_sync(this: &Files, file: &str, position: f64, length: f64) -> Result<Vec<u8>, JsValue>;
     #[wasm_bindgen(method, catch)]
     async fn list(this: &Files, directory: &str) -> Result<JsValue, JsValue>;
     #[wasm_bindgen(method, catch, js_name = clusterId)]

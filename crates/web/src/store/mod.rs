@@ -85,6 +85,19 @@ impl Store {
         }
     }
 
+    /// Reads a file for the page, and blocks until it has the bytes. IndexedDB cannot do that.
+    pub fn read_now(&self, range: &ReadRange) -> Result<Bytes, StoreError> {
+        let unreadable = || StoreError::Failed(format!("{} cannot be read", range.file));
+        match &self.backend {
+            Backend::Memory(memory) => memory.borrow().read(range),
+            Backend::Files(files) => {
+                let bytes = files.read_sync(range.file.as_str(), range.position as f64, range.len as f64);
+                bytes.map(Bytes::from).map_err(|_| unreadable())
+            }
+            Backend::Indexed(_) => Err(unreadable()),
+        }
+    }
+
     /// Executes calls in the background and passes their replies to `callback`, in the same order. Must not be called
     /// again before `callback` has run.
     pub fn start(self: &Rc<Self>, calls: Vec<StoreCall>, callback: impl FnOnce(Vec<StoreReply>) + 'static) {

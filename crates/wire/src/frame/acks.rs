@@ -10,7 +10,8 @@ pub fn is_fire_and_forget(request: &[u8]) -> bool {
     matches!(produce_acks(request), Ok(Some(0)))
 }
 
-fn produce_acks(request: &[u8]) -> Result<Option<i16>, DecodeError> {
+/// The `acks` of a Produce request (without its length prefix). `None` for another request.
+pub fn produce_acks(request: &[u8]) -> Result<Option<i16>, DecodeError> {
     let mut reader = Reader::new(request);
     if reader.i16()? != ApiKey::Produce.key() {
         return Ok(None);

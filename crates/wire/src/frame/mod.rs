@@ -4,7 +4,7 @@ mod acks;
 mod split;
 mod throttle;
 
-pub use acks::is_fire_and_forget;
+pub use acks::{is_fire_and_forget, produce_acks};
 pub use kafka_wire_core::EncodeError;
 pub use split::{FrameError, FrameSplitter};
 pub use throttle::throttle_time_ms;

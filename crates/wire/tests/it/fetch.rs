@@ -84,6 +84,7 @@ fn generate(random: &mut Random, version: i16) -> FetchResponseBuilder {
                         .collect()
                 }),
                 preferred_read_replica: if version >= 11 { random.below(5) as i32 - 1 } else { -1 },
+                next_offset: -1,
                 records: (0..random.below(4))
                     .map(|_| {
                         let mut slice = vec![0; random.below(300) as usize];

@@ -82,6 +82,7 @@ pub fn describe(event: &Event, node: impl Fn() -> Subject) -> Option<EventEntry>
         | Event::BecameLeader { .. }
         | Event::StoppedLeading { .. }
         | Event::Appended { .. }
+        | Event::Fetched { .. }
         | Event::Truncated { .. }
         | Event::MetadataTruncated
         | Event::HighWatermarkMoved { .. }
@@ -203,6 +204,7 @@ fn kind_of(event: &Event) -> EventType {
         | Event::BecameLeader { .. }
         | Event::StoppedLeading { .. }
         | Event::Appended { .. }
+        | Event::Fetched { .. }
         | Event::HighWatermarkMoved { .. }
         | Event::TopicCreated { .. }
         | Event::TopicDeleted { .. } => EventType::ConfigChanged,

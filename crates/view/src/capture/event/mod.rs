@@ -32,7 +32,7 @@ impl EventLog {
     /// Gives an entry its id, its time and its cause.
     pub fn add(&mut self, at: Instant, mut entry: EventEntry) {
         self.revision += 1;
-        entry.cause = causes::find(&entry, self);
+        entry.cause = entry.cause.take().or_else(|| causes::find(&entry, self));
         self.entries
             .push_back((self.revision, Rc::new(EventEntry { id: self.revision, at_micros: at.as_micros(), ..entry })));
         if self.entries.len() > LOG_LENGTH {

@@ -1,5 +1,6 @@
 //! The newest requests with their responses. Only those that are sent to the page are decoded.
 
+mod allowance;
 mod sequence;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -10,11 +11,13 @@ use shore_base::{Collect, ConnId, Instant, NodeId, SmallMap, SmallSort, Uuid};
 use shore_ledger::Ledger;
 use shore_sim::{Event, EventKind, World};
 use shore_wire::api::ApiKey;
-use shore_wire::frame::{Frame, decode_request_head, response_correlation_id};
+use shore_wire::frame::{Frame, LENGTH_PREFIX, decode_request_head, response_correlation_id};
 
+use self::allowance::Allowance;
 use super::decode::{
     RecordSet, Summary, TopicRef, request_details, response_details, summarize_request, summarize_response, topic_names,
 };
+use super::ledger;
 use crate::message::{Details, Exchange, ExchangeDetails, KeyHues, LOG_LENGTH, NoResponse, Response};
 use crate::text;
 
@@ -36,6 +39,8 @@ pub struct Exchanges {
     last_id: u64,
     /// Newer request versions contain only topic ids. Clients learn these ids from responses, and so does this map.
     topic_names: BTreeMap<[u8; 16], Rc<str>>,
+    /// Only for real clients.
+    allowance: Allowance,
 }
 
 #[derive(Clone, Copy)]
@@ -43,6 +48,8 @@ struct Connection {
     to: NodeId,
     /// `None` for a client.
     from: Option<NodeId>,
+    /// The correlation id of the newest request in the queue.
+    newest_request: Option<i32>,
 }
 
 /// Oldest first.
@@ -65,6 +72,8 @@ struct Recorded {
     request: Bytes,
     has_arrived: bool,
     response: Option<(Instant, Bytes)>,
+    /// The size of the response, of which `response` can lack the end.
+    response_bytes: usize,
     /// The response to a Produce request when the broker sent it. It may never arrive.
     sent_response: Option<(Instant, Bytes)>,
     no_response: Option<NoResponse>,
@@ -72,20 +81,31 @@ struct Recorded {
 
 impl Exchanges {
     pub(super) fn handle_event(&mut self, event: &Event, world: &World) {
+        let is_live = ledger(world).live().is_some();
         match &event.kind {
-            EventKind::Connected { conn, node, from } => {
-                self.connections.insert(*conn, Connection { to: *node, from: *from });
+            EventKind::RequestSent { conn, frame } if is_live => self.add_live_request(event.at, *conn, frame, world),
+            // A response that leaves the process has no other event.
+            EventKind::Response { conn, frame } if is_live => {
+                self.add_live_response(event.at, *conn, frame.parts(), LENGTH_PREFIX)
+            }
+            EventKind::ResponseArrived { conn, frame } if is_live => {
+                self.add_live_response(event.at, *conn, std::slice::from_ref(frame), 0)
+            }
+            EventKind::Connected { conn, node, from, .. } => {
+                self.connections.insert(*conn, Connection { to: *node, from: *from, newest_request: None });
             }
             EventKind::RequestSent { conn, frame } => self.add_request(event.at, *conn, frame, world),
             EventKind::Request { conn, frame } => {
                 let Some(connection) = self.connections.get(conn).copied() else { return };
                 *self.requests.entry(connection.to).or_default() += u64::from(connection.from.is_none());
-                if let Some(recorded) = self.queue(connection).find(*conn, request_correlation_id(frame)) {
+                let correlation_id = request_correlation_id(frame);
+                let may_be_recorded = !is_live || correlation_id <= connection.newest_request;
+                if may_be_recorded && let Some(recorded) = self.queue(connection).find(*conn, correlation_id) {
                     recorded.has_arrived = true;
                 }
             }
             EventKind::Response { conn, frame } => self.add_sent_response(event.at, *conn, frame),
-            EventKind::ResponseArrived { conn, frame } => self.add_response(event.at, *conn, frame),
+            EventKind::ResponseArrived { conn, frame } => self.add_response(event.at, *conn, frame, frame.len()),
             EventKind::Dropped { conn } => self.end_requests(*conn, true),
             EventKind::Closed { conn, .. } => {
                 self.end_requests(*conn, false);
@@ -132,6 +152,7 @@ impl Exchanges {
             has_arrived: false,
             sent_response: None,
             response: None,
+            response_bytes: 0,
             no_response: None,
         };
         let queue = self.queue(connection);
@@ -139,12 +160,13 @@ impl Exchanges {
         queue.add_bytes(frame.len());
     }
 
-    fn add_response(&mut self, at: Instant, conn: ConnId, frame: &Bytes) {
+    fn add_response(&mut self, at: Instant, conn: ConnId, frame: &Bytes, size: usize) {
         // A response can arrive after its connection has closed.
         let is_node = self.connections.get(&conn).is_some_and(|connection| connection.from.is_some());
         let queue = if is_node { &mut self.of_nodes } else { &mut self.of_clients };
         let Some(recorded) = queue.find(conn, response_correlation_id(frame)) else { return };
         recorded.response = Some((at, frame.clone()));
+        recorded.response_bytes = size;
         if recorded.api() == Some(ApiKey::Metadata)
             && let Ok((head, _)) = decode_request_head(&recorded.request)
         {
@@ -199,12 +221,16 @@ impl Exchanges {
             correlation: head.correlation_id,
             request_bytes: recorded.request.len() as u32,
             summary: self.summary_text(summary),
-            record_bytes: summary.record_sets.iter().map(|set| set.bytes).sum(),
+            record_bytes: match response.as_ref().is_some_and(|(_, frame, _)| frame.len() < recorded.response_bytes) {
+                // Only records make a response so large that its end is left out.
+                true => recorded.response_bytes as u32,
+                false => summary.record_sets.iter().map(|set| set.bytes).sum(),
+            },
             hues: self.hues(summary, ledger),
             no_response: if request.has_no_acks { Some(NoResponse::NoAcks) } else { recorded.no_response },
-            response: response.as_ref().map(|(at, frame, summary)| Response {
+            response: response.as_ref().map(|(at, _, summary)| Response {
                 micros: at.since(recorded.sent_at).as_micros() as u64,
-                bytes: frame.len() as u32,
+                bytes: recorded.response_bytes as u32,
                 error: summary.error.clone(),
             }),
         })

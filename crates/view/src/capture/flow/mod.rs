@@ -176,7 +176,10 @@ impl<'a> Capture<'a> {
         let screen = self.screen;
         let existing = streams.filter(|stream| screen.topic(&stream.topic).is_some());
         let written = existing.map(|stream| (&stream.topic, stream.counts.sent));
-        for (topic, count) in written.chain(configured.map(|topic| (topic, 0))) {
+        let real_client = self.ledger.live().and_then(|live| live.client(client));
+        let seen = real_client.iter().flat_map(|client| &client.producing.topics);
+        let seen = seen.filter_map(|(topic, records)| Some((&screen.topic(topic)?.name, *records as i64)));
+        for (topic, count) in written.chain(seen).chain(configured.map(|topic| (topic, 0))) {
             let topic = self.add_topic(topic);
             self.graph.connect(node, &topic, count);
         }

@@ -8,7 +8,7 @@ use shore_base::{Collect, NodeId};
 use shore_broker::node_directory;
 use shore_broker::view::{PartitionView, TopicView};
 use shore_log::memory::MemoryStore;
-use shore_log::storage::{FileEntry, FileName, ReadRange};
+use shore_log::storage::{FileEntry, FileName, ReadRange, StoreError};
 use shore_log::{Log, LogConfig, Lookup, Read, ReadError, Recovery};
 use shore_sim::World;
 
@@ -40,11 +40,13 @@ impl RecoveredLogs {
     }
 }
 
+type ReadFile<'a> = Box<dyn Fn(&ReadRange) -> Result<Bytes, StoreError> + 'a>;
+
 /// A log that can be read up to its high watermark.
 pub(super) struct Source<'a> {
     pub partition: i32,
     log: Cow<'a, Log>,
-    disk: Option<&'a MemoryStore>,
+    read_file: ReadFile<'a>,
     pub start: i64,
     /// The end of the readable offsets: the high watermark, or the log end offset after `with_uncommitted`.
     pub end: i64,
@@ -82,7 +84,7 @@ impl<'a> Source<'a> {
             log.producers().iter().filter_map(|(id, producer)| Some((id, producer.transaction_start?)));
         Some(Self {
             partition: index,
-            disk: world.files_of(broker),
+            read_file: Box::new(move |range| world.read_file(broker, range)),
             start: log.start_offset(),
             end: watermark.clamp(log.start_offset(), log.end_offset()),
             open_transactions: open_transactions.collect_map(),
@@ -101,7 +103,9 @@ impl<'a> Source<'a> {
         let start = log.start_offset();
         let end = log.high_watermark();
         let open_transactions = open_transactions.collect();
-        Self { partition, disk, start, end, open_transactions, log: Cow::Borrowed(log) }
+        let read_file: ReadFile<'a> =
+            Box::new(move |range| disk.ok_or(StoreError::Failed("no disk".into()))?.read(range));
+        Self { partition, read_file, start, end, open_transactions, log: Cow::Borrowed(log) }
     }
 
     /// The average size of a record, at least one byte.
@@ -148,8 +152,7 @@ impl<'a> Source<'a> {
                     if ranges == loaded {
                         return Err("the file is incomplete".into());
                     }
-                    let disk = self.disk.ok_or("its disk is not part of the cluster")?;
-                    let bytes = ranges.iter().map(|range| disk.read(range)).collect::<Result<Vec<_>, _>>();
+                    let bytes = ranges.iter().map(&self.read_file).collect::<Result<Vec<_>, _>>();
                     self.log.to_mut().add_loaded(&ranges, &bytes.map_err(|error| error.to_string())?);
                     loaded = ranges;
                 }

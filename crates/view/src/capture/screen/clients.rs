@@ -58,6 +58,7 @@ pub(super) fn producer(
         access: ClientAccess::default(),
         transactions: transactions.as_ref().map(transactions_of),
         settings: settings(actor),
+        live: None,
     })
 }
 
@@ -167,6 +168,7 @@ fn group(view: &GroupView, snapshot: &Snapshot) -> Group {
         generation: view.generation,
         assignment_epoch: view.assignment_epoch,
         share_partitions: Vec::new(),
+        live: None,
         since_millis: view.since.map(|at| at.as_millis()),
         members: members.collect(),
         handled_twice: 0,
@@ -178,6 +180,7 @@ fn group(view: &GroupView, snapshot: &Snapshot) -> Group {
                 topic: offset.topic.as_ref().into(),
                 partition: offset.partition,
                 offset: offset.offset,
+                lag: None,
             })
             .collect(),
     }

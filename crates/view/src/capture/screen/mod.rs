@@ -47,6 +47,7 @@ pub fn screen(snapshot: &Snapshot, nodes: &Nodes, ledger: &Ledger, errors: &Erro
         storage: Rc::default(),
         history: Rc::default(),
         tasks: Rc::default(),
+        live: None,
     }
 }
 

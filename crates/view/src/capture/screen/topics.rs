@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use shore_base::{Collect, Duration, Instant};
 use shore_broker::view::{LogView, PartitionView, TopicView};
-use shore_ledger::Ledger;
+use shore_ledger::{Ledger, OffsetSet};
 
 use super::divergence::diverges_at;
 use crate::capture::{Nodes, batch_state};
@@ -73,7 +73,10 @@ fn partition(topic: &TopicView, view: &PartitionView, nodes: &Nodes, ledger: &Le
     let open = open_transactions(log);
     batch_state::resolve(&mut batches, &open);
     let known = ledger.partition(&topic.name, view.partition);
-    let gaps = known.map(|known| known.gaps.count_within(log.start_offset..log.high_watermark));
+    // A log can have many more gaps within these offsets than outside of them.
+    let outside =
+        |gaps: &OffsetSet| gaps.count_within(0..log.start_offset) + gaps.count_within(log.high_watermark..i64::MAX);
+    let gaps = known.map(|known| known.gaps.count() - outside(&known.gaps));
     Partition {
         log_start: log.start_offset,
         last_stable: log.last_stable_offset,

@@ -1,0 +1,255 @@
+//! What to change against each mistake, in the spelling of each client library.
+
+use shore_ledger::live::{LiveClient, Software};
+
+use super::checks::Check;
+
+/// Libraries whose settings have the same names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Family {
+    Java,
+    Librdkafka,
+    /// kafka-python and aiokafka.
+    Python,
+    KafkaJs,
+    Platformatic,
+    FranzGo,
+}
+
+/// Returns the setting as code, and a note that names the library.
+pub fn for_client(check: Check, client: &LiveClient) -> (String, String) {
+    let (family, library) = identify(&client.software);
+    let (setting, note) = change(check, family);
+    let code = match setting.split_once('=') {
+        Some((name, value)) => spell(name, value, family, library),
+        None => setting.to_owned(),
+    };
+    let note = if code.is_empty() { note.to_owned() } else { format!("{library}. {note}") };
+    (code, note)
+}
+
+pub fn uses_librdkafka(client: &LiveClient) -> bool {
+    identify(&client.software).0 == Family::Librdkafka
+}
+
+/// Whether the client's library is known to commit every few seconds by default, and not after each fetch.
+pub fn commits_on_a_timer(client: &LiveClient) -> bool {
+    let (family, library) = identify(&client.software);
+    !matches!(family, Family::KafkaJs | Family::Platformatic) && library != UNKNOWN
+}
+
+const UNKNOWN: &str = "The library is unknown, so this is the name in the Java client";
+const CONFLUENT_PYTHON: &str = "For confluent-kafka";
+const CONFLUENT_JAVASCRIPT: &str = "For @confluentinc/kafka-javascript";
+
+fn identify(software: &Software) -> (Family, &'static str) {
+    let name = match software {
+        Software::Reported { name, .. } => &**name,
+        // No other common client asks in this version.
+        Software::Unreported(2) => return (Family::KafkaJs, "For kafkajs, which this client seems to be"),
+        Software::Unreported(_) | Software::Unknown => "",
+    };
+    match name {
+        "apache-kafka-java" => (Family::Java, "For the Java client"),
+        "confluent-kafka-python" => (Family::Librdkafka, CONFLUENT_PYTHON),
+        "confluent-kafka-javascript" => (Family::Librdkafka, CONFLUENT_JAVASCRIPT),
+        "kafka-python" => (Family::Python, "For kafka-python"),
+        "aiokafka" => (Family::Python, "For aiokafka"),
+        // Only the npm package lets a user's code drive our own client.
+        "kafka-shore" => (Family::KafkaJs, "For kafkajs"),
+        "kgo" => (Family::FranzGo, "For franz-go"),
+        _ if name.starts_with("platformatic") => (Family::Platformatic, "For @platformatic/kafka"),
+        _ if name.contains("rdkafka") || name.starts_with("confluent-kafka") => (Family::Librdkafka, "For librdkafka"),
+        _ => (Family::Java, UNKNOWN),
+    }
+}
+
+fn spell(name: &str, value: &str, family: Family, library: &str) -> String {
+    let is_text = value != "true" && value.parse::<u32>().is_err();
+    let literal = |quote: char| if is_text { format!("{quote}{value}{quote}") } else { value.to_owned() };
+    let python_literal = || if value == "true" { "True".to_owned() } else { literal('\'') };
+    match (family, library) {
+        (_, CONFLUENT_PYTHON) => format!("'{name}': {}", python_literal()),
+        (_, CONFLUENT_JAVASCRIPT) => format!("'{name}': {}", literal('\'')),
+        (Family::Python, _) => format!("{}={}", name.replace('.', "_"), python_literal()),
+        (Family::Java, _) => format!("props.put(\"{name}\", {});", literal('"')),
+        _ => format!("{name}={value}"),
+    }
+}
+
+/// Returns a setting and a note. A setting is `NAME=VALUE`, which gets the syntax of the client's language, or else
+/// literal code. It is empty if no setting helps.
+fn change(check: Check, family: Family) -> (&'static str, &'static str) {
+    match check {
+        Check::DuplicatesFromRetries => against_duplicates_from_retries(family),
+        Check::KeyInTwoPartitions => against_key_in_two_partitions(family),
+        Check::LongTransaction => against_long_transaction(family),
+        Check::ProducerPerRecord => {
+            ("", "Create one producer when the application starts, share it, and close it at the end.")
+        }
+        Check::TinyBatches => against_tiny_batches(family),
+        Check::HotPartition => {
+            ("", "Choose a key with more different values, or send no key if the order does not matter.")
+        }
+        Check::RepeatedRebalances => against_repeated_rebalances(family),
+        Check::SessionTimeout => against_session_timeout(family),
+        Check::PollTimeout => against_poll_timeout(family),
+        Check::ConsumerNotClosed => against_consumer_not_closed(family),
+        Check::UnknownTopic => (
+            "",
+            "Correct the name in the subscription, or create the topic, for example with --topic \
+             NAME:PARTITIONS.",
+        ),
+        Check::CommitPerRecord => against_commit_per_record(family),
+        Check::IdleMembers => (
+            "",
+            "Run at most one consumer for each partition, or add partitions. Spare consumers are useful only as \
+             a standby.",
+        ),
+    }
+}
+
+fn against_duplicates_from_retries(family: Family) -> (&'static str, &'static str) {
+    match family {
+        Family::KafkaJs => ("kafka.producer({ idempotent: true })", "The broker then recognizes a retry."),
+        Family::Platformatic => ("idempotent: true", "The broker then recognizes a retry."),
+        Family::FranzGo => ("", "Remove kgo.DisableIdempotentWrite(), so that the broker recognizes a retry."),
+        _ => ("enable.idempotence=true", "This needs acks=all. The broker then recognizes a retry."),
+    }
+}
+
+fn against_key_in_two_partitions(family: Family) -> (&'static str, &'static str) {
+    match family {
+        Family::Librdkafka => (
+            "partitioner=murmur2_random",
+            "This is the hash of the Java client. All producers of a topic must use the same partitioner, and \
+             none may choose the partition.",
+        ),
+        Family::KafkaJs => (
+            "createPartitioner: Partitioners.DefaultPartitioner",
+            "All producers of a topic must use the same partitioner, and none may choose the partition.",
+        ),
+        _ => (
+            "",
+            "All producers of a topic must use the same partitioner, and none may choose the partition. Give \
+             clients that use librdkafka partitioner=murmur2_random.",
+        ),
+    }
+}
+
+fn against_long_transaction(family: Family) -> (&'static str, &'static str) {
+    match family {
+        Family::KafkaJs => (
+            "transactionTimeout: 10000",
+            "Commit or abort on every path, and do slow work before the transaction begins.",
+        ),
+        Family::Platformatic => ("", "Commit or abort on every path, and do slow work before the transaction begins."),
+        Family::FranzGo => (
+            "kgo.TransactionTimeout(10 * time.Second)",
+            "End the transaction on every path, and do slow work before it begins.",
+        ),
+        _ => (
+            "transaction.timeout.ms=10000",
+            "Commit or abort on every path, and do slow work before the transaction begins.",
+        ),
+    }
+}
+
+fn against_tiny_batches(family: Family) -> (&'static str, &'static str) {
+    match family {
+        Family::KafkaJs | Family::Platformatic => {
+            ("", "Pass many messages to one send(), instead of awaiting a send() for each.")
+        }
+        Family::FranzGo => (
+            "kgo.ProducerLinger(20 * time.Millisecond)",
+            "Use Produce with a callback, and not ProduceSync for each record.",
+        ),
+        _ => ("linger.ms=20", "This adds up to 20 ms of latency. Do not flush or wait after each record."),
+    }
+}
+
+fn against_repeated_rebalances(family: Family) -> (&'static str, &'static str) {
+    match family {
+        Family::KafkaJs | Family::Platformatic => {
+            ("", "Keep one consumer for the life of the application, and find out why it restarts.")
+        }
+        Family::FranzGo => (
+            "kgo.InstanceID(\"NAME\")",
+            "Keep one consumer for the life of the application. With a fixed instance id, a restart needs no \
+             rebalance.",
+        ),
+        _ => (
+            "group.instance.id=NAME",
+            "Keep one consumer for the life of the application. With a fixed instance id, a restart needs no \
+             rebalance.",
+        ),
+    }
+}
+
+fn against_session_timeout(family: Family) -> (&'static str, &'static str) {
+    match family {
+        Family::KafkaJs => (
+            "sessionTimeout: 60000",
+            "kafkajs sends no heartbeats while a handler runs. Call heartbeat() in a slow one.",
+        ),
+        Family::Platformatic => ("sessionTimeout: 60000", "A blocked event loop or a breakpoint stops the heartbeats."),
+        Family::FranzGo => {
+            ("kgo.SessionTimeout(60 * time.Second)", "A breakpoint that pauses the whole process stops the heartbeats.")
+        }
+        _ => (
+            "session.timeout.ms=60000",
+            "A breakpoint that pauses all threads stops the heartbeats, and so does a blocked event loop.",
+        ),
+    }
+}
+
+fn against_poll_timeout(family: Family) -> (&'static str, &'static str) {
+    match family {
+        Family::KafkaJs => ("rebalanceTimeout: 300000", "A rebalance waits this long for a running handler."),
+        Family::Platformatic => ("rebalanceTimeout: 300000", "A rebalance waits this long for the consumer."),
+        Family::FranzGo => {
+            ("kgo.RebalanceTimeout(5 * time.Minute)", "Or take fewer records at a time with PollRecords.")
+        }
+        Family::Librdkafka => (
+            "max.poll.interval.ms=600000",
+            "It must exceed the longest time between two polls. Or pause the partitions during slow work, and \
+             keep polling.",
+        ),
+        _ => (
+            "max.poll.interval.ms=600000",
+            "It must exceed the time for all records of one poll. Or lower the maximum number of records per \
+             poll.",
+        ),
+    }
+}
+
+fn against_consumer_not_closed(family: Family) -> (&'static str, &'static str) {
+    match family {
+        Family::KafkaJs => {
+            ("await consumer.disconnect()", "Call this when the process ends, also after SIGTERM and Ctrl-C.")
+        }
+        Family::FranzGo => ("defer client.Close()", "This must also run after SIGTERM and Ctrl-C."),
+        _ => ("", "Close the consumer when the process ends, also after SIGTERM and Ctrl-C."),
+    }
+}
+
+fn against_commit_per_record(family: Family) -> (&'static str, &'static str) {
+    match family {
+        Family::KafkaJs => (
+            "autoCommit: true",
+            "Remove autoCommitThreshold, and the call of commitOffsets() from the handler. kafkajs then commits \
+             once per batch.",
+        ),
+        Family::Platformatic => ("autocommit: true", "Remove the call of commit() from the loop."),
+        Family::FranzGo => (
+            "kgo.AutoCommitMarks()",
+            "Mark each record with MarkCommitRecords, and remove CommitRecords from the loop.",
+        ),
+        Family::Librdkafka => (
+            "enable.auto.commit=true",
+            "Remove the commit from the loop. To commit only finished records, set enable.auto.offset.store to \
+             false, and store each offset after the work.",
+        ),
+        _ => ("enable.auto.commit=true", "Remove the commit from the loop, or commit once per poll."),
+    }
+}

@@ -1,0 +1,253 @@
+//! The cards of real producers and consumers.
+
+use std::rc::Rc;
+
+use shore_base::{Duration, Instant, SmallSort};
+use shore_ledger::live::{self, LiveLedger, Software, WINDOW, is_recent};
+use shore_ledger::{Counts, Ledger, RATE_WINDOW};
+use shore_sim::NO_GROUP;
+
+use super::{groups, shown};
+use crate::message::{AssignedPartition, ClientAccess, Group, LiveClient, Member, Producer, Screen, Silence};
+use crate::text;
+
+/// A card stays this long after the last connection of its client has closed.
+const CARD_RETENTION: Duration = Duration::from_secs(60);
+
+/// A program that creates a client for each record must not fill the stage.
+const MAX_CLOSED_CARDS: usize = 3;
+const MAX_CARDS: usize = 60;
+
+type Facts = Vec<(Rc<str>, Rc<str>)>;
+
+/// Replaces the producers, and completes the groups and their members.
+pub fn add_to_screen(screen: &mut Screen, ledger: &Ledger, live: &LiveLedger, now: Instant) {
+    let producers = with_cards(live, now, |client| client.producing.acks.is_some());
+    screen.producers = producers.into_iter().map(|client| Rc::new(producer(client, now))).collect();
+    for group in screen.groups.iter_mut().map(Rc::make_mut) {
+        complete_group(group, ledger, live, now);
+    }
+    let is_member = |client: &live::LiveClient| {
+        let mut members = screen.groups.iter().flat_map(|group| &group.members);
+        members.any(|member| member.live.as_ref().is_some_and(|details| details.id == client.id))
+    };
+    let reads_alone = |client: &live::LiveClient| {
+        let was_member = client.groups.iter().any(|id| live.group(id).is_some_and(|it| !it.rebalances.is_empty()));
+        !client.readings.is_empty() && !is_member(client) && !was_member
+    };
+    let readers = with_cards(live, now, reads_alone);
+    if !readers.is_empty() {
+        let members = readers.into_iter().map(|client| Rc::new(reader(client, ledger, now))).collect();
+        screen.groups.push(Rc::new(Group { id: NO_GROUP.into(), state: "Stable".into(), members, ..Group::default() }));
+    }
+}
+
+/// The clients of one kind that get a card, sorted by name.
+fn with_cards(
+    live: &LiveLedger,
+    now: Instant,
+    is_of_kind: impl Fn(&live::LiveClient) -> bool,
+) -> Vec<&live::LiveClient> {
+    // The card of the registry stands for its clients.
+    let is_of_registry = |client: &live::LiveClient| !client.is_of_user && client.id.starts_with(shore_registry::NAME);
+    let newest_first = live.clients().rev().filter(|client| is_of_kind(client) && !is_of_registry(client));
+    let (mut clients, mut closed): (Vec<_>, Vec<_>) = newest_first.partition(|client| client.closed_at.is_none());
+    closed.retain(|client| client.closed_at.is_some_and(|at| is_recent(at, CARD_RETENTION, now)));
+    closed.truncate(MAX_CLOSED_CARDS);
+    clients.truncate(MAX_CARDS);
+    clients.extend(closed);
+    clients.small_sort_by(|one, other| one.name.cmp(&other.name));
+    clients
+}
+
+fn producer(client: &live::LiveClient, now: Instant) -> Producer {
+    let producing = &client.producing;
+    let records = producing.topics.values().sum::<u64>() as i64;
+    let busiest = producing.topics.iter().max_by_key(|(_, records)| **records);
+    let rate = client.rate(now, |activity| activity.records);
+    let recent = Some(client.activity(RATE_WINDOW, now)).filter(|activity| activity.batches > 0);
+    let activity = recent.unwrap_or_else(|| client.activity(WINDOW, now));
+    let batch = match activity.batches {
+        0 => "none in a minute".to_owned(),
+        batches => {
+            let records = text::count((activity.records + batches / 2) / batches, "record");
+            format!("{records}, {}", text::size(activity.bytes / batches))
+        }
+    };
+    let acks = acks_text(producing.acks.unwrap_or_default());
+    let idempotence = match producing.producer_id {
+        Some(id) if producing.is_transactional => format!("On, with transactions, producer id {id}"),
+        Some(id) => format!("On, producer id {id}"),
+        None => "Off".to_owned(),
+    };
+    let bytes_per_second = text::size(client.rate(now, |activity| activity.bytes) as u64);
+    let topics: Vec<&str> = producing.topics.keys().map(|topic| &**topic).take(20).collect();
+    let behaviour = facts([
+        ("Topics", topics.join(", ")),
+        ("Records", text::format_number(records)),
+        ("acks", acks.to_owned()),
+        ("Idempotence", idempotence),
+        ("Compression", producing.codec.map_or("not reported", |codec| codec.name()).to_owned()),
+        ("Average batch", batch.clone()),
+        ("Rate", format!("{}, {bytes_per_second}/s", rate_text(rate))),
+    ]);
+    let figures = facts([("Rate", rate_text(rate)), ("Average batch", batch)]);
+    Producer {
+        name: shown(&client.name),
+        topic: busiest.map_or("", |(topic, _)| topic).into(),
+        rate_milli: (rate * 1_000.0) as u32,
+        running: client.closed_at.is_none(),
+        acks: Some(acks.into()),
+        counts: counts(client, records),
+        access: access(client),
+        live: Some(Rc::new(LiveClient { figures, behaviour, ..details(client, now) })),
+        ..Producer::default()
+    }
+}
+
+/// The counts of a client that has written this many of the records in question.
+pub(super) fn counts(client: &live::LiveClient, records: i64) -> Counts {
+    let producing = &client.producing;
+    Counts {
+        sent: records,
+        acknowledged: records,
+        in_log: records,
+        retried: producing.deduplicated as i64,
+        duplicated: producing.duplicates.as_ref().map_or(0, |duplicates| duplicates.records as i64),
+        ..Counts::default()
+    }
+}
+
+fn complete_group(group: &mut Group, ledger: &Ledger, live: &LiveLedger, now: Instant) {
+    let seen = live.group(&group.id);
+    group.live = Some(Rc::new(seen.map(|seen| groups::summary(seen, now)).unwrap_or_default()));
+    for committed in &mut group.committed {
+        committed.lag = ledger.group_lag(&group.id, (&committed.topic, committed.partition), committed.offset);
+    }
+    for member in group.members.iter_mut().map(Rc::make_mut).filter(|member| member.actor.is_none()) {
+        let session = seen.and_then(|seen| seen.members.get(&*member.member_id));
+        let by_id = || live.clients().rfind(|client| client.id == member.client_id);
+        let client = session.and_then(|session| live.client(&session.client)).or_else(by_id);
+        member.running = session.is_none_or(|session| live.is_connected(session)) && client.is_some();
+        member.silence = member.silence.filter(|_| !member.running).map(|it| Silence { seconds: None, ..it });
+        for assigned in &mut member.assignment {
+            let mut offsets = group.committed.iter();
+            let committed = offsets.find(|it| it.topic == assigned.topic && it.partition == assigned.partition);
+            assigned.position = committed.map(|committed| committed.offset);
+            assigned.lag = committed.and_then(|committed| committed.lag);
+        }
+        let Some(client) = client else {
+            member.client_id = shown(&member.client_id);
+            continue;
+        };
+        let mut details = consumer_details(client, member, client.groups.len() <= 1, now);
+        let timeouts = session.map(|it| [("Session timeout", it.session_timeout), ("Poll interval", it.poll_interval)]);
+        for (label, timeout) in timeouts.into_iter().flatten() {
+            details.behaviour.extend(timeout.map(|it| (label.into(), text::time_span(it.as_millis() as i64).into())));
+        }
+        member.client_id = shown(&client.name);
+        member.access = access(client);
+        member.live = Some(Rc::new(details));
+    }
+}
+
+/// A consumer that assigns its partitions itself.
+fn reader(client: &live::LiveClient, ledger: &Ledger, now: Instant) -> Member {
+    let assignment = client.readings.iter().map(|((topic, partition), reading)| {
+        let log = ledger.partition(topic, *partition);
+        let position = reading.position;
+        AssignedPartition {
+            topic: (**topic).into(),
+            partition: *partition,
+            position: Some(position),
+            lag: log.map(|log| if client.is_read_committed { log.committed_lag(position) } else { log.lag(position) }),
+            ..AssignedPartition::default()
+        }
+    });
+    let mut member = Member {
+        member_id: shown(&client.name),
+        client_id: shown(&client.name),
+        state: "Stable".into(),
+        running: client.closed_at.is_none(),
+        access: access(client),
+        assignment: assignment.collect(),
+        ..Member::default()
+    };
+    member.live = Some(Rc::new(consumer_details(client, &member, true, now)));
+    member
+}
+
+/// A fetch names neither a group nor a member. Its partition tells the member, if the client id has only one group.
+fn consumer_details(client: &live::LiveClient, member: &Member, has_one_group: bool, now: Instant) -> LiveClient {
+    let is_assigned = |topic: &str, partition: i32| {
+        member.assignment.iter().any(|assigned| *assigned.topic == *topic && assigned.partition == partition)
+    };
+    let readings = client.readings.iter().filter(|((topic, partition), _)| is_assigned(topic, *partition));
+    let rate = match has_one_group {
+        true => rate_text(readings.map(|(_, reading)| reading.rate(client, now)).sum()),
+        false => "unknown: several groups use this client id".to_owned(),
+    };
+    let isolation = match (client.readings.is_empty(), client.is_read_committed) {
+        (true, _) => "not reported",
+        (false, true) => "read_committed",
+        (false, false) => "read_uncommitted",
+    };
+    let commits = format!("{} in the last minute", text::format_number(client.activity(WINDOW, now).commits as i64));
+    LiveClient {
+        figures: if has_one_group { facts([("Rate", rate.clone())]) } else { Facts::new() },
+        behaviour: facts([("Rate", rate), ("Isolation level", isolation.to_owned()), ("Commits", commits)]),
+        ..details(client, now)
+    }
+}
+
+fn details(client: &live::LiveClient, now: Instant) -> LiveClient {
+    let software = software(client);
+    let minutes = |since: Instant| format!("{} min", now.since(since).as_secs() / 60);
+    let connections = match client.closed_at {
+        Some(_) => "closed".to_owned(),
+        None => format!("{} from {}, for {}", client.connections, client.host, minutes(client.since)),
+    };
+    let identity = facts([
+        ("Client id", if client.id.is_empty() { "not reported".to_owned() } else { shown(&client.id).to_string() }),
+        ("Software", software.as_deref().unwrap_or("not reported").to_owned()),
+        ("Principal", shown(client.principal.as_deref().unwrap_or("User:ANONYMOUS")).to_string()),
+        ("Connections", connections),
+    ]);
+    LiveClient {
+        id: client.id.clone(),
+        software,
+        is_connected: client.closed_at.is_none(),
+        identity,
+        ..LiveClient::default()
+    }
+}
+
+fn software(client: &live::LiveClient) -> Option<Rc<str>> {
+    let Software::Reported { name, version } = &client.software else { return None };
+    // Confluent's clients append the version of librdkafka.
+    let version = version.split("-rdkafka-").next().unwrap_or(version);
+    Some(shown(&format!("{name} {version}")))
+}
+
+fn access(client: &live::LiveClient) -> ClientAccess {
+    ClientAccess { principal: client.principal.as_deref().filter(|_| client.is_of_user).map(shown), throttle_millis: 0 }
+}
+
+pub(super) fn acks_text(acks: i16) -> &'static str {
+    match acks {
+        0 => "0",
+        1 => "1",
+        _ => "all",
+    }
+}
+
+fn rate_text(rate: f64) -> String {
+    match rate {
+        0.05..9.95 => format!("{} records/s", text::rate((rate * 10.0).round() as u32 * 100)),
+        _ => format!("{} records/s", text::format_number(rate.round() as i64)),
+    }
+}
+
+fn facts<const N: usize>(rows: [(&str, String); N]) -> Facts {
+    rows.into_iter().map(|(label, value)| (label.into(), value.into())).collect()
+}

@@ -1,0 +1,118 @@
+//! Exchanges the worker's messages with the broker that serves the page. `crates/live/src/pages.rs` is the other side.
+
+use std::cell::{Cell, RefCell};
+use std::rc::{Rc, Weak};
+
+use gloo::timers::future::TimeoutFuture;
+use js_sys::{Math, Uint8Array};
+use shore_view::message::{FromWorker, LiveRequest, LiveResponse, ToWorker, decode, encode};
+use shore_view::state::{Msg, WorkerState};
+use wasm_bindgen::prelude::*;
+
+use super::clock;
+use crate::ui::browser;
+use crate::ui::worker_link::WorkerLink;
+
+const RETRY_MILLIS: u32 = 1_000;
+
+/// How often a pause checks whether the visitor has done something.
+const TICK_MILLIS: u32 = 25;
+
+#[derive(Default)]
+pub struct BrokerLink {
+    /// For the next request.
+    queue: RefCell<Vec<ToWorker>>,
+    wants_frame: Cell<bool>,
+    pub is_frozen: Cell<bool>,
+}
+
+impl BrokerLink {
+    pub fn send(&self, message: &ToWorker) {
+        match message {
+            ToWorker::RequestFrame => self.wants_frame.set(true),
+            _ => self.queue.borrow_mut().push(message.clone()),
+        }
+    }
+
+    /// Sends one request after the other, for as long as the page exists.
+    pub async fn run(self: Rc<Self>, page: Weak<WorkerLink>) {
+        let mut session = new_session();
+        loop {
+            let mut messages = self.queue.take();
+            if !self.is_frozen.get() && self.wants_frame.take() {
+                messages.push(ToWorker::RequestFrame);
+            }
+            let request = LiveRequest { session, messages };
+            let result = post(&request).await;
+            let Some(link) = page.upgrade() else { return };
+            match result {
+                Ok(response) => {
+                    for message in response.messages {
+                        deliver(&link, message);
+                    }
+                    drop(link);
+                    self.pause(response.pause_millis).await;
+                }
+                Err(is_refused) => {
+                    // A lost delta would leave the screen wrong for ever.
+                    session = new_session();
+                    fail_commands(&link, request.messages);
+                    link.deliver(Msg::WorkerState(WorkerState::Disconnected { is_refused }));
+                    drop(link);
+                    TimeoutFuture::new(RETRY_MILLIS).await;
+                }
+            }
+        }
+    }
+
+    /// A command ends the pause. Most queries are repetitions, so they wait unless a pause is long.
+    async fn pause(&self, millis: u32) {
+        const QUERY_DELAY_MILLIS: f64 = 100.0;
+        let start = browser::now_millis();
+        loop {
+            TimeoutFuture::new(TICK_MILLIS).await;
+            let elapsed = browser::now_millis() - start;
+            let is_urgent =
+                |message: &ToWorker| matches!(message, ToWorker::Command { .. }) || elapsed >= QUERY_DELAY_MILLIS;
+            if elapsed >= f64::from(millis) || self.queue.borrow().iter().any(is_urgent) {
+                return;
+            }
+        }
+    }
+}
+
+fn deliver(link: &WorkerLink, message: FromWorker) {
+    match message {
+        FromWorker::Exported { name, bytes } => return browser::download(&name, &bytes),
+        FromWorker::Delta(ref delta) => clock::synchronize(delta.clock),
+        _ => {}
+    }
+    link.deliver(Msg::FromWorker(message));
+}
+
+fn fail_commands(link: &WorkerLink, messages: Vec<ToWorker>) {
+    for message in messages {
+        if let ToWorker::Command { id, .. } = message {
+            let result = Err("The broker did not respond. It may have executed the command.".into());
+            link.deliver(Msg::FromWorker(FromWorker::CommandResult { id, result }));
+        }
+    }
+}
+
+/// The error is true if the broker has refused the token.
+async fn post(request: &LiveRequest) -> Result<LiveResponse, bool> {
+    let body = post_to_broker(Uint8Array::from(encode(request).as_slice())).await.map_err(|_| false)?;
+    let body = body.as_string().ok_or(true)?;
+    decode(&browser::from_base64(&body)).ok_or(false)
+}
+
+fn new_session() -> u64 {
+    (Math::random() * 2_f64.powi(53)) as u64
+}
+
+#[wasm_bindgen]
+extern "C" {
+    /// Defined in `www/live.js`.
+    #[wasm_bindgen(js_name = postToBroker, catch)]
+    async fn post_to_broker(body: Uint8Array) -> Result<JsValue, JsValue>;
+}
