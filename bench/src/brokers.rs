@@ -22,6 +22,10 @@ pub enum Kind {
     Files,
     /// In memory, with a login and 1,000 ACLs.
     Acls,
+    /// In memory, with `--ui`.
+    Ui,
+    /// The same, while a page is open.
+    OpenPage,
     Tansu,
     Kafka,
     /// No broker: plain writes to files.
@@ -35,6 +39,8 @@ impl Kind {
             Self::Memory => "shore in memory",
             Self::Files => "shore with files",
             Self::Acls => "shore with 1,000 ACLs",
+            Self::Ui => "shore with --ui",
+            Self::OpenPage => "shore with an open page",
             Self::Tansu => "tansu",
             Self::Kafka => "Apache Kafka",
             Self::Disk => "plain writes of three copies",
@@ -47,6 +53,8 @@ pub struct Broker {
     pub kind: Kind,
     /// The addresses of all brokers, separated by commas. They can begin with a protocol, such as `ssl://`.
     pub bootstrap: String,
+    /// Empty for other brokers than `shore serve`.
+    pub ready_line: String,
     /// Apache Kafka has one for each broker.
     processes: Vec<Child>,
     scratch: Vec<PathBuf>,
@@ -99,7 +107,13 @@ impl Broker {
     fn mock() -> Result<Self, String> {
         let this = std::env::current_exe().map_err(|error| error.to_string())?;
         let (process, line) = start(Command::new(this).arg("mock"))?;
-        Ok(Self { kind: Kind::Mock, bootstrap: line, processes: vec![process], scratch: Vec::new() })
+        Ok(Self {
+            kind: Kind::Mock,
+            ready_line: String::new(),
+            bootstrap: line,
+            processes: vec![process],
+            scratch: Vec::new(),
+        })
     }
 
     pub fn shore(storage: Storage) -> Result<Self, String> {
@@ -134,7 +148,7 @@ impl Broker {
             line.strip_prefix("shore ready: ").and_then(|rest| rest.split(' ').next()).ok_or(line.clone())?;
         let kind = if scratch.is_some() { Kind::Files } else { Kind::Memory };
         let bootstrap = bootstrap.to_owned();
-        Ok(Self { kind, bootstrap, processes: vec![process], scratch: scratch.into_iter().collect() })
+        Ok(Self { kind, bootstrap, ready_line: line, processes: vec![process], scratch: scratch.into_iter().collect() })
     }
 
     /// Starts tansu in memory. Its binary supports only memory and S3.
@@ -161,8 +175,14 @@ impl Broker {
             .stderr(Stdio::null())
             .spawn()
             .map_err(|error| error.to_string())?;
-        Self { kind: Kind::Tansu, bootstrap: address, processes: vec![process], scratch: Vec::new() }
-            .wait_until_listening()
+        Self {
+            kind: Kind::Tansu,
+            ready_line: String::new(),
+            bootstrap: address,
+            processes: vec![process],
+            scratch: Vec::new(),
+        }
+        .wait_until_listening()
     }
 
     /// Starts Apache Kafka with its default configs. Each node is a broker and a controller.
@@ -183,7 +203,13 @@ impl Broker {
         let voters: Vec<String> =
             (1..).zip(&ports).map(|(id, (_, controller))| format!("{id}@127.0.0.1:{controller}")).collect();
         let bootstrap = ports.iter().map(|(port, _)| format!("127.0.0.1:{port}")).collect::<Vec<_>>().join(",");
-        let mut cluster = Self { kind: Kind::Kafka, bootstrap, processes: Vec::new(), scratch: Vec::new() };
+        let mut cluster = Self {
+            kind: Kind::Kafka,
+            ready_line: String::new(),
+            bootstrap,
+            processes: Vec::new(),
+            scratch: Vec::new(),
+        };
         for (id, (port, controller)) in (1..).zip(&ports) {
             let directory = scratch("kafka");
             let properties = directory.join("server.properties");

@@ -1,6 +1,6 @@
 //! Compares `shore serve` with reference brokers: librdkafka's mock broker, tansu and Apache Kafka.
 //!
-//! `bench [--rounds N] [--megabytes N] [start|produce|consume|send|java|share|security|cluster|scale]...` prints rows
+//! `bench [--rounds N] [--megabytes N] [start|produce|consume|send|java|share|security|ui|cluster|scale]...` prints rows
 //! for the table of `cargo xtask bench`. Each round measures all brokers, so that other load on the machine affects all of
 //! them. A figure is the median of all rounds but the first, which warms up the JVM.
 
@@ -12,6 +12,7 @@ mod report;
 mod scale;
 mod security;
 mod share;
+mod ui;
 
 use std::time::Instant;
 
@@ -51,12 +52,13 @@ fn main() {
             "send" => send(&options),
             "java" => java::bench(&options).unwrap_or_else(|error| exit(&error)),
             "share" => share::bench(&options).unwrap_or_else(|error| exit(&error)),
+            "ui" => ui::bench(&options).unwrap_or_else(|error| exit(&error)),
             "security" => security::bench(&options).unwrap_or_else(|error| exit(&error)),
             // With less data, the page cache hides the disk.
             "cluster" => cluster(&Options { rounds: rounds.unwrap_or(3), megabytes: megabytes.unwrap_or(2_000) }),
             "scale" => scale::bench().unwrap_or_else(|error| exit(&error)),
             unknown => exit(&format!(
-                "there is no benchmark `{unknown}`; there are start, produce, consume, send, java, share, security, cluster and scale"
+                "there is no benchmark `{unknown}`; there are start, produce, consume, send, java, share, security, ui, cluster and scale"
             )),
         }
     }

@@ -26,8 +26,11 @@ export async function openRun(args: string[]): Promise<void> {
   const listener = await listenForHttp(undefined, { name: 'page', title: 'the page', page: { ...simulator, respond } });
   listener.hold();
   process.stdout.write(`Open ${listener.url}/?token=${simulator.token}\n`);
-  if (isTooLong)
-    process.stdout.write(`The run is long, so press Share there, and choose ${file} under "Open a run".\n`);
+  if (isTooLong) {
+    process.stdout.write(
+      `The run is too long for a URL. In the menu Cluster, choose "Storage and files", and open ${file}.\n`,
+    );
+  }
   process.stdout.write('Press Ctrl-C when you are done.\n');
 }
 

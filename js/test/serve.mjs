@@ -43,3 +43,23 @@ export async function serve({ brokers = 1, config = {}, profile = 'debug' } = {}
     },
   };
 }
+
+/** Starts a host with any options. `fields` has the words `NAME=VALUE` of its ready line. */
+export async function startHost(host, options, env = {}) {
+  const [command, ...args] = [...HOSTS[host].program, ...HOSTS[host].serve, '--stop-at-eof', ...options];
+  const child = spawn(command, args, { env: { ...process.env, ...env } });
+  const exited = once(child, 'exit');
+  const log = [];
+  child.stderr.on('data', (chunk) => log.push(chunk));
+  const { value: line } = await createInterface(child.stdout)[Symbol.asyncIterator]().next();
+  if (!line) throw new Error(`${host} has not started: ${await exited} ${log.join('')}`);
+  return {
+    bootstrap: line.split(' ')[2],
+    fields: Object.fromEntries([...line.matchAll(/ ([\w-]+)=(\S+)/g)].map(([, name, value]) => [name, value])),
+    /** Returns the exit code. */
+    async stop() {
+      child.stdin.end();
+      return (await exited)[0];
+    },
+  };
+}

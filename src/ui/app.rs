@@ -153,7 +153,8 @@ pub fn Page(props: &PageProps) -> Html {
     html! {
         <ContextProvider<Ui> context={ui.clone()}>
             <div class={classes!("page", screen.clock.paused.then_some("paused"))}>
-                <Header clock={screen.clock} outage={screen.outage()} worker_state={app.worker_state.clone()} live={screen.live.clone()}
+                <Header clock={screen.clock} outage={screen.outage()} worker_state={app.worker_state.clone()}
+                    live={screen.live.clone()}
                     {is_temporary} />
                 <Banners running={is_running} storage={screen.storage.clone()} crash={app.crash.clone()} />
                 { replay }

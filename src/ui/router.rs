@@ -107,7 +107,9 @@ pub fn Link(props: &LinkProps) -> Html {
     if is_live() && props.to.is_of_course() {
         // The lessons need the simulator, and the visitor wants to come back to the running broker.
         return html! {
-            <a class={props.classes.clone()} href={props.to.url()} target="_blank" rel="noreferrer">{ props.children.clone() }</a>
+            <a class={props.classes.clone()} href={props.to.url()} target="_blank" rel="noreferrer">
+                { props.children.clone() }
+            </a>
         };
     }
     let route = props.to.clone();

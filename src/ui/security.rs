@@ -259,7 +259,7 @@ fn AclCommands(AclCommandsProps { needed }: &AclCommandsProps) -> Html {
     let missing_count = needed.iter().filter(|acl| is_missing(acl)).count();
     let shows_all = *prefers_all || missing_count == 0;
     let shown = needed.iter().filter(|acl| shows_all || is_missing(acl));
-    let commands: Vec<&str> = shown.map(|acl| acl.command.as_str()).collect();
+    let commands: Vec<String> = shown.map(|acl| super::live::with_own_address(&acl.command)).collect();
     let text = AttrValue::from(commands.join("\n"));
     let choice = |label: &str, count: usize, is_all: bool| {
         let prefers_all = prefers_all.setter();

@@ -51,7 +51,7 @@ async function check({ brokers, isArchive, usesCompose }, directory) {
 function startNodes(output, usesCompose) {
   const names = readdirSync(output).filter((name) => name.startsWith('node-'));
   const hosts = join(output, 'hosts');
-  writeFileSync(hosts, names.map((name, index) => `127.0.0.${index + 2} ${name}\n`).join('') + '127.0.0.1 localhost\n');
+  writeFileSync(hosts, ['localhost', ...names].map((name, index) => `127.0.0.${index + 1} ${name}\n`).join(''));
   const services = readFileSync(join(output, 'compose.yaml'), 'utf8').split(/^ {2}(?=node-)/m);
   return names.map((name) => {
     const service = services.find((text) => text.startsWith(`${name}:`));

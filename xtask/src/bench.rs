@@ -53,6 +53,11 @@ const BENCHES: &[Bench] = &[
         run: |options| brokers("security", options),
     },
     Bench {
+        name: "ui",
+        about: "Producing to `shore serve` without --ui, with it, and with an open page",
+        run: |options| page::build(Profile::Dev).and_then(|()| brokers("ui", options)),
+    },
+    Bench {
         name: "cluster",
         about: "Three brokers of `shore serve` and of Apache Kafka: producing to three replicas, and failover",
         run: |options| brokers("cluster", options),
@@ -159,7 +164,7 @@ fn brokers(name: &str, options: &Options) -> Outcome<String> {
     let mut run = Run::line("cargo run --locked --quiet --release --manifest-path bench/Cargo.toml --");
     run = run.args(options.rounds.iter().flat_map(|rounds| ["--rounds", rounds]));
     run = run.args(options.megabytes.iter().flat_map(|megabytes| ["--megabytes", megabytes]));
-    run.args([name]).stdout()
+    run.env("SHORE_PAGE", page::output_directory(Profile::Dev)).args([name]).stdout()
 }
 
 fn tools(options: &Options) -> Outcome<String> {

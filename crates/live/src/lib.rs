@@ -74,7 +74,8 @@ impl Live {
         self.advisor.advice()
     }
 
-    /// Responds to a request for the page, for advice, or for records or lags. Returns `None` if the request is for the world.
+    /// Responds to a request for the page, for advice, or for records or lags. Returns `None` if the request is
+    /// for the world.
     pub fn serve(&mut self, world: &mut World, request: &HttpRequest) -> Option<HttpResponse> {
         let is_inspection = matches!(request.path.split(['/', '?']).nth(1), Some("records" | "lag"));
         Some(match (request.address().0, request.method.as_str(), request.path.as_str()) {

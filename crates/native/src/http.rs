@@ -1,5 +1,5 @@
-//! The TCP ports of the page, the REST proxy, the schema registry and Kafka Connect. Each connection has a thread, which passes
-//! its requests to the host.
+//! The TCP ports of the page, the REST proxy, the schema registry and Kafka Connect. Each connection has a thread,
+//! which passes its requests to the host.
 
 use std::collections::{HashMap, VecDeque};
 use std::io::{self, ErrorKind, Read, Write};
@@ -98,8 +98,8 @@ impl Http {
         Ok(format!("http://{address}"))
     }
 
-    /// Cancels the requests of disconnected clients. Call this before the world gets other input, so that no record goes
-    /// to such a client.
+    /// Cancels the requests of disconnected clients. Call this before the world gets other input, so that no record
+    /// goes to such a client.
     pub fn cancel_abandoned_requests(&self, world: &mut World) {
         for (number, caller) in &self.pending {
             if caller

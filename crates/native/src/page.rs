@@ -12,9 +12,9 @@ use crate::serve::random_token;
 /// The paths and the contents. Empty unless `build.rs` has found a page.
 const EMBEDDED_FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/page_files.rs"));
 
-const NO_PAGE: &str = "--ui: this binary was built without the page. Use a released binary or `npx kafka-shore --ui`, or \
-    build one with `cargo xtask binary`. For a page that `trunk build` has built from the same sources, set \
-    SHORE_PAGE=dist";
+const NO_PAGE: &str = "--ui: this binary was built without the page. Use a released binary or \
+    `npx kafka-shore --ui`, or build one with `cargo xtask binary`. For a page that `trunk build` has built from the \
+    same sources, set SHORE_PAGE=dist";
 
 /// Where the files of the page are.
 pub enum Page {

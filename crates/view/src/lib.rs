@@ -9,7 +9,7 @@
 //! - [`state`] is what the page remembers and shows.
 //!
 //! The arrows are the only dependencies between these parts, which `cargo xtask layers` checks. All of them may use
-//! [`text`] and [`demo`].
+//! [`text`], [`demo`] and `thinning`.
 //!
 //! The parts of the page have these names:
 //!
@@ -25,3 +25,4 @@ pub mod state;
 #[cfg(test)]
 mod test_node;
 pub mod text;
+mod thinning;

@@ -97,6 +97,7 @@ fn tab_content(app: &App) -> Html {
         Some(Selection::Sent { id }) => (None, Some(id)),
         _ => (None, None),
     };
+    let rewound_micros = (!app.screen.history.is_live).then_some(app.screen.clock.now_micros);
     match app.tab {
         _ if app.is_drawer_closed => Html::default(),
         Tab::Advice => {
@@ -113,7 +114,7 @@ fn tab_content(app: &App) -> Html {
         Tab::Metrics => html! {
             <MetricCharts charts={app.charts.clone()} query={app.filter.metrics_query()}
                 history={app.screen.history.clone()}
-                shown_micros={(!app.screen.history.is_live).then_some(app.screen.clock.now_micros).or(app.marked_micros)}
+                shown_micros={rewound_micros.or(app.marked_micros)}
                 refresh={app.refresh_key(METRICS_REFRESH_MILLIS)} />
         },
         Tab::Requests if app.filter.diagram_client.is_some() => client_diagram(app),

@@ -45,7 +45,11 @@ pub fn AdviceList(AdviceProps { live }: &AdviceProps) -> Html {
             <>{ for findings.into_iter().map(|finding| row(&ui, finding)) }</>
             <details class="passed small">
                 <summary>{ text::count(live.passed_checks.len(), "passed check") }</summary>
-                <ul>{ for live.passed_checks.iter().map(|check| html! { <li>{ icon(icons::CHECK) }{ check.clone() }</li> }) }</ul>
+                <ul>
+                    { for live.passed_checks.iter().map(|check| html! {
+                        <li>{ icon(icons::CHECK) }{ check.clone() }</li>
+                    }) }
+                </ul>
             </details>
         </div>
     }
@@ -104,7 +108,8 @@ pub fn Timeline(props: &TimelineProps) -> Html {
     let lane = |lane: &HeartbeatLane| {
         let marks: String = lane.heartbeats.iter().map(|at| format!("M{:.2} 0v1", percent(*at))).collect();
         let silence = |&(from, to): &(u64, u64)| {
-            html! { <i class="silence" style={span(from, to)}>{ format!("{} s", (to - from + 500_000) / 1_000_000) }</i> }
+            let seconds = (to - from + 500_000) / 1_000_000;
+            html! { <i class="silence" style={span(from, to)}>{ format!("{seconds} s") }</i> }
         };
         let track = html! {
             <>

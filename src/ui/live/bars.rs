@@ -40,7 +40,9 @@ pub fn actions(ui: &Ui, app: &App, live: &LiveStatus) -> Html {
     html! {
         <div class="group">
             if live.is_counting {
-                <span class="small muted" title="Until then, counts and lags can be too high">{ "Counting records" }</span>
+                <span class="small muted" title="Until then, counts and lags can be too high">
+                    { "Counting records" }
+                </span>
             }
             <button class={classes!("button", (!live.rules.is_empty()).then_some("has-faults"))}
                 onclick={ui.on_open(Dialog::NewFault)}>{ faults }</button>

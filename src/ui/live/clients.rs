@@ -32,7 +32,8 @@ pub fn card_lines(client: &LiveClient, access: &ClientAccess) -> Html {
 pub fn findings_button(ui: &Ui, findings: u32) -> Html {
     html! {
         if findings > 0 {
-            <button class="tag warning above findings" title="Show the advice" onclick={ui.on_send(Msg::ShowTab(Tab::Advice))}>
+            <button class="tag warning above findings" title="Show the advice"
+                onclick={ui.on_send(Msg::ShowTab(Tab::Advice))}>
                 { icon(icons::WARNING) }{ text::count(findings, "finding") }
             </button>
         }
@@ -66,7 +67,7 @@ pub fn panel(ui: &Ui, client: &LiveClient, details: Html, unseen: &'static str) 
 
 pub fn rebalances(group: &LiveGroup) -> Html {
     html! {
-        <table class="table rebalances">
+        <table class="table rebalance-list">
             { table_head(&["Time", "Reason", "Took"]) }
             <tbody>
                 { for group.rebalances.iter().map(|rebalance| html! {
@@ -84,7 +85,9 @@ pub fn rebalances(group: &LiveGroup) -> Html {
 fn facts(class: &'static str, rows: &[(Rc<str>, Rc<str>)]) -> Html {
     html! {
         <dl {class}>
-            { for rows.iter().map(|(label, value)| html! { <><dt>{ label.clone() }</dt><dd>{ value.clone() }</dd></> }) }
+            { for rows.iter().map(|(label, value)| html! {
+                <><dt>{ label.clone() }</dt><dd>{ value.clone() }</dd></>
+            }) }
         </dl>
     }
 }

@@ -27,7 +27,8 @@ pub fn ConnectCard(ConnectProps { live, can_close }: &ConnectProps) -> Html {
     let tabs = snippets.iter().enumerate().map(|(index, snippet)| {
         let choose = chosen.setter();
         html! {
-            <button class="button slim" aria-pressed={(index == *chosen).to_string()} onclick={move |_| choose.set(index)}>
+            <button class="button slim" aria-pressed={(index == *chosen).to_string()}
+                onclick={move |_| choose.set(index)}>
                 { snippet.language }
             </button>
         }
@@ -42,7 +43,8 @@ pub fn ConnectCard(ConnectProps { live, can_close }: &ConnectProps) -> Html {
             <div class="tabs" role="group" aria-label="Language">{ for tabs }</div>
             { copyable(&snippet.code, code) }
             <p class="small muted">
-                { format!("This uses {}. Set a client id, because it names the client on this page.{login}", snippet.library) }
+                { format!("This uses {}. Set a client id, because it names the client on this page.{login}",
+                    snippet.library) }
             </p>
             <footer class="group">
                 if !live.has_had_clients {
@@ -53,7 +55,9 @@ pub fn ConnectCard(ConnectProps { live, can_close }: &ConnectProps) -> Html {
                     { "Send a record from here" }
                 </button>
                 if *can_close {
-                    <button class="button slim" onclick={ui.on_send(Msg::ShowAddress(false))}>{ "Back to the cluster" }</button>
+                    <button class="button slim" onclick={ui.on_send(Msg::ShowAddress(false))}>
+                        { "Back to the cluster" }
+                    </button>
                 }
             </footer>
         </section>
@@ -62,5 +66,10 @@ pub fn ConnectCard(ConnectProps { live, can_close }: &ConnectProps) -> Html {
 
 /// Code with a button that copies `text`.
 pub fn copyable(text: &str, code: Html) -> Html {
-    html! { <div class="copyable"><pre>{ code }</pre><div><CopyButton label="Copy" text={text.to_owned()} /></div></div> }
+    html! {
+        <div class="copyable">
+            <pre>{ code }</pre>
+            <div><CopyButton label="Copy" text={text.to_owned()} /></div>
+        </div>
+    }
 }

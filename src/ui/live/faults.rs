@@ -63,7 +63,9 @@ pub fn dialog(ui: &Ui, screen: &Screen, live: &LiveStatus) -> Html {
                 <select name="api">{ for APIS.iter().map(|api| option(api.name(), *api == APIS[0])) }</select>
             </label>
             <label class="field"><span>{ "What happens" }</span>
-                <select name="effect">{ for EFFECTS.iter().map(|effect| option(effect, *effect == EFFECTS[0])) }</select>
+                <select name="effect">
+                    { for EFFECTS.iter().map(|effect| option(effect, *effect == EFFECTS[0])) }
+                </select>
             </label>
             <label class="field"><span>{ "Number of requests" }</span><Input name="times" value="1" min="1" /></label>
         </Frame>

@@ -84,7 +84,12 @@ impl BrokerLink {
 fn deliver(link: &WorkerLink, message: FromWorker) {
     match message {
         FromWorker::Exported { name, bytes } => return browser::download(&name, &bytes),
-        FromWorker::Delta(ref delta) => clock::synchronize(delta.clock),
+        FromWorker::Delta(ref delta) => {
+            clock::synchronize(delta.clock);
+            if let Some(live) = &delta.live {
+                super::BOOTSTRAP.set(Some(live.address.bootstrap.clone()));
+            }
+        }
         _ => {}
     }
     link.deliver(Msg::FromWorker(message));

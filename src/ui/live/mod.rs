@@ -15,9 +15,22 @@ pub mod connect;
 pub mod faults;
 pub mod link;
 
+use std::cell::RefCell;
+
 use gloo::utils::document_element;
+
+thread_local! {
+    /// The address of the running broker, once it has reported it.
+    static BOOTSTRAP: RefCell<Option<String>> = const { RefCell::new(None) };
+}
 
 /// Whether a broker serves this page, and the page shows its cluster. `www/theme.js` sets the class.
 pub fn is_live() -> bool {
     document_element().class_list().contains("live")
+}
+
+/// Replaces the simulator's address in a command that the user may copy.
+pub fn with_own_address(command: &str) -> String {
+    const SIMULATOR: &str = "localhost:9092";
+    BOOTSTRAP.with_borrow(|own| command.replace(SIMULATOR, own.as_deref().unwrap_or(SIMULATOR)))
 }

@@ -173,14 +173,18 @@ fn StartOffsets(StartOffsetsProps { group }: &StartOffsetsProps) -> Html {
 }
 
 fn committed_offsets(app: &App, group: &Group) -> Html {
+    let columns: &[_] = match group.live {
+        Some(_) => &["Partition", "Committed", "End", "Lag"],
+        None => &["Partition", "Committed", "Position", "End", "Lag"],
+    };
     let lag_note = match group.live {
         Some(_) => {
             "The lag is the number of records after the committed offset. kafka-consumer-groups also counts \
-                    transaction markers, aborted records and what compaction has removed."
+             transaction markers, aborted records and what compaction has removed."
         }
         None => {
             "The lag counts from the consumer's position, or from the committed offset if there is no consumer. \
-                 kafka-consumer-groups always counts from the committed offset."
+             kafka-consumer-groups always counts from the committed offset."
         }
     };
     let content = html! {
@@ -190,13 +194,11 @@ fn committed_offsets(app: &App, group: &Group) -> Html {
             <p class="muted">{ "None yet" }</p>
         } else {
             <table class="table">
-                { table_head(&["Partition", "Committed", "Position", "End", "Lag"]) }
+                { table_head(columns) }
                 <tbody>{ for group.committed.iter().map(|committed| offset_row(app, group, committed)) }</tbody>
             </table>
             <ResetButton group={group.id.clone()} />
-            <p class="small muted">
-                { lag_note }
-            </p>
+            <p class="small muted">{ lag_note }</p>
         }
     };
     unfolded("Committed offsets", "", content)
@@ -216,7 +218,9 @@ fn offset_row(app: &App, group: &Group, committed: &CommittedOffset) -> Html {
         <tr key={partition_name.clone()}>
             <td><code>{ partition_name }</code></td>
             <td>{ text::format_number(committed.offset) }</td>
-            <td>{ position.map_or("–".into(), text::format_number) }</td>
+            if group.live.is_none() {
+                <td>{ position.map_or("–".into(), text::format_number) }</td>
+            }
             <td>{ end.map_or("–".into(), text::format_number) }</td>
             <td>{ lag.map_or("–".into(), text::format_number) }</td>
         </tr>

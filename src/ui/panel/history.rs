@@ -103,7 +103,8 @@ fn HistorySection(props: &HistoryProps) -> Html {
             </section>
             if is_live() {
                 <p class="small muted">
-                    { "The broker cannot see when the application sent the record, or whether a consumer processed it." }
+                    { "The broker cannot see when the application sent the record, or whether a consumer \
+                       processed it." }
                 </p>
             }
             if let Some(selection) = whole_record {

@@ -260,7 +260,9 @@ fn assigned(assigned: &AssignedPartition) -> Html {
     html! {
         <li key={partition.clone()} {class}>
             <code>{ partition }</code>
-            <span title={is_live().then_some("The committed offset")}>{ assigned.position.map_or("–".into(), text::format_number) }</span>
+            <span title={is_live().then_some("The committed offset")}>
+                { assigned.position.map_or("–".into(), text::format_number) }
+            </span>
             <span class={classes!("lag", lag_class)}>{ status_text }</span>
         </li>
     }

@@ -1,5 +1,5 @@
-//! The files that start Apache Kafka on exported logs. A node has one `server.properties`, for this machine. The Compose
-//! file overrides only its addresses and its path.
+//! The files that start Apache Kafka on exported logs. A node has one `server.properties`, for this machine. The
+//! Compose file overrides only its addresses and its path.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

@@ -318,6 +318,9 @@ pub fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Option<T> {
 /// The page keeps this many requests and this many events.
 pub const LOG_LENGTH: usize = 500;
 
+/// The number of requests that the page of a running broker keeps.
+pub const LIVE_LOG_LENGTH: usize = 2_000;
+
 #[cfg(test)]
 mod tests {
     use super::*;

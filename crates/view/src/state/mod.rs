@@ -40,10 +40,11 @@ pub use self::terminals::{Menu, TerminalMsg, Terminals};
 pub use self::topic_choice::{Excerpt, TopicChoice, shared_prefix};
 use crate::message::format::Format;
 use crate::message::{
-    Charts, Config, Details, EventEntry, Evidence, Exchange, FlowQuery, FromWorker, GroupTimeline, LOG_LENGTH,
-    LessonProgress, OutcomeFilter, RecordHistory, RecordPage, RecordRef, RecordTape, Samples, SchemaPage, Screen,
-    SecurityPage, SegmentFiles, SentPage, Sequence, Share, StartError, Subject,
+    Charts, Config, Details, EventEntry, Evidence, Exchange, FlowQuery, FromWorker, GroupTimeline, LIVE_LOG_LENGTH,
+    LOG_LENGTH, LessonProgress, OutcomeFilter, RecordHistory, RecordPage, RecordRef, RecordTape, Samples, SchemaPage,
+    Screen, SecurityPage, SegmentFiles, SentPage, Sequence, Share, StartError, Subject,
 };
+use crate::thinning::thin_out;
 
 /// Everything that the page knows. Each change clones it, so its large parts are in an `Rc`.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -431,13 +432,14 @@ impl App {
                     self.events.clear();
                     self.jumps += 1;
                 }
-                for exchange in std::mem::take(&mut delta.exchanges) {
-                    self.add_exchange(exchange);
-                }
+                let exchanges = std::mem::take(&mut delta.exchanges);
                 for event in std::mem::take(&mut delta.events) {
                     self.add_event(event);
                 }
                 self.screen.apply(*delta);
+                for exchange in exchanges {
+                    self.add_exchange(exchange);
+                }
                 self.drop_stale_selection();
                 self.drop_stale_dialog();
             }
@@ -579,10 +581,16 @@ impl App {
         }
         // An unknown exchange that is older than the newest one was already evicted from the log.
         let was_evicted = self.log.back().is_some_and(|newest| newest.id > exchange.id);
-        let existing = self.log.iter_mut().rev().find(|existing| existing.id == exchange.id);
-        match existing {
+        let mut not_older = self.log.iter_mut().rev().take_while(|existing| existing.id >= exchange.id);
+        match not_older.find(|existing| existing.id == exchange.id) {
             Some(existing) => *existing = exchange,
             None if self.filter.is_frozen || was_evicted => {}
+            None if self.screen.live.is_some() => {
+                if self.log.len() >= LIVE_LOG_LENGTH {
+                    thin_out(&mut self.log, LIVE_LOG_LENGTH * 3 / 4, |exchange| kind_of(exchange));
+                }
+                self.log.push_back(exchange);
+            }
             None => {
                 if self.log.len() >= LOG_LENGTH {
                     self.log.pop_front();
@@ -647,6 +655,13 @@ impl App {
     pub fn filtered_log(&self) -> impl Iterator<Item = &Rc<Exchange>> {
         self.log.iter().rev().filter(|exchange| self.filter.matches(exchange))
     }
+}
+
+/// Stands for the client, the API and whether the response has an error.
+fn kind_of(exchange: &Exchange) -> u64 {
+    let has_error = exchange.response.as_ref().is_some_and(|response| response.error.is_some());
+    let client = exchange.client.bytes().fold(0_u32, |hash, byte| hash.wrapping_mul(31).wrapping_add(byte.into()));
+    u64::from(client) << 32 | u64::from(exchange.api_key as u16) << 1 | u64::from(has_error)
 }
 
 #[cfg(test)]

@@ -26,7 +26,8 @@ fn python(address: &Address) -> String {
     let settings: String =
         librdkafka_settings(address).map(|(name, value)| format!("    '{name}': '{value}',\n")).collect();
     format!(
-        "from confluent_kafka import Producer\n\nproducer = Producer({{\n    'bootstrap.servers': '{}',\n{settings}}})\n\
+        "from confluent_kafka import Producer\n\n\
+         producer = Producer({{\n    'bootstrap.servers': '{}',\n{settings}}})\n\
          producer.produce('orders', value='created')\nproducer.flush()",
         address.bootstrap
     )
@@ -112,7 +113,8 @@ fn go(address: &Address) -> String {
     }
     format!(
         "{setup}client, err := kgo.NewClient(\n{options}    kgo.AllowAutoTopicCreation(),\n)\n\
-         if err != nil {{\n    log.Fatal(err)\n}}\nrecord := &kgo.Record{{Topic: \"orders\", Value: []byte(\"created\")}}\n\
+         if err != nil {{\n    log.Fatal(err)\n}}\n\
+         record := &kgo.Record{{Topic: \"orders\", Value: []byte(\"created\")}}\n\
          err = client.ProduceSync(ctx, record).FirstErr()"
     )
 }

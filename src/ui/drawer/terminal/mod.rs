@@ -12,6 +12,7 @@ use yew::prelude::*;
 use self::prompt::Prompt;
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::icons::{self, icon};
+use crate::ui::live::with_own_address;
 
 const FIRST_COMMAND: &str = "kafka-topics.sh --bootstrap-server localhost:9092 --list";
 
@@ -179,9 +180,10 @@ pub struct CommandProps {
 pub fn CommandButton(props: &CommandProps) -> Html {
     // Browsers break lines after hyphens, which would tear options apart.
     let word = |word: &str| html! { <><span>{ word.trim_end() }</span>{ &word[word.trim_end().len()..] }</> };
-    let text = html! { <code>{ for props.command.split_inclusive(char::is_whitespace).map(word) }</code> };
+    let command = with_own_address(&props.command);
+    let text = html! { <code>{ for command.split_inclusive(char::is_whitespace).map(word) }</code> };
     let Some(ui) = use_context::<Ui>() else { return text };
-    let onclick = on_message(&ui, TerminalMsg::Type(props.command.as_str().into()));
+    let onclick = on_message(&ui, TerminalMsg::Type(command.as_str().into()));
     html! {
         <button type="button" class="command" title="Type this command in the terminal" {onclick}>{ text }</button>
     }

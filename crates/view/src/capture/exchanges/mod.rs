@@ -18,12 +18,15 @@ use super::decode::{
     RecordSet, Summary, TopicRef, request_details, response_details, summarize_request, summarize_response, topic_names,
 };
 use super::ledger;
-use crate::message::{Details, Exchange, ExchangeDetails, KeyHues, LOG_LENGTH, NoResponse, Response};
+use crate::message::{Details, Exchange, ExchangeDetails, KeyHues, LIVE_LOG_LENGTH, LOG_LENGTH, NoResponse, Response};
 use crate::text;
+use crate::thinning::thin_out;
 
 /// The maximum total size of the frames of one queue.
 const MAX_FRAME_BYTES: usize = 8 * 1024 * 1024;
 const SMALL_FRAME_BYTES: usize = 2 * 1024;
+/// With real clients. It is more than a page lists, because a reader needs some seconds to choose a request.
+const LIVE_LENGTH: usize = 10_000;
 const MAX_ARCHIVED: usize = 40;
 const METADATA_TOPIC_ID: [u8; 16] = 1_u128.to_be_bytes();
 
@@ -59,6 +62,8 @@ struct Queue {
     /// Small evicted exchanges that are not periodic. Fetches and heartbeats would soon empty a sequence diagram.
     archive: VecDeque<Recorded>,
     bytes: usize,
+    /// Whether the requests are those of real clients.
+    is_live: bool,
 }
 
 #[derive(Clone)]
@@ -82,6 +87,7 @@ struct Recorded {
 impl Exchanges {
     pub(super) fn handle_event(&mut self, event: &Event, world: &World) {
         let is_live = ledger(world).live().is_some();
+        self.of_clients.is_live = is_live;
         match &event.kind {
             EventKind::RequestSent { conn, frame } if is_live => self.add_live_request(event.at, *conn, frame, world),
             // A response that leaves the process has no other event.
@@ -274,6 +280,11 @@ impl Recorded {
         ApiKey::from_key(i16::from_be_bytes(*self.request.first_chunk()?))
     }
 
+    /// Stands for the connection and the API.
+    fn kind(&self) -> u64 {
+        self.conn.0 << 16 | self.api().map_or(0, |api| api.key() as u64)
+    }
+
     fn size(&self) -> usize {
         self.request.len() + self.response.as_ref().map_or(0, |(_, frame)| frame.len())
     }
@@ -282,12 +293,19 @@ impl Recorded {
 impl Queue {
     fn find(&mut self, conn: ConnId, correlation_id: Option<i32>) -> Option<&mut Recorded> {
         let mut of_connection = self.recorded.iter_mut().rev().filter(|recorded| recorded.conn == conn);
-        of_connection.find(|recorded| request_correlation_id(&recorded.request) == correlation_id)
+        // Correlation ids rise, so a long queue need not be searched for a request that was left out.
+        let is_live = self.is_live;
+        let ends_search = |own: Option<i32>| own == correlation_id || (is_live && own < correlation_id);
+        let found = of_connection.find(|recorded| ends_search(request_correlation_id(&recorded.request)));
+        found.filter(|recorded| request_correlation_id(&recorded.request) == correlation_id)
     }
 
     /// Accounts for a new frame, and evicts old exchanges.
     fn add_bytes(&mut self, bytes: usize) {
         self.bytes += bytes;
+        if self.is_live {
+            return self.thin_out();
+        }
         while self.recorded.len() > LOG_LENGTH || (self.bytes > MAX_FRAME_BYTES && self.recorded.len() > 1) {
             let Some(oldest) = self.recorded.pop_front() else { return };
             self.bytes -= oldest.size();
@@ -302,6 +320,25 @@ impl Queue {
                 self.archive.push_back(oldest);
             }
         }
+    }
+
+    /// Evicts a quarter at a time, because it visits all exchanges.
+    fn thin_out(&mut self) {
+        if self.recorded.len() > LIVE_LENGTH {
+            thin_out(&mut self.recorded, LIVE_LENGTH * 3 / 4, Recorded::kind);
+            self.bytes = self.recorded.iter().map(Recorded::size).sum();
+        }
+        if self.bytes <= MAX_FRAME_BYTES {
+            return;
+        }
+        let newest = self.recorded.back().map(|newest| newest.id);
+        let average = self.bytes / self.recorded.len();
+        self.recorded.retain(|recorded| {
+            let is_old_and_large = recorded.size() >= average && Some(recorded.id) != newest;
+            let is_evicted = is_old_and_large && self.bytes > MAX_FRAME_BYTES * 3 / 4;
+            self.bytes -= if is_evicted { recorded.size() } else { 0 };
+            !is_evicted
+        });
     }
 }
 
@@ -328,8 +365,11 @@ impl SentExchanges {
             Some(has_ended) => recorded.response.is_some() || *has_ended != recorded.no_response.is_some(),
             None => recorded.id > self.last_id,
         };
-        let updates =
-            all.iter().filter(has_changed).filter_map(|recorded| exchanges.decode(recorded, ledger)).collect();
+        let mut changed: VecDeque<&Recorded> = all.iter().filter(has_changed).copied().collect();
+        if changed.len() > LIVE_LOG_LENGTH {
+            thin_out(&mut changed, LIVE_LOG_LENGTH, |recorded| recorded.kind());
+        }
+        let updates = changed.iter().filter_map(|recorded| exchanges.decode(recorded, ledger)).collect();
         let open = all.iter().filter(|recorded| recorded.response.is_none());
         self.open = open.map(|recorded| (recorded.id, recorded.no_response.is_some())).collect_map();
         self.last_id = exchanges.last_id;

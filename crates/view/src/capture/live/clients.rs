@@ -91,7 +91,7 @@ fn producer(client: &live::LiveClient, now: Instant) -> Producer {
         ("Average batch", batch.clone()),
         ("Rate", format!("{}, {bytes_per_second}/s", rate_text(rate))),
     ]);
-    let figures = facts([("Rate", rate_text(rate)), ("Average batch", batch)]);
+    let figures = facts([("Rate", rate_text(rate)), ("Batch", batch)]);
     Producer {
         name: shown(&client.name),
         topic: busiest.map_or("", |(topic, _)| topic).into(),

@@ -1,0 +1,136 @@
+// The port of `--ui`, and the paths for tests on that of `--http`. tests/web/live.spec.mjs tests the page itself.
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import http from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { after, test } from 'node:test';
+
+import { freePort } from '../../tests/oracle/brokers.mjs';
+import { KafkaShore } from '../dist/node.js';
+import { HOSTS, startHost } from './serve.mjs';
+
+const home = mkdtempSync(join(tmpdir(), 'kafka-shore-live-'));
+after(() => rmSync(home, { recursive: true, force: true }));
+// A development build has no page.
+process.env.SHORE_PAGE = join(home, 'page');
+mkdirSync(process.env.SHORE_PAGE);
+writeFileSync(join(process.env.SHORE_PAGE, 'index.html'), '<title>kafka-shore</title>');
+writeFileSync(join(home, 'secret.txt'), 'secret');
+
+/** Unlike `fetch`, this sends any path and any header. */
+async function send(url, line, headers, body) {
+  const [method, path] = line.split(' ');
+  const [response] = await once(http.request(url, { method, path, headers, agent: false }).end(body), 'response');
+  return { status: response.statusCode, body: await text(response) };
+}
+
+for (const host of Object.keys(HOSTS)) {
+  test(`${host}: the page's port needs its token, its host and its origin`, async (context) => {
+    const { fields, stop } = await startHost(host, ['--port', '0', '--ui']);
+    context.after(stop);
+    const { origin, searchParams, hostname } = new URL(fields.ui);
+    assert.equal(hostname, '127.0.0.1');
+    const token = searchParams.get('token');
+    const bearer = { Authorization: `Bearer ${token}` };
+    const cases = [
+      [`GET /?token=${token}`, {}, 200],
+      ['GET /', {}, 403],
+      [`GET /?token=${token.slice(1)}`, {}, 403],
+      [`GET /?token=${token}`, { Host: 'evil.example' }, 403],
+      ['GET /simulator/', {}, 200],
+      ['GET /simulator/../secret.txt', {}, 404],
+      ['GET /api/advice', bearer, 200],
+      ['GET /api/advice', {}, 403],
+      [`GET /api/advice?token=${token}`, {}, 403],
+      ['GET /api/advice', { ...bearer, Origin: 'http://evil.example' }, 403],
+      ['GET /api/advice', { ...bearer, Host: 'evil.example' }, 403],
+      ['POST /api/messages', {}, 403],
+      ['POST /api/messages', bearer, 400],
+      ['POST /actions', bearer, 405],
+    ];
+    for (const [line, headers, status] of cases) {
+      assert.equal((await send(origin, line, headers)).status, status, `${line} ${JSON.stringify(headers)}`);
+    }
+  });
+
+  test(`${host}: the token of a fixed port is private, and survives a restart`, async () => {
+    const port = await freePort();
+    const urls = [];
+    for (let start = 0; start < 2; start += 1) {
+      const { fields, stop } = await startHost(host, ['--port', '0', '--ui', port], { HOME: home });
+      urls.push(fields.ui);
+      assert.equal(await stop(), 0);
+    }
+    assert.equal(urls[0], urls[1]);
+    assert.equal(statSync(join(home, `.kafka-shore/ui-token-${port}`)).mode & 0o077, 0);
+  });
+
+  test(`${host}: a test reads records and lags over HTTP, and resets the cluster`, async (context) => {
+    const { fields, stop } = await startHost(host, '--port 0 --http 0 --http-auth a:b --topic kept:2'.split(' '));
+    context.after(stop);
+    const transcript = [
+      ['POST /actions', 'create-topic name=orders', 200],
+      ['POST /actions', 'send topic=orders key=a header.trace=7', 200],
+      ['POST /actions', 'send topic=orders value=b', 200],
+      ['POST /actions', 'reset-offsets group=billing topic=orders offset=1', 200],
+      ['GET /records/orders/0', '', 200, '"key":"YQ==","value":null,"headers":[["trace","Nw=="]]'],
+      ['GET /records/orders/0?from=2', '', 200, '{"records":[],"next":2,"end":2,"partitions":1}'],
+      ['GET /records/orders/1', '', 400, 'orders has no partition 1'],
+      ['GET /records/orders/0?form=2', '', 400, 'Use GET /records'],
+      ['GET /lag/billing', '', 200, '{"members":0,"partitions":[{"topic":"orders","partition":0,"lag":1}]}'],
+      ['GET /advice', '', 200, '[]'],
+      ['GET /reset', '', 405],
+      ['POST /reset', '', 200],
+      ['GET /records/orders/0', '', 404, 'There is no topic orders'],
+      ['GET /lag/billing', '', 404, 'There is no group billing'],
+      ['GET /records/kept/1', '', 200, '"partitions":2'],
+    ];
+    for (const [line, body, status, part = ''] of transcript) {
+      const response = await send(fields.http, line, { Authorization: `Basic ${btoa('a:b')}` }, body || undefined);
+      assert.ok(response.status === status && response.body.includes(part), `${line}: ${response.body}`);
+    }
+    assert.equal((await send(fields.http, 'POST /reset', {})).status, 401);
+  });
+
+  test(`${host}: those paths neither bypass ACLs nor delete files`, async (context) => {
+    const cases = [
+      ['--user alice:secret --acls', ['POST /reset', 'GET /records/a/0', 'GET /lag/a', 'GET /advice'], 403],
+      [`--data ${join(home, host)}`, ['POST /reset'], 409],
+    ];
+    for (const [options, lines, status] of cases) {
+      const { fields, stop } = await startHost(host, `--port 0 --http 0 ${options}`.split(' '));
+      context.after(stop);
+      const headers = { Authorization: `Basic ${btoa(fields['http-auth'])}` };
+      for (const line of lines) assert.equal((await send(fields.http, line, headers)).status, status, line);
+    }
+  });
+}
+
+test('a binary without the page says how to get it', async () => {
+  await assert.rejects(startHost('native', ['--port', '0', '--ui'], { SHORE_PAGE: '' }), /2,.*cargo xtask binary/);
+});
+
+test("advice finds the mistakes of the package's clients, until a reset", async (context) => {
+  const shore = await KafkaShore.create({ clock: 'auto' });
+  context.after(() => shore.close());
+  const url = await shore.ui();
+  for (const idempotent of [false, true]) {
+    await shore.createTopic('orders');
+    shore.fail({ api: 'Produce', error: 'REQUEST_TIMED_OUT', applied: true });
+    const producer = shore.kafka({ clientId: 'shop' }).producer({ idempotent });
+    await producer.connect();
+    await producer.send({ topic: 'orders', messages: [{ value: 'two apples' }] });
+    await producer.disconnect();
+    const found = (await shore.advice()).map(({ check, client, setting }) => [check, client, setting]);
+    assert.deepEqual(
+      found,
+      idempotent ? [] : [['duplicates-from-retries', 'shop', 'kafka.producer({ idempotent: true })']],
+    );
+    await shore.reset();
+    assert.equal((await fetch(url)).status, 200);
+  }
+});

@@ -1,0 +1,203 @@
+// The page of `--ui`, with real clients.
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { HOSTS, startHost } from '../../js/test/serve.mjs';
+import { install, JAVA, NODE, PYTHON, startClient } from '../clients/toolchains.mjs';
+import { freePort } from '../oracle/brokers.mjs';
+import { assertAccessible } from './appearance.mjs';
+import { test as base, PAGE_FOLDER, takePicture } from './fixtures.mjs';
+import { assigned, card, fact, panel, rows, showGroup, showTab, toolbar, until, untilEqual } from './page.mjs';
+
+const LONG = { tag: '@long' };
+
+/** Each program has the producer `shop` and the consumer `biller`. For each line N, it sends N records to `orders`. */
+const SHOPS = {
+  kafkajs: { client: [NODE, 'kafkajs/shop.mjs'], software: /kafkajs/, isIdempotent: false },
+  librdkafka: {
+    client: [PYTHON, 'confluent-kafka/shop.py'],
+    software: /confluent-kafka-python 2/,
+    isIdempotent: false,
+  },
+  Java: { client: [JAVA, 'java/Shop.java'], software: /apache-kafka-java 4\.3\.1/, isIdempotent: true },
+};
+
+const test = base.extend({
+  /** Starts processes, and stops them after the page has gone. */
+  processes: async ({ page }, use) => {
+    const home = mkdtempSync(join(tmpdir(), 'shore-live-'));
+    const stops = [];
+    await use({
+      home,
+      async host(name, options) {
+        const host = await startHost(name, options.split(' '), { SHORE_PAGE: PAGE_FOLDER, HOME: home });
+        stops.unshift(host.stop);
+        return host;
+      },
+      shop(name, { bootstrap }) {
+        install(SHOPS[name].client);
+        const child = startClient(SHOPS[name].client, { BOOTSTRAP: bootstrap });
+        stops.unshift(() => child.kill('SIGKILL'));
+        const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+        child.stderr.resume();
+        return async (count) => {
+          child.stdin.write(`${count}\n`);
+          assert.ok((await lines.next()).value, `${name} has ended`);
+        };
+      },
+    });
+    await page.close();
+    for (const stop of stops) await stop();
+    rmSync(home, { recursive: true });
+  },
+});
+
+/** The sum of the committed offsets on the members' cards. */
+async function committed(page) {
+  const texts = await assigned(page, 'billing').getByTitle('The committed offset').allInnerTexts();
+  return texts.reduce((sum, text) => sum + Number(text), 0);
+}
+
+for (const [host, name, details] of [
+  ['native', 'kafkajs', {}],
+  ['native', 'librdkafka', LONG],
+  ['native', 'Java', LONG],
+  ['npx', 'librdkafka', LONG],
+]) {
+  test(
+    `${host}: the page shows what ${name} has done, and makes its request fail`,
+    details,
+    async ({ page, processes }) => {
+      const { software, isIdempotent } = SHOPS[name];
+      const broker = await processes.host(host, '--port 0 --ui --topic orders:2');
+      await page.goto(broker.fields.ui);
+      await page.getByText('No client has connected yet').waitFor();
+      await page.locator('mark', { hasText: broker.bootstrap }).waitFor();
+
+      const send = processes.shop(name, broker);
+      await send(30);
+      await card(page, 'Producer shop').getByText(software).waitFor();
+      await card(page, 'Producer shop').getByText('acks=all').waitFor();
+      await untilEqual(() => committed(page), 30);
+      await page.getByRole('button', { name: 'Producer shop' }).click();
+      await untilEqual(() => fact(page, 'Records').innerText(), '30');
+      assert.match(await fact(page, 'Idempotence').innerText(), isIdempotent ? /^On/ : /^Off/);
+      await showGroup(page, 'billing');
+      await panel(page)
+        .getByRole('row', { name: /biller joined.* m?s$/ })
+        .first()
+        .waitFor();
+      await showTab(page, 'Advice');
+      await page.getByText('13 passed checks').waitFor();
+
+      await showTab(page, 'Records');
+      await rows(page).filter({ hasText: '<b>order 29</b>' }).click();
+      await panel(page)
+        .getByText(/Appended by broker 1.*from shop.*Fetched by biller.*Committed past by billing/)
+        .waitFor();
+      await takePicture(page, `live-${name}`);
+
+      await showTab(page, 'Requests');
+      await page.getByRole('searchbox').fill('Produce');
+      await rows(page)
+        .filter({ hasText: /Produce v/ })
+        .filter({ hasNotText: 'InitProducerId' })
+        .first()
+        .click();
+      await panel(page).getByRole('combobox').selectOption({ label: 'The connection breaks before the response' });
+      await panel(page).getByRole('button', { name: 'Make this fail' }).click();
+      await toolbar(page).getByRole('button', { name: '1 fault active' }).waitFor();
+      await send(1);
+      await untilEqual(() => committed(page), isIdempotent ? 31 : 32);
+      await showTab(page, 'Advice');
+      await page.getByText(isIdempotent ? '13 passed checks' : 'Retries of shop wrote 1 record twice').waitFor();
+    },
+  );
+}
+
+test(
+  'the page reconnects to a restarted broker, and reads its files',
+  LONG,
+  async ({ page, processes, allowErrors }) => {
+    allowErrors();
+    const options = `--port ${await freePort()} --ui ${await freePort()} --data ${processes.home}/data --topic orders:1`;
+    const first = await processes.host('native', options);
+    const send = processes.shop('librdkafka', first);
+    await page.goto(first.fields.ui);
+    await send(20);
+    await untilEqual(() => committed(page), 20);
+    await first.stop();
+    await page.getByRole('status').getByText('Not connected').waitFor();
+
+    await processes.host('native', options);
+    await send(5);
+    await untilEqual(() => committed(page), 25);
+    await page.getByRole('link', { name: 'Topics' }).click();
+    await page.getByRole('link', { name: 'orders', exact: true }).click();
+    await page.getByText('25 records', { exact: true }).waitFor();
+    await page.getByText('<b>order 24</b>').waitFor();
+  },
+);
+
+test('a test shows its cluster, without markers and compacted records in the lag', LONG, async ({ page }) => {
+  process.env.SHORE_PAGE = PAGE_FOLDER;
+  const { KafkaShore } = await import('../../js/dist/node.js');
+  const shore = await KafkaShore.create({ config: { 'log.cleaner.backoff.ms': 100 } });
+  try {
+    const configs = { 'cleanup.policy': 'compact', 'segment.ms': '100', 'min.cleanable.dirty.ratio': '0' };
+    await shore.createTopic('orders', { configs });
+    await shore.actions.resetOffsets({ group: 'billing', topic: 'orders', offset: 0 });
+    const producer = shore.kafka({ clientId: '<img src=x>' }).producer({ transactionalId: 'shop' });
+    await producer.connect();
+    for (const key of 'aaaab') {
+      const transaction = await producer.transaction();
+      await transaction.send({ topic: 'orders', messages: [{ key, value: 'two apples' }] });
+      await transaction.commit();
+      await shore.sleep(300);
+    }
+    await until(async () => (await shore.records('orders')).length === 2);
+    await page.goto(await shore.ui());
+    await page.getByRole('button', { name: 'Producer <img src=x>' }).waitFor();
+    await showGroup(page, 'billing');
+    await untilEqual(
+      () => panel(page).locator('tbody tr').first().locator('td').allInnerTexts(),
+      ['orders-0', '0', '10', '2'],
+    );
+    await assertAccessible(page, 'the live page');
+
+    assert.equal(await page.getByRole('button', { name: /^(Pause|Share|Code)$/ }).count(), 0);
+    const [simulator] = await Promise.all([
+      page.context().waitForEvent('page'),
+      page.getByRole('link', { name: 'Learn' }).click(),
+    ]);
+    await simulator.getByText('Kafka in one hour').first().waitFor();
+  } finally {
+    await page.close();
+    await shore.close();
+  }
+});
+
+test('one command opens a failed run of explore', LONG, async ({ page }) => {
+  const { explore } = await import('../../js/dist/node.js');
+  const { default: example } = await import('../../examples/retry-duplicates.mjs');
+  const error = await explore({ timeout: 60_000 }, (shore) => example(shore, { isFixed: false })).catch((it) => it);
+  const [node, cli] = HOSTS.npx.program;
+  const words = error.message.split('npx kafka-shore ').at(-1).split(' ');
+  const server = spawn(node, [cli, ...words], { env: { ...process.env, SHORE_PAGE: PAGE_FOLDER } });
+  try {
+    const [line] = await once(createInterface(server.stdout), 'line');
+    await page.goto(line.split(' ').at(-1));
+    await page
+      .getByRole('region', { name: /^Topic / })
+      .first()
+      .waitFor();
+    assert.match(page.url(), /#\/run\//);
+  } finally {
+    await page.close();
+    server.kill();
+  }
+});
