@@ -5,27 +5,37 @@ import { liveToken, ofFile } from './urls.js';
 const TIMEOUT_MILLIS = 15_000;
 
 const ownScript = new URL(document.currentScript.src).pathname;
-let hasLostBroker = false;
+/** Identifies the broker's process. `undefined` after a failed request. */
+let startId = document.documentElement.dataset.start;
 
-/** Returns the response in base64, or `null` if the broker refuses the token. */
+/** Returns the response in base64, or `null` if the broker has another token or another version. */
 export async function postToBroker(body) {
   const signal = AbortSignal.timeout(TIMEOUT_MILLIS);
   try {
-    if (hasLostBroker) await reloadAfterUpdate(signal);
-    const headers = { Authorization: `Bearer ${liveToken}` };
+    startId ??= await findStartId(signal);
+    if (!startId) return null;
+    const headers = { Authorization: `Bearer ${await deriveKey()}` };
     const response = await fetch(ofFile('api/messages'), { method: 'POST', headers, body, signal });
-    if (response.status === 403) return null;
-    if (!response.ok) throw new Error(`The broker responded with status ${response.status}`);
-    hasLostBroker = false;
-    return await response.json();
+    if (response.ok) return await response.json();
+    // The broker may have restarted between two requests.
+    if (response.status === 403 && startId === (await findStartId(signal))) return null;
+    throw new Error(`The broker responded with status ${response.status}`);
   } catch (error) {
-    hasLostBroker = true;
+    startId = undefined;
     throw error;
   }
 }
 
 /** The messages have no version, so another build of the broker needs its own page. */
-async function reloadAfterUpdate(signal) {
-  const response = await fetch(ofFile(`?token=${liveToken}`), { signal });
-  if (response.ok && !(await response.text()).includes(ownScript)) location.reload();
+async function findStartId(signal) {
+  const html = await (await fetch(ofFile('simulator/'), { signal })).text();
+  return html.includes(ownScript) ? /data-start="(\w+)"/.exec(html)?.[1] : undefined;
+}
+
+/** Another program can take the port while the broker is down, and must not get the token. */
+async function deriveKey() {
+  // Browsers have this only for localhost and HTTPS. On other addresses, the network sees the token anyway.
+  if (!crypto.subtle) return liveToken;
+  const digest = await crypto.subtle.digest('SHA-256', new TextEncoder().encode(`${startId} ${liveToken}`));
+  return Array.from(new Uint8Array(digest), (byte) => byte.toString(16).padStart(2, '0')).join('');
 }

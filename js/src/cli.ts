@@ -15,11 +15,16 @@ import { runTool } from './tool.js';
 import { checkReset, parseCommandLine, type ServeOptions } from './wasm/kafka_shore.js';
 
 const TOPIC_ALREADY_EXISTS = 36;
+const PARENT_CHECK_MILLIS = 250;
+const NO_EXPORT =
+  'only the native program can export: run `shore export DIR NEW_DIR` on the directory of --data. ' +
+  'The Python package kafka-shore has that program, and `cargo build --release -p shore` builds it';
 
 async function main(args: string[]): Promise<void> {
   provideWasmFile(new URL('./kafka-shore.wasm', import.meta.url).href);
   await loadCore(undefined);
   if (runTool(args[0] ?? '', args.slice(1))) return;
+  if (args[0] === 'export') throw new InvalidOptionError(NO_EXPORT);
   if (args[0] === 'open') return openRun(args.slice(1));
   const command = parseCommandLine(args);
   switch (command.type) {
@@ -142,8 +147,14 @@ function closeOnSignals(shore: KafkaShore, stopsAtEof: boolean): void {
   };
   process.on('SIGINT', stop);
   process.on('SIGTERM', stop);
+  const stopOnce = () => isClosing || stop();
+  if (process.env.npm_command === 'exec') {
+    // npx passes a signal to its shell, which ends without passing it on.
+    const shell = process.ppid;
+    setInterval(() => process.ppid === shell || stopOnce(), PARENT_CHECK_MILLIS).unref();
+  }
   if (!stopsAtEof) return;
-  process.stdin.on('end', () => isClosing || stop()).resume();
+  process.stdin.on('end', stopOnce).resume();
   process.stdin.unref?.();
 }
 

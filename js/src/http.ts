@@ -99,7 +99,15 @@ function checkSender(
 ): HttpResponse | undefined {
   const { method, url, rawHeaders } = request;
   const { user, password } = credentials ?? {};
-  const body = checkHttpSender(method!, url!, rawHeaders, user, password, allowedHosts, page?.token);
+  const body = checkHttpSender(
+    method!,
+    url!,
+    rawHeaders,
+    user,
+    password,
+    allowedHosts,
+    page ? [page.token, page.startId] : [],
+  );
   return body === undefined ? undefined : { status: JSON.parse(body).status, body };
 }
 

@@ -20,7 +20,7 @@ export async function openRun(args: string[]): Promise<void> {
   const simulator = openPage(0);
   const redirect: PageResponse = {
     headers: { 'Content-Type': 'text/html', 'Cache-Control': 'no-store', 'Referrer-Policy': 'no-referrer' },
-    body: `<!doctype html><meta http-equiv="refresh" content="0;url=/simulator/${isTooLong ? '' : `#/run/${run}`}">`,
+    body: `<!doctype html><link rel="icon" href="data:,"><meta http-equiv="refresh" content="0;url=/simulator/${isTooLong ? '' : `#/run/${run}`}">`,
   };
   const respond = async (path: string) => (path.startsWith('/?') ? redirect : simulator.respond(path));
   const listener = await listenForHttp(undefined, { name: 'page', title: 'the page', page: { ...simulator, respond } });

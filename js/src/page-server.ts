@@ -30,17 +30,21 @@ export function openPage(port: number): Page {
         'For a development build of the package, set SHORE_PAGE to the folder of a built page.',
     );
   }
-  return { token: tokenOf(port), respond: (path) => respond(folder, path) };
+  const startId = randomBytes(16).toString('hex');
+  return { token: tokenOf(port), startId, respond: (path) => respond(folder, path, startId) };
 }
 
-async function respond(folder: string, urlPath: string): Promise<PageResponse | undefined> {
+async function respond(folder: string, urlPath: string, startId: string): Promise<PageResponse | undefined> {
   const file = findPageFile(urlPath);
   if (!file) return undefined;
   const own = join(folder, file.path);
   const isSharedCore = CORE.test(file.path) && !existsSync(own);
   const bytes = await readFile(isSharedCore ? coreFile! : own).catch(() => undefined);
   if (!bytes) return undefined;
-  return { headers: Object.fromEntries(file.headers), body: file.isHtml ? adaptPageHtml(bytes.toString()) : bytes };
+  return {
+    headers: Object.fromEntries(file.headers),
+    body: file.isHtml ? adaptPageHtml(bytes.toString(), startId) : bytes,
+  };
 }
 
 /**

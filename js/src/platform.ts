@@ -78,6 +78,8 @@ export interface HttpService extends HttpPortOptions {
 
 export interface Page {
   readonly token: string;
+  /** Random and public. The page derives its key from this and the token. */
+  readonly startId: string;
   /** `undefined` if the page has no file at this path. */
   respond(path: string): Promise<PageResponse | undefined>;
 }

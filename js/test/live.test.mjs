@@ -1,6 +1,7 @@
 // The port of `--ui`, and the paths for tests on that of `--http`. tests/web/live.spec.mjs tests the page itself.
 
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import http from 'node:http';
@@ -18,7 +19,7 @@ after(() => rmSync(home, { recursive: true, force: true }));
 // A development build has no page.
 process.env.SHORE_PAGE = join(home, 'page');
 mkdirSync(process.env.SHORE_PAGE);
-writeFileSync(join(process.env.SHORE_PAGE, 'index.html'), '<title>kafka-shore</title>');
+writeFileSync(join(process.env.SHORE_PAGE, 'index.html'), '<html><title>kafka-shore</title>');
 writeFileSync(join(home, 'secret.txt'), 'secret');
 
 /** Unlike `fetch`, this sends any path and any header. */
@@ -81,7 +82,12 @@ for (const host of Object.keys(HOSTS)) {
       ['GET /records/orders/0?from=2', '', 200, '{"records":[],"next":2,"end":2,"partitions":1}'],
       ['GET /records/orders/1', '', 400, 'orders has no partition 1'],
       ['GET /records/orders/0?form=2', '', 400, 'Use GET /records'],
-      ['GET /lag/billing', '', 200, '{"members":0,"partitions":[{"topic":"orders","partition":0,"lag":1}]}'],
+      [
+        'GET /lag/billing',
+        '',
+        200,
+        '{"members":0,"partitions":[{"topic":"orders","partition":0,"lag":1,"committed":1}]}',
+      ],
       ['GET /advice', '', 200, '[]'],
       ['GET /reset', '', 405],
       ['POST /reset', '', 200],
@@ -109,6 +115,15 @@ for (const host of Object.keys(HOSTS)) {
     }
   });
 }
+
+test('npx: the broker stops when the shell of npx is killed', async () => {
+  const shell = spawn('sh', ['-c', `${HOSTS.npx.program.join(' ')} --port 0; true`], {
+    env: { ...process.env, npm_command: 'exec' },
+  });
+  await once(shell.stdout, 'data');
+  shell.kill();
+  await once(shell.stdout, 'end');
+});
 
 test('a binary without the page says how to get it', async () => {
   await assert.rejects(startHost('native', ['--port', '0', '--ui'], { SHORE_PAGE: '' }), /2,.*cargo xtask binary/);

@@ -15,6 +15,9 @@ from .process import Process
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
 
+# pytest then shows only the line of the test.
+__tracebackhide__ = True
+
 T = TypeVar("T")
 Configs = Mapping[str, str | int | bool]
 
@@ -129,8 +132,12 @@ class Cluster:
         def check() -> None:
             lags = self._lags(group)
             behind = [f"{it['lag']} in {it['topic']}-{it['partition']}" for it in lags["partitions"] if it["lag"]]
+            has_commits = any(it["committed"] is not None for it in lags["partitions"])
+            hint = " It has never committed. Without auto.offset.reset=earliest, a new group skips earlier records."
             if behind:
-                raise _NotYet(f"Its lag is {', '.join(behind)}. Members: {lags['members']}.")
+                raise _NotYet(
+                    f"Its lag is {', '.join(behind)}. Members: {lags['members']}.{'' if has_commits else hint}"
+                )
 
         _wait(f"the group {group} to commit all records", check, timeout)
 
@@ -207,7 +214,7 @@ class Cluster:
 
     def _add_rule(self, action: str, fields: dict[str, Any]) -> Rule:
         if fields.get("chance") is not None:
-            fields["chance"] = f"{fields['chance'] * 100:g}%"
+            fields["chance"] = f"{round(fields['chance'] * 100)}%"
         name = fields.setdefault("name", f"python-{next(self._rule_numbers)}")
         self._act(action, fields)
         return Rule(self, name)
@@ -241,7 +248,7 @@ class RuleOptions(TypedDict, total=False):
     skip: int
     """The number of matching requests that pass first."""
     chance: float
-    """From 0 to 1."""
+    """From 0.01 to 1, in steps of 0.01."""
     times: int | Literal["forever"]
 
 

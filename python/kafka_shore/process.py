@@ -13,6 +13,8 @@ from typing import Any
 
 from .errors import Refusal, ShoreError
 
+__tracebackhide__ = True
+
 START_SECONDS = 60
 STOP_SECONDS = 20
 # The broker gives an action 60 seconds.

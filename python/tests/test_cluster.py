@@ -66,7 +66,7 @@ def test_aborted_records_and_markers_are_not_counted(shore):
 
 def test_reading_does_not_use_up_a_rule(shore):
     shore.create_topic("t")
-    with shore.fail("Fetch", "NOT_LEADER_OR_FOLLOWER", chance=0.999) as rule:
+    with shore.fail("Fetch", "NOT_LEADER_OR_FOLLOWER", chance=0.99) as rule:
         assert shore.records("t") == []
     assert rule.hits == 0
 

@@ -43,8 +43,8 @@ impl Ui {
     pub fn command(&self, command: impl Into<Command>) {
         match command.into() {
             Command::GoTo { micros } if is_live() => self.send(Msg::ShowTime(micros)),
-            fault if is_live() && live::faults::is_fault(&fault) => {
-                let [title, text, action] = live::faults::QUESTION;
+            fault if let Some((title, action)) = live::faults::question(&fault).filter(|_| is_live()) => {
+                let text = live::faults::WARNING;
                 let link = self.link.clone();
                 let on_confirm = Rc::new(move || {
                     link.command(fault.clone());

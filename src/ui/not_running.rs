@@ -49,7 +49,7 @@ pub fn NotRunning(props: &NotRunningProps) -> Html {
             Html::default(),
         ),
         WorkerState::Disconnected { is_refused: true } => (
-            "The broker has another token",
+            "The broker has another token or version",
             "Open the URL that the broker has printed at its start.",
             None,
             Html::default(),

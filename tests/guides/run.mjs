@@ -5,7 +5,7 @@
 //
 // The first line of a sample is a comment with the name of its file. The files of a guide form one project.
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { NODE_ADDON, PYTHON } from '../clients/toolchains.mjs';
@@ -38,7 +38,7 @@ function runJavaScript(project) {
   const installed = install('javascript', NODE_ADDON);
   const tarball = run(installed, 'npm', ['pack', '--silent', join(ROOT, 'js')]).trim();
   run(installed, 'npm', ['install', '--no-save', '--no-audit', '--ignore-scripts', `./${tarball}`]);
-  // Node finds the packages in the parent folder.
+  symlinkSync(join(installed, 'node_modules'), join(project, 'node_modules'));
   return run(project, 'node', ['--test', '--test-reporter=tap']).match(/^# (pass [1-9]\d*)/m)[1];
 }
 
@@ -52,18 +52,17 @@ function runGo(project) {
 }
 
 function install(language, toolchain) {
-  const directory = join(TARGET, 'guides', language);
+  const directory = join(TARGET, 'guides', `${language}-packages`);
   const files = toolchain.files.map((file) => join(HERE, file));
   installOnce(directory, files, () => {
     for (const file of toolchain.files) cpSync(join(HERE, file), join(directory, file));
     toolchain.install(directory);
-    writeProject(language);
   });
   return directory;
 }
 
 function writeProject(language) {
-  const project = join(TARGET, 'guides', language, 'project');
+  const project = join(TARGET, 'guides', language);
   const [document] = GUIDES[language];
   rmSync(project, { recursive: true, force: true });
   for (const [, code] of readFileSync(join(ROOT, document), 'utf8').matchAll(/^```\w+\n(.*?)^```/gms)) {

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -11,7 +12,20 @@ import { install, JAVA, NODE, PYTHON, startClient } from '../clients/toolchains.
 import { freePort } from '../oracle/brokers.mjs';
 import { assertAccessible } from './appearance.mjs';
 import { test as base, PAGE_FOLDER, takePicture } from './fixtures.mjs';
-import { assigned, card, fact, panel, rows, showGroup, showTab, toolbar, until, untilEqual } from './page.mjs';
+import {
+  assigned,
+  card,
+  dialog,
+  fact,
+  group,
+  panel,
+  rows,
+  showGroup,
+  showTab,
+  toolbar,
+  until,
+  untilEqual,
+} from './page.mjs';
 
 const LONG = { tag: '@long' };
 
@@ -56,6 +70,20 @@ const test = base.extend({
   },
 });
 
+/** Poses as the broker, until the page has sent it a key. Returns the paths and the keys of all requests. */
+async function takePort(url) {
+  const html = readFileSync(join(PAGE_FOLDER, 'index.html'), 'utf8').replace('<html', '<html data-start="0"');
+  const seen = [];
+  const server = createServer((request, response) => {
+    seen.push(request.url, ...[request.headers.authorization].filter(Boolean));
+    response.writeHead(request.method === 'GET' ? 200 : 500, { Connection: 'close' }).end(html);
+  }).listen(new URL(url).port, '127.0.0.1');
+  await until(() => seen.at(-1)?.startsWith('Bearer'));
+  const result = [...seen];
+  await new Promise((resolve) => server.close(resolve));
+  return result;
+}
+
 /** The sum of the committed offsets on the members' cards. */
 async function committed(page) {
   const texts = await assigned(page, 'billing').getByTitle('The committed offset').allInnerTexts();
@@ -91,7 +119,7 @@ for (const [host, name, details] of [
         .getByRole('row', { name: /biller joined.* m?s$/ })
         .first()
         .waitFor();
-      await showTab(page, 'Advice');
+      await page.getByRole('tab', { name: /^Advice/ }).click();
       await page.getByText('13 passed checks').waitFor();
 
       await showTab(page, 'Records');
@@ -110,10 +138,11 @@ for (const [host, name, details] of [
         .click();
       await panel(page).getByRole('combobox').selectOption({ label: 'The connection breaks before the response' });
       await panel(page).getByRole('button', { name: 'Make this fail' }).click();
+      await dialog(page).getByRole('button').last().click();
       await toolbar(page).getByRole('button', { name: '1 fault active' }).waitFor();
       await send(1);
       await untilEqual(() => committed(page), isIdempotent ? 31 : 32);
-      await showTab(page, 'Advice');
+      await page.getByRole('tab', { name: /^Advice/ }).click();
       await page.getByText(isIdempotent ? '13 passed checks' : 'Retries of shop wrote 1 record twice').waitFor();
     },
   );
@@ -126,16 +155,20 @@ test(
     allowErrors();
     const options = `--port ${await freePort()} --ui ${await freePort()} --data ${processes.home}/data --topic orders:1`;
     const first = await processes.host('native', options);
-    const send = processes.shop('librdkafka', first);
+    const send = processes.shop('kafkajs', first);
     await page.goto(first.fields.ui);
     await send(20);
     await untilEqual(() => committed(page), 20);
     await first.stop();
     await page.getByRole('status').getByText('Not connected').waitFor();
+    const stolen = await takePort(first.fields.ui);
+    assert.ok(!stolen.join().includes(new URL(first.fields.ui).searchParams.get('token')), stolen.join());
 
-    await processes.host('native', options);
+    const { origin } = new URL((await processes.host('native', options)).fields.ui);
+    assert.equal((await fetch(`${origin}/api/advice`, { headers: { Authorization: stolen.at(-1) } })).status, 403);
     await send(5);
     await untilEqual(() => committed(page), 25);
+    await card(page, 'Consumer biller').getByText('probably kafkajs').waitFor();
     await page.getByRole('link', { name: 'Topics' }).click();
     await page.getByRole('link', { name: 'orders', exact: true }).click();
     await page.getByText('25 records', { exact: true }).waitFor();
@@ -168,6 +201,14 @@ test('a test shows its cluster, without markers and compacted records in the lag
       ['orders-0', '0', '10', '2'],
     );
     await assertAccessible(page, 'the live page');
+
+    const consumer = shore.kafka({ logLevel: 0 }).consumer({ groupId: 'stuck' });
+    await consumer.connect();
+    await consumer.subscribe({ topics: ['orders'], fromBeginning: true });
+    await consumer.run({ autoCommit: false, eachMessage: async () => {} });
+    await group(page, 'stuck').getByText('Nothing is committed.').waitFor();
+    await consumer.disconnect();
+    await group(page, 'stuck').getByText('No consumers. Nothing is committed.').waitFor();
 
     assert.equal(await page.getByRole('button', { name: /^(Pause|Share|Code)$/ }).count(), 0);
     const [simulator] = await Promise.all([

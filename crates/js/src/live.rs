@@ -62,8 +62,8 @@ pub fn find_page_file(url_path: &str) -> Option<Ts<FoundFile>> {
 }
 
 #[wasm_bindgen(js_name = adaptPageHtml)]
-pub fn adapt_page_html(html: &str) -> String {
-    adapt_html(html)
+pub fn adapt_page_html(html: &str, start_id: &str) -> String {
+    adapt_html(html, start_id)
 }
 
 /// Returns the JSON of the refusal if `/reset` must not delete the cluster.

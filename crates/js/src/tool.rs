@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde_bytes::ByteBuf;
 use shore_base::{Collect, ConnId, Instant, WallTime};
 use shore_client::{ClientConfig, Input, Output};
-use shore_tools::rest::http::Access;
+use shore_tools::rest::http::{Access, PageAccess};
 use shore_tools::rest::{Credentials, HttpRequest};
 use shore_tools::{ClientId, ClientOutput, Environment, FileError, Files, Process, ProcessOutput, find_tool};
 use shore_web::browser::{entropy, now_micros};
@@ -60,7 +60,7 @@ pub enum ToolOutput {
 const MAX_RESPONSE_BYTES: usize = 1 << 30;
 
 /// Returns the JSON of the refusal if a request comes from a web site or lacks these credentials. `headers` has the
-/// name and the value of each header.
+/// name and the value of each header. `page` has the token and the start id, or nothing for other ports.
 #[wasm_bindgen(js_name = checkHttpSender)]
 pub fn check_http_sender(
     method: String,
@@ -69,12 +69,13 @@ pub fn check_http_sender(
     user: Option<String>,
     password: Option<String>,
     allowed_hosts: Vec<String>,
-    page_token: Option<String>,
+    page: Vec<String>,
 ) -> Option<String> {
     let headers = headers.chunks_exact(2).map(|pair| (pair[0].clone(), pair[1].clone())).collect();
     let request = HttpRequest { method, path, headers, body: Bytes::new() };
     let credentials = user.zip(password).map(|(user, password)| Credentials { user, password });
-    Access { credentials, allowed_hosts, page_token }.check(&request).err().map(|response| response.body)
+    let page = <[String; 2]>::try_from(page).ok().map(|[token, start_id]| PageAccess { token, start_id });
+    Access { credentials, allowed_hosts, page }.check(&request).err().map(|response| response.body)
 }
 
 #[wasm_bindgen]

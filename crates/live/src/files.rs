@@ -53,8 +53,11 @@ impl PageFile {
     }
 }
 
+/// Adds the id from which the page derives its key.
+///
 /// A broker has no documentation to link to. And a service worker would keep the page after an update of the broker.
-pub fn adapt_html(html: &str) -> String {
+pub fn adapt_html(html: &str, start_id: &str) -> String {
+    let html = html.replacen("<html", &format!("<html data-start=\"{start_id}\""), 1);
     html.replacen(" data-docs", "", 1).replacen(" data-offline", "", 1)
 }
 

@@ -158,17 +158,18 @@ fn check_no_commit_is_pending(world: &World) -> Result<(), HttpResponse> {
 }
 
 #[derive(Serialize)]
-struct GroupLag<'a> {
+struct GroupLag {
     members: usize,
-    partitions: Vec<PartitionLag<'a>>,
+    partitions: Vec<PartitionLag>,
 }
 
 #[derive(Serialize)]
-struct PartitionLag<'a> {
-    topic: &'a str,
+struct PartitionLag {
+    topic: String,
     partition: i32,
     /// The records after the committed offset, without markers and aborted records. Without a commit, all records.
     lag: i64,
+    committed: Option<i64>,
 }
 
 fn read_lag(world: &mut World, id: &str) -> Result<HttpResponse, HttpResponse> {
@@ -195,6 +196,10 @@ fn read_lag(world: &mut World, id: &str) -> Result<HttpResponse, HttpResponse> {
     if lags.is_empty() {
         return Err(HttpResponse::error(404, &format!("The group {id} reads no topic, and has committed no offset.")));
     }
-    let partitions = lags.into_iter().map(|((topic, partition), lag)| PartitionLag { topic, partition, lag }).collect();
+    let to_entry = |((topic, partition), lag): ((&str, i32), i64)| {
+        let committed = group.offsets.iter().find(|it| *it.topic == *topic && it.partition == partition);
+        PartitionLag { topic: topic.to_owned(), partition, lag, committed: committed.map(|it| it.offset) }
+    };
+    let partitions = lags.into_iter().map(to_entry).collect();
     Ok(HttpResponse::json(&GroupLag { members: group.members.len(), partitions }))
 }

@@ -217,9 +217,10 @@ fn serve(socket: Arc<TcpStream>, server: &Server) -> io::Result<()> {
 
 /// `permit` is that of a large request.
 fn respond(socket: &Arc<TcpStream>, request: HttpRequest, server: &Server, permit: Option<Arc<()>>) -> io::Result<()> {
-    if let Some(page) = server.service.page.as_ref().filter(|_| !request.path.starts_with("/api/")) {
+    let page = server.service.page.as_ref().zip(server.service.access.page.as_ref());
+    if let Some((page, access)) = page.filter(|_| !request.path.starts_with("/api/")) {
         // A file needs no token, so the connection stays anonymous.
-        return match page.respond(&request.path) {
+        return match page.respond(&request.path, &access.start_id) {
             Some((head, body)) => (&**socket).write_all(head.as_bytes()).and_then(|()| (&**socket).write_all(&body)),
             None => write(socket, &HttpResponse::error(404, "The page has no such file.")),
         };

@@ -33,14 +33,14 @@ impl Page {
     }
 
     /// The head and the body of the response. `None` if the page has no such file.
-    pub fn respond(&self, url_path: &str) -> Option<(String, Cow<'static, [u8]>)> {
+    pub fn respond(&self, url_path: &str, start_id: &str) -> Option<(String, Cow<'static, [u8]>)> {
         let file = PageFile::at(url_path)?;
         let mut body = match self {
             Self::Embedded => Cow::Borrowed(EMBEDDED_FILES.iter().find(|(path, _)| *path == file.path)?.1),
             Self::Folder(folder) => Cow::Owned(fs::read(folder.join(&file.path)).ok()?),
         };
         if file.is_html() {
-            body = Cow::Owned(adapt_html(&String::from_utf8_lossy(&body)).into_bytes());
+            body = Cow::Owned(adapt_html(&String::from_utf8_lossy(&body), start_id).into_bytes());
         }
         let length = body.len().to_string();
         let own =

@@ -19,7 +19,7 @@ use shore_live::{Address, Live, PAGE_SERVICE};
 use shore_sim::layout::{FIRST_BROKER, choose_controllers, fixed_node_configs};
 use shore_sim::{CONNECT_SERVICE, Disk, World};
 use shore_tools::rest::Credentials;
-use shore_tools::rest::http::Access;
+use shore_tools::rest::http::{Access, PageAccess};
 use shore_wire::security::Secret;
 
 use crate::actions::Actions;
@@ -301,7 +301,7 @@ fn open_http_ports(
     }
     if let Some(port) = options.ui_port {
         let token = page::token(port);
-        let access = Access { page_token: Some(token.clone()), ..access };
+        let access = Access { page: Some(PageAccess { token: token.clone(), start_id: random_token() }), ..access };
         let url = listen(port, Service { name: PAGE_SERVICE, option: "ui", access, page })?;
         log_line(format_args!("open the page at {url}/?token={token}"));
         words += &format!(" ui={url}/?token={token}");

@@ -27,7 +27,9 @@ pub(super) fn of_tab(ui: &Ui, props: &HeadProps) -> Html {
                 </>
             }
         }
-        Tab::Advice => html! { <span class="small muted">{ "From the requests of the last 5 minutes" }</span> },
+        Tab::Advice => {
+            html! { <span class="small muted">{ "Covers up to 5 minutes, and begins again at a restart" }</span> }
+        }
         Tab::Events if ui.guide.is_limited => Html::default(),
         Tab::Requests if ui.guide.is_limited || props.filter.diagram_client.is_some() => {
             html! { <>{ view_choice(ui, props) }{ freeze_chip(ui, &props.filter) }</> }

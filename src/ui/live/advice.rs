@@ -35,7 +35,7 @@ pub fn AdviceList(AdviceProps { live }: &AdviceProps) -> Html {
     html! {
         <div class="drawer-list advice" id="drawer-list" ref={node} tabindex="0" role="tabpanel" aria-label="Advice">
             if findings.is_empty() {
-                <p class="empty-list">{ "No mistakes were found in the requests of the last 5 minutes" }</p>
+                <p class="empty-list">{ "No mistakes were found" }</p>
             } else {
                 <header>
                     <span>{ "Finding" }</span><span>{ "Evidence" }</span>

@@ -50,7 +50,6 @@ pub fn ConnectCard(ConnectProps { live, can_close }: &ConnectProps) -> Html {
                 if !live.has_had_clients {
                     <i class="dot off"></i><span class="muted">{ "No client has connected yet" }</span>
                 }
-                <span class="push"></span>
                 <button class="button slim" onclick={ui.on_open(Dialog::Send { topic: None })}>
                     { "Send a record from here" }
                 </button>

@@ -12,22 +12,21 @@ use crate::ui::context::Ui;
 use crate::ui::dialogs::{Form, Frame, Input, OnSubmit};
 use crate::ui::elements::name_option;
 
-pub const QUESTION: [&str; 3] = [
-    "Inject this fault?",
-    "It hits your real clients, and nothing can be rewound here. Some faults lose or duplicate records.",
-    "Inject the fault",
-];
+pub const WARNING: &str =
+    "It hits your real clients, and nothing can be rewound here. Some faults lose or duplicate records.";
 
-pub fn is_fault(command: &Command) -> bool {
-    let Command::Act(text) = command else { return false };
-    match text.parse() {
-        Ok(Action::Node(_, action)) => !matches!(action, NodeAction::Start | NodeAction::HealDisk),
-        Ok(Action::Link(action)) => {
-            matches!(action, LinkAction::Cut { .. } | LinkAction::Isolate { .. } | LinkAction::DropConnections { .. })
-        }
-        Ok(Action::Rule(_)) => true,
-        _ => false,
-    }
+/// The title and the button of the question before a fault. `None` for other commands.
+pub fn question(command: &Command) -> Option<(&'static str, &'static str)> {
+    let Command::Act(text) = command else { return None };
+    Some(match text.parse().ok()? {
+        Action::Node(_, NodeAction::Start | NodeAction::HealDisk) => return None,
+        Action::Node(_, NodeAction::Kill) => ("Kill this node?", "Kill it"),
+        Action::Node(..) => ("Inject this fault into the node?", "Inject it"),
+        Action::Link(LinkAction::Isolate { .. }) => ("Isolate this node?", "Isolate it"),
+        Action::Link(LinkAction::Cut { .. } | LinkAction::DropConnections { .. }) => ("Break this link?", "Break it"),
+        Action::Rule(_) => ("Make the next request fail?", "Make it fail"),
+        _ => return None,
+    })
 }
 
 pub fn dialog(ui: &Ui, screen: &Screen, live: &LiveStatus) -> Html {

@@ -24,7 +24,10 @@ pub fn group(app: &App, id: &Rc<str>) -> Html {
     let (figures, mut rows) = key_figures(vec![
         KeyFigure::new("State", group.state.to_string()).warn_if(!has_coordinator(group)),
         KeyFigure::new("Members", group.members.len().to_string()),
-        KeyFigure::new("Lag", text::format_number(app.screen.lag(group))),
+        KeyFigure::new(
+            "Lag",
+            if group.has_no_commits() { "–".into() } else { text::format_number(app.screen.lag(group)) },
+        ),
         match &group.live {
             Some(live) => KeyFigure::new("Rebalances", live.rebalances.len().to_string()),
             None => KeyFigure::new("Handled twice", text::format_number(group.handled_twice as i64))

@@ -89,6 +89,11 @@ pub fn GroupCard(props: &GroupProps) -> Html {
             }) }</>
             if group.members.is_empty() && group.kind == GroupType::Share {
                 <p class="small muted">{ "No consumers. The states of the records are kept." }</p>
+            } else if group.has_no_commits() {
+                <p class="small muted">
+                    if group.members.is_empty() { { "No consumers. " } }
+                    { "Nothing is committed." }
+                </p>
             } else if group.members.is_empty() {
                 <p class="small muted">{ "No consumers. The committed offsets are kept." }</p>
                 <p class={classes!("small", (props.lag > 0).then_some("failing"))}>{ lag_text(props.lag) }</p>
@@ -184,6 +189,8 @@ fn MemberCard(props: &MemberProps) -> Html {
                 <p class="small muted">
                     if member.state.eq_ignore_ascii_case("stable") {
                         { "idle" }<span class="target">{ ": no partitions" }</span>
+                    } else if member.state.ends_with("Rebalance") {
+                        { "rebalancing" }
                     } else {
                         { member.state.to_lowercase() }
                     }

@@ -17,6 +17,7 @@ use super::{member_color, share_group};
 use crate::ui::context::{Ui, use_query, use_ui};
 use crate::ui::elements::tabindex;
 use crate::ui::learn::TermButton;
+use crate::ui::live::is_live;
 use crate::ui::record_text;
 
 /// The width of a cell with the gap after it, and the padding of a row and its tape. `records.css` has the same.
@@ -72,9 +73,12 @@ pub fn PartitionRow(props: &PartitionRowProps) -> Html {
     let tape = props.tape.clone().unwrap_or_default();
     let title = if props.with_topic { format!("Records of {name}") } else { format!("Partition {}", partition.index) };
     let is_whole_log = tape.offsets().is_none_or(|(first, _)| first == 0) && from.is_none();
-    let has_overview = ui.guide.shows(Control::Overview)
-        && (ui.guide.is_limited || !is_whole_log || partition.log_start > 0 || !tape.kept.is_empty());
     let selection = Selection::Partition { topic: props.topic.clone(), partition: partition.index };
+    // A running broker's page leaves the room to further partitions.
+    let is_compact = is_live() && from.is_none() && props.selection.as_ref() != Some(&selection);
+    let has_overview = ui.guide.shows(Control::Overview)
+        && !is_compact
+        && (ui.guide.is_limited || !is_whole_log || partition.log_start > 0 || !tape.kept.is_empty());
     let on_move = {
         let from = from.setter();
         Callback::from(move |offset| from.set(offset))

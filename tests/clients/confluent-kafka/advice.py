@@ -176,7 +176,7 @@ SCENARIOS = {
     poll_timeout: "'max.poll.interval.ms': 600000",
     consumer_not_closed: "",
     unknown_topic: "",
-    commit_per_record: "'enable.auto.commit': True",
+    commit_per_record: "'enable.auto.commit': True,\n'enable.auto.offset.store': False",
     idle_members: "",
     # It needs a high rate, so it is last.
     tiny_batches: "'linger.ms': 20",

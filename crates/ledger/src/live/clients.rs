@@ -23,6 +23,7 @@ pub const WINDOW: Duration = Duration::from_secs(60);
 /// A client is remembered this long after its last connection has closed.
 pub const CLIENT_RETENTION: Duration = Duration::from_secs(300);
 
+const MAX_RECONNECT_TIME: Duration = Duration::from_secs(2);
 const MAX_CLIENTS: usize = 2_000;
 const MAX_TEXT_BYTES: usize = 200;
 const MAX_UNKNOWN_TOPICS: usize = 20;
@@ -31,10 +32,10 @@ const MAX_SINGLE_USES: usize = 1_000;
 /// Later clients have greater numbers.
 pub(super) type ClientNumber = u64;
 
-/// The connections with the same client id and principal.
+/// The connections with the same client id, principal, host and software.
 #[derive(Clone, Debug, Default)]
 pub struct LiveClient {
-    /// Unique. It is the client id, followed by the principal if another client has the same id.
+    /// Unique. It is the client id, followed by what is different if another client has the same id.
     pub name: Rc<str>,
     pub id: Rc<str>,
     /// `None` in a cluster without security.
@@ -57,6 +58,11 @@ pub struct LiveClient {
     /// The topics that did not exist when it asked for them, each with the time of its first request.
     pub unknown_topics: BTreeMap<Rc<str>, Instant>,
     pub has_asked_for_coordinator: bool,
+    /// The greatest value of `early_commit_lead`.
+    pub early_commits: u64,
+    /// Rises with each commit of one record before which the client had fetched more, and falls with each other commit.
+    /// So occasional ones do not add up.
+    pub(super) early_commit_lead: u64,
     /// The seconds in which it was active, oldest first.
     seconds: VecDeque<(u64, Activity)>,
 }
@@ -67,12 +73,36 @@ pub enum Software {
     /// It has not sent the request.
     #[default]
     Unknown,
-    /// The request had this version, which has no field for the software.
-    Unreported(i16),
+    /// The request's version has no field for the software.
+    Unreported,
+    /// Inferred from the versions of its requests, which no other common client uses.
+    KafkaJs,
     Reported {
         name: Rc<str>,
         version: Rc<str>,
     },
+}
+
+impl Software {
+    pub fn name(&self) -> Option<&str> {
+        if let Self::Reported { name, .. } = self { Some(name) } else { None }
+    }
+}
+
+impl LiveClient {
+    /// Whether both can be the same program. Some libraries name their software only on one of their connections.
+    fn may_be(&self, other: &Self) -> bool {
+        let is_unknown = [&self.software, &other.software].contains(&&Software::Unknown);
+        let has_same_software = is_unknown || self.software.name() == other.software.name();
+        let has_same_login = self.id == other.id && self.principal == other.principal;
+        has_same_login && has_same_software && is_same_host(&self.host, &other.host)
+    }
+}
+
+/// A client of `localhost` can use both of its addresses.
+fn is_same_host(one: &str, other: &str) -> bool {
+    let is_localhost = |host: &str| matches!(host, "127.0.0.1" | "::1" | "0:0:0:0:0:0:0:1");
+    one == other || (is_localhost(one) && is_localhost(other))
 }
 
 /// What the Produce requests of a client have shown.
@@ -127,8 +157,6 @@ pub struct Activity {
     pub commits: u64,
     /// The commits that have advanced by one record.
     pub single_commits: u64,
-    /// Those of `single_commits` before which the client had fetched further records.
-    pub early_commits: u64,
 }
 
 #[derive(Clone)]
@@ -177,7 +205,7 @@ impl LiveLedger {
             connection.software =
                 Software::Reported { name, version: shorten(request.client_software_version.as_str()) };
         } else if connection.software == Software::Unknown {
-            connection.software = Software::Unreported(head.api_version);
+            connection.software = if head.api_version == 2 { Software::KafkaJs } else { Software::Unreported };
         }
     }
 
@@ -186,6 +214,13 @@ impl LiveLedger {
         let is_new = self.connections.get(&conn).is_some_and(|connection| connection.client.is_none());
         if is_new && api != ApiKey::ApiVersions {
             self.identify_client(engine, now, request);
+        }
+        if (api, version) == (ApiKey::Metadata, 6)
+            && let Some(client) = self.client_of_mut(conn)
+            && client.software == Software::Unknown
+        {
+            // kafkajs does not ask a restarted broker for its versions.
+            client.software = Software::KafkaJs;
         }
         let Some(connection) = self.connections.get_mut(&conn) else { return };
         match api {
@@ -205,10 +240,14 @@ impl LiveLedger {
         let id = shorten(head.client_id.as_ref().map_or("", |id| id.as_str()));
         let principal = if engine.is_secured() { Some(engine.principal_of(request.conn)?) } else { None };
         let principal = principal.map(|principal| shorten(principal.as_str()));
-        let known = self.clients.iter().find(|(_, client)| client.id == id && client.principal == principal);
-        let number = match known {
+        let connection = self.connections.get(&request.conn)?;
+        let host = connection.host.clone();
+        let software = connection.software.clone();
+        let new = LiveClient { id, principal, host, software, since: now, ..LiveClient::default() };
+        let known = self.clients.iter().filter(|(_, client)| client.may_be(&new));
+        let number = match known.min_by_key(|(_, client)| client.software.name() != new.software.name()) {
             Some((number, _)) => *number,
-            None => self.add_client(now, id, principal)?,
+            None => self.add_client(new)?,
         };
         let connection = self.connections.get_mut(&request.conn)?;
         let client = self.clients.get_mut(&number)?;
@@ -216,12 +255,15 @@ impl LiveLedger {
         client.connections += 1;
         client.host = connection.host.clone();
         client.is_of_user = connection.is_of_user;
-        if client.closed_at.take().is_some() {
+        if let Some(closed_at) = client.closed_at.take() {
             // This may be another run of the program.
             client.since = now;
             client.groups.clear();
             client.unknown_topics.clear();
-            client.has_asked_for_coordinator = false;
+            client.early_commits = 0;
+            client.early_commit_lead = 0;
+            // A consumer can ask on its bootstrap connection, and close that before it opens the next.
+            client.has_asked_for_coordinator &= now.since(closed_at) < MAX_RECONNECT_TIME;
         }
         // kafkajs asks for the versions only on its first connection.
         if connection.software != Software::Unknown {
@@ -232,17 +274,22 @@ impl LiveLedger {
     }
 
     /// `None` if too many clients are connected.
-    fn add_client(&mut self, now: Instant, id: Rc<str>, principal: Option<Rc<str>>) -> Option<ClientNumber> {
+    fn add_client(&mut self, mut new: LiveClient) -> Option<ClientNumber> {
         if self.clients.len() >= MAX_CLIENTS {
             let (&oldest, _) = self.clients.iter().find(|(_, client)| client.closed_at.is_some())?;
             self.clients.remove(&oldest);
         }
-        let mut name: Rc<str> = if id.is_empty() { "(no client id)".into() } else { id.clone() };
-        while self.client(&name).is_some() {
-            name = format!("{name} ({})", principal.as_deref().unwrap_or("another")).into();
+        new.name = if new.id.is_empty() { "(no client id)".into() } else { new.id.clone() };
+        while let Some(other) = self.client(&new.name) {
+            let difference = match &new.principal {
+                Some(principal) if other.principal != new.principal => principal,
+                _ if !is_same_host(&other.host, &new.host) => &new.host,
+                _ => new.software.name().unwrap_or("another"),
+            };
+            new.name = format!("{} ({difference})", new.name).into();
         }
         self.last_client += 1;
-        self.clients.insert(self.last_client, LiveClient { name, id, principal, since: now, ..LiveClient::default() });
+        self.clients.insert(self.last_client, new);
         Some(self.last_client)
     }
 
@@ -310,7 +357,6 @@ impl LiveClient {
             sum.fetched += second.fetched;
             sum.commits += second.commits;
             sum.single_commits += second.single_commits;
-            sum.early_commits += second.early_commits;
         }
         sum
     }

@@ -301,10 +301,13 @@ impl LiveLedger {
                 advanced = step.saturating_add(advanced);
             }
         }
-        let activity = self.client_of_mut(serving.conn)?.activity_mut(now);
+        let client = self.client_of_mut(serving.conn)?;
+        let is_early = advanced == 1 && has_fetched_more;
+        client.early_commit_lead = client.early_commit_lead.saturating_add_signed(if is_early { 1 } else { -1 });
+        client.early_commits = client.early_commits.max(client.early_commit_lead);
+        let activity = client.activity_mut(now);
         activity.commits += 1;
         activity.single_commits += u64::from(advanced == 1);
-        activity.early_commits += u64::from(advanced == 1 && has_fetched_more);
         Some(())
     }
 

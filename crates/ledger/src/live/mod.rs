@@ -122,6 +122,8 @@ impl LiveLedger {
         let now = event.at;
         match &event.kind {
             EventKind::Connected { conn, from: None, host, is_of_user, .. } => {
+                // Within a world, each client has its own simulated address.
+                let host = if engine.actor_of_connection(*conn).is_some() { "this process" } else { host };
                 self.connections.insert(*conn, Connection::new(host, *is_of_user));
             }
             // A broker responds to ApiVersions before a login, and then reports no event of its own.

@@ -20,10 +20,12 @@ enum Family {
 pub fn for_client(check: Check, client: &LiveClient) -> (String, String) {
     let (family, library) = identify(&client.software);
     let (setting, note) = change(check, family);
-    let code = match setting.split_once('=') {
+    let spell_line = |line: &str| match line.split_once('=') {
         Some((name, value)) => spell(name, value, family, library),
-        None => setting.to_owned(),
+        None => line.to_owned(),
     };
+    let separator = if [CONFLUENT_PYTHON, CONFLUENT_JAVASCRIPT].contains(&library) { ",\n" } else { "\n" };
+    let code = setting.lines().map(spell_line).collect::<Vec<_>>().join(separator);
     let note = if code.is_empty() { note.to_owned() } else { format!("{library}. {note}") };
     (code, note)
 }
@@ -43,12 +45,10 @@ const CONFLUENT_PYTHON: &str = "For confluent-kafka";
 const CONFLUENT_JAVASCRIPT: &str = "For @confluentinc/kafka-javascript";
 
 fn identify(software: &Software) -> (Family, &'static str) {
-    let name = match software {
-        Software::Reported { name, .. } => &**name,
-        // No other common client asks in this version.
-        Software::Unreported(2) => return (Family::KafkaJs, "For kafkajs, which this client seems to be"),
-        Software::Unreported(_) | Software::Unknown => "",
-    };
+    if *software == Software::KafkaJs {
+        return (Family::KafkaJs, "For kafkajs, which this client seems to be");
+    }
+    let name = software.name().unwrap_or_default();
     match name {
         "apache-kafka-java" => (Family::Java, "For the Java client"),
         "confluent-kafka-python" => (Family::Librdkafka, CONFLUENT_PYTHON),
@@ -65,20 +65,24 @@ fn identify(software: &Software) -> (Family, &'static str) {
 }
 
 fn spell(name: &str, value: &str, family: Family, library: &str) -> String {
-    let is_text = value != "true" && value.parse::<u32>().is_err();
+    let is_text = !["true", "false"].contains(&value) && value.parse::<u32>().is_err();
     let literal = |quote: char| if is_text { format!("{quote}{value}{quote}") } else { value.to_owned() };
-    let python_literal = || if value == "true" { "True".to_owned() } else { literal('\'') };
+    let python_literal = || match value {
+        "true" => "True".to_owned(),
+        "false" => "False".to_owned(),
+        _ => literal('\''),
+    };
     match (family, library) {
         (_, CONFLUENT_PYTHON) => format!("'{name}': {}", python_literal()),
         (_, CONFLUENT_JAVASCRIPT) => format!("'{name}': {}", literal('\'')),
         (Family::Python, _) => format!("{}={}", name.replace('.', "_"), python_literal()),
-        (Family::Java, _) => format!("props.put(\"{name}\", {});", literal('"')),
+        (Family::Java, _) if library != UNKNOWN => format!("props.put(\"{name}\", {});", literal('"')),
         _ => format!("{name}={value}"),
     }
 }
 
-/// Returns a setting and a note. A setting is `NAME=VALUE`, which gets the syntax of the client's language, or else
-/// literal code. It is empty if no setting helps.
+/// Returns a setting and a note. A setting has lines `NAME=VALUE`, which get the syntax of the client's language,
+/// or else literal code. It is empty if no setting helps.
 fn change(check: Check, family: Family) -> (&'static str, &'static str) {
     match check {
         Check::DuplicatesFromRetries => against_duplicates_from_retries(family),
@@ -95,11 +99,9 @@ fn change(check: Check, family: Family) -> (&'static str, &'static str) {
         Check::SessionTimeout => against_session_timeout(family),
         Check::PollTimeout => against_poll_timeout(family),
         Check::ConsumerNotClosed => against_consumer_not_closed(family),
-        Check::UnknownTopic => (
-            "",
-            "Correct the name in the subscription, or create the topic, for example with --topic \
-             NAME:PARTITIONS.",
-        ),
+        Check::UnknownTopic => {
+            ("", "Correct the name. If it is right, create the topic, for example with --topic NAME:PARTITIONS.")
+        }
         Check::CommitPerRecord => against_commit_per_record(family),
         Check::IdleMembers => (
             "",
@@ -246,10 +248,12 @@ fn against_commit_per_record(family: Family) -> (&'static str, &'static str) {
             "Mark each record with MarkCommitRecords, and remove CommitRecords from the loop.",
         ),
         Family::Librdkafka => (
-            "enable.auto.commit=true",
-            "Remove the commit from the loop. To commit only finished records, set enable.auto.offset.store to \
-             false, and store each offset after the work.",
+            "enable.auto.commit=true\nenable.auto.offset.store=false",
+            "In place of the commit, store the offset after the work. Only stored offsets are then committed.",
         ),
-        _ => ("enable.auto.commit=true", "Remove the commit from the loop, or commit once per poll."),
+        _ => (
+            "enable.auto.commit=true",
+            "Finish the records of a poll before the next poll, which commits them. Or commit only every few seconds.",
+        ),
     }
 }

@@ -59,14 +59,16 @@ fn commit_per_record<'a>(scene: &Scene<'a>, client: &'a LiveClient) -> Option<Sy
     // A library that commits after each fetch by default does so for each record if records arrive one by one.
     let is_faster_than_timers =
         activity.single_commits >= MIN_SINGLE_COMMITS * u64::from(client.connections / 2).max(1);
-    let is_frequent =
-        activity.early_commits >= MIN_EARLY_COMMITS || (is_faster_than_timers && changes::commits_on_a_timer(client));
+    let has_backlog_shown_it = client.early_commits.min(activity.single_commits) >= MIN_EARLY_COMMITS;
+    let is_frequent = has_backlog_shown_it || (is_faster_than_timers && changes::commits_on_a_timer(client));
+    let cause =
+        if has_backlog_shown_it { "" } else { " Its records arrive one by one, so a commit per poll does this too." };
     (is_frequent && activity.single_commits * 10 >= activity.commits * 8).then(|| Symptom {
         group: client.only_group().map(|group| &**group),
         title: format!("{} commits after every record", shown(&client.name)),
         explanation: "Each commit is a request, and a write to __consumer_offsets.".to_owned(),
         evidence: format!(
-            "In the last minute, it fetched {} and committed {} times.",
+            "In the last minute, it fetched {} and committed {} times.{cause}",
             count(activity.fetched, "record"),
             format_number(activity.commits as i64)
         ),
@@ -93,8 +95,10 @@ fn repeated_rebalances<'a>(scene: &Scene<'a>, id: &'a str, group: &LiveGroup) ->
     let duration: Duration = rebalances.clone().map(|it| it.end.unwrap_or(scene.now).since(it.start)).sum();
     Some(Symptom {
         title: format!("{} rebalanced {} in 2 minutes", shown(id), count(rebalances.count(), "time")),
-        explanation: "Members leave and join again. A partition that changes its owner is not read meanwhile."
-            .to_owned(),
+        explanation:
+            "Members leave and join again, and their partitions are not read meanwhile. A handler that throws \
+                      can cause this, and so can your own restarts."
+                .to_owned(),
         evidence: format!(
             "{} were replaced. The last one, {}, {}. The rebalances took {}.",
             count(replaced.len(), "member"),
@@ -189,14 +193,19 @@ fn unknown_topic<'a>(scene: &Scene<'a>, client: &'a LiveClient, topic: &str) -> 
     })
 }
 
-/// Many consumers create the topics that they subscribe to, so a typing mistake gives an empty topic and no error.
+/// Many clients create the topics that they use, so a typing mistake gives a second topic and no error. The mistake can
+/// be that of the consumer or of the producer.
 fn created_by_mistake<'a>(scene: &Scene<'a>, client: &'a LiveClient, topic: &str, meant: &str) -> Option<Symptom<'a>> {
     let partitions = 0..scene.world.leaders(topic).len() as i32;
     let mut logs = partitions.map(|partition| ledger(scene.world).partition(topic, partition));
+    let producer = scene.live.clients().rfind(|other| other.producing.topics.contains_key(meant));
+    let producer = producer.map_or("a producer".into(), |producer| shown(&producer.name));
     logs.all(|log| log.is_some_and(|log| log.high_watermark == 0)).then(|| Symptom {
         subject: format!("{topic} {}", client.name),
-        title: format!("{} subscribes to {topic}, but the records are in {meant}", shown(&client.name)),
-        explanation: "A subscription can create its topic, so a typing mistake causes no error.".to_owned(),
+        title: format!("{} subscribes to {topic}, but {producer} writes to {meant}", shown(&client.name)),
+        explanation:
+            "One of the two names seems to be mistyped. Both clients can create a topic, so neither gets an error."
+                .to_owned(),
         evidence: format!("{topic} has never had a record, and the group does not read {meant}."),
         ..Symptom::of_client(Check::UnknownTopic, client, &[ApiKey::Metadata])
     })

@@ -23,6 +23,7 @@ pub struct Cluster<'a> {
     pub controllers: Vec<NodeId>,
     pub users: BTreeSet<String>,
     pub acls: usize,
+    pub has_schemas: bool,
     pub owner: Option<String>,
 }
 
@@ -118,6 +119,9 @@ impl Cluster<'_> {
         }
         if !self.users.is_empty() {
             lines.push("The listeners INTERNAL and CONTROLLER admit ANYBODY who can reach them.".to_owned());
+        }
+        if self.has_schemas {
+            lines.push("The schemas are in the topic _schemas, but no schema registry is set up.".to_owned());
         }
         lines.join("\n") + "\n"
     }

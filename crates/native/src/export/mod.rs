@@ -89,7 +89,8 @@ fn export(args: &ExportArgs, partial: &Path, output: &Path) -> Result<String, Fa
     if acls == 0 && !args.super_users.is_empty() {
         return Err(Failure::Usage("the cluster has no ACLs, so it needs no --super-user".to_owned()));
     }
-    let cluster = Cluster { args, output, brokers, controllers, users, acls, owner: owner_of(partial) };
+    let has_schemas = stored.iter().flat_map(|node| &node.files).any(|it| it.file.as_str().contains("/_schemas-0/"));
+    let cluster = Cluster { args, output, brokers, controllers, users, acls, has_schemas, owner: owner_of(partial) };
 
     let write = |name: &str, text: String| {
         let file = partial.join(name);

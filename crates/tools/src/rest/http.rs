@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use core::net::IpAddr;
+use sha2::{Digest, Sha256};
 use shore_app::{HttpRequest, HttpResponse};
 
 use super::{Credentials, MAX_BODY_BYTES};
@@ -86,7 +87,23 @@ pub struct Access {
     /// The names that a Host header may have, beside the local ones.
     pub allowed_hosts: Vec<String>,
     /// Set for the port of the page, which has no credentials.
-    pub page_token: Option<String>,
+    pub page: Option<PageAccess>,
+}
+
+/// The token stays the same across restarts, and an open page keeps sending requests while another program may have the
+/// port. So the page sends a key instead, which is worthless once this process has ended. `www/live.js` derives it too.
+#[derive(Clone, Debug)]
+pub struct PageAccess {
+    pub token: String,
+    /// Random for each start, and public.
+    pub start_id: String,
+}
+
+impl PageAccess {
+    fn admits(&self, given: &str) -> bool {
+        let key = Sha256::digest(format!("{} {}", self.start_id, self.token));
+        is_secret(given.as_bytes(), &self.token) || is_secret(given.as_bytes(), &format!("{key:x}"))
+    }
 }
 
 impl Access {
@@ -94,8 +111,8 @@ impl Access {
     /// the password.
     pub fn check(&self, request: &HttpRequest) -> Result<(), HttpResponse> {
         check_host(request, &self.allowed_hosts)?;
-        if let Some(token) = &self.page_token {
-            return check_page_request(request, token);
+        if let Some(page) = &self.page {
+            return check_page_request(request, page);
         }
         check_site(request)?;
         self.credentials.as_ref().map_or(Ok(()), |credentials| credentials.check(request.header("Authorization")))
@@ -104,7 +121,7 @@ impl Access {
 
 /// The files of the page are public, and frames without an origin load some of them. Only the page's address needs the
 /// token, so that nobody takes the simulator for the running broker.
-fn check_page_request(request: &HttpRequest, token: &str) -> Result<(), HttpResponse> {
+fn check_page_request(request: &HttpRequest, access: &PageAccess) -> Result<(), HttpResponse> {
     let (path, query) = request.path.split_once('?').unwrap_or((&request.path, ""));
     let has_body = ["Content-Length", "Transfer-Encoding"].iter().any(|name| request.header(name).is_some());
     let given = if path.starts_with("/api/") {
@@ -117,7 +134,7 @@ fn check_page_request(request: &HttpRequest, token: &str) -> Result<(), HttpResp
     } else {
         return Ok(());
     };
-    match is_secret(given.unwrap_or_default().as_bytes(), token) {
+    match access.admits(given.unwrap_or_default()) {
         true => Ok(()),
         false => {
             Err(HttpResponse::error(403, "The token is missing or wrong. Use the URL that the broker has printed."))

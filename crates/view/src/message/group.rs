@@ -39,6 +39,12 @@ pub struct Group {
 }
 
 impl Group {
+    /// Whether a group of real consumers has committed nothing, so that its lag is unknown.
+    pub fn has_no_commits(&self) -> bool {
+        let has_coordinator = matches!(&*self.state, "Stable" | "Empty") || self.state.ends_with("Rebalance");
+        self.live.is_some() && has_coordinator && self.kind != GroupType::Share && self.committed.is_empty()
+    }
+
     /// The topics that its members are assigned, or in which it has offsets.
     pub fn topics(&self) -> Vec<Rc<str>> {
         let assigned = self.members.iter().flat_map(|member| &member.assignment).map(|assigned| &assigned.topic);

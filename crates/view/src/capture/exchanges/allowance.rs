@@ -3,6 +3,8 @@
 //! Their frames are parts of the host's large receive buffers, so the list must copy them. It copies only as much as a
 //! reader could look at, and leaves out the rest.
 
+use std::collections::btree_map::Entry;
+
 use bytes::Bytes;
 use shore_base::{ConnId, Instant};
 use shore_sim::World;
@@ -50,11 +52,11 @@ impl Allowance {
 
 impl Exchanges {
     pub(super) fn add_live_request(&mut self, at: Instant, conn: ConnId, frame: &Bytes, world: &World) {
-        if !self.connections.contains_key(&conn) {
+        if let Entry::Vacant(entry) = self.connections.entry(conn) {
             // A test can open the page after its clients have connected.
             let is_of_client = ledger(world).live().is_some_and(|live| live.client_of(conn).is_some());
             let Some(to) = world.node_of_connection(conn).filter(|_| is_of_client) else { return };
-            self.connections.insert(conn, Connection { to, from: None, newest_request: None });
+            entry.insert(Connection { to, from: None, newest_request: None });
         }
         let Some(connection) = self.connections.get_mut(&conn) else { return };
         self.allowance.renew(at);

@@ -188,7 +188,10 @@ impl<'a> Capture<'a> {
     fn add_group(&mut self, group: &Group, all_lags: &[Lag]) {
         let id: Rc<str> = format!("group:{}", group.id).into();
         let lags = all_lags.iter().filter(|lag| lag.group == group.id);
-        let lag = text::format_number(lags.clone().map(|lag| lag.lag).sum());
+        let lag = match group.has_no_commits() {
+            true => "no commit".to_owned(),
+            false => format!("lag {}", text::format_number(lags.clone().map(|lag| lag.lag).sum())),
+        };
         let kind = match group.kind {
             GroupType::Share => "Share group",
             _ if group.members.iter().any(|member| member.processing.is_some()) => "Processor",
@@ -198,7 +201,7 @@ impl<'a> Capture<'a> {
             name: group.id.clone(),
             kind: kind.into(),
             is_running: group.members.iter().any(|member| member.running),
-            summary: format!("{}, lag {lag}", text::count(group.members.len(), "consumer")),
+            summary: format!("{}, {lag}", text::count(group.members.len(), "consumer")),
             error: group.members.iter().find_map(|member| member.last_error.clone()),
         };
         self.graph.add(id.clone(), NodeContent::Group(node));

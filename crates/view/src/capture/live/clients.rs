@@ -223,7 +223,9 @@ fn details(client: &live::LiveClient, now: Instant) -> LiveClient {
 }
 
 fn software(client: &live::LiveClient) -> Option<Rc<str>> {
-    let Software::Reported { name, version } = &client.software else { return None };
+    let Software::Reported { name, version } = &client.software else {
+        return (client.software == Software::KafkaJs).then(|| "probably kafkajs".into());
+    };
     // Confluent's clients append the version of librdkafka.
     let version = version.split("-rdkafka-").next().unwrap_or(version);
     Some(shown(&format!("{name} {version}")))
