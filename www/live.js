@@ -4,6 +4,9 @@ import { liveToken, ofFile } from './urls.js';
 /** A broker that stands still at a breakpoint or in a test counts as gone after this time. */
 const TIMEOUT_MILLIS = 15_000;
 
+/** With a redirect, another program on the port could replace the page's scripts in the browser's cache. */
+const DIRECT = { redirect: 'error', cache: 'no-store' };
+
 const ownScript = new URL(document.currentScript.src).pathname;
 /** Identifies the broker's process. `undefined` after a failed request. */
 let startId = document.documentElement.dataset.start;
@@ -15,7 +18,7 @@ export async function postToBroker(body) {
     startId ??= await findStartId(signal);
     if (!startId) return null;
     const headers = { Authorization: `Bearer ${await deriveKey()}` };
-    const response = await fetch(ofFile('api/messages'), { method: 'POST', headers, body, signal });
+    const response = await fetch(ofFile('api/messages'), { ...DIRECT, method: 'POST', headers, body, signal });
     if (response.ok) return await response.json();
     // The broker may have restarted between two requests.
     if (response.status === 403 && startId === (await findStartId(signal))) return null;
@@ -28,7 +31,7 @@ export async function postToBroker(body) {
 
 /** The messages have no version, so another build of the broker needs its own page. */
 async function findStartId(signal) {
-  const html = await (await fetch(ofFile('simulator/'), { signal })).text();
+  const html = await (await fetch(ofFile('simulator/'), { ...DIRECT, signal })).text();
   return html.includes(ownScript) ? /data-start="(\w+)"/.exec(html)?.[1] : undefined;
 }
 

@@ -31,6 +31,8 @@ export class Project {
       symlinkSync(join(js, 'node_modules', name), join(modules, name), 'dir');
     }
     this.write('package.json', '{ "private": true }');
+    // A development build has no page.
+    this.write('index.html', '<html>');
   }
 
   write(name, text) {
@@ -41,6 +43,7 @@ export class Project {
   /** Runs Node, which must succeed and end by itself. Returns its output. */
   run(...args) {
     const env = { ...process.env, KAFKAJS_NO_PARTITIONER_WARNING: '1', KAFKAJS_LOG_LEVEL: 'ERROR' };
+    env.SHORE_PAGE = this.#directory;
     // With this variable, another test runner would report to this one.
     delete env.NODE_TEST_CONTEXT;
     const { status, stdout, stderr } = spawnSync(process.execPath, args, {

@@ -70,18 +70,17 @@ const test = base.extend({
   },
 });
 
-/** Poses as the broker, until the page has sent it a key. Returns the paths and the keys of all requests. */
+/** Poses as the broker, and redirects the page's messages. Returns the paths and the headers of all requests. */
 async function takePort(url) {
   const html = readFileSync(join(PAGE_FOLDER, 'index.html'), 'utf8').replace('<html', '<html data-start="0"');
   const seen = [];
   const server = createServer((request, response) => {
-    seen.push(request.url, ...[request.headers.authorization].filter(Boolean));
-    response.writeHead(request.method === 'GET' ? 200 : 500, { Connection: 'close' }).end(html);
+    seen.push(request.url, ...request.rawHeaders);
+    response.writeHead(request.method === 'GET' ? 200 : 307, { Connection: 'close', Location: '/planted' }).end(html);
   }).listen(new URL(url).port, '127.0.0.1');
-  await until(() => seen.at(-1)?.startsWith('Bearer'));
-  const result = [...seen];
+  await until(() => seen.filter((text) => text === '/api/messages').length > 1);
   await new Promise((resolve) => server.close(resolve));
-  return result;
+  return seen;
 }
 
 /** The sum of the committed offsets on the members' cards. */
@@ -162,10 +161,12 @@ test(
     await first.stop();
     await page.getByRole('status').getByText('Not connected').waitFor();
     const stolen = await takePort(first.fields.ui);
+    const key = stolen.findLast((text) => text.startsWith('Bearer'));
+    assert.ok(!stolen.includes('/planted'));
     assert.ok(!stolen.join().includes(new URL(first.fields.ui).searchParams.get('token')), stolen.join());
 
     const { origin } = new URL((await processes.host('native', options)).fields.ui);
-    assert.equal((await fetch(`${origin}/api/advice`, { headers: { Authorization: stolen.at(-1) } })).status, 403);
+    assert.equal((await fetch(`${origin}/api/advice`, { headers: { Authorization: key } })).status, 403);
     await send(5);
     await untilEqual(() => committed(page), 25);
     await card(page, 'Consumer biller').getByText('probably kafkajs').waitFor();

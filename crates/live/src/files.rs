@@ -3,9 +3,9 @@
 /// The simulator has the same files as the page, below this path.
 const SIMULATOR: &str = "simulator/";
 
-/// The response headers of each file. The URL of the page has its token, so no other site may learn it.
+/// The response headers of each file. The URL of the page has its token, so no request may name that URL.
 pub const FILE_HEADERS: [(&str, &str); 3] =
-    [("Referrer-Policy", "same-origin"), ("X-Content-Type-Options", "nosniff"), ("X-Frame-Options", "SAMEORIGIN")];
+    [("Referrer-Policy", "origin"), ("X-Content-Type-Options", "nosniff"), ("X-Frame-Options", "SAMEORIGIN")];
 
 /// A file of the built page.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -144,11 +144,7 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
             html! { <SendRecord {topics} topic={topic.clone()} topic_details={app.screen.topics.clone()} /> }
         }
         Dialog::DeleteTopic { topic } => confirm_topic_deletion(topic),
-        Dialog::Reset => html! {
-            <Confirm title="Reset the cluster?"
-                text="This deletes all topics, records, groups and clients, and starts a new cluster." action="Reset"
-                command={Command::Reset} />
-        },
+        Dialog::Reset => confirm_reset(),
         Dialog::Confirm(question) => ask(question),
         Dialog::NewFault => match &app.screen.live {
             Some(live) => super::live::faults::dialog(ui, &app.screen, live),
@@ -171,6 +167,11 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
         Dialog::Storage => html! { <storage::StorageDialog storage={app.screen.storage.clone()} /> },
         Dialog::Help => html! { <Help /> },
     }
+}
+
+fn confirm_reset() -> Html {
+    let text = "This deletes all topics, records, groups and clients, and starts a new cluster.";
+    html! { <Confirm title="Reset the cluster?" {text} action="Reset" command={Command::Reset} /> }
 }
 
 fn confirm_topic_deletion(topic: &str) -> Html {

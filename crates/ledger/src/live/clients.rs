@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use shore_base::{ConnId, Duration, Instant};
-use shore_sim::Engine;
+use shore_sim::{Engine, HOST_CLIENT_ID};
 use shore_wire::api::ApiKey;
 use shore_wire::compress::Codec;
 use shore_wire::error::ErrorCode;
@@ -238,6 +238,10 @@ impl LiveLedger {
     fn identify_client(&mut self, engine: &Engine, now: Instant, request: &Request) -> Option<()> {
         let (head, _) = decode_request_head(&request.frame).ok()?;
         let id = shorten(head.client_id.as_ref().map_or("", |id| id.as_str()));
+        if *id == *HOST_CLIENT_ID && engine.actor_of_connection(request.conn).is_some() {
+            // It reads for `shore.records()` and the like, and is none of the user's clients.
+            return None;
+        }
         let principal = if engine.is_secured() { Some(engine.principal_of(request.conn)?) } else { None };
         let principal = principal.map(|principal| shorten(principal.as_str()));
         let connection = self.connections.get(&request.conn)?;

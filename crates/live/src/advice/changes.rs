@@ -18,7 +18,7 @@ enum Family {
 
 /// Returns the setting as code, and a note that names the library.
 pub fn for_client(check: Check, client: &LiveClient) -> (String, String) {
-    let (family, library) = identify(&client.software);
+    let (family, library) = identify(client);
     let (setting, note) = change(check, family);
     let spell_line = |line: &str| match line.split_once('=') {
         Some((name, value)) => spell(name, value, family, library),
@@ -30,13 +30,14 @@ pub fn for_client(check: Check, client: &LiveClient) -> (String, String) {
     (code, note)
 }
 
-pub fn uses_librdkafka(client: &LiveClient) -> bool {
-    identify(&client.software).0 == Family::Librdkafka
+/// Whether the client's library hashes keys differently from the Java client by default.
+pub fn has_own_partitioner(client: &LiveClient) -> bool {
+    matches!(identify(client).0, Family::Librdkafka | Family::Platformatic)
 }
 
 /// Whether the client's library is known to commit every few seconds by default, and not after each fetch.
 pub fn commits_on_a_timer(client: &LiveClient) -> bool {
-    let (family, library) = identify(&client.software);
+    let (family, library) = identify(client);
     !matches!(family, Family::KafkaJs | Family::Platformatic) && library != UNKNOWN
 }
 
@@ -44,11 +45,13 @@ const UNKNOWN: &str = "The library is unknown, so this is the name in the Java c
 const CONFLUENT_PYTHON: &str = "For confluent-kafka";
 const CONFLUENT_JAVASCRIPT: &str = "For @confluentinc/kafka-javascript";
 
-fn identify(software: &Software) -> (Family, &'static str) {
-    if *software == Software::KafkaJs {
+fn identify(client: &LiveClient) -> (Family, &'static str) {
+    if client.software == Software::KafkaJs {
         return (Family::KafkaJs, "For kafkajs, which this client seems to be");
     }
-    let name = software.name().unwrap_or_default();
+    // These libraries report no name, but their default client ids have it.
+    let in_client_id = ["aiokafka", "kafka-python"].into_iter().find(|name| client.id.starts_with(name));
+    let name = client.software.name().or(in_client_id).unwrap_or_default();
     match name {
         "apache-kafka-java" => (Family::Java, "For the Java client"),
         "confluent-kafka-python" => (Family::Librdkafka, CONFLUENT_PYTHON),
@@ -127,6 +130,11 @@ fn against_key_in_two_partitions(family: Family) -> (&'static str, &'static str)
             "This is the hash of the Java client. All producers of a topic must use the same partitioner, and \
              none may choose the partition.",
         ),
+        Family::Platformatic => (
+            "partitioner: compatibilityPartitioner",
+            "This is the hash of the Java client and of kafkajs. All producers of a topic must use the same \
+             partitioner, and none may choose the partition.",
+        ),
         Family::KafkaJs => (
             "createPartitioner: Partitioners.DefaultPartitioner",
             "All producers of a topic must use the same partitioner, and none may choose the partition.",
@@ -198,6 +206,10 @@ fn against_session_timeout(family: Family) -> (&'static str, &'static str) {
         Family::FranzGo => {
             ("kgo.SessionTimeout(60 * time.Second)", "A breakpoint that pauses the whole process stops the heartbeats.")
         }
+        Family::Python => (
+            "session.timeout.ms=60000",
+            "With asyncio, first move blocking calls to asyncio.to_thread, because they stop the heartbeats.",
+        ),
         _ => (
             "session.timeout.ms=60000",
             "A breakpoint that pauses all threads stops the heartbeats, and so does a blocked event loop.",
@@ -255,5 +267,28 @@ fn against_commit_per_record(family: Family) -> (&'static str, &'static str) {
             "enable.auto.commit=true",
             "Finish the records of a poll before the next poll, which commits them. Or commit only every few seconds.",
         ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_setting_has_the_spelling_of_its_library() {
+        let reported = |name: &str| Software::Reported { name: name.into(), version: "1".into() };
+        let cases = [
+            ("shop", reported("apache-kafka-java"), r#"props.put("session.timeout.ms", 60000);"#),
+            ("shop", reported("confluent-kafka-python"), "'session.timeout.ms': 60000"),
+            ("shop", Software::KafkaJs, "sessionTimeout: 60000"),
+            ("aiokafka-0.15.0", Software::Unreported, "session_timeout_ms=60000"),
+            ("shop", Software::Unknown, "session.timeout.ms=60000"),
+        ];
+        for (id, software, setting) in cases {
+            let mut client = LiveClient::default();
+            client.id = id.into();
+            client.software = software;
+            assert_eq!(for_client(Check::SessionTimeout, &client).0, setting);
+        }
     }
 }

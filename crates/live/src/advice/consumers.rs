@@ -187,7 +187,7 @@ fn unknown_topic<'a>(scene: &Scene<'a>, client: &'a LiveClient, topic: &str) -> 
     Some(Symptom {
         subject: format!("{topic} {}", client.name),
         title: format!("{} subscribes to {}, which does not exist", shown(&client.name), shown(topic)),
-        explanation: "The consumer waits for the topic, and gets no records.".to_owned(),
+        explanation: "The consumer gets no records. Most libraries wait for the topic without an error.".to_owned(),
         evidence: format!("No broker knows this topic.{guess}"),
         ..Symptom::of_client(Check::UnknownTopic, client, &[ApiKey::Metadata])
     })

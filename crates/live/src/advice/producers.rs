@@ -120,8 +120,7 @@ fn key_in_two_partitions<'a>(scene: &Scene<'a>, name: &str, topic: &LiveTopic) -
     let split = topic.split_key.as_ref().filter(|split| is_recent(split.at, INCIDENT_TIME, scene.now))?;
     let [(first_partition, first), (second_partition, second)] = &split.writes;
     let clients = [first, second].into_iter().filter_map(|name| scene.live.client(name));
-    // Of two libraries, librdkafka is the one whose default differs from all others.
-    let client = clients.max_by_key(|client| (client.is_of_user, super::changes::uses_librdkafka(client)))?;
+    let client = clients.max_by_key(|client| (client.is_of_user, super::changes::has_own_partitioner(client)))?;
     let cause = if split.has_grown { " The topic got more partitions in between." } else { "" };
     Some(Symptom {
         subject: name.to_owned(),
