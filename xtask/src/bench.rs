@@ -247,7 +247,7 @@ mod tests {
         for (line, expected) in [
             (
                 "tabs",
-                "there is no benchmark `tabs`; there are start, produce, consume, send, clients, java, share, security, cluster, scale, streams, tools, wasm, growth, heartbeats, simulator, tab, page, wire",
+                "there is no benchmark `tabs`; there are start, produce, consume, send, clients, java, share, security, ui, cluster, scale, streams, tools, wasm, growth, heartbeats, simulator, tab, page, wire",
             ),
             ("--rounds", "--rounds takes a number above 0"),
             ("--rounds 0 tab", "--rounds takes a number above 0"),

@@ -52,7 +52,7 @@ impl Cluster<'_> {
             configs.insert("inter.broker.listener.name", "INTERNAL".to_owned());
             configs.extend(self.login_configs());
         }
-        if self.acls > 0 {
+        if self.acls > 0 || !self.args.super_users.is_empty() {
             // The nodes do not log in to each other.
             let users = ["ANONYMOUS"].into_iter().chain(self.args.super_users.iter().map(String::as_str));
             configs.insert("super.users", users.map(|name| format!("User:{name}")).collect::<Vec<_>>().join(";"));
@@ -110,13 +110,7 @@ impl Cluster<'_> {
             let users: Vec<&str> = self.users.iter().map(String::as_str).collect();
             lines.push(format!("They log in with SCRAM and their passwords. The users are {}.", users.join(", ")));
         }
-        if self.acls > 0 && self.users.is_empty() {
-            lines.push("The ACLs are kept, but nobody logs in, so each client may do everything.".to_owned());
-        } else if self.acls > 0 && self.args.super_users.is_empty() {
-            lines.push("The ACLs apply to all of these users. To exempt one, export with --super-user.".to_owned());
-        } else if self.acls > 0 {
-            lines.push(format!("The ACLs apply, except to {}.", self.args.super_users.join(" and ")));
-        }
+        lines.extend(self.describe_permissions());
         if !self.users.is_empty() {
             lines.push("The listeners INTERNAL and CONTROLLER admit ANYBODY who can reach them.".to_owned());
         }
@@ -124,6 +118,18 @@ impl Cluster<'_> {
             lines.push("The schemas are in the topic _schemas, but no schema registry is set up.".to_owned());
         }
         lines.join("\n") + "\n"
+    }
+
+    fn describe_permissions(&self) -> Option<String> {
+        let super_users = self.args.super_users.join(" and ");
+        let text = match (self.users.is_empty(), self.acls) {
+            _ if !super_users.is_empty() => &format!("The ACLs apply, except to {super_users}."),
+            (true, 0) => return None,
+            (true, _) => "The ACLs are kept, but nobody logs in, so each client may do everything.",
+            (false, 0) => "There are no ACLs, so each user may do everything. --super-user turns the authorizer on.",
+            (false, _) => "The ACLs apply to all of these users. To exempt one, export with --super-user.",
+        };
+        Some(text.to_owned())
     }
 
     fn roles(&self, id: NodeId) -> &'static str {

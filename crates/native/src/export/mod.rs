@@ -86,8 +86,8 @@ fn export(args: &ExportArgs, partial: &Path, output: &Path) -> Result<String, Fa
     let (brokers, controllers) = find_nodes(&source, &stored)
         .map_err(|problem| Failure::Directory(format!("cannot export {}: {problem}", args.source.display())))?;
     let (users, acls) = read_security(source.path(), &controllers)?;
-    if acls == 0 && !args.super_users.is_empty() {
-        return Err(Failure::Usage("the cluster has no ACLs, so it needs no --super-user".to_owned()));
+    if users.is_empty() && !args.super_users.is_empty() {
+        return Err(Failure::Usage("the cluster has no users, so nobody can log in as a --super-user".to_owned()));
     }
     let has_schemas = stored.iter().flat_map(|node| &node.files).any(|it| it.file.as_str().contains("/_schemas-0/"));
     let cluster = Cluster { args, output, brokers, controllers, users, acls, has_schemas, owner: owner_of(partial) };

@@ -89,7 +89,7 @@ fn a_failed_export_names_its_reason_and_leaves_nothing() {
     check("data/cluster.id kafka", 4, "is not a tar archive");
     check("data data", 4, "data exists");
     check("data data/n1/d0/kafka", 4, "is inside the cluster's directory");
-    check("data kafka --super-user alice", 2, "has no ACLs");
+    check("data kafka --super-user alice", 2, "has no users");
     check("data kafka --config log.dirs=x", 2, "differs between the nodes");
     fs::remove_dir_all(directory.path().join("data/n2")).unwrap();
     check("data kafka", 4, "the files of node 2 are missing");
