@@ -117,6 +117,6 @@ async function loadRuntime() {
     return () => claims.delete(claim);
   };
   runtime.providePlatform({ ...runtime.browser, soon: setImmediate, catchRejections });
-  runtime.provideWasm(async () => readFileSync(new URL('js/src/wasm/kafka_shore_bg.wasm', root)));
+  runtime.provideWasm(async () => readFileSync(new URL('js/dist/kafka-shore.wasm', root)));
   return runtime.testProgram;
 }
