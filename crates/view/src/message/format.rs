@@ -147,6 +147,8 @@ fn minify(json: &[u8]) -> Vec<u8> {
 
 /// Indents JSON, with one member per line. Only whitespace changes.
 fn pretty_print(json: &[u8]) -> Vec<u8> {
+    /// A browser needs seconds to lay out many more lines, so such JSON is not indented.
+    const MAX_LINES: usize = 20_000;
     /// Deeper members are not indented further.
     const MAX_DEPTH: usize = 20;
     let mut out: Vec<u8> = Vec::with_capacity(json.len() * 2);
@@ -179,7 +181,8 @@ fn pretty_print(json: &[u8]) -> Vec<u8> {
             _ => {}
         }
     });
-    out
+    let lines = out.iter().filter(|byte| **byte == b'\n').count();
+    if lines > MAX_LINES { json.to_vec() } else { out }
 }
 
 #[cfg(test)]
@@ -204,6 +207,13 @@ mod tests {
                 "only white space is added, and only to JSON"
             );
         }
+    }
+
+    #[test]
+    fn json_with_too_many_members_stays_in_one_line() {
+        let json = "[".repeat(50_000) + &"]".repeat(50_000);
+        let content = Content::new(json.as_bytes(), json.len());
+        assert_eq!(full(&content, Format::Json).lines().count(), 1);
     }
 
     #[test]
