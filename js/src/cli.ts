@@ -26,7 +26,8 @@ async function main(args: string[]): Promise<void> {
   if (runTool(args[0] ?? '', args.slice(1))) return;
   if (args[0] === 'export') throw new InvalidOptionError(NO_EXPORT);
   if (args[0] === 'open') return openRun(args.slice(1));
-  const command = parseCommandLine(args);
+  // The native program needs this word, so a command line that is copied from it has it too.
+  const command = parseCommandLine(args[0] === 'serve' ? args.slice(1) : args);
   switch (command.type) {
     case 'serve':
       await serve(command.options);

@@ -1,7 +1,7 @@
 // The port of `--ui`, and the paths for tests on that of `--http`. tests/web/live.spec.mjs tests the page itself.
 
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import http from 'node:http';
@@ -125,6 +125,12 @@ test('npx: the broker stops when the shell of npx is killed', async () => {
   await once(shell.stdout, 'end');
 });
 
+test('npx: the command line of the native program works too', () => {
+  const [node, cli] = HOSTS.npx.program;
+  const { stdout } = spawnSync(node, [cli, 'serve', '--port', '0', '--stop-at-eof'], { encoding: 'utf8' });
+  assert.match(stdout, /^shore ready/);
+});
+
 test('a binary without the page says how to get it', async () => {
   await assert.rejects(startHost('native', ['--port', '0', '--ui'], { SHORE_PAGE: '' }), /2,.*cargo xtask binary/);
 });
@@ -148,4 +154,43 @@ test("advice finds the mistakes of the package's clients, until a reset", async 
     await shore.reset();
     assert.equal((await fetch(url)).status, 200);
   }
+});
+
+test('a missed session timeout is resolved only after the consumer has recovered', async (context) => {
+  const shore = await KafkaShore.create({ clock: 'auto' });
+  context.after(() => shore.close());
+  await shore.createTopic('orders');
+  const kafka = shore.kafka({ clientId: 'billing', logLevel: 0 });
+  const producer = kafka.producer();
+  await producer.connect();
+  await producer.send({ topic: 'orders', messages: [{ value: 'two apples' }] });
+  const consumer = kafka.consumer({ groupId: 'billing' });
+  await consumer.connect();
+  await consumer.subscribe({ topic: 'orders', fromBeginning: true });
+  const handlerMillis = [300_000];
+  await consumer.run({ eachMessage: () => shore.sleep(handlerMillis.pop() ?? 0) });
+  const states = [];
+  for (const millis of [60_000, 180_000, 120_000, 120_000]) {
+    await shore.sleep(millis);
+    states.push((await shore.advice()).map(({ check, resolved }) => `${check} ${resolved}`).join());
+  }
+  const open = 'session-timeout false';
+  assert.deepEqual(states, [open, open, open, 'session-timeout true']);
+});
+
+test('advice finds a topic name that differs only in case', async (context) => {
+  const shore = await KafkaShore.create({ clock: 'auto' });
+  context.after(() => shore.close());
+  const kafka = shore.kafka({ clientId: 'billing', logLevel: 0 });
+  for (const topic of ['orders', 'Orders']) await shore.createTopic(topic);
+  const producer = kafka.producer();
+  await producer.connect();
+  await producer.send({ topic: 'orders', messages: [{ value: 'two apples' }] });
+  const consumer = kafka.consumer({ groupId: 'billing' });
+  await consumer.connect();
+  await consumer.subscribe({ topic: 'Orders' });
+  await consumer.run({ eachMessage: async () => {} });
+  await shore.sleep(20_000);
+  const titles = (await shore.advice()).map(({ title }) => title);
+  assert.deepEqual(titles, ['billing subscribes to Orders, but billing writes to orders']);
 });

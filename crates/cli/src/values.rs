@@ -94,7 +94,7 @@ pub(crate) fn parse_bytes(text: &str) -> Result<u64, &'static str> {
 }
 
 pub(crate) fn parse_topic(text: &str) -> Result<(String, u32), &'static str> {
-    let (name, partitions) = text.rsplit_once(':').unwrap_or((text, "1"));
+    let (name, partitions) = text.split_once(':').unwrap_or((text, "1"));
     match partitions.parse() {
         // As in Apache Kafka, the topic and its partitions must fit into one batch of 10,000 metadata records.
         Ok(10_000..) => Err("a new topic has at most 9999 partitions; add more later with `topics --alter`"),

@@ -19,6 +19,7 @@ use shore_wire::compress::MAX_DECOMPRESSED;
 /// A response ends after the batch that exceeds this.
 const MAX_RESPONSE_BYTES: usize = 4 << 20;
 const RECORD_SYNTAX_BYTES: usize = 100;
+const HEADER_SYNTAX_BYTES: usize = 10;
 /// How much of its logs the broker counts for each request.
 const COUNTED_BYTES: usize = 64 << 20;
 
@@ -141,7 +142,8 @@ impl Records {
             let headers = headers.map(|it| (String::from_utf8_lossy(it.key).into_owned(), encode(it.value))).collect();
             let record = JsonRecord { offset, timestamp, key: encode(key), value: encode(value), headers };
             let header_bytes: usize = record.headers.iter().map(|(key, value)| key.len() + size(value)).sum();
-            self.json_bytes += RECORD_SYNTAX_BYTES + size(&record.key) + size(&record.value) + header_bytes;
+            let syntax_bytes = RECORD_SYNTAX_BYTES + HEADER_SYNTAX_BYTES * record.headers.len();
+            self.json_bytes += syntax_bytes + size(&record.key) + size(&record.value) + header_bytes;
             self.records.push(record);
         }
         Ok(())

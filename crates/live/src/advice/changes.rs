@@ -200,7 +200,7 @@ fn against_session_timeout(family: Family) -> (&'static str, &'static str) {
     match family {
         Family::KafkaJs => (
             "sessionTimeout: 60000",
-            "kafkajs sends no heartbeats while a handler runs. Call heartbeat() in a slow one.",
+            "It must exceed your slowest handler, because kafkajs sends no heartbeats meanwhile. Or call heartbeat() in it.",
         ),
         Family::Platformatic => ("sessionTimeout: 60000", "A blocked event loop or a breakpoint stops the heartbeats."),
         Family::FranzGo => {

@@ -38,8 +38,8 @@ pub(super) fn find_symptoms<'a>(scene: &Scene<'a>, symptoms: &mut Vec<Symptom<'a
     }
     for (id, group) in scene.live.groups() {
         symptoms.extend(repeated_rebalances(scene, id, group));
-        let recent = group.departures.iter().filter(|departure| is_recent(departure.at, INCIDENT_TIME, scene.now));
-        symptoms.extend(recent.filter_map(|departure| timeout(scene, id, departure)));
+        let unresolved = group.departures.iter().filter(|departure| is_unresolved(scene, departure));
+        symptoms.extend(unresolved.filter_map(|departure| timeout(scene, id, departure)));
     }
     if scene.live.groups().all(|(_, group)| group.members.is_empty()) {
         return;
@@ -108,6 +108,13 @@ fn repeated_rebalances<'a>(scene: &Scene<'a>, id: &'a str, group: &LiveGroup) ->
         ),
         ..of_group(Check::RepeatedRebalances, id, scene.live.client(&last.member.client)?)
     })
+}
+
+/// A consumer that is stuck in its handler cannot time out again, so its time counts from when it has joined again.
+fn is_unresolved(scene: &Scene<'_>, departure: &Departure) -> bool {
+    let is_recent = |at| is_recent(at, INCIDENT_TIME, scene.now);
+    let may_be_stuck = scene.live.is_connected(&departure.member) && departure.replaced_at.is_none_or(is_recent);
+    is_recent(departure.at) || may_be_stuck
 }
 
 fn timeout<'a>(scene: &Scene<'a>, id: &'a str, departure: &Departure) -> Option<Symptom<'a>> {
@@ -214,7 +221,7 @@ fn created_by_mistake<'a>(scene: &Scene<'a>, client: &'a LiveClient, topic: &str
 /// A topic with records whose name differs by one typing mistake. Names that differ in a digit are on purpose.
 fn similar_topic<'a>(scene: &Scene<'a>, name: &str) -> Option<&'a Arc<str>> {
     const MIN_LENGTH: usize = 5;
-    let letters = |name: &str| name.to_ascii_lowercase().replace(|character: char| character.is_ascii_digit(), "");
+    let letters = |name: &str| name.replace(|character: char| character.is_ascii_digit(), "");
     let is_similar = |other: &&Arc<str>| {
         let has_typo = other.len().abs_diff(name.len()) <= 1 && strsim::osa_distance(other, name) == 1;
         has_typo && name.len().max(other.len()) >= MIN_LENGTH && letters(other) != letters(name)

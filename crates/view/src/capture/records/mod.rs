@@ -16,11 +16,14 @@ use super::Nodes;
 use crate::message::{
     BatchState, Content, Direction, Record, RecordFilter, RecordPage, RecordPart, RecordQuery, SeekTarget,
 };
+use crate::text::count;
 
 /// The page shows this much of a key, a value or a header in its list.
 const MAX_PREVIEW_BYTES: usize = 300;
 /// The page shows this much of an opened record.
 const MAX_DETAIL_BYTES: usize = 200_000;
+/// A small compressed batch can have millions of headers.
+const MAX_HEADERS: usize = 100;
 /// Batches that decompress to more bytes are not shown.
 const MAX_DECOMPRESSED_BYTES: usize = 16 << 20;
 /// The size of one read from a log.
@@ -340,6 +343,13 @@ impl Cursor<'_> {
                     Some(_) if bytes.len() <= MAX_DETAIL_BYTES => Content::new(bytes, bytes.len()),
                     _ => content(bytes),
                 };
+                let hidden_headers = record.headers.len().saturating_sub(MAX_HEADERS);
+                let headers = record.headers.take(MAX_HEADERS);
+                let headers = headers.map(|header| (content(header.key), header.value.map(content)));
+                let rest = (hidden_headers > 0).then(|| {
+                    let note = format!("{} not shown", count(hidden_headers, "header"));
+                    (content("…".as_bytes()), Some(content(note.as_bytes())))
+                });
                 decoded.push(Record {
                     partition,
                     offset,
@@ -347,7 +357,7 @@ impl Cursor<'_> {
                     timestamp: record.timestamp,
                     key: record.key.filter(|_| !batch.is_control()).map(decodable),
                     value: record.value.filter(|_| !batch.is_control()).map(decodable),
-                    headers: record.headers.map(|header| (content(header.key), header.value.map(content))).collect(),
+                    headers: headers.chain(rest).collect(),
                     state,
                 });
             }
@@ -432,6 +442,17 @@ mod tests {
         let before = run_query(&[&log], &query(SeekTarget::Offsets(last.from), Direction::Older, 9));
         assert_eq!(offsets(&before), [(0, 0), (0, 1), (0, 2), (0, 3), (0, 4)]);
         assert_eq!(before.from, before.starts);
+    }
+
+    #[test]
+    fn only_the_first_headers_are_kept() {
+        let mut log = log(&[]);
+        let mut batch = BatchBuilder::new(BatchOptions::default());
+        batch.append(1, None, None, vec![Header { key: b"", value: None }; 5_000]);
+        append(&mut log, &batch.finish());
+        let page = run_query(&[&log], &query(SeekTarget::Start, Direction::Newer, 9));
+        let [(_, Some(note))] = &page.records[0].headers[MAX_HEADERS..] else { panic!("one more row is expected") };
+        assert_eq!(&*note.bytes, b"4,900 headers not shown");
     }
 
     #[test]
