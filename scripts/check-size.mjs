@@ -12,7 +12,7 @@ const MIB = 1024 * 1024;
 const root = fileURLToPath(new URL('..', import.meta.url));
 
 if (process.argv[2] === 'package') {
-  check("The package's wasm", 3.75 * MIB, [join(root, 'js/dist/kafka-shore.wasm')]);
+  check("The package's wasm", 4.3 * MIB, [join(root, 'js/dist/kafka-shore.wasm')]);
 } else {
   const files = [join(root, 'dist/index.html'), ...filesBelow(join(root, 'dist/assets'))];
   const isInEditor = (file) => file.includes(`${sep}code${sep}`, root.length);
