@@ -97,7 +97,9 @@ function findLayoutDefects(pane) {
       const bounds = parent.getBoundingClientRect();
       const { box } = result;
       result.hasEllipsis ||= style.textOverflow === 'ellipsis';
-      result.scrolls ||= style.overflowX === 'auto' && (box.right > bounds.right || box.left < bounds.left);
+      // The text of a lesson must wrap. Only its code and tables may scroll sideways.
+      const mayScroll = style.overflowX === 'auto' && !parent.matches('.lesson-body');
+      result.scrolls ||= mayScroll && (box.right > bounds.right || box.left < bounds.left);
       box.left = Math.max(box.left, bounds.left);
       box.right = Math.min(box.right, bounds.right);
       box.top = Math.max(box.top, bounds.top);

@@ -32,7 +32,7 @@ pub fn card_lines(client: &LiveClient, access: &ClientAccess) -> Html {
 pub fn findings_button(ui: &Ui, findings: u32) -> Html {
     html! {
         if findings > 0 {
-            <button class="tag warning above findings" title="Show the advice"
+            <button class="tag warning above finding-count" title="Show the advice"
                 onclick={ui.on_send(Msg::ShowTab(Tab::Advice))}>
                 { icon(icons::WARNING) }{ text::count(findings, "finding") }
             </button>
