@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { serveExport } from './serve-export.mjs';
-import { test, WORKER_LOADER, WORKER_WASM } from './fixtures.mjs';
+import { holdRequest, test, WORKER_LOADER, WORKER_WASM } from './fixtures.mjs';
 import {
   chooseInAdd,
   chooseInCluster,
@@ -145,16 +145,16 @@ test('commands wait until the cluster has started, and fail if it cannot start',
     // The first cluster of a tab starts behind the loading screen.
     const page = await open(context, EMPTY_CLUSTER);
     await topic(page, 'orders').waitFor();
-    const request = new Promise((resolve) => context.route(WORKER_LOADER, resolve, { times: 1 }));
+    const { requested } = await holdRequest(context, WORKER_LOADER);
     await chooseInCluster(page, 'Discard, and go to my sandbox');
-    await request;
+    const route = await requested;
     await showTab(page, 'Terminal');
     await page.getByRole('textbox', { name: 'Command in terminal 1' }).fill('echo early');
     await page.keyboard.press('Enter');
     await page.getByRole('button', { name: 'Flow', exact: true }).click();
     await chooseInAdd(page, 'Connector');
     await fill(page, {}, 'Add');
-    await (await request).continue();
+    await route.continue();
     return page;
   };
   const owner = await openWithHeldDownload();

@@ -72,6 +72,16 @@ export const test = base.extend({
   ],
 });
 
+/** Holds back the next request for `url`. `requested` is a promise of its route, which the test must continue. */
+export async function holdRequest(context, url) {
+  let onRequest;
+  const requested = new Promise((resolve) => {
+    onRequest = resolve;
+  });
+  await context.route(url, onRequest, { times: 1 });
+  return { requested };
+}
+
 /** Saves a screenshot for a person to look at, if SHORE_PICTURES is set. No test compares it. */
 export async function takePicture(page, name, options) {
   if (process.env.SHORE_PICTURES) await page.screenshot({ path: join(TARGET, `web-shots/${name}.png`), ...options });

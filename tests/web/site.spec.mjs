@@ -4,11 +4,10 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { sitemap, staticPages } from '../../scripts/static-pages.mjs';
 import { openCode, run, waitForOutput } from './editor.mjs';
-import { PAGE_FOLDER, takePicture, test, WORKER_WASM } from './fixtures.mjs';
+import { holdRequest, PAGE_FOLDER, takePicture, test, WORKER_WASM } from './fixtures.mjs';
 import { broker, lesson, SANDBOX, until, waitForNewRecords } from './page.mjs';
 import { serve } from './server.mjs';
 
-const hold = (context, url) => new Promise((resolve) => context.route(url, resolve, { times: 1 }));
 const readSource = (path) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
 
 test('the HTML file of a lesson has its tags and its first step, but no prediction', () => {
@@ -40,13 +39,13 @@ test('a lesson can be read during the download, and then starts in the same plac
   context,
   baseURL,
 }) => {
-  const download = hold(context, WORKER_WASM);
+  const { requested } = await holdRequest(context, WORKER_WASM);
   await page.goto('learn/records-and-offsets/');
   const text = page.getByText('An online shop');
   const before = await text.boundingBox();
   await until(() => page.getByRole('progressbar').evaluate(({ value }) => value > 0 && value < 1));
   await takePicture(page, 'loading');
-  await (await download).continue();
+  await (await requested).continue();
   await broker(page, 1).waitFor();
   assert.deepEqual(await text.boundingBox(), before);
 
@@ -59,10 +58,10 @@ test('a lesson can be read during the download, and then starts in the same plac
 });
 
 test('the cluster starts without waiting for the UI', { tag: '@long' }, async ({ page, context }) => {
-  const download = hold(context, '**/app_bg-*.wasm');
+  const { requested } = await holdRequest(context, '**/app_bg-*.wasm');
   await page.goto(SANDBOX);
   await until(() => page.evaluate(async () => (await indexedDB.databases()).length > 0));
-  await (await download).continue();
+  await (await requested).continue();
   await waitForNewRecords(page);
 });
 
