@@ -39,7 +39,7 @@ pub fn workspace(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html
         _ if !shows_stage => Some("with-topics"),
         _ if app.is_drawer_closed => Some("without-drawer"),
         Tab::Metrics => Some("with-metrics"),
-        Tab::Terminal | Tab::Advice => Some("with-terminal"),
+        Tab::Terminal => Some("with-terminal"),
         Tab::Requests if app.filter.evidence.is_some() => Some("with-metrics"),
         _ => None,
     };

@@ -12,6 +12,7 @@ import { install, JAVA, NODE, PYTHON, startClient } from '../clients/toolchains.
 import { freePort } from '../oracle/brokers.mjs';
 import { assertAccessible } from './appearance.mjs';
 import { test as base, PAGE_FOLDER, takePicture } from './fixtures.mjs';
+import { assertInSight } from './layout.mjs';
 import {
   assigned,
   card,
@@ -22,6 +23,7 @@ import {
   rows,
   showGroup,
   showTab,
+  tape,
   toolbar,
   until,
   untilEqual,
@@ -120,6 +122,7 @@ for (const [host, name, details] of [
         .waitFor();
       await page.getByRole('tab', { name: /^Advice/ }).click();
       await page.getByText('13 passed checks').waitFor();
+      await assertInSight(tape(page, 'orders-1'), 'the stage above empty advice');
 
       await showTab(page, 'Records');
       await rows(page).filter({ hasText: '<b>order 29</b>' }).click();
