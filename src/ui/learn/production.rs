@@ -71,7 +71,7 @@ fn kafka_row(config: &ConfigNote) -> Html {
     html! {
         <tr>
             <td>
-                <a href={url} target="_blank" rel="noopener"><code>{ name }</code></a>{ " " }
+                <a href={url} target="_blank" rel="noopener">{ config_name(name) }</a>{ " " }
                 <small>{ format!("{owner}, {origin}") }</small>
             </td>
             { default_cell(name, default) }
@@ -87,7 +87,7 @@ fn translated_row(config: &ConfigNote, Spelling { setting, remark }: &Spelling) 
     html! {
         <tr>
             <td>
-                <code>{ name }</code>{ " " }
+                { config_name(name) }{ " " }
                 // The advice above uses Java's name.
                 if *name != config.name { <small>{ format!("for {}", config.name) }</small> }
                 <small>{ if remark.is_empty() { &config.owner } else { remark } }</small>
@@ -95,6 +95,11 @@ fn translated_row(config: &ConfigNote, Spelling { setting, remark }: &Spelling) 
             { default_cell(&config.name, default) }
         </tr>
     }
+}
+
+/// The column is narrow, so a long name wraps after its dots.
+fn config_name(name: &str) -> Html {
+    html! { <code>{ for name.split_inclusive('.').map(|word| html! { <>{ word }<wbr /></> }) }</code> }
 }
 
 /// Kafka's name of a config ends with its unit.
