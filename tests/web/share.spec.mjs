@@ -31,7 +31,7 @@ test('a link replays a run with the same leaders and records', { tag: '@long' },
   await page.getByRole('button', { name: 'Kill broker 2' }).click();
   await chooseInAdd(page, 'Broker');
   await setSpeed(page, 20);
-  // A replay shows its progress only if it takes more than 100 ms. A release build replays 40 s in less.
+  // The run must be long, because a replay shows its progress only if it takes more than 100 ms.
   await until(async () => (await clock(page)) > '04:00');
   await pause(page);
   await page.getByRole('slider', { name: 'Time' }).press('PageDown');

@@ -71,7 +71,7 @@ test('the cluster runs until a condition holds', { tag: '@long' }, async ({ page
   await fill(page, { Condition: 'end(orders-0) >= 300' }, 'Run');
   await waitForDialogClose(page);
   await page.getByText('Paused, because end(orders-0) >= 300').waitFor();
-  // The toast can arrive before the screen of that moment.
+  // The toast can appear before the page shows the paused cluster.
   await page.getByRole('status').getByText('Paused', { exact: true }).waitFor();
   const [end] = await highWatermarks(page);
   assert.ok(end >= 300 && end < 310, `orders-0 ends at ${end}`);
