@@ -15,6 +15,7 @@ import { fileURLToPath } from 'node:url';
 
 import { buildEditor, importTool } from '../code/build.mjs';
 import { shrinkWasm } from './shrink-wasm.mjs';
+import { canSplit, extendBindings, splitCore } from './split-core.mjs';
 import { sitemap, staticPages } from './static-pages.mjs';
 
 // On Windows, Trunk passes a verbatim path, whose prefix many tools do not understand.
@@ -36,12 +37,10 @@ writePages();
 await writeServiceWorker();
 
 async function writeAssets() {
-  if (isRelease) {
-    const modules = readdirSync(assets).filter((name) => name.endsWith('.wasm'));
-    for (const name of modules) shrinkWasm(join(assets, name));
-  }
-  await buildEditor(assets);
   const bindings = join(assets, 'page-core.js');
+  extendBindings(bindings);
+  if (isRelease) await prepareModules();
+  await buildEditor(assets);
   await bundle('worker_loader.js', { format: 'esm', alias: { 'page-core': bindings } });
   rmSync(bindings);
   await bundle('styles/index.css');
@@ -53,6 +52,16 @@ async function writeAssets() {
   // This is the only asset that knows the hashes of others.
   await bundle('page.js', { define: { ASSETS: JSON.stringify(hashedAssets) } });
   addHash('page.js');
+}
+
+async function prepareModules() {
+  const [names] = await Promise.all(['page-core_bg.wasm', 'app_bg.wasm'].map((name) => shrinkWasm(join(assets, name))));
+  // A package and a program have their files at hand, and the package needs the whole core for its own clusters.
+  if (process.env.SHORE_ONE_MODULE) return;
+  if (!canSplit()) return console.log("For a faster first visit, put Binaryen's wasm-split on PATH.");
+  const [, first] = lessons.get('course/chapters.md').match(/^path: (.+)$/m);
+  const lesson = [...lessons.keys()].find((path) => path.endsWith(`/${first}.md`));
+  splitCore(assets, names, source(`lessons/${lesson}`));
 }
 
 function writePages() {

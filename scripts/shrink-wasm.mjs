@@ -1,8 +1,9 @@
 // Makes the wasm of a release smaller. The builds of the page and of the npm package both use it.
-import { execFileSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 
 import { installPackages } from './install-packages.mjs';
 
@@ -19,14 +20,21 @@ const FAST_OPTIMIZATIONS = [
 
 /**
  * Sorts the functions by name, and then removes the names. The copies of a generic function become neighbours, so gzip
- * finds what they share, which saves a tenth of the download.
+ * finds what they share, which saves a tenth of the download. Returns the names of the functions that it defines.
  */
-export function shrinkWasm(path) {
+export async function shrinkWasm(path) {
   installPackages(binaryen);
   numberCopies(path);
   const wasmOpt = join(binaryen, 'node_modules/binaryen/bin/wasm-opt');
-  const passes = [...FAST_OPTIMIZATIONS, '--reorder-functions-by-name', '--strip-debug', '--strip-producers'];
-  execFileSync(process.execPath, [wasmOpt, path, ...passes, '--output', path], { stdio: 'inherit' });
+  const symbols = `${path}.symbols`;
+  const order = ['--reorder-functions-by-name', `--symbolmap=${symbols}`];
+  const passes = [...FAST_OPTIMIZATIONS, ...order, '--strip-debug', '--strip-producers'];
+  await promisify(execFile)(process.execPath, [wasmOpt, path, ...passes, '--output', path]);
+  const lines = readFileSync(symbols, 'utf8').trimEnd().split('\n');
+  rmSync(symbols);
+  const imports = WebAssembly.Module.imports(await WebAssembly.compile(readFileSync(path)));
+  const importCount = imports.filter(({ kind }) => kind === 'function').length;
+  return lines.slice(importCount).map((line) => line.slice(line.indexOf(':') + 1));
 }
 
 /**

@@ -1,6 +1,7 @@
 // Downloads both wasm modules while #loading shows the progress, and starts the UI (src/app.rs).
-import { assetSize, fetchAsset, fetchLessons } from './assets.js';
+import { assetSize, compile, fetchAsset, fetchLessons } from './assets.js';
 import { keepOffline } from './offline.js';
+import { loadRest } from './rest.js';
 import { currentPath, isEmbedded, liveToken } from './urls.js';
 import { startFirstWorker } from './workers.js';
 
@@ -37,7 +38,8 @@ export function finishLoading() {
   const scrollTop = loading.querySelector('.lesson-body')?.scrollTop ?? 0;
   loading.remove();
   document.querySelector('.lesson-body')?.scrollBy(0, scrollTop);
-  keepOffline();
+  // The service worker then finds both parts in the browser's cache.
+  loadRest().then(keepOffline);
 }
 
 function download(name) {
@@ -47,11 +49,6 @@ function download(name) {
     response.then((original) => countBytes(original.clone(), assetSize(name), resolve)).then(resolve, reject);
   });
   return { module: response.then(compile), isAlmostComplete };
-}
-
-async function compile(response) {
-  const canStream = response.headers.get('content-type') === 'application/wasm';
-  return canStream ? WebAssembly.compileStreaming(response) : WebAssembly.compile(await response.arrayBuffer());
 }
 
 async function countBytes(response, size, onAlmostComplete) {

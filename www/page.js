@@ -6,12 +6,14 @@ import { editorPane } from './code_loader.js';
 import { postToBroker } from './live.js';
 import { finishLoading, load } from './loading.js';
 import { isServedOffline } from './offline.js';
+import { awaitRest } from './rest.js';
 import * as urls from './urls.js';
 import { startWorker } from './workers.js';
 
 // For the UI in src/ui, and for the editor in code/.
 Object.assign(globalThis, {
   assetUrl,
+  awaitRest,
   editorPane,
   fetchLessons,
   finishLoading,

@@ -24,6 +24,7 @@ jobs:
           - connect
           - examples
           - lessons
+          - page
           - challenges
           - programs
           - incidents

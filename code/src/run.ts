@@ -4,9 +4,11 @@ import { isEnd, type Entry, type Start, type Task } from './sandbox/messages.js'
 
 /** The cluster's worker runs the same module, so the browser has it in its cache. */
 const CORE = 'page-core_bg.wasm';
+const REST = 'page-core_rest.wasm';
 
 // Defined in www/page.js.
 declare function assetUrl(name: string): string;
+declare function awaitRest(): Promise<WebAssembly.Module | undefined>;
 declare function isServedOffline(): boolean;
 
 let cluster: Worker | undefined;
@@ -50,7 +52,13 @@ export class Run {
 
   async #start(task: Task): Promise<void> {
     const runtimeFile = task.isTest ? 'code/test-runtime.js' : 'code/runtime.js';
-    const [runtime, wasm, frame] = await Promise.all([loadFile(runtimeFile), loadFile(CORE), this.#openFrame()]);
+    const loadRest = async () => (await awaitRest()) && loadFile(REST);
+    const [runtime, wasm, rest, frame] = await Promise.all([
+      loadFile(runtimeFile),
+      loadFile(CORE),
+      loadRest(),
+      this.#openFrame(),
+    ]);
     if (!runs.has(this)) return;
     const toPage = new MessageChannel();
     const ports = task.isTest ? [toPage.port2] : [toPage.port2, connectToCluster()];
@@ -61,7 +69,7 @@ export class Run {
     };
 
     // The frame has an opaque origin, so the target origin must be '*'.
-    frame.postMessage({ runtime, wasm, ...task } satisfies Start, '*', ports);
+    frame.postMessage({ runtime, wasm, rest, ...task } satisfies Start, '*', ports);
   }
 
   #openFrame(): Promise<Window> {

@@ -1,12 +1,12 @@
 // What `npx kafka-shore` reads, writes and prints for a secured cluster.
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
 import { InvalidOptionError, messageOf } from './errors.js';
 import type { ClusterSecurity } from './security.js';
 import type { SecurityOptions } from './types.js';
-import { describeClientSettings, type ListenerConfig, type ServeOptions } from './wasm/kafka_shore.js';
+import { accessLog, describeClientSettings, type ServeOptions } from './wasm/kafka_shore.js';
 
 type Log = (line: string) => void;
 
@@ -48,11 +48,11 @@ export function publishSettings(
   for (const [index, { name, protocol, hasTls, clientAuth, mechanisms }] of security.listeners.entries()) {
     if (protocol === 'PLAINTEXT') continue;
     const placeholder = clientAuth === 'required' ? 'KEY_AND_CERTIFICATE.pem' : undefined;
-    const files = hasTls ? { ca, keystore: keystores[0] ?? placeholder } : {};
+    const files = hasTls ? { caFile: ca, keystoreFile: keystores[0] ?? placeholder } : {};
     const settings = describeClientSettings({
       brokers: brokers[index]!,
       protocol,
-      mechanisms,
+      mechanism: mechanisms[0],
       user,
       password,
       ...files,
@@ -61,40 +61,16 @@ export function publishSettings(
     log(
       `settings for the clients of listener ${name}:${settings.text}\n  Kafka's tools:\n    --command-config ${file}`,
     );
-    if (index === 0) words = `${files.ca ? ` ca=${files.ca}` : ''} command-config=${file}`;
+    if (index === 0) words = `${files.caFile ? ` ca=${files.caFile}` : ''} command-config=${file}`;
   }
   return words;
 }
 
-/** Logs who can get in, and warns of each port that lets other machines in without authentication. */
-export function logAccess(options: ServeOptions, security: ClusterSecurity, log: Log): void {
-  const hadTls = options.data !== null && existsSync(join(options.data, 'tls'));
-  if (options.hasSecurity || hadTls) for (const line of options.accessLines) log(line);
-  for (const listener of security.listeners) {
-    const address = listener.host || (options.listen ?? 'localhost');
-    const consequence = findRisk(listener, security);
-    if (isLoopback(address) || !consequence) continue;
-    const missing = listener.hasTls ? 'authentication' : 'authentication or encryption';
-    log(
-      `listening on ${address} without ${missing}: everybody who can connect to listener ${listener.name} ${consequence}`,
-    );
-  }
-  const hasOpenHttpPort = (options.registryPort ?? options.connectPort) !== null && !options.protectsAllHttpPorts;
-  if (hasOpenHttpPort && !isLoopback(options.httpListen)) {
-    const consequence = 'everybody who can connect can change schemas or connectors';
-    log(`listening on ${options.httpListen} without authentication or encryption: ${consequence}`);
-  }
-}
-
-function findRisk({ clientAuth, mechanisms }: ListenerConfig, security: ClusterSecurity): string | undefined {
-  if (clientAuth === 'required') return undefined;
-  if (mechanisms.includes('OAUTHBEARER')) return 'can be any user, because OAUTHBEARER tokens are not verified';
-  if (mechanisms.length > 0) return undefined;
-  return security.hasAuthorizer ? 'has the permissions of User:ANONYMOUS' : 'can read and write';
-}
-
-function isLoopback(address: string): boolean {
-  return address === 'localhost' || address === '::1' || address.startsWith('127.');
+/** Logs who can get in, and warns of ways around the logins. `args` is the command line with these options. */
+export function logAccess(args: string[], { data }: ServeOptions, log: Log): void {
+  const hasTlsFiles = data !== null && existsSync(join(data, 'tls'));
+  const mode = data === null || process.platform === 'win32' ? 0 : statSync(data).mode;
+  for (const line of accessLog(args, hasTlsFiles, mode)) log(line);
 }
 
 /** The files have passwords and keys, so only their owner can read them, and they end with the process. */

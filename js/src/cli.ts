@@ -27,10 +27,11 @@ async function main(args: string[]): Promise<void> {
   if (args[0] === 'export') throw new InvalidOptionError(NO_EXPORT);
   if (args[0] === 'open') return openRun(args.slice(1));
   // The native program needs this word, so a command line that is copied from it has it too.
-  const command = parseCommandLine(args[0] === 'serve' ? args.slice(1) : args);
+  const serveArgs = args[0] === 'serve' ? args.slice(1) : args;
+  const command = parseCommandLine(serveArgs);
   switch (command.type) {
     case 'serve':
-      await serve(command.options);
+      await serve(serveArgs, command.options);
       break;
     case 'help':
       process.stdout.write(command.text);
@@ -45,7 +46,7 @@ async function main(args: string[]): Promise<void> {
   }
 }
 
-async function serve(options: ServeOptions): Promise<void> {
+async function serve(args: string[], options: ServeOptions): Promise<void> {
   const { data, durability, memoryBytes, config, brokerCount, listen, port, advertise } = options;
   const uri = data === null ? 'memory://' : `file://${data.replaceAll('%', '%25')}`;
   const brokers = brokerCount ?? undefined;
@@ -65,6 +66,7 @@ async function serve(options: ServeOptions): Promise<void> {
     await shore.listen({ port, host: listen ?? undefined, advertisedHost, advertisedPort });
     await createTopics(shore, options);
     const listeners = await describeListeners(shore, options);
+    logAccess(args, options, printError);
     const http = await serveHttp(shore, options);
     closeOnSignals(shore, options.stopsAtEof);
     process.stdout.write(
@@ -113,7 +115,6 @@ async function describeListeners(shore: KafkaShore, options: ServeOptions): Prom
   const brokers = security.listeners.map((_, index) => shore.brokersOfListener(index));
   const others = security.listeners.map(({ name }, index) => ` listener.${name}=${brokers[index]!.join(',')}`).slice(1);
   const files = publishSettings(options, security, brokers, printError);
-  logAccess(options, security, printError);
   return others.join('') + files;
 }
 

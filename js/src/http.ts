@@ -3,18 +3,12 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
+import { clearTimeout, setTimeout } from 'node:timers';
 
 import { ListenError, messageOf } from './errors.js';
 import type { ClusterHost, HttpResponse } from './host.js';
 import type { HttpListener, HttpService } from './platform.js';
-import { checkHttpSender } from './wasm/kafka_shore.js';
-
-// `shore serve` has these limits too.
-const MAX_BODY_BYTES = 4 << 20;
-const MAX_CONNECTIONS = 256;
-const MAX_LARGE_REQUESTS = 32;
-const LARGE_REQUEST_BYTES = 512 << 10;
-const TIMEOUT_MILLIS = 30_000;
+import { checkHttpSender, httpError, httpLimits, type HttpLimits } from './wasm/kafka_shore.js';
 
 /** jsdom hides the response, and reports only a network error. */
 const JSDOM_WARNING =
@@ -22,13 +16,20 @@ const JSDOM_WARNING =
 
 /** The port does not keep the process alive. Without a host, it serves only the files of the page. */
 export async function listenForHttp(host: ClusterHost | undefined, service: HttpService): Promise<HttpListener> {
-  const limits = { requestTimeout: TIMEOUT_MILLIS, headersTimeout: TIMEOUT_MILLIS, connectionsCheckingInterval: 1_000 };
+  const limits = httpLimits();
+  const serverOptions = {
+    maxHeaderSize: limits.headBytes,
+    requestTimeout: limits.timeoutMillis,
+    headersTimeout: limits.timeoutMillis,
+    connectionsCheckingInterval: 1_000,
+  };
   const address = service.host ?? '127.0.0.1';
   const urlHost = hostForUrl(address);
   const allowedHosts = [urlHost, ...(service.allowedHosts ?? [])];
   const anonymous = new Set<Socket>();
   const largeRequests = new Set<IncomingMessage>();
-  const server = createServer(limits, async (request, response) => {
+  let unsentBytes = 0;
+  const server = createServer(serverOptions, async (request, response) => {
     const closed = new AbortController();
     response.once('close', () => closed.abort());
     const refusal = checkSender(request, service, allowedHosts);
@@ -43,8 +44,9 @@ export async function listenForHttp(host: ClusterHost | undefined, service: Http
     if (!refusal) anonymous.delete(request.socket);
     const unavailable = (error: unknown) => failure(503, messageOf(error));
     const serve = async (): Promise<HttpResponse> => {
-      const body = await readBody(request, largeRequests);
+      const body = await readBody(request, largeRequests, limits);
       if (!Buffer.isBuffer(body)) return body;
+      if (unsentBytes > limits.unsentBytes.max) return toResponse(limits.unsentBytes.refusal);
       if (service.reset && request.url === '/reset') return service.reset(request.method!);
       return host ? respond(host, service, request, body, closed.signal) : failure(404, 'No cluster runs here.');
     };
@@ -53,9 +55,17 @@ export async function listenForHttp(host: ClusterHost | undefined, service: Http
     request.resume();
     const challenge = status === 401 ? { 'WWW-Authenticate': 'Basic realm="kafka-shore"' } : {};
     largeRequests.delete(request);
+    if (closed.signal.aborted) return;
+    // A client that does not read its response must not keep it in memory.
+    const deadline = setTimeout(() => response.destroy(), limits.timeoutMillis).unref();
+    unsentBytes += body.length;
+    response.once('close', () => {
+      clearTimeout(deadline);
+      unsentBytes -= body.length;
+    });
     response.writeHead(status, { 'Content-Type': 'application/json', ...challenge }).end(body);
   });
-  limitConnections(server, anonymous);
+  limitConnections(server, anonymous, limits.connections);
   server.listen(service.port ?? 0, address);
   await once(server, 'listening').catch((error: unknown) => {
     throw new ListenError(`cannot listen on port ${service.port ?? 0} of ${service.title}: ${messageOf(error)}`, error);
@@ -76,7 +86,7 @@ function hostForUrl(address: string): string {
 }
 
 /** At the limit, closes the oldest unauthenticated connection, so that such connections cannot block the port. */
-function limitConnections(server: Server, anonymous: Set<Socket>): void {
+function limitConnections(server: Server, anonymous: Set<Socket>, max: number): void {
   const open = new Set<Socket>();
   const close = (socket: Socket) => {
     open.delete(socket);
@@ -88,7 +98,7 @@ function limitConnections(server: Server, anonymous: Set<Socket>): void {
     anonymous.add(socket);
     socket.once('close', () => close(socket));
     const [oldest = socket] = anonymous;
-    if (open.size > MAX_CONNECTIONS) close(oldest);
+    if (open.size > max) close(oldest);
   });
 }
 
@@ -108,18 +118,18 @@ function checkSender(
     allowedHosts,
     page ? [page.token, page.startId] : [],
   );
-  return body === undefined ? undefined : { status: JSON.parse(body).status, body };
+  return body === undefined ? undefined : toResponse(body);
 }
 
 /** Returns the body, or the refusal. The size of a chunked body is only known at its end. */
-async function readBody(request: IncomingMessage, largeRequests: Set<IncomingMessage>): Promise<Buffer | HttpResponse> {
-  const earlyRefusal = admit(request, Number(request.headers['content-length'] ?? 0), largeRequests);
+async function readBody(request: IncomingMessage, largeRequests: Set<IncomingMessage>, limits: HttpLimits): Promise<Buffer | HttpResponse> {
+  const earlyRefusal = admit(request, Number(request.headers['content-length'] ?? 0), largeRequests, limits);
   if (earlyRefusal) return earlyRefusal;
   const chunks: Buffer[] = [];
   let length = 0;
   for await (const chunk of request.iterator({ destroyOnReturn: false })) {
     length += chunk.length;
-    const refusal = admit(request, length, largeRequests);
+    const refusal = admit(request, length, largeRequests, limits);
     if (refusal) return refusal;
     chunks.push(chunk);
   }
@@ -131,11 +141,11 @@ function admit(
   request: IncomingMessage,
   length: number,
   largeRequests: Set<IncomingMessage>,
+  limits: HttpLimits,
 ): HttpResponse | undefined {
-  if (length > MAX_BODY_BYTES) return failure(413, `The body has more than ${MAX_BODY_BYTES} bytes.`);
-  if (length <= LARGE_REQUEST_BYTES || largeRequests.has(request)) return undefined;
-  if (largeRequests.size >= MAX_LARGE_REQUESTS)
-    return failure(503, 'There are too many large requests. Send fewer at a time.');
+  if (length > limits.bodyBytes.max) return toResponse(limits.bodyBytes.refusal);
+  if (length <= limits.largeRequestBytes || largeRequests.has(request)) return undefined;
+  if (largeRequests.size >= limits.largeRequests.max) return toResponse(limits.largeRequests.refusal);
   largeRequests.add(request);
   return undefined;
 }
@@ -159,7 +169,11 @@ async function respond(
   });
 }
 
-/** Has the fields that the clients of the REST proxy and those of the registry read. */
-function failure(status: number, error: string): HttpResponse {
-  return { status, body: JSON.stringify({ error, status, message: error, error_code: status }) };
+function failure(status: number, message: string): HttpResponse {
+  return toResponse(httpError(status, message));
+}
+
+/** The JSON of an error has its status. */
+function toResponse(body: string): HttpResponse {
+  return { status: JSON.parse(body).status, body };
 }

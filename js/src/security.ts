@@ -24,9 +24,6 @@ const PLAINTEXT: ListenerConfig = {
 /** Without one of these configs, a cluster has only the default listener. */
 const LISTENER_CONFIGS = ['listeners', 'advertised.listeners', 'listener.security.protocol.map'];
 const UNSUPPORTED_CONFIG = /(^|\.)ssl\.(keystore\.|truststore\.|key\.password|cipher\.suites|enabled\.protocols)/;
-/** The name becomes a part of a subject, and with `npx kafka-shore` of a file name. */
-const CERTIFICATE_NAME = /^[\w.@-]{1,64}$/;
-const NODE_USER = 'shore-broker';
 
 /** The listeners, users and certificates of a cluster. */
 export class ClusterSecurity {
@@ -106,31 +103,23 @@ export function neededAclsOf(all: readonly NeededAcl[], user: string | undefined
   return { acls, commands: needed.map(({ command }) => command) };
 }
 
+/** The core has the rules for the values of the options, which it shares with `shore serve`. */
 function resolve(options: SecurityOptions, configs: Record<string, string>) {
   const { users = {}, acls = false, superUsers = [], tls = false, clientCertificates = [] } = options;
-  const hasUsers = Object.keys(users).length > 0;
-  const acceptsUnverifiedTokens = Boolean(options.oauthWithoutSignatureCheck);
-  const hasSasl = hasUsers || acceptsUnverifiedTokens;
-  const needsClientCertificates = clientCertificates.length > 0;
-  const hasTls = tls !== false || needsClientCertificates;
-  // With SASL, the login names the principal. Otherwise the subject of the certificate does.
-  const principalName = (name: string) => (!hasSasl && clientCertificates.includes(name) ? `CN=${name}` : name);
-  const request = { hasTls, needsClientCertificates, hasUsers, acceptsUnverifiedTokens, hasAcls: acls !== false };
-  let resolved: ReturnType<typeof resolveSecurity>;
   try {
-    resolved = resolveSecurity({ ...request, superUsers: superUsers.map(principalName), port: DEFAULT_PORT, configs });
+    return resolveSecurity({
+      hasTls: tls !== false,
+      clientCertificates: [...clientCertificates],
+      users: Object.keys(users),
+      acceptsUnverifiedTokens: Boolean(options.oauthWithoutSignatureCheck),
+      hasAcls: acls !== false,
+      superUsers: [...superUsers],
+      port: DEFAULT_PORT,
+      configs,
+    });
   } catch (error) {
     throw typeof error === 'string' ? new InvalidOptionError(error) : error;
   }
-  if (hasTls && !resolved.listeners.some((listener) => listener.hasTls)) {
-    throw new InvalidOptionError(
-      'security asks for TLS, but the config listeners has no listener with SSL or SASL_SSL',
-    );
-  }
-  if (hasSasl && !resolved.listeners.some(({ mechanisms }) => mechanisms.length > 0)) {
-    throw new InvalidOptionError('security asks for a login, but the config listeners has no listener with SASL');
-  }
-  return resolved;
 }
 
 function checkSecurityOptions(options: SecurityOptions): void {
@@ -147,7 +136,7 @@ function checkSecurityOptions(options: SecurityOptions): void {
     clientCertificates: NAMES,
     oauthWithoutSignatureCheck: FLAG,
   });
-  const { users, superUsers = [], tls, clientCertificates = [] } = options;
+  const { users, tls } = options;
   if (users && Object.keys(users).length === 0)
     throw new InvalidOptionError('users is empty; add a user, or leave it out');
   if (options.clientCertificates?.length === 0)
@@ -155,15 +144,6 @@ function checkSecurityOptions(options: SecurityOptions): void {
   for (const [name, password] of Object.entries(users ?? {})) {
     if (NAME.isValid(password)) continue;
     throw new InvalidOptionError(`the password of the user '${name}' must be ${NAME.expected}`);
-  }
-  for (const name of superUsers) {
-    const isValid = () => !name.includes(';') && !name.startsWith('User:');
-    check('a super user', name, { expected: "the name of one user, without 'User:'", isValid });
-  }
-  for (const name of clientCertificates) {
-    const isValid = () => CERTIFICATE_NAME.test(name) && name !== NODE_USER;
-    const expected = `up to 64 letters, digits, '.', '_', '-' and '@', other than '${NODE_USER}'`;
-    check('the name of a client certificate', name, { expected, isValid });
   }
   if (typeof tls === 'object') checkTlsOptions(tls);
 }

@@ -772,7 +772,7 @@ export class KafkaShore implements AsyncDisposable {
 
   #enablePage(): void {
     const { protocol, mechanisms } = this.#security.listeners[0]!;
-    const mechanism = mechanisms.find((name) => name.startsWith('SCRAM')) ?? mechanisms[0];
+    const [mechanism] = mechanisms;
     this.#host.use((cluster) => cluster.enablePage({ bootstrap: this.brokers[0]!, protocol, mechanism }));
   }
 

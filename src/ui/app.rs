@@ -5,8 +5,8 @@ use std::rc::{Rc, Weak};
 
 use gloo::timers::callback::Timeout;
 use gloo::timers::future::TimeoutFuture;
-use shore_view::message::{FromWorker, STORE, Start, ToWorker};
-use shore_view::state::{App, Filter, FlowState, Msg, Tab, WorkerState};
+use shore_page::protocol::{FromWorker, STORE, Start, ToWorker};
+use shore_page::state::{App, Filter, FlowState, Msg, Source, Tab, WorkerState};
 use yew::prelude::*;
 
 use super::browser;
@@ -20,7 +20,7 @@ use super::header::Header;
 use super::keys::listen_for_shortcuts;
 use super::learn::challenge::replay_banner;
 use super::learn::saved;
-use super::live::is_live;
+use super::live::source;
 use super::motion::Motion;
 use super::not_running::NotRunning;
 use super::notices::{Announcer, Banners, Toast, replay_progress};
@@ -62,10 +62,11 @@ pub fn Page(props: &PageProps) -> Html {
         let notes = props.lesson.as_deref().map(saved::notes).unwrap_or_default();
         let is_stored = props.start == Start::Stored;
         let flow = FlowState { is_stored, is_shown: is_stored && flow::is_preferred(), ..FlowState::default() };
-        let is_live = props.start == Start::Live;
+        let source = source();
         PageState(App {
-            tab: if is_live { Tab::Advice } else { Tab::default() },
-            filter: Filter { range_seconds: is_live.then_some(300), ..Filter::default() },
+            source,
+            tab: if source.gives_advice() { Tab::Advice } else { Tab::default() },
+            filter: Filter { range_seconds: source.has_real_load().then_some(300), ..Filter::default() },
             flow: Rc::new(flow),
             notes: Rc::new(notes),
             is_drawer_closed: props.lesson.is_some(),
@@ -140,7 +141,10 @@ pub fn Page(props: &PageProps) -> Html {
         }
     });
     use_effect_with(app.header().map(|header| header.title.clone()), |title| {
-        let default = if is_live() { "Your running broker" } else { "A Kafka cluster in this tab" };
+        let default = match source() {
+            Source::Broker => "Your running broker",
+            Source::Simulator => "A Kafka cluster in this tab",
+        };
         browser::set_title(title.as_deref().unwrap_or(default))
     });
     let is_temporary = props.start != Start::Stored;
@@ -185,7 +189,7 @@ fn start_worker(ui: Ui, motion: Motion, start: Start, lesson: Option<AttrValue>)
     let dispatch = ui.dispatch.clone();
     let pending_exchanges = Rc::new(RefCell::new(Vec::new()));
     let updates = Cell::new(0_u32);
-    if !ui.link.has_open_cluster() && !browser::is_embedded() && !is_live() {
+    if !ui.link.has_open_cluster() && !browser::is_embedded() && source() == Source::Simulator {
         report_storage_estimate(Rc::downgrade(&ui.link));
     }
     ui.link.start(

@@ -2,12 +2,13 @@
 
 use std::rc::Rc;
 
+use shore_page::protocol::Command;
+use shore_page::state::{App, Dialog, Guide, Msg, Question, Selection};
 use shore_sim::{Action, AdminAction, ClientSpec};
-use shore_view::message::{Command, Query};
-use shore_view::state::{App, Dialog, Guide, Msg, Question, Selection};
+use shore_view::message::Query;
 use yew::prelude::*;
 
-use super::live::{self, is_live};
+use super::live::{self, source};
 use super::worker_link::WorkerLink;
 
 /// Wraps the page's state to implement Yew's `Reducible`.
@@ -42,8 +43,11 @@ impl Ui {
 
     pub fn command(&self, command: impl Into<Command>) {
         match command.into() {
-            Command::GoTo { micros } if is_live() => self.send(Msg::ShowTime(micros)),
-            fault if let Some((title, action)) = live::faults::question(&fault).filter(|_| is_live()) => {
+            Command::GoTo { micros } if !source().controls_time() => self.send(Msg::ShowTime(micros)),
+            fault
+                if let Some((title, action)) =
+                    live::faults::question(&fault).filter(|_| source().confirms_faults()) =>
+            {
                 let text = live::faults::WARNING;
                 let link = self.link.clone();
                 let on_confirm = Rc::new(move || {

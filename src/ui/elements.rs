@@ -3,7 +3,8 @@
 
 use std::rc::Rc;
 
-use shore_view::state::{Msg, Selection};
+use shore_page::state::Guide;
+use shore_page::state::{Msg, Selection};
 use shore_view::text;
 use yew::prelude::*;
 
@@ -57,4 +58,9 @@ pub fn tabindex(is_tab_stop: bool) -> &'static str {
 pub fn on_toggle<E>(state: &UseStateHandle<bool>) -> Callback<E> {
     let state = state.clone();
     Callback::from(move |_| state.set(!*state))
+}
+
+/// The line below counters that began at a reload.
+pub fn since_reload(guide: &Guide) -> Html {
+    html! { if guide.counts_since_reload { <p class="small muted since-reload">{ "Counted since the reload" }</p> } }
 }

@@ -2,15 +2,15 @@
 
 use std::rc::Rc;
 
+use shore_page::state::{Dialog, Source, WorkerState};
 use shore_view::message::{Clock, LiveStatus, Outage};
-use shore_view::state::{Dialog, WorkerState};
 use yew::prelude::*;
 
 use super::app::PageView;
 use super::browser;
 use super::context::use_ui;
 use super::icons::{self, icon, logo};
-use super::live::{self, is_live};
+use super::live::{self, source};
 use super::router::{Link, url_of_file, use_current_route};
 use super::site::Route;
 
@@ -27,7 +27,7 @@ pub struct HeaderProps {
 #[component]
 pub fn Header(props: &HeaderProps) -> Html {
     let ui = use_ui();
-    if is_live() {
+    if source() == Source::Broker {
         let status = props.live.as_deref().filter(|_| props.worker_state == WorkerState::Running);
         return html! {
             <Bar>
@@ -79,7 +79,7 @@ pub fn Bar(props: &BarProps) -> Html {
     let (cluster, cluster_name) = match current.clone().cluster() {
         linked @ (Route::Shared { .. } | Route::Run { .. }) => (linked, "Cluster"),
         lesson @ Route::Lesson { .. } if view != PageView::Cluster => (lesson, "Cluster"),
-        _ if is_live() => (Route::Sandbox, "Cluster"),
+        _ if source() == Source::Broker => (Route::Sandbox, "Cluster"),
         _ => (Route::Sandbox, "Sandbox"),
     };
     let mut routes = [
@@ -89,7 +89,7 @@ pub fn Bar(props: &BarProps) -> Html {
         (current.clone().schemas(), "Schemas", view == PageView::Schemas),
         (current.security(), "Security", view == PageView::Security),
     ];
-    if is_live() {
+    if !source().runs_lessons() {
         // Learn leaves this cluster, so it comes last.
         routes[1..].rotate_left(1);
     }

@@ -2,15 +2,15 @@
 
 use gloo::events::{EventListener, EventListenerOptions};
 use gloo::utils::{document_element, window};
+use shore_page::protocol::Command;
+use shore_page::state::{Dialog, FlowMsg, Msg};
 use shore_sim::{Action, ClockAction};
-use shore_view::message::Command;
-use shore_view::state::{Dialog, FlowMsg, Msg};
 use wasm_bindgen::prelude::*;
 use web_sys::{Element, HtmlElement, KeyboardEvent};
 
 use super::browser::query_all;
 use super::context::Ui;
-use super::live::is_live;
+use super::live::source;
 
 /// Handles the shortcuts that the help lists, until the listener is dropped.
 pub fn listen_for_shortcuts(ui: Ui, paused: bool) -> EventListener {
@@ -42,8 +42,7 @@ pub fn listen_for_shortcuts(ui: Ui, paused: bool) -> EventListener {
                 click_if_found(|| query_all(&document_element(), &button).pop());
             }
             "p" | "P" => click_if_found(|| query_all(&document_element(), ".topic-list li:focus-within .pin").pop()),
-            // A running broker has no clock to control.
-            " " | "," | "." | "End" | "u" | "U" if is_live() => {}
+            " " | "," | "." | "End" | "u" | "U" if !source().controls_time() => {}
             " " if !is_typing && !is_in("button, summary") => {
                 event.prevent_default();
                 ui.command(Action::Clock(if paused { ClockAction::Resume } else { ClockAction::Pause }));

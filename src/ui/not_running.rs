@@ -3,8 +3,8 @@
 use std::rc::Rc;
 
 use gloo::utils::window;
-use shore_view::message::{Start, StartError};
-use shore_view::state::WorkerState;
+use shore_page::protocol::{Start, StartError};
+use shore_page::state::WorkerState;
 use shore_view::text;
 use yew::prelude::*;
 

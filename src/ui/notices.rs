@@ -3,9 +3,10 @@
 use std::rc::Rc;
 
 use gloo::timers::callback::Timeout;
+use shore_page::protocol::Command;
+use shore_page::state::{Crash, Dialog, Msg, Notice};
 use shore_sim::{Action, ClockAction};
-use shore_view::message::{Command, EventEntry, Screen, Storage};
-use shore_view::state::{Crash, Dialog, Msg, Notice};
+use shore_view::message::{EventEntry, Screen, Storage};
 use shore_view::text;
 use yew::prelude::*;
 

@@ -11,7 +11,7 @@ use yew::prelude::*;
 use yew_router::Routable;
 
 use super::browser::to_js;
-use super::live::is_live;
+use super::live::source;
 use super::site::Route;
 
 #[wasm_bindgen(js_namespace = urls)]
@@ -104,7 +104,7 @@ pub struct LinkProps {
 
 #[component]
 pub fn Link(props: &LinkProps) -> Html {
-    if is_live() && props.to.is_of_course() {
+    if !source().runs_lessons() && props.to.is_of_course() {
         // The lessons need the simulator, and the visitor wants to come back to the running broker.
         return html! {
             <a class={props.classes.clone()} href={props.to.url()} target="_blank" rel="noreferrer">

@@ -3,12 +3,11 @@
 use std::rc::Rc;
 
 use shore_lesson::SecurityPart;
+use shore_page::protocol::Command;
+use shore_page::state::{App, Dialog, RefreshKey};
 use shore_sim::{Action, SecurityAction};
 use shore_view::examples::SECURED_CLUSTER;
-use shore_view::message::{
-    AclRow, AclStatus, ClientAccess, Command, NeededAcl, Query, QuotaRow, SecurityPage, UserRow,
-};
-use shore_view::state::{App, Dialog, RefreshKey};
+use shore_view::message::{AclRow, AclStatus, ClientAccess, NeededAcl, Query, QuotaRow, SecurityPage, UserRow};
 use shore_view::text;
 use yew::prelude::*;
 

@@ -4,16 +4,17 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use shore_page::protocol::Start;
+use shore_page::state::Source;
 use shore_sim::format_script;
 use shore_view::demo;
-use shore_view::message::Start;
 use yew::prelude::*;
 use yew_router::Routable;
 
 use super::app::{Page, PageView};
 use super::browser::{self, from_base64, to_base64};
 use super::learn::{Learn, LearnView};
-use super::live::is_live;
+use super::live::source;
 use super::router::{Location, url_of_route, use_location};
 
 #[derive(Clone, Debug, PartialEq, Routable)]
@@ -214,7 +215,7 @@ pub fn Site() -> Html {
 fn page_of(route: Route) -> Html {
     let view = route.view();
     let (key, start) = match route.cluster() {
-        _ if is_live() => ("live".to_owned(), Start::Live),
+        _ if source() == Source::Broker => ("live".to_owned(), Start::Live),
         Route::Sandbox if browser::is_embedded() => {
             ("sandbox".to_owned(), Start::Shared { brokers: 3, script: format_script(&demo::script()).into() })
         }

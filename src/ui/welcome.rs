@@ -1,9 +1,9 @@
 //! The card that leads a first visit to the first lesson. It never takes the focus.
 
 use shore_base::NodeId;
+use shore_page::state::{Msg, Tab};
 use shore_sim::{Action, NodeAction};
 use shore_view::message::{NodeState, Screen};
-use shore_view::state::{Msg, Tab};
 use yew::prelude::*;
 
 use super::browser;

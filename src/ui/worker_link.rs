@@ -5,15 +5,17 @@ use std::rc::{Rc, Weak};
 
 use js_sys::{Array, ArrayBuffer, Uint8Array};
 
+use shore_page::protocol::{Command, FromWorker, Start, ToWorker};
+use shore_page::state::{Msg, Source, WorkerState};
 use shore_sim::Action;
-use shore_view::message::{Command, FromWorker, Query, Start, ToWorker, decode, encode};
-use shore_view::state::{Msg, WorkerState};
+use shore_view::message::{Query, decode, encode};
 use wasm_bindgen::prelude::*;
 use web_sys::{ErrorEvent, Event, MessageEvent, Worker};
 
 use super::browser;
 use super::editor;
 use super::live::link::BrokerLink;
+use super::live::source;
 use super::other_tabs::{OtherTabs, TabMessage};
 
 /// The maximum number of automatic restarts after crashes. Only the visitor can start the cluster after that.
@@ -93,7 +95,7 @@ impl WorkerLink {
             weak_self: weak_self.clone(),
             store: store.into(),
             worker: RefCell::new(None),
-            broker: (*start == Start::Live).then(Rc::default),
+            broker: (source() == Source::Broker).then(Rc::default),
             restarts: Cell::new(0),
             next_id: Cell::new(1),
             on_message: RefCell::new(Box::new(|_| {})),
@@ -226,7 +228,7 @@ impl WorkerLink {
 
     fn spawn(&self, start: Start) {
         self.stop();
-        let Ok(spawned) = start_worker(start == Start::Stored) else {
+        let Ok(spawned) = start_worker(start == Start::Stored, matches!(start, Start::Test { .. })) else {
             return self.deliver(Msg::WorkerState(WorkerState::NotLoaded));
         };
         let worker = spawned.worker();
@@ -395,7 +397,7 @@ extern "C" {
     type SpawnedWorker;
 
     #[wasm_bindgen(js_name = startWorker, catch)]
-    fn start_worker(is_for_sandbox: bool) -> Result<SpawnedWorker, JsValue>;
+    fn start_worker(is_for_sandbox: bool, is_for_test: bool) -> Result<SpawnedWorker, JsValue>;
 
     #[wasm_bindgen(method, getter)]
     fn worker(this: &SpawnedWorker) -> Worker;

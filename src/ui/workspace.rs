@@ -3,8 +3,8 @@
 
 use std::rc::Rc;
 
-use shore_view::message::Start;
-use shore_view::state::{App, Tab, WorkerState};
+use shore_page::protocol::Start;
+use shore_page::state::{App, Tab, WorkerState};
 use yew::prelude::*;
 
 use super::app::{PageProps, PageView};
@@ -63,7 +63,7 @@ pub fn workspace(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html
                 { toolbar(ui, app) }
             }
             { main_region(ui, props, app, motion) }
-            if screen.live.is_some() {
+            if !app.source.controls_time() {
                 { live::bars::time_bar(ui, app) }
             } else if app.worker_state == WorkerState::Running {
                 <TimeBar clock={screen.clock} history={screen.history.clone()}

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use shore_base::Uuid;
-use shore_view::message::FromWorker;
+use shore_page::protocol::FromWorker;
 use shore_web::store::IndexedStore;
 
 use super::cluster::Cluster;

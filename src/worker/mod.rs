@@ -12,6 +12,7 @@
 
 mod cluster;
 mod export;
+mod first_visits;
 mod mirror;
 mod port;
 mod replace;
@@ -22,8 +23,9 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use shore_lesson::Kind;
+use shore_page::protocol::{Command, FromWorker, STORE, Start, StartError, ToWorker};
 use shore_sim::ScriptLine;
-use shore_view::message::{Command, Details, ErrorText, FromWorker, STORE, Start, StartError, ToWorker};
+use shore_view::message::{Details, ErrorText};
 use shore_web::store::IndexedStore;
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen_futures::spawn_local;

@@ -2,7 +2,8 @@
 
 use js_sys::{Array, ArrayBuffer, Uint8Array};
 use shore_base::Duration;
-use shore_view::message::{FromWorker, ToWorker, decode, encode};
+use shore_page::protocol::{FromWorker, ToWorker};
+use shore_view::message::{decode, encode};
 use wasm_bindgen::prelude::*;
 use web_sys::{DedicatedWorkerGlobalScope, MessageEvent, MessagePort};
 

@@ -2,9 +2,9 @@
 
 use std::rc::Rc;
 
+use shore_page::protocol::FromWorker;
 use shore_sim::{World, parse_script};
 use shore_view::examples::{EMPTY_CLUSTER, Example};
-use shore_view::message::FromWorker;
 use shore_web::store::IndexedStore;
 
 use super::cluster::Cluster;

@@ -10,6 +10,7 @@ use shore_ledger::WithLedger;
 use shore_lesson::challenge::{Challenge, Change, Prepared};
 use shore_lesson::incident::{Incident, IncidentStart};
 use shore_lesson::{Lesson, Play};
+use shore_page::protocol::StartError;
 use shore_sim::layout::{Layout, base_config, on_localhost};
 use shore_sim::{
     Action, Disk, DiskFault, DiskModel, Event, NodeAction, RACK_CONFIG, ScriptLine, World, configure_node, parse_script,
@@ -17,7 +18,6 @@ use shore_sim::{
 use shore_view::capture::{Observer, restore, share};
 use shore_view::demo;
 use shore_view::examples::Example;
-use shore_view::message::StartError;
 use shore_web::browser::entropy;
 use shore_web::host::stored_layout;
 use shore_web::store::{CLUSTER_ID, OpenError, Store};

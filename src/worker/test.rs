@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_lesson::challenge::{Challenge, Test};
-use shore_view::message::{FromWorker, Solution, TestUpdate};
+use shore_page::protocol::{FromWorker, Solution, TestUpdate};
 
 use super::port;
 

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::PathBuf;
+use std::thread;
 
 use crate::runner::{Outcome, Profile, Run, target_directory};
 use crate::{page, setup};
@@ -11,9 +12,14 @@ const EMBEDDED_PAGE: &str = "SHORE_EMBED_PAGE";
 const MATURIN: &str = "maturin==1.17.3";
 
 pub fn run(_: &[String]) -> Outcome {
-    page::build(Profile::Release)?;
-    let build = Run::line("cargo build --locked --release -p shore");
-    build.env(EMBEDDED_PAGE, page::output_directory(Profile::Release)).show()?;
+    let build = || Run::line("cargo build --locked --release -p shore");
+    // Linking and bundling the page leave cores idle, so the program compiles meanwhile. The second build adds the page.
+    thread::scope(|scope| {
+        let program = scope.spawn(|| build().show());
+        page::build(Profile::Release)?;
+        program.join().expect("the thread does not panic")
+    })?;
+    build().env(EMBEDDED_PAGE, page::output_directory(Profile::Release)).show()?;
     let program = target_directory().join("release").join(format!("shore{}", std::env::consts::EXE_SUFFIX));
     println!("\nThe program is {}. It needs no other file.", program.display());
     Ok(())

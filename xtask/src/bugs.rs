@@ -22,6 +22,9 @@ pub fn is_planted(bug: usize) -> bool {
 const SEEDS: &str = "500";
 /// How many seeds must pass with all bugs switched off.
 const CONTROL_SEEDS: &str = "20";
+/// Stands for the tests in `crates/page/tests/checker`.
+const PAGE_CHECKER: &str = "page";
+const PAGE_SEEDS: &str = "0..20";
 
 struct Bug<'a> {
     description: &'a str,
@@ -44,13 +47,14 @@ impl<'a> Bug<'a> {
         Ok(Self { description, edits })
     }
 
-    /// The command of `shore-check` whose runs execute the bug's code.
+    /// The command of `shore-check` whose runs execute the bug's code, or [`PAGE_CHECKER`].
     fn hunt_command(&self) -> &'static str {
         let crate_name = self.edits[0].file.split('/').nth(1);
         match crate_name {
             Some("streams") => "pipeline-hunt",
             Some("registry") => "registry-run-hunt",
             Some("connect") => "connect-run-hunt",
+            Some("view") => PAGE_CHECKER,
             _ => "hunt",
         }
     }
@@ -87,6 +91,9 @@ pub fn run(words: &[String]) -> Outcome {
     build.env("RUSTFLAGS", "--allow warnings").go()?;
     let program = root().join(COPY).join("target/sim/shore-check");
     let hunt = |command, seeds, bug: &str| {
+        if command == PAGE_CHECKER {
+            return hunt_in_page(bug);
+        }
         Run::new(&program.to_string_lossy()).args([command, seeds]).env("PLANTED_BUG", bug).output()
     };
     let is_found = |result: &str| {
@@ -112,6 +119,16 @@ pub fn run(words: &[String]) -> Outcome {
         return Ok(());
     }
     Err(format!("{SEEDS} seeds did not find these planted bugs:\n  {}", missed.join("\n  ")))
+}
+
+/// Returns the first failure, which begins with its seed, as the output of `shore-check` does.
+fn hunt_in_page(bug: &str) -> Outcome<String> {
+    let test = Run::line("cargo test --locked --profile sim -p shore-page --test checker --target-dir target");
+    let test = test.within(COPY).env("RUSTFLAGS", "--allow warnings").env("SHORE_PAGE_SEEDS", PAGE_SEEDS);
+    match test.env("PLANTED_BUG", bug).args(["--", "--nocapture"]).output() {
+        Ok(_) => Ok("all seeds pass".to_owned()),
+        Err(output) => output.lines().find(|line| line.starts_with("seed ")).map(str::to_owned).ok_or(output.clone()),
+    }
 }
 
 fn parse(text: &str) -> Outcome<Vec<Bug<'_>>> {

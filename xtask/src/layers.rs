@@ -44,13 +44,17 @@ const MAY_USE: &[(&str, &[&[&str]])] = &[
     ("shore-tools", &[&["shore-base", "shore-wire", "shore-client", "shore-app", "shore-registry"]]),
     ("shore-sim", &[CORE]),
     ("shore-connect", &[&["shore-base", "shore-wire", "shore-client", "shore-app", "shore-registry"]]),
-    ("shore-ledger", &[CORE]),
+    (
+        "shore-ledger",
+        &[&["shore-base", "shore-wire", "shore-log", "shore-broker", "shore-client", "shore-app", "shore-engine"]],
+    ),
     ("shore-history", &[CORE, &["shore-ledger"]]),
     ("shore-explore", &[CORE, AROUND_WORLD]),
     ("shore-check", &[CORE, AROUND_WORLD]),
     ("shore-cli", &[CORE]),
-    ("shore-lesson", &[CORE, AROUND_WORLD]),
-    ("shore-view", &[CORE, AROUND_WORLD, &["shore-lesson"]]),
+    ("shore-view", &[CORE, AROUND_WORLD]),
+    ("shore-lesson", &[CORE, AROUND_WORLD, &["shore-view"]]),
+    ("shore-page", &[CORE, AROUND_WORLD, &["shore-view", "shore-lesson", "shore-live"]]),
     ("shore-live", &[CORE, AROUND_WORLD, &["shore-view"]]),
     ("shore-web", &[CORE, AROUND_WORLD]),
     ("shore", &[CORE, &["shore-cli", "shore-live"]]),
@@ -59,7 +63,7 @@ const MAY_USE: &[(&str, &[&[&str]])] = &[
     ("codec-tests", &[&["shore-base", "shore-wire"]]),
     ("xtask", &[]),
     ("shore-js", &[CORE, AROUND_WORLD, &["shore-cli", "shore-live", "shore-web"]]),
-    ("kafka-shore", &[CORE, AROUND_WORLD, &["shore-lesson", "shore-view", "shore-web", "shore-js"]]),
+    ("kafka-shore", &[CORE, AROUND_WORLD, &["shore-lesson", "shore-view", "shore-page", "shore-web", "shore-js"]]),
 ];
 
 /// Crates that do no I/O, on any target.
@@ -86,6 +90,7 @@ const SANS_IO: &[&str] = &[
     "shore-cli",
     "shore-lesson",
     "shore-view",
+    "shore-page",
     "shore-live",
 ];
 
@@ -112,11 +117,9 @@ const IO_CRATES: &[&str] = &[
 /// The folders of the page, each with a module that it must not use. Its two sides share only their messages.
 const MUST_NOT_USE: &[(&str, &str)] = &[
     ("crates/view/src/message", "crate::capture"),
-    ("crates/view/src/message", "crate::state"),
-    ("crates/view/src/capture", "crate::state"),
-    ("crates/view/src/state", "crate::capture"),
+    ("crates/page/src", "shore_view::capture"),
     ("src/ui", "shore_view::capture"),
-    ("src/worker", "shore_view::state"),
+    ("src/worker", "shore_page::state"),
 ];
 
 /// All folders of the broker's crate, from the top down. None of them may use one above it.

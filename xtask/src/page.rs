@@ -25,7 +25,7 @@ pub fn serve(arguments: &[String]) -> Outcome {
     install_trunk()?;
     // A wasm-bindgen that was installed earlier needs no test build.
     if !setup::has_wasm_bindgen()?
-        && let Err(why) = run_trunk_build(Profile::Dev)
+        && let Err(why) = run_trunk_build(Profile::Dev, false)
     {
         install_wasm_bindgen_after(why)?;
     }
@@ -37,7 +37,8 @@ pub fn serve(arguments: &[String]) -> Outcome {
 
 /// `cargo xtask build`
 pub fn build_release(_: &[String]) -> Outcome {
-    build(Profile::Release)?;
+    setup::wasm_split();
+    build_for(Profile::Release, true)?;
     docs::build_site(&[])?;
     Run::line("node scripts/check-size.mjs page").step("Compressing the page to check its size (30 seconds)")
 }
@@ -50,12 +51,17 @@ pub fn pictures(_: &[String]) -> Outcome {
     Run::line("node tests/web/picture.mjs").args([output_directory(Profile::Dev)]).go()
 }
 
-/// Builds the page into its [`output_directory`].
+/// Builds the page into its [`output_directory`], with the core as one module.
 pub fn build(profile: Profile) -> Outcome {
+    build_for(profile, false)
+}
+
+/// The core of a hosted site is split, so that a first visit needs only a part of it.
+fn build_for(profile: Profile, is_hosted: bool) -> Outcome {
     install_trunk()?;
-    run_trunk_build(profile).or_else(|why| {
+    run_trunk_build(profile, is_hosted).or_else(|why| {
         install_wasm_bindgen_after(why)?;
-        run_trunk_build(profile)
+        run_trunk_build(profile, is_hosted)
     })
 }
 
@@ -66,15 +72,19 @@ fn install_trunk() -> Outcome {
 }
 
 /// Trunk's output is captured, so Cargo runs first, where it can show its progress.
-fn run_trunk_build(profile: Profile) -> Outcome {
+fn run_trunk_build(profile: Profile, is_hosted: bool) -> Outcome {
     // Trunk's hook would install these packages only after the compilation.
     thread::scope(|scope| {
-        let packages = scope.spawn(|| setup::npm_packages("code"));
+        let packages = scope.spawn(|| {
+            setup::npm_packages("code")?;
+            if profile == Profile::Release { setup::npm_packages("xtask/binaryen") } else { Ok(()) }
+        });
         compile(profile)?;
         packages.join().expect("the installation does not panic")
     })?;
     let release = (profile == Profile::Release).then_some("--release");
     let build = trunk("build").args(release).args(["--dist", output_directory(profile)]);
+    let build = build.env("SHORE_ONE_MODULE", if is_hosted { "" } else { "1" });
     // `build_release` adds the documentation, so that page links to it.
     build.env("SHORE_WITH_DOCS", if release.is_some() { "1" } else { "" }).quiet_step("Bundling the page with Trunk")
 }
@@ -86,13 +96,9 @@ pub fn compile(profile: Profile) -> Outcome {
         eprintln!("Compiling the page (4 to 9 minutes, unless it is compiled already)");
         return Run::line(BUILD).show();
     }
-    eprintln!("Compiling the page (10 to 25 minutes the first time)");
-    // The profiles are those of index.html.
-    thread::scope(|scope| {
-        let ui = scope.spawn(|| Run::line(&format!("{BUILD} --bin app --profile wasm-ui")).show());
-        Run::line(&format!("{BUILD} --bin page-core --profile wasm")).show()?;
-        ui.join().expect("the thread does not panic")
-    })
+    eprintln!("Compiling the page (6 to 15 minutes the first time)");
+    // The profile is that of index.html.
+    Run::line(&format!("{BUILD} --profile wasm")).show()
 }
 
 /// Installs wasm-bindgen if Trunk failed to download it. Only Trunk knows whether it can download wasm-bindgen or

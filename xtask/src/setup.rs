@@ -12,11 +12,13 @@ pub const SMALL_WASM_BINDGEN: &str = "xtask/wasm-bindgen";
 
 /// Where Cargo and conda install our tools. Both put programs into `bin`.
 const TOOLS: &str = "target/tools";
-const CONDA_ENVIRONMENT: &str = "target/tools/conda";
+/// Each package has its own environment, because creating one replaces what was there.
+const TRUNK_ENVIRONMENT: &str = "target/tools/conda";
+const BINARYEN_ENVIRONMENT: &str = "target/tools/binaryen";
 
 /// PATH, with our own tools first.
 pub fn search_path() -> OsString {
-    let ours = [TOOLS, CONDA_ENVIRONMENT].map(|directory| root().join(directory).join("bin"));
+    let ours = [TOOLS, TRUNK_ENVIRONMENT, BINARYEN_ENVIRONMENT].map(|directory| root().join(directory).join("bin"));
     let theirs = env::var_os("PATH").unwrap_or_default();
     env::join_paths(ours.into_iter().chain(env::split_paths(&theirs))).unwrap_or(theirs)
 }
@@ -92,10 +94,19 @@ pub fn trunk() -> Outcome {
         return Ok(());
     }
     let package = format!("trunk@{TRUNK_VERSION}");
-    if (binstall(&package) || install_from_conda_forge(&format!("trunk={TRUNK_VERSION}"))) && has_trunk() {
+    if (binstall(&package) || install_from_conda_forge(&format!("trunk={TRUNK_VERSION}"), TRUNK_ENVIRONMENT))
+        && has_trunk()
+    {
         return Ok(());
     }
     compile(&package, &[], "3 minutes")
+}
+
+/// Installs Binaryen's `wasm-split` if that is possible. Without it, the core of the site stays one module.
+pub fn wasm_split() {
+    if find("wasm-split").is_none() && !install_from_conda_forge("binaryen=121", BINARYEN_ENVIRONMENT) {
+        eprintln!("wasm-split is missing, so a first visit will be slower; install Binaryen, or micromamba");
+    }
 }
 
 fn has_trunk() -> bool {
@@ -151,10 +162,10 @@ fn binstall(package: &str) -> bool {
 }
 
 /// Returns whether micromamba or conda is present and has installed the package.
-fn install_from_conda_forge(package: &str) -> bool {
+fn install_from_conda_forge(package: &str, environment: &str) -> bool {
     ["micromamba", "conda"].into_iter().filter(|program| find(program).is_some()).any(|program| {
         let create = Run::new(program).args(["create", "--yes", "--override-channels", "--channel", "conda-forge"]);
-        let create = create.args(["--prefix"]).args([root().join(CONDA_ENVIRONMENT)]).args([package]);
+        let create = create.args(["--prefix"]).args([root().join(environment)]).args([package]);
         create.quiet_step(&format!("Downloading {package} from conda-forge (10 seconds, once)")).is_ok()
     })
 }

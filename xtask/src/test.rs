@@ -160,6 +160,12 @@ pub const LONG_RUN: &[Part] = &[
         run: || Run::line("cargo test --locked --test it random_learner").env("SHORE_LEARNERS", "100").go(),
     },
     Part {
+        name: "page",
+        about: "In 300 random runs each, the Sandbox and the page of `--ui` show only what is true",
+        needs: &[],
+        run: || Run::line("cargo test --locked --test checker").env("SHORE_PAGE_SEEDS", "0..300").go(),
+    },
+    Part {
         name: "challenges",
         about: "The reference solution of each challenge passes 200 runs",
         needs: &[],
@@ -326,8 +332,9 @@ fn playwright(profile: Profile, options: &str) -> Outcome {
 }
 
 fn release() -> Outcome {
-    page::build_release(&[])?;
+    // Both build into dist/, and the end-to-end tests need the hosted site there.
     package::build(Profile::Release)?;
+    page::build_release(&[])?;
     playwright(Profile::Release, "--project gate --project long")?;
     test_package()?;
     Run::line("node js/packaging/run.mjs --all").go()

@@ -9,6 +9,8 @@ import type { ProgramChallenge, SourceFile } from '../challenge/types.js';
 export interface Start extends Task {
   readonly runtime: ArrayBuffer;
   readonly wasm: ArrayBuffer;
+  /** The second part of the core, if this build has split it. */
+  readonly rest: ArrayBuffer | undefined;
 }
 
 /** What a sandbox runs. */

@@ -14,6 +14,7 @@ import { kafkaNode } from './kafka-node/index.js';
 import { kafkaModule } from './kafka.js';
 import type { Start } from './messages.js';
 import { end, fail, failOnUncaughtErrors, finishTickOutput, printer, replaceConsole } from './output.js';
+import { provideRest } from './rest.js';
 import { loadRegistryClient } from './registry/index.js';
 import { hasTimers, replaceTimers, runTimers, sleep } from './timers.js';
 
@@ -27,7 +28,8 @@ const yieldToEventLoop = () => new Promise<void>((resolve) => browser.soon(resol
 addEventListener('message', ({ data }) => start(data), { once: true });
 failOnUncaughtErrors();
 
-function start({ wasm, source, system }: Start): void {
+function start({ wasm, rest, source, system }: Start): void {
+  provideRest(rest);
   initSync({ module: wasm });
   const host = new ClusterHost(browser, Store.inMemory(), { log: () => undefined, failed: fail });
   provideCluster(onlyCluster(host));

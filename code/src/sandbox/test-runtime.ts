@@ -11,6 +11,7 @@ import { assert } from './assert.js';
 import { compile } from './compile.js';
 import type { Start } from './messages.js';
 import { end, fail, failOnUncaughtErrors, post, replaceConsole } from './output.js';
+import { provideRest } from './rest.js';
 
 /** Each decides whether an unhandled rejection crashes a service instead of failing the test. Oldest first. */
 const claims = new Set<(reason: unknown) => boolean>();
@@ -21,8 +22,9 @@ let pendingCalls = 0;
 addEventListener('message', ({ data }) => start(data), { once: true });
 failOnUncaughtErrors((reason) => [...claims].some((claim) => claim(reason)));
 
-function start({ wasm, source, challenge, runs = [] }: Start): void {
+function start({ wasm, rest, source, challenge, runs = [] }: Start): void {
   providePlatform({ ...browser, catchRejections });
+  provideRest(rest);
   provideWasm(async () => wasm);
   Object.assign(globalThis, { Buffer });
   // A syntax error has its line only if it is thrown from here.

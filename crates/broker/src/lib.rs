@@ -48,9 +48,13 @@ pub use node_config::{
     CONTROLLERS, ConfigError, Durability, NodeAddress, NodeConfig, Role, UnknownDurability, check_static_configs,
     default_configs, node_directory,
 };
-pub use security::listeners::{Listener, ListenerId, configured_listeners, listener_config, prefixed_name};
+pub use security::listeners::{
+    Listener, ListenerId, configured_listeners, has_authorizer, listener_config, prefixed_name,
+};
 pub use security::options::SecurityOptions;
 pub use security::policy::ClientCertificates;
-pub use security::{NODE_SUBJECT, NODE_USER, Origin, Peer, host_principal, issued_credentials};
+pub use security::{
+    NODE_SUBJECT, NODE_USER, Origin, Peer, REGISTRY_USER, host_principal, is_reserved_user, issued_credentials,
+};
 pub use topic_name::is_internal as is_internal_topic;
 pub use view::NodeView;

@@ -1,10 +1,13 @@
 //! The settings with which Java, librdkafka and kafkajs connect to a secured listener.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use shore_broker::Listener;
 use shore_wire::security::SecurityProtocol;
 use shore_wire::security::jaas::quote;
 use shore_wire::security::sasl::Mechanism;
+use shore_wire::security::scram::ScramMechanism;
 
 /// Stands for the password in the log.
 const PASSWORD: &str = "PASSWORD";
@@ -18,26 +21,40 @@ pub struct ClientFiles {
     pub keystore: Option<PathBuf>,
 }
 
+/// The contents of PEM files, for a client that gets its settings in code.
+#[derive(Default)]
+pub struct Pem {
+    pub ca: Option<String>,
+    pub certificate_and_key: Option<(String, String)>,
+}
+
+type Properties = Vec<(&'static str, String)>;
+
 /// What a client of one listener needs.
 pub struct ClientSettings<'a> {
     /// `HOST:PORT` of each broker.
     pub brokers: Vec<String>,
     pub protocol: SecurityProtocol,
     pub files: ClientFiles,
+    pub pem: Pem,
     /// `None` without SASL.
     pub mechanism: Option<Mechanism>,
     pub user: &'a str,
 }
 
 impl ClientSettings<'_> {
-    /// Prefers SCRAM, because it does not reveal the password on a listener without TLS.
-    pub fn choose_mechanism(enabled: &[Mechanism]) -> Option<Mechanism> {
-        enabled.iter().rfind(|mechanism| matches!(mechanism, Mechanism::Scram(_))).or(enabled.first()).copied()
+    /// The mechanisms of a listener, best first. SCRAM does not reveal the password on a listener without TLS.
+    pub fn mechanisms(listener: &Listener, configs: &BTreeMap<String, String>) -> Vec<Mechanism> {
+        let enabled = listener.mechanism_names(configs);
+        let scram = ScramMechanism::ALL.iter().copied().rev().map(Mechanism::Scram);
+        let all = scram.chain([Mechanism::Plain, Mechanism::OAuthBearer]);
+        all.filter(|mechanism| enabled.iter().any(|name| name == mechanism.name())).collect()
     }
 
     /// The settings for all three clients, without a password.
     pub fn describe(&self) -> String {
-        let sections = [("Java", self.java(None)), ("librdkafka", self.librdkafka()), ("kafkajs", self.kafkajs())];
+        let librdkafka = self.librdkafka(None).into_iter().map(|(name, value)| format!("{name}={value}")).collect();
+        let sections = [("Java", self.java_lines(None)), ("librdkafka", librdkafka), ("kafkajs", self.kafkajs())];
         let mut text = String::new();
         for (client, lines) in sections {
             text += &format!("\n  {client}:");
@@ -46,14 +63,33 @@ impl ClientSettings<'_> {
         text
     }
 
-    /// The lines of a properties file.
-    pub fn java(&self, password: Option<&str>) -> Vec<String> {
+    /// The contents of a properties file for Java and for Kafka's tools.
+    pub fn properties_file(&self, password: Option<&str>) -> String {
+        self.java_lines(password).join("\n") + "\n"
+    }
+
+    fn java_lines(&self, password: Option<&str>) -> Vec<String> {
+        self.java(password).iter().map(|(name, value)| escape_property(&format!("{name}={value}"))).collect()
+    }
+
+    /// The configs of a Java client.
+    pub fn java(&self, password: Option<&str>) -> Properties {
         let mut properties = self.common_properties();
-        for (store, file) in [("truststore", &self.files.ca), ("keystore", &self.files.keystore)] {
-            if let Some(file) = file {
-                properties.push(format!("ssl.{store}.type=PEM"));
-                properties.push(format!("ssl.{store}.location={}", file.display()));
-            }
+        let mut add = |name, value: &str| properties.push((name, value.to_owned()));
+        if let Some(file) = &self.files.ca {
+            add("ssl.truststore.type", "PEM");
+            add("ssl.truststore.location", &file.to_string_lossy());
+        } else if let Some(ca) = &self.pem.ca {
+            add("ssl.truststore.type", "PEM");
+            add("ssl.truststore.certificates", ca);
+        }
+        if let Some(file) = &self.files.keystore {
+            add("ssl.keystore.type", "PEM");
+            add("ssl.keystore.location", &file.to_string_lossy());
+        } else if let Some((certificate, key)) = &self.pem.certificate_and_key {
+            add("ssl.keystore.type", "PEM");
+            add("ssl.keystore.certificate.chain", certificate);
+            add("ssl.keystore.key", key);
         }
         if let Some(mechanism) = self.mechanism {
             let user = quote(self.user);
@@ -65,38 +101,45 @@ impl ClientSettings<'_> {
                     ("oauthbearer.OAuthBearerLoginModule", format!("unsecuredLoginStringClaim_sub={user}"))
                 }
             };
-            properties.push(format!("sasl.jaas.config=org.apache.kafka.common.security.{module} required {options};"));
+            add("sasl.jaas.config", &format!("org.apache.kafka.common.security.{module} required {options};"));
         }
-        properties.iter().map(|line| escape_property(line)).collect()
+        properties
     }
 
-    fn librdkafka(&self) -> Vec<String> {
+    /// The configs of librdkafka, and of the clients that are built on it.
+    pub fn librdkafka(&self, password: Option<&str>) -> Properties {
         let mut properties = self.common_properties();
-        for (name, file) in
-            [("ca", &self.files.ca), ("certificate", &self.files.keystore), ("key", &self.files.keystore)]
-        {
-            properties.extend(file.as_ref().map(|file| format!("ssl.{name}.location={}", file.display())));
+        let mut add = |name, value: &str| properties.push((name, value.to_owned()));
+        if let Some(file) = &self.files.ca {
+            add("ssl.ca.location", &file.to_string_lossy());
+        } else if let Some(ca) = &self.pem.ca {
+            add("ssl.ca.pem", ca);
+        }
+        if let Some(file) = &self.files.keystore {
+            add("ssl.certificate.location", &file.to_string_lossy());
+            add("ssl.key.location", &file.to_string_lossy());
+        } else if let Some((certificate, key)) = &self.pem.certificate_and_key {
+            add("ssl.certificate.pem", certificate);
+            add("ssl.key.pem", key);
         }
         match self.mechanism {
             Some(Mechanism::OAuthBearer) => {
-                properties.push("enable.sasl.oauthbearer.unsecure.jwt=true".to_owned());
-                properties.push(format!("sasl.oauthbearer.config=principal={}", self.user));
+                add("enable.sasl.oauthbearer.unsecure.jwt", "true");
+                add("sasl.oauthbearer.config", &format!("principal={}", self.user));
             }
             Some(_) => {
-                properties.push(format!("sasl.username={}", self.user));
-                properties.push(format!("sasl.password={PASSWORD}"));
+                add("sasl.username", self.user);
+                add("sasl.password", password.unwrap_or(PASSWORD));
             }
             None => {}
         }
         properties
     }
 
-    fn common_properties(&self) -> Vec<String> {
-        let mut properties = vec![
-            format!("bootstrap.servers={}", self.brokers.join(",")),
-            format!("security.protocol={}", self.protocol),
-        ];
-        properties.extend(self.mechanism.map(|mechanism| format!("sasl.mechanism={}", mechanism.name())));
+    fn common_properties(&self) -> Properties {
+        let mut properties =
+            vec![("bootstrap.servers", self.brokers.join(",")), ("security.protocol", self.protocol.to_string())];
+        properties.extend(self.mechanism.map(|mechanism| ("sasl.mechanism", mechanism.name().to_owned())));
         properties
     }
 

@@ -13,8 +13,9 @@ use clap::error::{ContextKind, ContextValue};
 use clap::{CommandFactory, FromArgMatches};
 use shore_tools::TOOLS;
 
+pub use access::DataDirectory;
 pub use clap::error::{Error, ErrorKind};
-pub use client_settings::{ClientFiles, ClientSettings};
+pub use client_settings::{ClientFiles, ClientSettings, Pem};
 pub use options::{ServeArgs, ServeOptions};
 pub use security::TlsFiles;
 

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use clap::Parser;
 use shore_base::{Collect, NodeId};
-use shore_broker::{ClientCertificates, Durability, Listener, Role};
+use shore_broker::{Durability, Listener, Role};
 use shore_tools::rest::Credentials;
 use shore_wire::security::{Password, SecurityProtocol};
 
@@ -205,18 +205,12 @@ impl ServeOptions {
 
     /// Whether ACLs are on.
     pub fn has_authorizer(&self) -> bool {
-        self.configs.get("authorizer.class.name").is_some_and(|class| !class.trim().is_empty())
+        shore_broker::has_authorizer(&self.configs)
     }
 
     /// Whether clients need logins, certificates or permissions.
     pub fn is_restricted(&self) -> bool {
-        self.has_authorizer() || self.has_authentication()
-    }
-
-    fn has_authentication(&self) -> bool {
-        self.listeners.iter().any(|Listener { name, protocol, .. }| {
-            protocol.has_sasl() || ClientCertificates::of(&self.configs, name, *protocol) != ClientCertificates::Ignored
-        })
+        self.has_authorizer() || self.listeners.iter().any(|listener| listener.authenticates(&self.configs))
     }
 }
 
@@ -226,12 +220,12 @@ impl ServeArgs {
             Host::Native => self.check_native_support()?,
             Host::Npm => self.check_npm_support()?,
         }
-        let security = self.security.validate(self.schema_registry.is_some())?;
+        let security = self.security.parse(self.schema_registry.is_some())?;
         let configs: Vec<_> = self.configs.iter().map(|text| parse_config(text)).collect::<Result<_, _>>()?;
         let configs = configs.into_iter().collect_map();
         security::check_config_names(&configs)?;
         let has_own_listeners = configs.contains_key("listeners");
-        let mut configs = security.options.merge_configs(self.port.unwrap_or(DEFAULT_PORT), configs)?;
+        let mut configs = security.options.configs(self.port.unwrap_or(DEFAULT_PORT), configs)?;
         let addresses = Addresses {
             port: self.port,
             controller_port: self.controller_port,
@@ -240,8 +234,6 @@ impl ServeArgs {
             has_join: self.join.is_some(),
         };
         let listeners = listeners::resolve(&configs, &addresses)?;
-        security.check_listeners(&listeners)?;
-        security.check_controller(&configs)?;
         if host == Host::Npm && listeners.iter().any(|listener| listener.role == Role::Controller) {
             return Err("the npm package does not support a port for the controller; use `shore serve`".to_owned());
         }
@@ -296,7 +288,7 @@ impl ServeArgs {
             memory_ceiling: self.memory_ceiling.unwrap_or(if has_data { 256 << 20 } else { 1 << 30 }),
             topics,
             users: security.users,
-            client_certificates: security.client_certificates,
+            client_certificates: security.options.client_certificates,
             tls_files: security.tls_files,
             configs,
             reads_actions: self.actions.is_some(),

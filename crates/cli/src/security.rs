@@ -4,10 +4,8 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::{Args, ValueHint};
-use shore_broker::{ClientCertificates, Listener, NODE_USER, SecurityOptions, broker_config_names};
-use shore_wire::security::{Password, Principal};
-
-use crate::listeners::controller_listener;
+use shore_broker::{SecurityOptions, broker_config_names};
+use shore_wire::security::Password;
 
 // Values with passwords are plain strings, because clap would quote an invalid one in its error.
 #[derive(Args)]
@@ -62,84 +60,33 @@ pub struct TlsFiles {
     pub ca: Option<PathBuf>,
 }
 
-/// The validated [`SecurityArgs`].
+/// The parsed [`SecurityArgs`].
 pub(crate) struct Security {
     pub options: SecurityOptions,
     pub users: Vec<(String, Password)>,
-    pub client_certificates: Vec<String>,
     pub tls_files: TlsFiles,
 }
 
 impl SecurityArgs {
-    pub fn validate(self, has_registry: bool) -> Result<Security, String> {
-        let mut users: Vec<(String, Password)> = Vec::new();
-        for text in &self.users {
-            let (name, password) = parse_user(text)?;
-            if users.iter().any(|(other, _)| other == name) {
-                return Err(format!("--user {name} is given twice; give each user one password"));
-            }
-            users.push((name.to_owned(), password));
-        }
-        for name in &self.client_certificates {
-            check_certificate_name(name)?;
-        }
+    pub fn parse(self, has_registry: bool) -> Result<Security, String> {
+        let users: Vec<_> = self.users.iter().map(|text| parse_user(text)).collect::<Result<_, _>>()?;
         let mut options = SecurityOptions {
             has_tls: self.tls || self.tls_cert.is_some(),
-            needs_client_certificates: !self.client_certificates.is_empty(),
-            has_users: !users.is_empty(),
+            client_certificates: self.client_certificates,
+            users: users.iter().map(|(name, _)| name.clone()).collect(),
             accepts_unverified_tokens: self.oauth_without_signature_check,
             has_acls: self.acls,
             super_users: self.super_users,
+            // The registry uses only its own topic, and its port has a password.
+            exempts_registry: has_registry,
         };
-        // With SASL, the login names the principal. Otherwise the subject of the certificate does.
-        let subjects = if options.protocol().has_sasl() { &[] } else { &self.client_certificates[..] };
         if self.acls && options.super_users.is_empty() {
-            options.super_users.extend(users.first().map(|(name, _)| name).or(subjects.first()).cloned());
-        }
-        for name in &mut options.super_users {
-            if name.is_empty() || name.contains(';') || name.starts_with("User:") {
-                return Err("--super-user needs the name of one user, without `User:`".to_owned());
-            }
-            if subjects.contains(name) {
-                name.insert_str(0, "CN=");
-            }
-        }
-        // The registry uses only its own topic, and its port has a password.
-        if self.acls && has_registry {
-            let prefix = if options.protocol().has_sasl() { "" } else { "CN=" };
-            let name = format!("{prefix}{}", shore_registry::NAME);
-            options.super_users.retain(|other| *other != name);
-            options.super_users.push(name);
+            // With SASL, the login names the principal. Otherwise the subject of the certificate does.
+            let names = if options.protocol().has_sasl() { &options.users } else { &options.client_certificates };
+            options.super_users.extend(names.first().cloned());
         }
         let tls_files = TlsFiles { certificate_and_key: self.tls_cert.zip(self.tls_key), ca: self.tls_ca };
-        Ok(Security { options, users, client_certificates: self.client_certificates, tls_files })
-    }
-}
-
-impl Security {
-    /// Refuses an option that the user's own listeners would make ineffective.
-    pub fn check_listeners(&self, listeners: &[Listener]) -> Result<(), &'static str> {
-        let wanted = self.options.protocol();
-        if wanted.has_tls() && !listeners.iter().any(|listener| listener.protocol.has_tls()) {
-            return Err("the options ask for TLS, but --config listeners has no listener with SSL or SASL_SSL");
-        }
-        if wanted.has_sasl() && !listeners.iter().any(|listener| listener.protocol.has_sasl()) {
-            return Err("the options ask for a login, but --config listeners has no listener with SASL");
-        }
-        Ok(())
-    }
-
-    /// Refuses ACLs under which the nodes could not reach their controller.
-    pub fn check_controller(&self, configs: &BTreeMap<String, String>) -> Result<(), String> {
-        if !self.options.has_acls || configs["super.users"].split(';').any(|user| user == "User:ANONYMOUS") {
-            return Ok(());
-        }
-        let Listener { name, protocol, .. } = controller_listener(configs)?;
-        if protocol.has_sasl() || ClientCertificates::of(configs, &name, protocol) != ClientCertificates::Ignored {
-            return Ok(());
-        }
-        let wanted = self.options.protocol();
-        Err(format!("--acls needs nodes that authenticate; put {name}:{wanted} into listener.security.protocol.map"))
+        Ok(Security { options, users, tls_files })
     }
 }
 
@@ -158,26 +105,8 @@ pub(crate) fn check_config_names(configs: &BTreeMap<String, String>) -> Result<(
     Ok(())
 }
 
-fn parse_user(text: &str) -> Result<(&str, Password), String> {
+fn parse_user(text: &str) -> Result<(String, Password), String> {
     let parts = text.split_once(':').filter(|(name, password)| !name.is_empty() && !password.is_empty());
     let (name, password) = parts.ok_or("--user needs a name and a password, such as alice:secret")?;
-    if !name.bytes().all(|byte| byte.is_ascii_graphic()) {
-        return Err("--user needs a name of ASCII characters without spaces".to_owned());
-    }
-    if name == NODE_USER || name == Principal::anonymous().name() {
-        return Err(format!("--user {name}: this name is reserved; choose another"));
-    }
-    Ok((name, Password::new(password)))
-}
-
-/// The name becomes a part of a file name and of a subject.
-fn check_certificate_name(name: &str) -> Result<(), String> {
-    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._-@".contains(&byte);
-    if !(1..=64).contains(&name.len()) || !name.bytes().all(is_allowed) {
-        return Err("--client-certificate needs a name of up to 64 letters, digits, `.`, `_`, `-` and `@`".to_owned());
-    }
-    if name == NODE_USER {
-        return Err(format!("--client-certificate {name}: this name is reserved; choose another"));
-    }
-    Ok(())
+    Ok((name.to_owned(), Password::new(password)))
 }

@@ -89,12 +89,15 @@ fn errors_name_the_invalid_value_and_what_is_expected() {
         ("--topic orders:0", "'orders:0' for '--topic <NAME:PARTITIONS>': expected a name and at least 1"),
         ("--config retention", "--config needs a key and a value"),
         ("--http-auth a:b", "--http-auth needs --http, --schema-registry or --connect"),
-        ("--user a:b --user a:c", "--user a is given twice"),
+        ("--user a:b --user a:c", "the user a is given twice"),
         ("--user zoë:b", "a name of ASCII characters"),
-        ("--user shore-broker:b", "this name is reserved"),
-        ("--user ANONYMOUS:b", "this name is reserved"),
-        ("--client-certificate shore-broker", "this name is reserved"),
-        ("--client-certificate ../a", "--client-certificate needs a name of up to 64 letters"),
+        ("--user shore-broker:b", "is reserved"),
+        ("--user schema-registry:b", "is reserved"),
+        ("--user CN=shore-broker:b", "is reserved"),
+        ("--client-certificate schema-registry", "is reserved"),
+        ("--user ANONYMOUS:b", "is reserved"),
+        ("--client-certificate shore-broker", "is reserved"),
+        ("--client-certificate ../a", "a client certificate needs a name of up to 64 letters"),
         ("--acls", "ACLs need clients with names"),
         ("--user a:b --acls --super-user User:a", "without `User:`"),
         ("--tls-cert a.pem", "--tls-key <FILE>"),
@@ -107,6 +110,10 @@ fn errors_name_the_invalid_value_and_what_is_expected() {
         (
             "--user a:b --acls --config listener.security.protocol.map=SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
             "put CONTROLLER:SASL_PLAINTEXT into",
+        ),
+        (
+            "--user a:b --acls --config listeners=SASL_PLAINTEXT://:1,SSL://:2 --config inter.broker.listener.name=SSL",
+            "set inter.broker.listener.name=SASL_PLAINTEXT",
         ),
         ("--tls --broker 1:1 --join a:1", "--join supports only a controller without TLS and SASL"),
     ];
@@ -173,8 +180,19 @@ fn the_log_says_who_can_get_in() {
         ("--client-certificate a", "admits clients with any certificate of a trusted CA"),
     ];
     for (line, expected) in cases {
-        let log = serve(line).unwrap().describe_access().join("\n");
+        let log = serve(line).unwrap().access_log(Default::default(), |_| None).join("\n");
         assert!(log.contains(expected), "{line}: {log}");
+    }
+}
+
+#[test]
+fn a_directory_with_credentials_that_others_can_read_gets_a_warning() {
+    let cases =
+        [("--user a:b", 0o755, true), ("--user a:b", 0o750, true), ("--user a:b", 0o700, false), ("", 0o755, false)];
+    for (line, mode, expected) in cases {
+        let directory = crate::DataDirectory { has_tls_files: false, mode };
+        let log = serve(&format!("--data d {line}")).unwrap().access_log(directory, |_| None);
+        assert_eq!(log.iter().any(|line| line.ends_with("run `chmod 700 d`")), expected, "{line} {mode:o}");
     }
 }
 

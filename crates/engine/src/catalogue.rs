@@ -6,10 +6,10 @@ use std::sync::Arc;
 
 use dyn_clone::DynClone;
 use shore_app::{ApplicationSpec, HttpRequest, HttpResponse};
-use shore_base::NodeId;
+use shore_base::{Duration, NodeId};
 
 use crate::action::{ActionError, NodeAction};
-use crate::actor::{ActorId, Process};
+use crate::actor::{Actor, ActorId, Process};
 use crate::world::Engine;
 
 /// The decisions that depend on which applications exist. A catalogue is cloned and rewound with its engine.
@@ -28,6 +28,10 @@ pub trait Catalogue: DynClone + Any {
 
     /// Whether a rule must name a client or a topic to hit the clients of this application.
     fn is_exempt_from_general_rules(&self, owner: ActorId) -> bool;
+
+    /// How long a simulated application still works on each record that it has reported as consumed. `None` for other
+    /// actors, such as the clients of a program.
+    fn time_per_record(&self, actor: &Actor) -> Option<Duration>;
 }
 
 dyn_clone::clone_trait_object!(Catalogue);
@@ -35,6 +39,11 @@ dyn_clone::clone_trait_object!(Catalogue);
 /// An action of the catalogue. The engine stores it, reports it and carries it out without knowing its type.
 pub trait AnyAction: Any + Debug + Send + Sync {
     fn carry_out(&self, engine: &mut Engine) -> Result<(), ActionError>;
+
+    /// The name of the actor that the action crashes.
+    fn killed_actor(&self) -> Option<&str> {
+        None
+    }
 }
 
 impl dyn AnyAction {
@@ -45,6 +54,11 @@ impl dyn AnyAction {
 }
 
 impl Engine {
+    /// See [`Catalogue::time_per_record`].
+    pub fn time_per_record(&self, actor: ActorId) -> Option<Duration> {
+        self.catalogue.time_per_record(self.actor(actor)?)
+    }
+
     /// The catalogue, if it has this type.
     pub fn catalogue<C: Catalogue>(&self) -> Option<&C> {
         let catalogue: &dyn Any = &*self.catalogue;

@@ -266,6 +266,10 @@ mod tests {
     struct NoApplications;
 
     impl Catalogue for NoApplications {
+        fn time_per_record(&self, _: &crate::Actor) -> Option<Duration> {
+            None
+        }
+
         fn node_action(&self, _: NodeId, _: NodeAction) -> Arc<dyn AnyAction> {
             unreachable!("no node restarts by itself")
         }

@@ -149,7 +149,7 @@ impl<W: Watcher> Timeline<W> {
     pub fn last_world(&self) -> &World {
         // While history is shown, the last checkpoint is the live end: see `checkpoint_end`.
         match self.branch().checkpoints.last() {
-            Some(checkpoint) if !self.is_live() => &checkpoint.world,
+            Some(checkpoint) if !self.is_at_end() => &checkpoint.world,
             _ => &self.state.world,
         }
     }
@@ -175,7 +175,7 @@ impl<W: Watcher> Timeline<W> {
     }
 
     /// Whether the world is at the end of its branch, rather than replaying history.
-    pub fn is_live(&self) -> bool {
+    pub fn is_at_end(&self) -> bool {
         self.state.position() == self.end() && self.state.inputs == self.branch().inputs.len()
     }
 
@@ -200,7 +200,7 @@ impl<W: Watcher> Timeline<W> {
 
     /// Advances the clock and returns the events. A replay stops at the end of the branch.
     pub fn advance(&mut self, until: Instant) -> Vec<Event> {
-        if !self.is_live() {
+        if !self.is_at_end() {
             let end = self.end();
             return self.replay(if until < end.at { Position { steps: u64::MAX, at: until } } else { end });
         }
@@ -221,7 +221,7 @@ impl<W: Watcher> Timeline<W> {
 
     /// Runs one simulation step. Returns `None` if nothing is scheduled.
     pub fn step(&mut self) -> Option<Vec<Event>> {
-        let is_live = self.is_live();
+        let is_at_end = self.is_at_end();
         let mut events = Vec::new();
         while let Some((position, _)) = self.branch().inputs.get(self.state.inputs)
             && position.steps <= self.state.world.steps()
@@ -229,7 +229,7 @@ impl<W: Watcher> Timeline<W> {
             events.append(&mut self.replay(*position));
         }
         let next = self.state.next();
-        if is_live {
+        if is_at_end {
             events.append(&mut self.state.advance(next?));
             self.extend_branch();
         } else {
@@ -272,7 +272,7 @@ impl<W: Watcher> Timeline<W> {
 
     /// Forks a new branch here, unless the world is at the live end. Returns whether it forked.
     pub fn fork(&mut self) -> bool {
-        if self.is_live() {
+        if self.is_at_end() {
             return false;
         }
         let mut branch = self.branch().clone();
@@ -357,7 +357,7 @@ impl<W: Watcher> Timeline<W> {
     fn checkpoint_end(&mut self) {
         let has_checkpoint =
             self.branch().checkpoints.last().is_some_and(|checkpoint| checkpoint.position() == self.end());
-        if self.is_live() && !has_checkpoint {
+        if self.is_at_end() && !has_checkpoint {
             self.add_checkpoint();
         }
     }

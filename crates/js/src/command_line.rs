@@ -1,11 +1,13 @@
 //! Parses the command line of `npx kafka-shore` for `js/src/cli.ts`.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
-use shore_broker::Durability;
-use shore_cli::{ClientFiles, ClientSettings, ErrorKind, Host};
+use shore_base::Collect;
+use shore_broker::{Durability, Listener};
+use shore_cli::{ClientFiles, ClientSettings, DataDirectory, ErrorKind, Host, Pem};
 use shore_wire::security::SecurityProtocol;
 use shore_wire::security::sasl::Mechanism;
 use tsify::{Ts, Tsify};
@@ -66,9 +68,6 @@ pub struct ServeOptions {
     tls_cert: Option<String>,
     tls_key: Option<String>,
     tls_ca: Option<String>,
-    has_security: bool,
-    /// Lines for the log that say who can get in.
-    access_lines: Vec<String>,
 }
 
 #[derive(Serialize, Tsify)]
@@ -79,8 +78,6 @@ struct HttpCredentials {
 
 impl From<shore_cli::ServeOptions> for ServeOptions {
     fn from(options: shore_cli::ServeOptions) -> Self {
-        let has_security = options.has_security();
-        let access_lines = options.describe_access();
         let credentials = options.http_credentials;
         let text_of = |path: PathBuf| path.display().to_string();
         let (tls_cert, tls_key) = options.tls_files.certificate_and_key.unzip();
@@ -113,48 +110,80 @@ impl From<shore_cli::ServeOptions> for ServeOptions {
             tls_cert: tls_cert.map(text_of),
             tls_key: tls_key.map(text_of),
             tls_ca: options.tls_files.ca.map(text_of),
-            has_security,
-            access_lines,
         }
     }
 }
 
-/// The settings that `shore serve` prints for the clients of a listener.
-#[wasm_bindgen(js_name = describeClientSettings)]
-pub fn describe_client_settings(listener: Ts<ClientSettingsRequest>) -> Result<Ts<DescribedSettings>, String> {
-    let listener: ClientSettingsRequest = from_js(listener)?;
-    let mechanisms: Vec<_> = listener.mechanisms.iter().filter_map(|name| Mechanism::from_name(name).ok()).collect();
-    let settings = ClientSettings {
-        brokers: listener.brokers,
-        protocol: SecurityProtocol::from_name(&listener.protocol).ok_or("there is no such protocol")?,
-        files: ClientFiles { ca: listener.ca.map(PathBuf::from), keystore: listener.keystore.map(PathBuf::from) },
-        mechanism: ClientSettings::choose_mechanism(&mechanisms),
-        user: listener.user.as_deref().unwrap_or("USER"),
+/// The lines in which `shore serve` logs who can get in. `mode` has the permissions of the directory of `--data`.
+#[wasm_bindgen(js_name = accessLog)]
+pub fn access_log(args: Vec<String>, has_tls_files: bool, mode: u32) -> Result<Vec<String>, String> {
+    let options = Host::Npm.parse(&args).map_err(|error| error.to_string())?;
+    let outside_address = |listener: &Listener| {
+        let own_host = Some(listener.host.clone()).filter(|host| !host.is_empty());
+        let host = own_host.or(options.listen.first().map(ToString::to_string)).or(options.listen_name.clone())?;
+        let is_loopback = host == "localhost" || host.parse().is_ok_and(|address: IpAddr| address.is_loopback());
+        (!is_loopback).then_some(host)
     };
-    let properties = settings.java(listener.password.as_deref()).join("\n") + "\n";
-    Ok(to_js(&DescribedSettings { text: settings.describe(), properties }))
+    Ok(options.access_log(DataDirectory { has_tls_files, mode }, outside_address))
+}
+
+/// The settings for the clients of a listener.
+#[wasm_bindgen(js_name = describeClientSettings)]
+pub fn describe_client_settings(request: Ts<ClientSettingsRequest>) -> Result<Ts<DescribedSettings>, String> {
+    let request: ClientSettingsRequest = from_js(request)?;
+    let settings = ClientSettings {
+        brokers: request.brokers,
+        protocol: SecurityProtocol::from_name(&request.protocol).ok_or("there is no such protocol")?,
+        files: ClientFiles {
+            ca: request.ca_file.map(PathBuf::from),
+            keystore: request.keystore_file.map(PathBuf::from),
+        },
+        pem: Pem { ca: request.ca, certificate_and_key: request.cert.zip(request.key) },
+        mechanism: request.mechanism.and_then(|name| Mechanism::from_name(&name).ok()),
+        user: request.user.as_deref().unwrap_or("USER"),
+    };
+    let password = request.password.as_deref();
+    let to_map =
+        |configs: Vec<(&str, String)>| configs.into_iter().map(|(name, value)| (name.to_owned(), value)).collect_map();
+    Ok(to_js(&DescribedSettings {
+        text: settings.describe(),
+        properties: settings.properties_file(password),
+        java: to_map(settings.java(password)),
+        librdkafka: to_map(settings.librdkafka(password)),
+    }))
 }
 
 #[derive(Deserialize, Tsify)]
+#[serde(rename_all = "camelCase")]
 pub struct ClientSettingsRequest {
     brokers: Vec<String>,
     protocol: String,
-    mechanisms: Vec<String>,
+    #[tsify(optional)]
+    mechanism: Option<String>,
     #[tsify(optional)]
     user: Option<String>,
     #[tsify(optional)]
     password: Option<String>,
-    /// The path of a PEM file, like `keystore`.
+    #[tsify(optional)]
+    ca_file: Option<String>,
+    #[tsify(optional)]
+    keystore_file: Option<String>,
+    /// PEM text, like `cert` and `key`.
     #[tsify(optional)]
     ca: Option<String>,
     #[tsify(optional)]
-    keystore: Option<String>,
+    cert: Option<String>,
+    #[tsify(optional)]
+    key: Option<String>,
 }
 
 #[derive(Serialize, Tsify)]
+#[tsify(hashmap_as_object)]
 pub struct DescribedSettings {
     /// For the log, without the password.
     text: String,
     /// The file for `--command-config`.
     properties: String,
+    java: BTreeMap<String, String>,
+    librdkafka: BTreeMap<String, String>,
 }

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use shore_broker::{
     ClientCertificates, Listener, NodeConfig, Role, SecurityOptions, check_static_configs, configured_listeners,
 };
+use shore_cli::ClientSettings;
 use shore_client::{ClientConfig, Input, TlsConfig};
 use shore_wire::security::Password;
 use shore_wire::security::acl::{Acl, smallest_set};
@@ -23,13 +24,14 @@ pub fn resolve_security(request: Ts<SecurityRequest>) -> Result<Ts<ResolvedSecur
     let request: SecurityRequest = from_js(request)?;
     let options = SecurityOptions {
         has_tls: request.has_tls,
-        needs_client_certificates: request.needs_client_certificates,
-        has_users: request.has_users,
+        client_certificates: request.client_certificates,
+        users: request.users,
         accepts_unverified_tokens: request.accepts_unverified_tokens,
         has_acls: request.has_acls,
         super_users: request.super_users,
+        exempts_registry: false,
     };
-    let mut configs = options.merge_configs(request.port, request.configs)?;
+    let mut configs = options.configs(request.port, request.configs)?;
     configs.entry("listeners".to_owned()).or_insert_with(|| format!("PLAINTEXT://:{}", request.port));
     check_static_configs(&configs)?;
     let mut listeners = configured_listeners(&configs)?;
@@ -44,8 +46,8 @@ pub fn resolve_security(request: Ts<SecurityRequest>) -> Result<Ts<ResolvedSecur
 #[tsify(hashmap_as_object)]
 pub struct SecurityRequest {
     has_tls: bool,
-    needs_client_certificates: bool,
-    has_users: bool,
+    client_certificates: Vec<String>,
+    users: Vec<String>,
     accepts_unverified_tokens: bool,
     has_acls: bool,
     super_users: Vec<String>,
@@ -69,8 +71,8 @@ pub struct ListenerConfig {
     name: String,
     protocol: &'static str,
     has_tls: bool,
-    /// Empty without SASL.
-    mechanisms: Vec<String>,
+    /// Best first. Empty without SASL.
+    mechanisms: Vec<&'static str>,
     #[tsify(type = "'none' | 'requested' | 'required'")]
     client_auth: &'static str,
     host: String,
@@ -81,7 +83,7 @@ pub struct ListenerConfig {
 
 impl ListenerConfig {
     fn new(listener: Listener, configs: &BTreeMap<String, String>) -> Self {
-        let mechanisms = listener.mechanism_names(configs);
+        let mechanisms = ClientSettings::mechanisms(&listener, configs).iter().map(|it| it.name()).collect();
         let Listener { name, protocol, host, port, advertised_host, advertised_port, .. } = listener;
         Self {
             name: name.to_string(),

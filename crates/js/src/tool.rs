@@ -9,6 +9,7 @@ use serde_bytes::ByteBuf;
 use shore_base::{Collect, ConnId, Instant, WallTime};
 use shore_client::{ClientConfig, Input, Output};
 use shore_tools::rest::http::{Access, PageAccess};
+use shore_tools::rest::limits::{self, Limit};
 use shore_tools::rest::{Credentials, HttpRequest};
 use shore_tools::{ClientId, ClientOutput, Environment, FileError, Files, Process, ProcessOutput, find_tool};
 use shore_web::browser::{entropy, now_micros};
@@ -76,6 +77,46 @@ pub fn check_http_sender(
     let credentials = user.zip(password).map(|(user, password)| Credentials { user, password });
     let page = <[String; 2]>::try_from(page).ok().map(|[token, start_id]| PageAccess { token, start_id });
     Access { credentials, allowed_hosts, page }.check(&request).err().map(|response| response.body)
+}
+
+/// The limits that `shore serve` has for each HTTP port.
+#[wasm_bindgen(js_name = httpLimits)]
+pub fn http_limits() -> Ts<HttpLimits> {
+    let limit = |max: usize, limit: Limit| HttpLimit { max: max as u32, refusal: limit.refusal().body };
+    to_js(&HttpLimits {
+        head_bytes: limits::MAX_HEAD_BYTES as u32,
+        connections: limits::MAX_CONNECTIONS as u32,
+        timeout_millis: limits::TIMEOUT.as_millis() as u32,
+        large_request_bytes: limits::LARGE_REQUEST_BYTES as u32,
+        body_bytes: limit(limits::MAX_BODY_BYTES, Limit::Body),
+        large_requests: limit(limits::MAX_LARGE_REQUESTS, Limit::LargeRequests),
+        unsent_bytes: limit(limits::MAX_UNSENT_BYTES, Limit::UnsentBytes),
+    })
+}
+
+#[derive(Serialize, Tsify)]
+#[serde(rename_all = "camelCase")]
+pub struct HttpLimits {
+    head_bytes: u32,
+    connections: u32,
+    timeout_millis: u32,
+    large_request_bytes: u32,
+    body_bytes: HttpLimit,
+    large_requests: HttpLimit,
+    unsent_bytes: HttpLimit,
+}
+
+#[derive(Serialize, Tsify)]
+pub struct HttpLimit {
+    max: u32,
+    /// The JSON of the response to a request above the limit.
+    refusal: String,
+}
+
+/// The JSON of an error response.
+#[wasm_bindgen(js_name = httpError)]
+pub fn http_error(status: u16, message: &str) -> String {
+    limits::port_error(status, message).body
 }
 
 #[wasm_bindgen]

@@ -4,9 +4,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::rc::Rc;
 
-use shore_base::{Duration, Instant, MapValues, SmallSort};
-use shore_client::GroupProtocol;
-use shore_sim::{ActorId, ClientSpec, Engine};
+use shore_base::{Instant, MapValues, SmallSort};
+use shore_engine::{ActorId, Engine};
 
 use crate::order::KeyOrder;
 use crate::shares::share_partitions;
@@ -157,9 +156,9 @@ impl Ledger {
         let group_name = consumption.group.clone();
         let count = offsets.len();
         let topic: Rc<str> = topic.into();
-        let spec = engine.actor(actor).and_then(ClientSpec::of_actor);
-        let is_simulated = spec.is_some();
-        let time_per_record = time_per_record(spec);
+        let time_per_record = engine.time_per_record(actor);
+        let is_simulated = time_per_record.is_some();
+        let time_per_record = time_per_record.unwrap_or_default();
         let group = self.groups.entry(group_name.clone()).or_default();
         let progress = group.partitions.entry((topic.clone(), partition)).or_default();
         let log = self.topics.get(&topic).and_then(|topic| topic.partitions.get(&partition));
@@ -247,13 +246,5 @@ impl Consumption {
             in_progress: VecDeque::new(),
             busy_until: Instant::ZERO,
         })
-    }
-}
-
-fn time_per_record(spec: Option<ClientSpec>) -> Duration {
-    match spec {
-        // A share consumer reports a record after its work.
-        Some(ClientSpec::Consumer(spec)) if spec.protocol != GroupProtocol::Share => spec.processing_time(1),
-        _ => Duration::ZERO,
     }
 }

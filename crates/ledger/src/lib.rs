@@ -34,18 +34,16 @@ mod shares;
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
+use shore_app::ActorEvent;
 use shore_base::{ConnId, Duration, Instant, NodeId, SmallMap, Uuid};
 use shore_broker::event::Event as NodeEvent;
-use shore_sim::ActorEvent;
+use shore_engine::event::{Event, EventKind};
+use shore_engine::{ActorId, Engine, Observer};
 
 use self::groups::{Consumption, GroupLedger};
 use self::keys::Keys;
 use self::live::LiveLedger;
 use self::producing::{Connection, Sends};
-use shore_sim::ActorId;
-use shore_sim::{Action, ClientAction};
-use shore_sim::{Engine, Observer};
-use shore_sim::{Event, EventKind};
 
 pub use self::groups::{GroupCounts, HandledRecord, Lag};
 pub use self::keys::{HUES, KeyHue};
@@ -191,6 +189,11 @@ impl Ledger {
         self.topics.get(topic)?.partitions.get(&partition)
     }
 
+    /// The partitions of a topic that have had a leader.
+    pub fn partitions_of(&self, topic: &str) -> impl Iterator<Item = i32> + use<'_> {
+        self.topics.get(topic).into_iter().flat_map(|topic| topic.partitions.keys().copied())
+    }
+
     /// The record at an offset of the leader's log. `None` if it is too old, or from before the ledger began.
     pub fn record_at(&self, topic: &str, partition: i32, offset: i64) -> Option<(RecordId, &RecordEntry)> {
         let id = self.partition(topic, partition)?.record_at(offset)?;
@@ -263,11 +266,7 @@ impl Ledger {
                     .insert(*actor, Client { name: name.as_str().into(), sends: Sends::default(), consumption });
             }
             EventKind::Actor { actor, event } => self.record_client_event(engine, now, *actor, event),
-            EventKind::Acted(action)
-                if let Some(Action::Client(name, ClientAction::Vanish)) = action.downcast_ref() =>
-            {
-                self.interrupt_consumer(now, name)
-            }
+            EventKind::Acted(action) if let Some(name) = action.killed_actor() => self.interrupt_consumer(now, name),
             EventKind::RequestSent { conn, frame } => self.record_request(engine, now, *conn, frame),
             EventKind::Response { conn, frame } => self.record_response(now, *conn, frame),
             EventKind::ResponseArrived { conn, frame } => self.record_arrival(*conn, frame),

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use shore_sim::{ActorId, Source};
+use shore_app::Source;
+use shore_engine::ActorId;
 
 use crate::{Ledger, RecordId};
 

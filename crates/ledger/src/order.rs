@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_sim::key_hash;
+use shore_client::key_hash;
 
 use crate::{RecordEntry, RecordId};
 

@@ -15,7 +15,7 @@ use shore_wire::compress::MAX_DECOMPRESSED;
 
 use crate::shared_map::SharedMap;
 use crate::{Ledger, OffsetSet, Outcome, PartitionName, Preview, RecordEntry, RecordEvent, RecordId};
-use shore_sim::Engine;
+use shore_engine::Engine;
 
 /// Which record is at which offset in the log of a partition's leader.
 #[derive(Clone)]

@@ -18,8 +18,8 @@ use shore_wire::messages::{ProduceRequest, ProduceResponse};
 use crate::records::SendResult;
 use crate::shared_map::SharedMap;
 use crate::{Details, Ledger, PartitionName, Preview, RateOwner, RecordEvent, RecordId};
-use shore_sim::ActorId;
-use shore_sim::{Engine, SendFailure};
+use shore_app::SendFailure;
+use shore_engine::{ActorId, Engine};
 
 /// A producer's unfinished sends.
 #[derive(Clone, Default)]

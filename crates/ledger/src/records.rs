@@ -5,9 +5,9 @@ use std::ops::AddAssign;
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
+use shore_app::SendFailure;
 use shore_base::{Instant, NodeId};
 use shore_client::Acks;
-use shore_sim::SendFailure;
 
 use crate::shared_map::SharedMap;
 use crate::shares::ShareStep;

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use shore_base::{Instant, SmallSort};
 use shore_broker::share::{Change, RecordState, ShareEvent, SharePartitionView};
-use shore_sim::Engine;
+use shore_engine::Engine;
 
 use crate::{Ledger, RecordEntry, RecordEvent};
 
@@ -67,6 +67,15 @@ impl ShareStep {
 }
 
 impl RecordEntry {
+    /// The step with the highest delivery count, in any share group.
+    pub fn most_delivered_step(&self) -> Option<&ShareStep> {
+        let steps = self.details.as_ref()?.events.iter().filter_map(|(_, event)| match event {
+            RecordEvent::Shared(step) => Some(&**step),
+            _ => None,
+        });
+        steps.max_by_key(|step| step.delivery_count)
+    }
+
     /// The last thing that has happened to the record in a share group.
     pub fn last_share_step(&self, group: &str) -> Option<&ShareStep> {
         self.details.as_ref()?.events.iter().rev().find_map(|(_, event)| match event {

@@ -1,6 +1,7 @@
 //! The figures that a page of a lesson can show in place of the brokers.
 
 use serde::{Deserialize, Serialize};
+use shore_view::message::{FlowFocus, SequenceFilter};
 use shore_wire::api::ApiKey;
 
 /// A large drawing of the running cluster.
@@ -34,43 +35,6 @@ pub enum SecurityPart {
     Quotas,
 }
 
-/// What the Flow view shows: the cluster, or the application with an id.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum FlowFocus {
-    /// All clients, topics and applications.
-    #[default]
-    Cluster,
-    /// Its operators, stores and internal topics.
-    Operators(String),
-    /// One of its windowed aggregations and stream-stream joins, counted from 0.
-    Time(String, usize),
-    /// Its instances and their tasks.
-    Tasks(String),
-}
-
-impl FlowFocus {
-    /// The id of the open application.
-    pub fn application(&self) -> Option<&str> {
-        match self {
-            Self::Cluster => None,
-            Self::Operators(id) | Self::Time(id, _) | Self::Tasks(id) => Some(id),
-        }
-    }
-}
-
-/// Selects the requests of a sequence diagram.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct SequenceFilter {
-    /// The names of clients, or the ids of nodes. Empty for all clients.
-    pub senders: Vec<String>,
-    /// API keys. Empty for all.
-    pub apis: Vec<i16>,
-    /// How many of the newest requests are drawn.
-    pub count: usize,
-    /// Draws only the newest finished request of each sender, for senders that have many in flight.
-    pub is_one_per_sender: bool,
-}
-
 /// Whether a callout can name this part of a figure, as `figure:NAME`.
 pub(crate) fn is_part(name: &str) -> bool {
     ["lost", "retry", "log", "response", "deleted", "oldest", "active", "stream-time", "arrival", "dropped"]
@@ -100,7 +64,7 @@ impl Figure {
             ["segments", topic] => Ok(Some(Self::Segments(topic.to_owned()))),
             ["bytes", topic] => Ok(Some(Self::Bytes(topic.to_owned()))),
             ["subject", name] => Ok(Some(Self::Subject(name.to_owned()))),
-            ["sequence", ref options @ ..] => Ok(Some(Self::Sequence(SequenceFilter::parse(options)?))),
+            ["sequence", ref options @ ..] => Ok(Some(Self::Sequence(parse_sequence(options)?))),
             _ => Err(
                 "write none, flow, rebalances, schemas, \"assignment GROUP\", \"segments TOPIC\", \"bytes TOPIC\", \
                       \"subject NAME\", \"security acls\" or \"sequence from=shop api=Produce last=3\""
@@ -110,29 +74,25 @@ impl Figure {
     }
 }
 
-impl SequenceFilter {
-    /// The most requests in a diagram.
-    pub const MAX_COUNT: usize = 30;
-
-    fn parse(options: &[&str]) -> Result<Self, String> {
-        let api_key = |name: &str| {
-            let api = ApiKey::ALL.iter().find(|api| api.name() == name);
-            api.map(|api| api.key()).ok_or_else(|| format!("there is no API \"{name}\""))
-        };
-        let mut filter = Self { senders: Vec::new(), apis: Vec::new(), count: 4, is_one_per_sender: false };
-        for option in options {
-            match option.split_once('=') {
-                Some(("from", names)) => filter.senders = names.split(',').map(str::to_owned).collect(),
-                Some(("api", names)) => filter.apis = names.split(',').map(api_key).collect::<Result<_, _>>()?,
-                Some(("last", "each")) => filter.is_one_per_sender = true,
-                Some(("last", count)) => {
-                    let count = count.parse().ok().filter(|count| (1..=Self::MAX_COUNT).contains(count));
-                    filter.count = count
-                        .ok_or_else(|| format!("last takes \"each\" or a number from 1 to {}", Self::MAX_COUNT))?;
-                }
-                _ => return Err(format!("a sequence has no option \"{option}\"; it has from, api and last")),
+fn parse_sequence(options: &[&str]) -> Result<SequenceFilter, String> {
+    let api_key = |name: &str| {
+        let api = ApiKey::ALL.iter().find(|api| api.name() == name);
+        api.map(|api| api.key()).ok_or_else(|| format!("there is no API \"{name}\""))
+    };
+    let mut filter = SequenceFilter { senders: Vec::new(), apis: Vec::new(), count: 4, is_one_per_sender: false };
+    for option in options {
+        match option.split_once('=') {
+            Some(("from", names)) => filter.senders = names.split(',').map(str::to_owned).collect(),
+            Some(("api", names)) => filter.apis = names.split(',').map(api_key).collect::<Result<_, _>>()?,
+            Some(("last", "each")) => filter.is_one_per_sender = true,
+            Some(("last", count)) => {
+                let count = count.parse().ok().filter(|count| (1..=SequenceFilter::MAX_COUNT).contains(count));
+                filter.count = count.ok_or_else(|| {
+                    format!("last takes \"each\" or a number from 1 to {}", SequenceFilter::MAX_COUNT)
+                })?;
             }
+            _ => return Err(format!("a sequence has no option \"{option}\"; it has from, api and last")),
         }
-        Ok(filter)
     }
+    Ok(filter)
 }

@@ -10,7 +10,7 @@
 //! with the clock. `src/worker/cluster/lesson.rs` pauses the clock after a step and plays solutions.
 //!
 //! The learner's choices (page, predictions, hints) do not rewind. They are `Notes` in
-//! `crates/view/src/state/learner.rs`. A reload restores them, and replays a recording of the run. Callouts find their
+//! `crates/page/src/state/learner.rs`. A reload restores them, and replays a recording of the run. Callouts find their
 //! elements by the attribute `data-anchor`.
 //!
 //! A teacher's own lesson is in its link. With `?embed`, the page waits for a click before it loads the wasm, and uses
@@ -36,7 +36,7 @@ mod topologies;
 
 pub use client_settings::{ClientSettings, Library, Spelling};
 pub use course::{Chapter, Course, CourseError, Entry, Question, Term};
-pub use figure::{Figure, FlowFocus, SecurityPart, SequenceFilter};
+pub use figure::{Figure, SecurityPart};
 pub use kind::Kind;
 pub use lesson::{ConfigNote, Header, Lesson, LessonText, StepText, TaskText, split_detail};
 pub use play::{NotPermitted, Page, Play, Progress, ProgressReport, Solver};

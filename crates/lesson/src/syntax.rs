@@ -49,6 +49,12 @@ pub struct LessonError {
     pub message: String,
 }
 
+impl From<LessonError> for shore_view::message::ErrorText {
+    fn from(error: LessonError) -> Self {
+        Self { text: error.to_string().into(), line: Some(error.line as u32) }
+    }
+}
+
 /// Splits a file. The first section is the part before the first heading, and has no name.
 pub(crate) fn sections(text: &str) -> Vec<Section<'_>> {
     let mut sections = vec![Section { line: 1, name: "", lines: Vec::new() }];

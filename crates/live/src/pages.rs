@@ -1,7 +1,7 @@
 //! The broker's side of the page.
 //!
-//! A page sends the messages that it would send to a worker in an HTTP request, and the response has the worker's
-//! messages. So the broker captures its state only when a page asks, and keeps nothing for a slow one.
+//! A page sends its messages in an HTTP request, and the response has those of the
+//! broker. So the broker captures its state only when a page asks, and keeps nothing for a slow one.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -18,8 +18,7 @@ use shore_view::capture::queries::{self, Sources};
 use shore_view::capture::records::RecoveredLogs;
 use shore_view::capture::{Observer, ScreenUpdates, ledger};
 use shore_view::message::{
-    Address, Command, FromWorker, History, LiveRequest, LiveResponse, LiveStatus, Query, Storage, ToWorker, decode,
-    encode,
+    Address, FromCluster, History, LiveRequest, LiveResponse, LiveStatus, Query, Storage, ToBroker, decode, encode,
 };
 
 use crate::advice::Advisor;
@@ -58,7 +57,7 @@ struct Session {
     screen: ScreenUpdates,
     last_request: Instant,
     /// For the next response.
-    messages: Vec<FromWorker>,
+    messages: Vec<FromCluster>,
     /// The ids of the commands that wait for the result of an action.
     pending_commands: BTreeMap<ActionId, u32>,
 }
@@ -136,9 +135,6 @@ impl Pages {
     }
 
     fn open_session(&mut self, world: &World) -> Session {
-        if self.sessions.is_empty() {
-            self.observer.read_stored_batches(world);
-        }
         let quietest = self.sessions.iter().min_by_key(|(_, session)| session.last_request).map(|(id, _)| *id);
         if let Some(id) = quietest.filter(|_| self.sessions.len() >= MAX_SESSIONS) {
             self.sessions.remove(&id);
@@ -146,18 +142,18 @@ impl Pages {
         Session {
             screen: ScreenUpdates::new(Storage::default()),
             last_request: world.now(),
-            messages: vec![FromWorker::Opened],
+            messages: vec![FromCluster::Opened],
             pending_commands: BTreeMap::new(),
         }
     }
 
-    fn handle_message(&mut self, world: &mut World, advisor: &mut Advisor, session: &mut Session, message: ToWorker) {
+    fn handle_message(&mut self, world: &mut World, advisor: &mut Advisor, session: &mut Session, message: ToBroker) {
         match message {
-            ToWorker::RequestFrame => session.screen.is_requested = true,
-            ToWorker::ShowInternal(shown) => session.screen.show_internal = shown,
-            ToWorker::ShowNodeRequests(shown) => session.screen.show_node_requests(shown),
-            ToWorker::Query { id, query } => session.messages.push(self.query(world, id, &query)),
-            ToWorker::Command { id, command: Command::Act(text) } => match self.act(world, &text) {
+            ToBroker::RequestFrame => session.screen.is_requested = true,
+            ToBroker::ShowInternal(shown) => session.screen.show_internal = shown,
+            ToBroker::ShowNodeRequests(shown) => session.screen.show_node_requests(shown),
+            ToBroker::Query { id, query } => session.messages.push(self.query(world, id, &query)),
+            ToBroker::Act { id, action } => match self.act(world, &action) {
                 Ok(Some(action)) => {
                     session.pending_commands.insert(action, id);
                     if session.pending_commands.len() > MAX_PENDING_COMMANDS {
@@ -166,22 +162,14 @@ impl Pages {
                 }
                 result => session.respond(id, result.map(|_| String::new())),
             },
-            ToWorker::Command { id, command: Command::Dismiss(finding) } => {
+            ToBroker::Dismiss { id, finding } => {
                 advisor.dismiss(finding);
                 session.respond(id, Ok(String::new()));
             }
-            ToWorker::Command { id, .. } => session.respond(id, Err("only the simulator can do this".to_owned())),
-            ToWorker::Start { .. }
-            | ToWorker::RevealFaults
-            | ToWorker::Suspend
-            | ToWorker::Resume
-            | ToWorker::OpenRun(_)
-            | ToWorker::CloseRun
-            | ToWorker::StorageEstimate { .. } => {}
         }
     }
 
-    fn query(&self, world: &World, id: u32, query: &Query) -> FromWorker {
+    fn query(&self, world: &World, id: u32, query: &Query) -> FromCluster {
         // Only the logs on modelled disks are recovered, so there is nothing to cache.
         let recovered = &mut RecoveredLogs::default();
         let sources = Sources { world, last_world: world, observer: &self.observer, recovered, record: &|| None };
@@ -216,18 +204,18 @@ impl Pages {
         let history = History {
             begin_micros: begin.as_micros(),
             end_micros: end.as_micros(),
-            is_live: true,
+            is_at_end: true,
             throughput: throughput(ledger.metrics(), begin, end - Duration::from_secs(1)),
             marks: self.marks.newest(),
             ..History::default()
         };
         let delta = session.screen.take_delta(world, &self.observer, Rc::new(history), Speed::REAL_TIME, false);
-        session.messages.push(FromWorker::Delta(Box::new(delta)));
+        session.messages.push(FromCluster::Delta(Box::new(delta)));
     }
 }
 
 impl Session {
     fn respond(&mut self, id: u32, result: Result<String, String>) {
-        self.messages.push(FromWorker::CommandResult { id, result: result.map(Into::into).map_err(Into::into) });
+        self.messages.push(FromCluster::CommandResult { id, result: result.map(Into::into).map_err(Into::into) });
     }
 }

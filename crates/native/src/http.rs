@@ -11,19 +11,14 @@ use std::time::{Duration, Instant};
 use mio::Waker;
 use shore_sim::World;
 use shore_tools::rest::http::{Access, parse_request};
+use shore_tools::rest::limits::{
+    LARGE_REQUEST_BYTES, Limit, MAX_CONNECTIONS, MAX_LARGE_REQUESTS, MAX_UNSENT_BYTES, TIMEOUT, port_error,
+};
 use shore_tools::rest::{HttpRequest, HttpResponse};
 
 use crate::page::Page;
 
-const MAX_CONNECTIONS: usize = 256;
-/// Without this limit, the connections of a port could buffer a gigabyte.
-const MAX_LARGE_REQUESTS: usize = 32;
-const LARGE_REQUEST_BYTES: usize = 512 << 10;
-/// While more bytes of responses wait for slow clients, new requests are refused.
-const MAX_UNSENT_BYTES: usize = 128 << 20;
 const CHUNK_BYTES: usize = 64 << 10;
-/// How long a client may take to send a request, from the previous response on, and to read a response.
-const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The host's end of the connections.
 pub struct Http {
@@ -121,8 +116,7 @@ impl Http {
         let unsent_bytes: usize =
             self.unsent.iter().filter_map(Weak::upgrade).map(|response| response.body.len()).sum();
         if unsent_bytes > MAX_UNSENT_BYTES {
-            let refusal = HttpResponse::error(503, "Other clients have not read their responses. Try again later.");
-            let _ = caller.responder.send(refusal.into());
+            let _ = caller.responder.send(Limit::UnsentBytes.refusal().into());
             return None;
         }
         self.last_number = self.last_number.wrapping_add(1);
@@ -146,7 +140,7 @@ impl Server {
     fn admit_large_request(&self) -> Result<Arc<()>, HttpResponse> {
         let permit = self.large_requests.clone();
         if Arc::strong_count(&permit) > MAX_LARGE_REQUESTS + 1 {
-            return Err(HttpResponse::error(503, "There are too many large requests. Send fewer at a time."));
+            return Err(Limit::LargeRequests.refusal());
         }
         Ok(permit)
     }
@@ -169,7 +163,7 @@ fn accept(socket: io::Result<TcpStream>, server: &Arc<Server>) {
     };
     if Arc::strong_count(server) > MAX_CONNECTIONS {
         let Some(oldest) = server.anonymous().pop_front() else {
-            let _ = write(&socket, &HttpResponse::error(503, "There are too many connections."));
+            let _ = write(&socket, &port_error(503, "There are too many connections."));
             return;
         };
         let _ = oldest.shutdown(Shutdown::Both);
@@ -222,7 +216,7 @@ fn respond(socket: &Arc<TcpStream>, request: HttpRequest, server: &Server, permi
         // A file needs no token, so the connection stays anonymous.
         return match page.respond(&request.path, &access.start_id) {
             Some((head, body)) => (&**socket).write_all(head.as_bytes()).and_then(|()| (&**socket).write_all(&body)),
-            None => write(socket, &HttpResponse::error(404, "The page has no such file.")),
+            None => write(socket, &port_error(404, "The page has no such file.")),
         };
     }
     server.remove_anonymous(socket);
@@ -249,7 +243,7 @@ fn exchange(socket: &Arc<TcpStream>, request: HttpRequest, server: &Server) -> i
     socket.set_nonblocking(true)?;
     let _ = server.requests.send((request, Caller { socket: socket.clone(), responder, waker: server.waker.clone() }));
     server.waker.wake()?;
-    let response = response.recv().unwrap_or_else(|_| HttpResponse::error(503, "The cluster has restarted.").into());
+    let response = response.recv().unwrap_or_else(|_| port_error(503, "The cluster has restarted.").into());
     socket.set_nonblocking(false).map(|()| response)
 }
 

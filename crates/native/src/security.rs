@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use shore_broker::{ClientCertificates, Listener, ListenerId, NodeAddress, NodeConfig, Role};
-use shore_cli::{ClientFiles, ClientSettings, ServeOptions};
+use shore_broker::{Listener, ListenerId, NodeAddress, NodeConfig, Role};
+use shore_cli::{ClientFiles, ClientSettings, DataDirectory, Pem, ServeOptions};
 use shore_wire::security::SecurityProtocol;
 use shore_wire::security::sasl::Mechanism;
 
@@ -72,7 +72,7 @@ impl Security {
                 let words = publish_settings(options, listener, brokers, files, &temporary)?;
                 if id == ListenerId::FIRST {
                     security.ready_line_suffix = words;
-                    security.client_settings = (ClientSettings::choose_mechanism(&mechanisms(options, listener)), ca);
+                    security.client_settings = (best_mechanism(options, listener), ca);
                 }
             }
         }
@@ -96,18 +96,17 @@ fn publish_settings(
     directory: &PrivateDirectory,
 ) -> Result<String, String> {
     let user = options.users.first();
-    let mechanisms = mechanisms(options, listener);
     let settings = ClientSettings {
         brokers,
         protocol: listener.protocol,
         files,
-        mechanism: ClientSettings::choose_mechanism(&mechanisms),
+        pem: Pem::default(),
+        mechanism: best_mechanism(options, listener),
         user: user.map_or("USER", |(name, _)| name),
     };
     // The file has a password, so it is never stored in the data directory.
     let name = format!("{}.properties", listener.name.to_lowercase().replace(['/', '\\'], "_"));
-    let lines = settings.java(user.map(|(_, password)| password.expose()));
-    directory.write(&name, &(lines.join("\n") + "\n"))?;
+    directory.write(&name, &settings.properties_file(user.map(|(_, password)| password.expose())))?;
     let file = directory.file(&name);
     log_line(format_args!(
         "settings for the clients of listener {}:{}\n  Kafka's tools:\n    --command-config {}",
@@ -126,47 +125,27 @@ fn format_address(listener: &Listener) -> String {
     }
 }
 
-/// Empty without SASL.
-fn mechanisms(options: &ServeOptions, listener: &Listener) -> Vec<Mechanism> {
-    let names = listener.mechanism_names(&options.configs);
-    names.iter().filter_map(|name| Mechanism::from_name(name).ok()).collect()
+/// `None` without SASL.
+fn best_mechanism(options: &ServeOptions, listener: &Listener) -> Option<Mechanism> {
+    ClientSettings::mechanisms(listener, &options.configs).first().copied()
 }
 
-/// Logs who can get in, and warns of each listener that lets other machines in without authentication.
+/// Logs who can get in, and warns of ways around the logins.
 pub fn log_access(options: &ServeOptions, ports: &[Port]) {
-    let had_tls = options.data.as_ref().is_some_and(|data| data.join(TLS_DIRECTORY).exists());
-    if options.has_security() || had_tls {
-        for line in options.describe_access() {
-            log_line(format_args!("{line}"));
-        }
+    let outside_address = |listener: &Listener| {
+        let port = ports.iter().find(|port| port.listener.name == listener.name)?;
+        port.addresses.iter().find(|address| !address.is_loopback()).map(ToString::to_string)
+    };
+    let directory = options.data.as_deref().map(inspect_directory).unwrap_or_default();
+    for line in options.access_log(directory, outside_address) {
+        log_line(format_args!("{line}"));
     }
-    let listeners: BTreeMap<ListenerId, &Port> = ports.iter().map(|port| (port.id, port)).collect();
-    for Port { listener, addresses, .. } in listeners.into_values() {
-        let Some(address) = addresses.iter().find(|address| !address.is_loopback()) else { continue };
-        let has_tokens = mechanisms(options, listener).contains(&Mechanism::OAuthBearer);
-        let client_auth = ClientCertificates::of(&options.configs, &listener.name, listener.protocol);
-        if client_auth == ClientCertificates::Required || (listener.protocol.has_sasl() && !has_tokens) {
-            continue;
-        }
-        let missing = if listener.protocol.has_tls() { "authentication" } else { "authentication or encryption" };
-        let consequence = match listener.role {
-            _ if has_tokens => "can be any user, because OAUTHBEARER tokens are not verified",
-            _ if options.has_authorizer() => "has the permissions of User:ANONYMOUS",
-            Role::Broker => "can read and write",
-            Role::Controller => "can pose as a broker or a controller",
-        };
-        log_line(format_args!(
-            "listening on {address} without {missing}: everybody who can connect to listener {} {consequence}",
-            listener.name
-        ));
-    }
-    let has_open_http_port =
-        options.registry_port.or(options.connect_port).is_some() && !options.protects_all_http_ports;
-    if has_open_http_port && !options.http_listen.is_loopback() {
-        log_line(format_args!(
-            "listening on {} without authentication or encryption: everybody who can connect can change schemas or \
-             connectors",
-            options.http_listen
-        ));
-    }
+}
+
+fn inspect_directory(data: &Path) -> DataDirectory {
+    #[cfg(unix)]
+    let mode = data.metadata().map_or(0, |metadata| std::os::unix::fs::MetadataExt::mode(&metadata));
+    #[cfg(not(unix))]
+    let mode = 0;
+    DataDirectory { has_tls_files: data.join(TLS_DIRECTORY).exists(), mode }
 }

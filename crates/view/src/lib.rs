@@ -1,15 +1,9 @@
-//! The model of the page. Nothing here touches the browser, so everything has native tests.
+//! What a page shows of a cluster. Nothing here touches the browser, so everything has native tests.
 //!
-//! ```text
-//! capture  ->  message  <-  state
-//! ```
+//! - [`capture`] turns a world into messages. It runs where the cluster runs: in the worker, or in a running broker.
+//! - [`message`] is what the two sides send each other. It does not use `capture`, which `cargo xtask layers` checks.
 //!
-//! - [`capture`] turns a world into messages. It runs where the cluster runs: in the worker, or in a native host.
-//! - [`message`] is what the two sides send each other.
-//! - [`state`] is what the page remembers and shows.
-//!
-//! The arrows are the only dependencies between these parts, which `cargo xtask layers` checks. All of them may use
-//! [`text`], [`demo`] and `thinning`.
+//! The crate `shore-page` has the other side: what the page remembers, and all that it knows about lessons.
 //!
 //! The parts of the page have these names:
 //!
@@ -21,8 +15,7 @@ pub mod capture;
 pub mod demo;
 pub mod examples;
 pub mod message;
-pub mod state;
 #[cfg(test)]
 mod test_node;
 pub mod text;
-mod thinning;
+pub mod thinning;

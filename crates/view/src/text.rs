@@ -174,6 +174,15 @@ pub fn timestamp(millis: i64) -> String {
     format!("{} UTC", shore_base::calendar::format(millis, ' ', '.'))
 }
 
+/// A multiple of real time, with two digits below 1: `0.08`, `2.5` or `120`.
+pub fn speed(factor: f64) -> String {
+    match factor {
+        ..1.0 => format!("{factor:.2}"),
+        ..10.0 => format!("{factor:.1}"),
+        _ => format!("{factor:.0}"),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -4,13 +4,13 @@ use std::rc::Rc;
 
 use shore_base::Duration;
 use shore_lesson::Control;
+use shore_page::state::App;
 use shore_sim::{
     Acks, Action, AdminAction, Assignor, ClientSpec, Codec, CommitTime, ConsumerSpec, GroupProtocol, Isolation, Login,
     OnError, ProcessorSpec, ProducerSpec, Rate, TransactionSpec,
 };
 use shore_view::demo;
 use shore_view::message::{Group, GroupType, SchemaFormat};
-use shore_view::state::App;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 

@@ -3,10 +3,11 @@
 use std::rc::Rc;
 
 use shore_app::json::parse_json_config;
+use shore_page::protocol::Command;
+use shore_page::state::Dialog;
+use shore_page::state::connector_form::{self, TEMPLATES};
 use shore_sim::{Action, ConnectAction};
-use shore_view::message::{Command, ConnectorNode, TableColumn, TableRows};
-use shore_view::state::Dialog;
-use shore_view::state::connector_form::{self, TEMPLATES};
+use shore_view::message::{ConnectorNode, TableColumn, TableRows};
 use web_sys::{HtmlSelectElement, HtmlTextAreaElement};
 use yew::prelude::*;
 

@@ -1,8 +1,8 @@
 //! The gallery of examples.
 
+use shore_page::protocol::Command;
+use shore_page::state::Msg;
 use shore_view::examples::{EMPTY_CLUSTER, EXAMPLES, Example};
-use shore_view::message::Command;
-use shore_view::state::Msg;
 use yew::prelude::*;
 
 use super::frame::Frame;

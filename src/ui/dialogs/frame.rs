@@ -1,8 +1,8 @@
 //! The parts that dialogs share: the frame with its form, text fields, and a confirmation.
 
+use shore_page::protocol::Command;
+use shore_page::state::{Dialog, Msg, command_line};
 use shore_sim::{Action, ClockAction};
-use shore_view::message::Command;
-use shore_view::state::{Dialog, Msg, command_line};
 use wasm_bindgen::prelude::*;
 use web_sys::{Element, HtmlDialogElement, HtmlInputElement, HtmlSelectElement, HtmlTextAreaElement};
 use yew::prelude::*;

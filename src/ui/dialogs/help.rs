@@ -1,9 +1,10 @@
 //! Help: what runs here, the legend, and the keys.
 
+use shore_page::state::Source;
 use yew::prelude::*;
 
 use super::frame::Frame;
-use crate::ui::live::is_live;
+use crate::ui::live::source;
 use crate::ui::panel::Legend;
 
 #[component]
@@ -26,7 +27,7 @@ pub fn Help() -> Html {
         ("Esc", "Close the menu, panel or dialog"),
         ("?", "Help"),
     ];
-    if is_live() {
+    if source() == Source::Broker {
         let is_of_simulator = |key: &str| ["Space", ",  .", "U", "[  ]", "N", "C", "A  R  X"].contains(&key);
         return html! {
             <Frame title="Your running broker" wide=true>

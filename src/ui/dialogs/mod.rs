@@ -19,9 +19,10 @@ mod until;
 
 use std::rc::Rc;
 
+use shore_page::protocol::Command;
+use shore_page::state::{App, Dialog, Question, SentCommand};
 use shore_sim::{Action, AdminAction};
-use shore_view::message::{Command, Config};
-use shore_view::state::{App, Dialog, Question, SentCommand};
+use shore_view::message::Config;
 use yew::prelude::*;
 
 use self::brokers::AssignRacks;

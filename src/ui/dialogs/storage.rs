@@ -2,8 +2,9 @@
 
 use std::rc::Rc;
 
-use shore_view::message::{Command, Storage};
-use shore_view::state::Msg;
+use shore_page::protocol::Command;
+use shore_page::state::Msg;
+use shore_view::message::Storage;
 use shore_view::text;
 use yew::prelude::*;
 

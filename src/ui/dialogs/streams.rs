@@ -3,9 +3,10 @@
 use std::rc::Rc;
 
 use shore_base::Collect;
+use shore_page::protocol::Command;
+use shore_page::state::FlowState;
 use shore_streams::{CONFIGS, Values};
-use shore_view::message::{Command, StreamsCommand};
-use shore_view::state::FlowState;
+use shore_view::message::StreamsCommand;
 use yew::prelude::*;
 
 use super::frame::{Form, Frame, Input, OnSubmit, more_settings};

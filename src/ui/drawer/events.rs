@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
+use shore_page::state::{EventCategory, Msg, Selection};
 use shore_view::message::{Cause, EventEntry, EventType, OutcomeFilter, Subject};
-use shore_view::state::{EventCategory, Msg, Selection};
 use yew::prelude::*;
 
 use super::use_row_count;

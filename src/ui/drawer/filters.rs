@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
+use shore_page::state::{Dialog, EventCategory, Filter, Msg, RANGES, RequestKind, Tab};
 use shore_view::message::{OutcomeFilter, Query};
-use shore_view::state::{Dialog, EventCategory, Filter, Msg, RANGES, RequestKind, Tab};
 use shore_view::text;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
@@ -12,7 +12,7 @@ use super::HeadProps;
 use crate::ui::context::Ui;
 use crate::ui::elements::{name_option, slim_button};
 use crate::ui::icons::{self, icon};
-use crate::ui::live::is_live;
+use crate::ui::live::source;
 
 pub(super) fn of_tab(ui: &Ui, props: &HeadProps) -> Html {
     match props.tab {
@@ -49,7 +49,10 @@ fn record_filters(ui: &Ui, props: &HeadProps) -> Html {
         *outcome == OutcomeFilter::All || *outcome == filter.outcome || outcome.count(&props.counts) > 0
     };
     let outcome_chip = |outcome: OutcomeFilter| {
-        let label = format!("{} {}", outcome.label(), text::format_number(outcome.count(&props.counts)));
+        let mut label = format!("{} {}", outcome.label(), text::format_number(outcome.count(&props.counts)));
+        if outcome == OutcomeFilter::All && ui.guide.counts_since_reload {
+            label += " since the reload";
+        }
         chip(ui, &label, None, outcome == filter.outcome, Filter { outcome, ..filter.clone() })
     };
     html! {
@@ -58,7 +61,7 @@ fn record_filters(ui: &Ui, props: &HeadProps) -> Html {
             <div class="group choices">{ for OutcomeFilter::ALL.into_iter().filter(is_shown).map(outcome_chip) }</div>
             { search(ui, filter, "Key or value", "Find a key or value") }
             { freeze_chip(ui, filter) }
-            if !ui.guide.is_limited && !is_live() {
+            if !ui.guide.is_limited && source().sends_records() {
                 { slim_button("Send a record", ui.on_open(Dialog::Send { topic: filter.topic.clone() })) }
             }
         </>

@@ -3,8 +3,9 @@
 use std::fmt::Write;
 use std::rc::Rc;
 
-use shore_view::message::{Chart, Charts, Command, History, MetricsQuery, Query, Series};
-use shore_view::state::RefreshKey;
+use shore_page::protocol::Command;
+use shore_page::state::RefreshKey;
+use shore_view::message::{Chart, Charts, History, MetricsQuery, Query, Series};
 use web_sys::Element;
 use yew::prelude::*;
 

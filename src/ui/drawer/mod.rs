@@ -12,9 +12,8 @@ use std::iter::successors;
 use std::rc::Rc;
 
 use shore_base::Collect;
-use shore_lesson::SequenceFilter;
-use shore_view::message::Counts;
-use shore_view::state::{App, Filter, Msg, Selection, Tab};
+use shore_page::state::{App, Filter, Msg, Selection, Tab};
+use shore_view::message::{Counts, SequenceFilter};
 use wasm_bindgen::JsCast;
 use web_sys::{Element, HtmlElement};
 use yew::prelude::*;
@@ -29,7 +28,7 @@ use super::elements::tabindex;
 use super::figure::sequence_diagram;
 use super::icons::{self, icon};
 use super::live::advice::{AdviceList, Timeline};
-use super::live::is_live;
+use super::live::source;
 use super::measure::use_size;
 
 /// Older requests are not listed. The filter still finds them.
@@ -48,7 +47,7 @@ const TABS: [(Tab, &str); 6] = [
 ];
 
 fn tabs() -> &'static [(Tab, &'static str)] {
-    &TABS[usize::from(!is_live())..]
+    &TABS[usize::from(!source().gives_advice())..]
 }
 
 pub fn drawer(app: &App) -> Html {
@@ -97,7 +96,7 @@ fn tab_content(app: &App) -> Html {
         Some(Selection::Sent { id }) => (None, Some(id)),
         _ => (None, None),
     };
-    let rewound_micros = (!app.screen.history.is_live).then_some(app.screen.clock.now_micros);
+    let rewound_micros = (!app.screen.history.is_at_end).then_some(app.screen.clock.now_micros);
     match app.tab {
         _ if app.is_drawer_closed => Html::default(),
         Tab::Advice => {

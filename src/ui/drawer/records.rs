@@ -2,16 +2,16 @@
 
 use std::rc::Rc;
 
+use shore_page::state::summary::outcomes;
+use shore_page::state::{Filter, RefreshKey, Selection};
 use shore_view::message::{OutcomeFilter, Query, RecordId, SentPage, SentQuery, SentRecord};
-use shore_view::state::summary::outcomes;
-use shore_view::state::{Filter, RefreshKey, Selection};
 use shore_view::text;
 use yew::prelude::*;
 
 use super::use_row_count;
 use crate::ui::context::{use_query, use_ui};
 use crate::ui::live::clock::time_text;
-use crate::ui::live::is_live;
+use crate::ui::live::source;
 use crate::ui::record_text;
 
 #[derive(PartialEq, Properties)]
@@ -32,7 +32,7 @@ pub fn SentList(props: &SentListProps) -> Html {
     let rows = props.page.as_ref().map_or(&[][..], |page| &page.rows);
     let empty_text = match props.page.as_ref().map(|page| filter.outcome.count(&page.counts)) {
         None => "Loading",
-        Some(_) if is_live() => "None of the newest records match. Topics has all records.",
+        Some(_) if !source().sees_inside_clients() => "None of the newest records match. Topics has all records.",
         Some(0) if filter.outcome == OutcomeFilter::All && filter.topic.is_none() => {
             "No records have been sent since this page was loaded"
         }
@@ -45,7 +45,7 @@ pub fn SentList(props: &SentListProps) -> Html {
             <table class="log sent">
                 <thead>
                     <tr>
-                        <th class="col-time">{ if is_live() { "Appended" } else { "Sent" } }</th>
+                        <th class="col-time">{ if source().sees_inside_clients() { "Sent" } else { "Appended" } }</th>
                         <th class="col-name wide">{ "Producer" }</th>
                         <th class="col-name wide">{ "Partition" }</th>
                         <th class="col-offset number wide">{ "Offset" }</th>
@@ -80,7 +80,7 @@ fn SentRow(props: &RowProps) -> Html {
     let ui = use_ui();
     let record = &props.record;
     let (outcome, tone) = outcomes::describe_record(record);
-    let select = ui.on_select(match record.partition.zip(record.offset).filter(|_| is_live()) {
+    let select = ui.on_select(match record.partition.zip(record.offset).filter(|_| !source().sees_inside_clients()) {
         Some((partition, offset)) => Selection::Record { topic: record.topic.clone(), partition, offset },
         None => Selection::Sent { id: record.id },
     });

@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
+use shore_page::state::{RequestKind, Selection};
 use shore_view::message::Exchange;
-use shore_view::state::{RequestKind, Selection};
 use shore_view::text;
 use yew::prelude::*;
 

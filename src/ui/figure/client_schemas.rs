@@ -1,8 +1,8 @@
 //! The writer schemas of the producers beside the reader schemas of the consumers.
 
+use shore_page::state::Selection;
 use shore_sim::ClientSpec;
 use shore_view::message::{SchemaFormat, Screen};
-use shore_view::state::Selection;
 use shore_view::text;
 use yew::prelude::*;
 
@@ -32,7 +32,9 @@ pub fn figure(ui: &Ui, screen: &Screen) -> Html {
             <section data-anchor={format!("client:{name}")}>
                 <h2>{ "Reader schema of " }<button class="button slim" onclick={select}>{ name.clone() }</button></h2>
                 <pre>{ SchemaFormat::Avro.indent(spec.schema.as_ref()?) }</pre>
-                <p class="muted">{ format!("Lag {}", text::format_number(screen.lag(group))) }</p>
+                if let Some(lag) = screen.lag(group) {
+                    <p class="muted" title={lag.origin.explanation()}>{ "Lag " }{ text::format_number(lag.records) }</p>
+                }
                 if let Some(error) = &member.last_error { <p class="form-error">{ error.clone() }</p> }
             </section>
         })

@@ -7,8 +7,8 @@ mod segments;
 mod sequence;
 
 use shore_lesson::{Control, Figure};
+use shore_page::state::{App, Selection};
 use shore_view::message::Group;
-use shore_view::state::{App, Selection};
 use yew::prelude::*;
 
 pub use self::assignment::assignment_table;

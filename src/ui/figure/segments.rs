@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
+use shore_page::state::RefreshKey;
 use shore_view::message::{Query, SegmentFile, SegmentFiles};
-use shore_view::state::RefreshKey;
 use shore_view::text;
 use yew::prelude::*;
 

@@ -2,9 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_lesson::SequenceFilter;
-use shore_view::message::{Append, AppendedBatch, Arrow, Query, Sequence};
-use shore_view::state::{App, RefreshKey, RequestKind};
+use shore_page::state::{App, RefreshKey, RequestKind};
+use shore_view::message::{Append, AppendedBatch, Arrow, Query, Sequence, SequenceFilter};
 use yew::prelude::*;
 
 use super::REFRESH_MILLIS;

@@ -1,7 +1,7 @@
 //! The views of an open application, and the lineage of a traced record.
 
+use shore_page::state::{FlowMsg, FlowState, Msg, Selection};
 use shore_view::message::{Application, Flow, FlowFocus, TracedRecord};
-use shore_view::state::{FlowMsg, FlowState, Msg, Selection};
 use shore_view::text;
 use yew::prelude::*;
 

@@ -3,9 +3,9 @@
 use std::rc::Rc;
 
 use shore_app::external::database::{quote_name, quote_table, quote_text};
+use shore_page::state::{Dialog, Msg, TerminalMsg, command_line};
 use shore_sim::{Action, ClientAction, ConnectAction};
 use shore_view::message::{ConnectWorker, ConnectorNode, SystemContent, SystemNode, TableRows};
-use shore_view::state::{Dialog, Msg, TerminalMsg, command_line};
 use shore_view::text;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;

@@ -6,9 +6,9 @@ use std::rc::Rc;
 use gloo::timers::callback::Timeout;
 use gloo::utils::document;
 use shore_base::Collect;
+use shore_page::state::FlowState;
+use shore_page::state::layout::flow::{Area, back_edge_path, edge_path, edge_path_around};
 use shore_view::message::{Edge, EdgeKind};
-use shore_view::state::FlowState;
-use shore_view::state::layout::flow::{Area, back_edge_path, edge_path, edge_path_around};
 use web_sys::Element;
 use yew::prelude::*;
 

@@ -12,8 +12,9 @@ mod viewport;
 
 use std::rc::Rc;
 
-use shore_view::message::{FlowFocus, Query, Screen, Start};
-use shore_view::state::{App, FlowMsg, FlowState, Msg};
+use shore_page::protocol::Start;
+use shore_page::state::{App, FlowMsg, FlowState, Msg};
+use shore_view::message::{FlowFocus, Query, Screen};
 use shore_view::text;
 use yew::prelude::*;
 

@@ -2,10 +2,10 @@
 
 use std::rc::Rc;
 
+use shore_page::state::{FlowMsg, FlowState, Msg, Selection};
 use shore_view::message::{
     Application, ClientNode, Flow, FlowFocus, FlowNode, Layers, NodeContent, OperatorNode, StoreRow, StoreRows,
 };
-use shore_view::state::{FlowMsg, FlowState, Msg, Selection};
 use shore_view::text;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;

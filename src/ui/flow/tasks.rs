@@ -2,9 +2,10 @@
 
 use std::rc::Rc;
 
+use shore_page::protocol::Command;
+use shore_page::state::Dialog;
 use shore_sim::{Action, ClientAction};
-use shore_view::message::{Application, Command, Duty, Health, StreamsCommand, StreamsInstance, StreamsTask};
-use shore_view::state::Dialog;
+use shore_view::message::{Application, Duty, Health, StreamsCommand, StreamsInstance, StreamsTask};
 use shore_view::text::format_number;
 use yew::prelude::*;
 

@@ -3,9 +3,9 @@
 use std::rc::Rc;
 
 use shore_lesson::Control;
+use shore_page::state::{FlowMsg, Msg, Selection};
 use shore_sim::{Action, AdminAction};
 use shore_view::message::{BatchState, LaneRecord, TopicNode, TracedRecord};
-use shore_view::state::{FlowMsg, Msg, Selection};
 use shore_view::text;
 use web_sys::{Element, HtmlElement};
 use yew::prelude::*;

@@ -4,9 +4,9 @@ use std::rc::Rc;
 
 use gloo::utils::document_element;
 use shore_lesson::{Choice, Course, LessonText, StepText, split_detail};
+use shore_page::protocol::{Command, LessonProgress, Start};
+use shore_page::state::{App, Msg, Notes, WorkerState};
 use shore_sim::{Action, ClockAction};
-use shore_view::message::{Command, LessonProgress, Start};
-use shore_view::state::{App, Msg, Notes, WorkerState};
 use yew::prelude::*;
 
 use super::callouts::use_callouts;
@@ -51,7 +51,7 @@ pub fn LessonColumn(props: &ColumnProps) -> Html {
     if let (Some(state), Start::Lesson { file, .. }) = (app.challenge.clone(), &props.start) {
         return html! {
             <ChallengeColumn name={props.name.clone()} file={file.clone()} {state} notes={app.notes.clone()}
-                has_unapplied_code={app.flow.has_unapplied_code()} is_live={app.screen.history.is_live}
+                has_unapplied_code={app.flow.has_unapplied_code()} is_at_end={app.screen.history.is_at_end}
                 edited_topology={app.flow.edited.as_ref().map(|(_, source)| source.clone())}
                 cluster_summary={cluster_summary(&app.screen)}
                 is_restarting={app.worker_state != WorkerState::Running} />

@@ -19,7 +19,7 @@ use std::rc::Rc;
 
 use gloo::utils::window;
 use shore_lesson::{Course, Kind};
-use shore_view::message::Start;
+use shore_page::protocol::Start;
 use yew::prelude::*;
 
 pub use self::column::LessonColumn;

@@ -3,8 +3,9 @@
 use std::rc::Rc;
 
 use shore_base::SmallSort;
-use shore_view::message::{Command, Finding, GroupTimeline, HeartbeatLane, LiveStatus, Query};
-use shore_view::state::{Msg, RefreshKey};
+use shore_page::protocol::Command;
+use shore_page::state::{Msg, RefreshKey};
+use shore_view::message::{Finding, GroupTimeline, HeartbeatLane, LiveStatus, Query};
 use shore_view::text;
 use yew::prelude::*;
 

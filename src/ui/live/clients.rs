@@ -2,9 +2,9 @@
 
 use std::rc::Rc;
 
+use shore_page::state::{Msg, Tab};
 use shore_sim::{Action, Rule, RuleEffect};
 use shore_view::message::{ClientAccess, Evidence, LiveClient, LiveGroup};
-use shore_view::state::{Msg, Tab};
 use shore_view::text;
 use yew::prelude::*;
 

@@ -2,9 +2,9 @@
 
 use std::rc::Rc;
 
+use shore_page::state::snippets::snippets;
+use shore_page::state::{Dialog, Msg};
 use shore_view::message::LiveStatus;
-use shore_view::state::snippets::snippets;
-use shore_view::state::{Dialog, Msg};
 use yew::prelude::*;
 
 use crate::ui::context::use_ui;

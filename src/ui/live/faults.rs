@@ -3,9 +3,10 @@
 use std::rc::Rc;
 
 use shore_base::Collect;
+use shore_page::protocol::Command;
+use shore_page::state::request_faults::{self, APIS, EFFECTS};
 use shore_sim::{Action, FaultAction, LinkAction, NodeAction};
-use shore_view::message::{Command, LiveStatus, Screen};
-use shore_view::state::request_faults::{self, APIS, EFFECTS};
+use shore_view::message::{LiveStatus, Screen};
 use yew::prelude::*;
 
 use crate::ui::context::Ui;

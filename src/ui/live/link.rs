@@ -5,8 +5,9 @@ use std::rc::{Rc, Weak};
 
 use gloo::timers::future::TimeoutFuture;
 use js_sys::{Math, Uint8Array};
-use shore_view::message::{FromWorker, LiveRequest, LiveResponse, ToWorker, decode, encode};
-use shore_view::state::{Msg, WorkerState};
+use shore_page::protocol::{FromWorker, ToWorker};
+use shore_page::state::{Msg, WorkerState};
+use shore_view::message::{LiveRequest, LiveResponse, ToBroker, decode, encode};
 use wasm_bindgen::prelude::*;
 
 use super::clock;
@@ -21,7 +22,7 @@ const TICK_MILLIS: u32 = 25;
 #[derive(Default)]
 pub struct BrokerLink {
     /// For the next request.
-    queue: RefCell<Vec<ToWorker>>,
+    queue: RefCell<Vec<ToBroker>>,
     wants_frame: Cell<bool>,
     pub is_frozen: Cell<bool>,
 }
@@ -30,7 +31,7 @@ impl BrokerLink {
     pub fn send(&self, message: &ToWorker) {
         match message {
             ToWorker::RequestFrame => self.wants_frame.set(true),
-            _ => self.queue.borrow_mut().push(message.clone()),
+            _ => self.queue.borrow_mut().extend(message.clone().for_broker()),
         }
     }
 
@@ -40,7 +41,7 @@ impl BrokerLink {
         loop {
             let mut messages = self.queue.take();
             if !self.is_frozen.get() && self.wants_frame.take() {
-                messages.push(ToWorker::RequestFrame);
+                messages.push(ToBroker::RequestFrame);
             }
             let request = LiveRequest { session, messages };
             let result = post(&request).await;
@@ -48,7 +49,7 @@ impl BrokerLink {
             match result {
                 Ok(response) => {
                     for message in response.messages {
-                        deliver(&link, message);
+                        deliver(&link, message.into());
                     }
                     drop(link);
                     self.pause(response.pause_millis).await;
@@ -72,8 +73,7 @@ impl BrokerLink {
         loop {
             TimeoutFuture::new(TICK_MILLIS).await;
             let elapsed = browser::now_millis() - start;
-            let is_urgent =
-                |message: &ToWorker| matches!(message, ToWorker::Command { .. }) || elapsed >= QUERY_DELAY_MILLIS;
+            let is_urgent = |message: &ToBroker| command_id(message).is_some() || elapsed >= QUERY_DELAY_MILLIS;
             if elapsed >= f64::from(millis) || self.queue.borrow().iter().any(is_urgent) {
                 return;
             }
@@ -95,13 +95,15 @@ fn deliver(link: &WorkerLink, message: FromWorker) {
     link.deliver(Msg::FromWorker(message));
 }
 
-fn fail_commands(link: &WorkerLink, messages: Vec<ToWorker>) {
-    for message in messages {
-        if let ToWorker::Command { id, .. } = message {
-            let result = Err("The broker did not respond. It may have executed the command.".into());
-            link.deliver(Msg::FromWorker(FromWorker::CommandResult { id, result }));
-        }
+fn fail_commands(link: &WorkerLink, messages: Vec<ToBroker>) {
+    for id in messages.iter().filter_map(command_id) {
+        let result = Err("The broker did not respond. It may have executed the command.".into());
+        link.deliver(Msg::FromWorker(FromWorker::CommandResult { id, result }));
     }
+}
+
+fn command_id(message: &ToBroker) -> Option<u32> {
+    if let ToBroker::Act { id, .. } | ToBroker::Dismiss { id, .. } = message { Some(*id) } else { None }
 }
 
 /// The error is true if the broker has refused the token.

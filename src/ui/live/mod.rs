@@ -18,15 +18,16 @@ pub mod link;
 use std::cell::RefCell;
 
 use gloo::utils::document_element;
+use shore_page::state::Source;
 
 thread_local! {
     /// The address of the running broker, once it has reported it.
     static BOOTSTRAP: RefCell<Option<String>> = const { RefCell::new(None) };
 }
 
-/// Whether a broker serves this page, and the page shows its cluster. `www/theme.js` sets the class.
-pub fn is_live() -> bool {
-    document_element().class_list().contains("live")
+/// Where the page's cluster runs. `www/theme.js` sets the class if a broker serves the page.
+pub fn source() -> Source {
+    if document_element().class_list().contains("live") { Source::Broker } else { Source::Simulator }
 }
 
 /// Replaces the simulator's address in a command that the user may copy.

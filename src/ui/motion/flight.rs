@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
+use shore_page::state::RequestKind;
 use shore_view::message::KeyHues;
-use shore_view::state::RequestKind;
 use web_sys::{CanvasRenderingContext2d, DomRect};
 
 use super::{Anchors, Colors, FLIGHT_MILLIS, REPLICATION_MILLIS};

@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
+use shore_page::state::Dialog;
 use shore_view::message::{BatchDetails, Details, RecordDetails};
-use shore_view::state::Dialog;
 use shore_view::text;
 use yew::prelude::*;
 

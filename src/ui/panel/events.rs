@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
+use shore_page::state::App;
 use shore_view::message::{EventEntry, Subject};
-use shore_view::state::App;
 use yew::prelude::*;
 
 use super::summary::folded;

@@ -2,45 +2,41 @@
 
 use std::rc::Rc;
 
-use shore_view::message::{
-    AssignedPartition, CommittedOffset, Group, GroupType, Member, NO_COORDINATOR, Ownership, Subject,
-};
-use shore_view::state::layout::state_diagram::{CONSUMER_GROUP, GROUP};
-use shore_view::state::{App, Dialog};
+use shore_page::state::layout::state_diagram::{CONSUMER_GROUP, GROUP};
+use shore_page::state::{App, Dialog};
+use shore_view::message::{AssignedPartition, CommittedOffset, Group, GroupType, Member, Ownership, Subject};
 use shore_view::text;
 use yew::prelude::*;
 
 use super::summary::{KeyFigure, folded, key_figures, unfolded};
 use super::{Sheet, events, facts, state_diagram};
 use crate::ui::context::use_ui;
-use crate::ui::elements::{anchored_button, table_head};
+use crate::ui::elements::{anchored_button, since_reload, table_head};
 use crate::ui::figure::assignment_table;
 use crate::ui::live;
+use crate::ui::live::source;
 use crate::ui::stage::rebalance;
 
 pub fn group(app: &App, id: &Rc<str>) -> Html {
     let Some(group) = app.screen.groups.iter().find(|group| group.id == *id) else { return Html::default() };
     let events = events::latest(app, &Subject::Group(id.clone()));
     let (figures, mut rows) = key_figures(vec![
-        KeyFigure::new("State", group.state.to_string()).warn_if(!has_coordinator(group)),
+        KeyFigure::new("State", group.state.to_string()).warn_if(!group.has_coordinator()),
         KeyFigure::new("Members", group.members.len().to_string()),
-        KeyFigure::new(
-            "Lag",
-            if group.has_no_commits() { "–".into() } else { text::format_number(app.screen.lag(group)) },
-        ),
+        KeyFigure::new("Lag", app.screen.lag(group).map_or("–".into(), |lag| text::format_number(lag.records))),
         match &group.live {
             Some(live) => KeyFigure::new("Rebalances", live.rebalances.len().to_string()),
             None => KeyFigure::new("Handled twice", text::format_number(group.handled_twice as i64))
                 .warn_if(group.handled_twice > 0),
         },
     ]);
-    if group.kind != GroupType::Classic && has_coordinator(group) {
+    if group.kind != GroupType::Classic && group.has_coordinator() {
         rows.extend([
             ("Group epoch", group.generation.to_string()),
             ("Assignment epoch", group.assignment_epoch.to_string()),
             ("Assignor", group.protocol.to_string()),
         ]);
-    } else if has_coordinator(group) {
+    } else if group.has_coordinator() {
         rows.extend([
             ("Generation", group.generation.to_string()),
             ("Assignor", if group.protocol.is_empty() { "none yet".into() } else { group.protocol.to_string() }),
@@ -65,6 +61,7 @@ pub fn group(app: &App, id: &Rc<str>) -> Html {
     html! {
         <Sheet title={group.id.to_string()} subtitle="Consumer group">
             { figures }
+            { since_reload(&app.guide(false)) }
             { committed_offsets(app, group) }
             { members(group) }
             { folded("States", "", state_diagram::state_diagram(diagram, &group.state, &events)) }
@@ -80,10 +77,6 @@ pub fn group(app: &App, id: &Rc<str>) -> Html {
 }
 
 /// Only the coordinator knows the offsets and the generation of a group.
-fn has_coordinator(group: &Group) -> bool {
-    &*group.state != NO_COORDINATOR
-}
-
 fn members(group: &Group) -> Html {
     let content = html! {
         if group.members.is_empty() {
@@ -176,22 +169,22 @@ fn StartOffsets(StartOffsetsProps { group }: &StartOffsetsProps) -> Html {
 }
 
 fn committed_offsets(app: &App, group: &Group) -> Html {
-    let columns: &[_] = match group.live {
-        Some(_) => &["Partition", "Committed", "End", "Lag"],
-        None => &["Partition", "Committed", "Position", "End", "Lag"],
+    let columns: &[_] = match app.source.sees_inside_clients() {
+        true => &["Partition", "Committed", "Position", "End", "Lag"],
+        false => &["Partition", "Committed", "End", "Lag"],
     };
-    let lag_note = match group.live {
-        Some(_) => {
+    let lag_note = match app.source.sees_inside_clients() {
+        false => {
             "The lag is the number of records after the committed offset. kafka-consumer-groups also counts \
              transaction markers, aborted records and what compaction has removed."
         }
-        None => {
+        true => {
             "The lag counts from the consumer's position, or from the committed offset if there is no consumer. \
              kafka-consumer-groups always counts from the committed offset."
         }
     };
     let content = html! {
-        if !has_coordinator(group) {
+        if !group.has_coordinator() {
             <p class="muted">{ "Unknown until the group's partition of __consumer_offsets has a leader" }</p>
         } else if group.committed.is_empty() {
             <p class="muted">{ "None yet" }</p>
@@ -212,8 +205,8 @@ fn offset_row(app: &App, group: &Group, committed: &CommittedOffset) -> Html {
     let end = partition.map(|partition| partition.high_watermark);
     let assigned = group.members.iter().flat_map(|member| &member.assignment);
     let assigned = assigned.filter(|it| it.topic == committed.topic && it.partition == committed.partition);
-    // A broker does not know the position of a real consumer.
-    let position = assigned.filter_map(|assigned| assigned.position).max().filter(|_| group.live.is_none());
+    let has_positions = source().sees_inside_clients();
+    let position = assigned.filter_map(|assigned| assigned.position).max().filter(|_| has_positions);
     let start = partition.map_or(0, |partition| partition.log_start);
     let lag = committed.lag.or(end.map(|end| (end - position.unwrap_or(committed.offset).max(start)).max(0)));
     let partition_name = text::partition(&committed.topic, committed.partition);
@@ -221,7 +214,7 @@ fn offset_row(app: &App, group: &Group, committed: &CommittedOffset) -> Html {
         <tr key={partition_name.clone()}>
             <td><code>{ partition_name }</code></td>
             <td>{ text::format_number(committed.offset) }</td>
-            if group.live.is_none() {
+            if has_positions {
                 <td>{ position.map_or("–".into(), text::format_number) }</td>
             }
             <td>{ end.map_or("–".into(), text::format_number) }</td>

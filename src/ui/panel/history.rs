@@ -2,16 +2,16 @@
 
 use std::rc::Rc;
 
+use shore_page::state::summary::outcomes::describe_outcome;
+use shore_page::state::{App, RefreshKey, Selection};
 use shore_view::message::{Query, RecordHistory, RecordId, RecordRef};
-use shore_view::state::summary::outcomes::describe_outcome;
-use shore_view::state::{App, RefreshKey, Selection};
 use shore_view::text;
 use yew::prelude::*;
 
 use super::Sheet;
 use crate::ui::context::{use_query, use_ui};
 use crate::ui::live::clock::time_text;
-use crate::ui::live::is_live;
+use crate::ui::live::source;
 use crate::ui::record_text;
 
 const REFRESH_MILLIS: u64 = 250;
@@ -60,7 +60,7 @@ fn HistorySection(props: &HistoryProps) -> Html {
             let is_internal = matches!(&props.record, RecordRef::Stored { topic, .. } if topic.starts_with("__"));
             let text = if is_internal {
                 "Records that brokers write themselves have no history.".to_owned()
-            } else if is_live() {
+            } else if !source().sees_inside_clients() {
                 "There is no history. The broker keeps it for the newest few thousand batches, until it stops."
                     .to_owned()
             } else {
@@ -101,7 +101,7 @@ fn HistorySection(props: &HistoryProps) -> Html {
                     }) }
                 </ol>
             </section>
-            if is_live() {
+            if !source().sees_inside_clients() {
                 <p class="small muted">
                     { "The broker cannot see when the application sent the record, or whether a consumer \
                        processed it." }

@@ -2,16 +2,16 @@
 
 use std::rc::Rc;
 
+use shore_page::state::{App, Dialog, FlowMsg, Msg};
 use shore_sim::{Acknowledgement, Action, ClientAction, ClientSpec, CommitTime, ConsumerSpec, GroupProtocol, OnError};
 use shore_view::message::{FlowFocus, GroupType, Member};
-use shore_view::state::{App, Dialog, FlowMsg, Msg};
 use shore_view::text;
 use yew::prelude::*;
 
 use super::summary::{KeyFigure, folded, key_figures, unfolded};
 use super::{Sheet, facts, partition_button};
 use crate::ui::context::{Ui, use_ui};
-use crate::ui::elements::{anchored_button, slim_button, table_head};
+use crate::ui::elements::{anchored_button, since_reload, slim_button, table_head};
 use crate::ui::live;
 use crate::ui::stage::share_group::acknowledge_button;
 
@@ -67,6 +67,7 @@ fn MemberPanel(props: &MemberProps) -> Html {
                 <p class="form-error">{ silence.text() }</p>
             } else if member.actor.is_some() {
                 { figures }
+                { since_reload(&ui.guide) }
             }
             if let Some(error) = &member.last_error { <p class="form-error">{ error.clone() }</p> }
             if let Some(actor) = &member.actor {

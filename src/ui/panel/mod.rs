@@ -21,8 +21,8 @@ mod transaction;
 
 use std::rc::Rc;
 
+use shore_page::state::{App, Msg, Selection};
 use shore_view::message::Details;
-use shore_view::state::{App, Msg, Selection};
 use shore_view::text;
 use wasm_bindgen::JsCast;
 use web_sys::{Element, HtmlElement};

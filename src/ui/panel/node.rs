@@ -5,10 +5,10 @@ use std::rc::Rc;
 
 use shore_base::{Collect, NodeId};
 use shore_lesson::Control;
+use shore_page::state::App;
+use shore_page::state::summary::racks::{self, Rack};
 use shore_sim::{Action, NodeAction};
 use shore_view::message::{EventEntry, MachineMetrics, Node, NodeState, Subject};
-use shore_view::state::App;
-use shore_view::state::summary::racks::{self, Rack};
 use shore_view::text;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
@@ -48,7 +48,10 @@ pub fn node(app: &App, id: i32) -> Html {
     if node.is_broker {
         rows.extend([
             ("Client connections", text::format_number(i64::from(node.connections))),
-            ("Client requests", text::format_number(node.requests as i64)),
+            (
+                if app.screen.counts_since_reload { "Client requests since the reload" } else { "Client requests" },
+                text::format_number(node.requests as i64),
+            ),
         ]);
     }
     if node.is_controller {

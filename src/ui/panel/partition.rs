@@ -2,12 +2,12 @@
 
 use std::rc::Rc;
 
+use shore_page::state::layout::segment_bar::{self, SegmentBar};
+use shore_page::state::{App, Dialog};
 use shore_sim::{Action, AdminAction};
 use shore_view::message::{
     Cleaning, Details, EventEntry, Partition, PartitionDetails, ProducerState, Query, SegmentDetails, Subject,
 };
-use shore_view::state::layout::segment_bar::{self, SegmentBar};
-use shore_view::state::{App, Dialog};
 use shore_view::text;
 use yew::prelude::*;
 

@@ -2,16 +2,16 @@
 
 use std::rc::Rc;
 
+use shore_page::state::{App, Dialog, request_faults};
 use shore_sim::{Acks, Action, ClientAction, ClientSpec, LinkAction, LinkEnd, ProducerSpec};
 use shore_view::message::Producer;
-use shore_view::state::{App, Dialog, request_faults};
 use shore_view::text;
 use yew::prelude::*;
 
 use super::summary::{KeyFigure, folded, key_figures};
 use super::{Sheet, facts};
 use crate::ui::context::use_ui;
-use crate::ui::elements::anchored_button;
+use crate::ui::elements::{anchored_button, since_reload};
 use crate::ui::live;
 use crate::ui::stage::RateControl;
 
@@ -52,7 +52,7 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
         KeyFigure::new("Duplicated", number(counts.duplicated)).warn_if(counts.duplicated > 0),
     ]);
     rows.extend([
-        ("Topic", producer.topic.to_string()),
+        ("Topic", producer.topics.join(", ")),
         ("In the leader's log", number(counts.in_log)),
         ("Deleted or compacted", number(counts.removed)),
         ("Retried", number(counts.retried)),
@@ -82,6 +82,7 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
     html! {
         <Sheet title={producer.name.to_string()} subtitle="Producer">
             { figures }
+            { since_reload(&ui.guide) }
             if let Some(error) = &producer.last_error { <p class="form-error">{ error.clone() }</p> }
             <RateControl producer={producer.clone()} />
             <div class="actions">

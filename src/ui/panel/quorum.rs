@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
+use shore_page::state::{App, Selection};
 use shore_view::message::{Node, NodeState};
-use shore_view::state::{App, Selection};
 use shore_view::text;
 use yew::prelude::*;
 

@@ -2,10 +2,10 @@
 
 use std::rc::Rc;
 
+use shore_page::state::{App, Msg, Selection};
 use shore_sim::Acknowledgement;
 use shore_view::message::format::{self, Format};
 use shore_view::message::{BatchState, Content, Details, Member, Query, Record, RecordRef};
-use shore_view::state::{App, Msg, Selection};
 use shore_view::text;
 use yew::prelude::*;
 

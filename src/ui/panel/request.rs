@@ -2,9 +2,9 @@
 
 use std::rc::Rc;
 
+use shore_page::state::{App, RequestKind, request_faults};
 use shore_sim::Action;
 use shore_view::message::{Details, Exchange, FrameDetails, Query};
-use shore_view::state::{App, RequestKind, request_faults};
 use shore_view::text;
 use web_sys::HtmlSelectElement;
 use yew::prelude::*;
@@ -13,7 +13,7 @@ use super::fields::Fields;
 use super::{Sheet, facts, placeholder};
 use crate::ui::context::{use_query, use_ui};
 use crate::ui::live::clock::time_text;
-use crate::ui::live::is_live;
+use crate::ui::live::source;
 
 pub fn request(app: &App) -> Html {
     match &app.exchange {
@@ -90,8 +90,7 @@ fn MakeFail(props: &MakeFailProps) -> Html {
             let index = select.cast::<HtmlSelectElement>().map_or(0, |select| select.selected_index());
             if let Some((_, rule)) = choices.get(index as usize) {
                 ui.command(Action::Rule(rule.clone()));
-                // The page of a running broker asks first.
-                if !is_live() {
+                if !source().confirms_faults() {
                     ui.notify(&notice, false);
                 }
             }

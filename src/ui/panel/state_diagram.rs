@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
+use shore_page::state::layout::state_diagram::{HALF_BOX, StateBox, StateDiagram};
 use shore_view::message::EventEntry;
-use shore_view::state::layout::state_diagram::{HALF_BOX, StateBox, StateDiagram};
 use yew::prelude::*;
 
 /// `events` are those of the group or transaction, newest first.

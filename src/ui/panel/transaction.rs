@@ -2,9 +2,9 @@
 
 use std::rc::Rc;
 
+use shore_page::state::App;
+use shore_page::state::layout::state_diagram::TRANSACTION;
 use shore_view::message::Subject;
-use shore_view::state::App;
-use shore_view::state::layout::state_diagram::TRANSACTION;
 use shore_view::text;
 use yew::prelude::*;
 

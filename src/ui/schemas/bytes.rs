@@ -2,9 +2,9 @@
 
 use std::rc::Rc;
 
+use shore_page::state::RefreshKey;
 use shore_view::message::format::{self, Format};
 use shore_view::message::{ByteLayout, Content, FieldBytes, Query, Record, Samples, SchemaFormat};
-use shore_view::state::RefreshKey;
 use shore_view::text;
 use yew::prelude::*;
 

@@ -5,8 +5,8 @@ mod subject;
 
 use std::rc::Rc;
 
+use shore_page::state::{App, Dialog, RefreshKey};
 use shore_view::message::{Query, SchemaDraft, SchemaFormat, SchemaPage, SchemaQuery};
-use shore_view::state::{App, Dialog, RefreshKey};
 use yew::prelude::*;
 
 use self::bytes::SampleCard;

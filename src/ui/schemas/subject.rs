@@ -1,9 +1,9 @@
 //! A subject: its level, its versions, their differences, and its last rejected change.
 
+use shore_page::state::Dialog;
 use shore_registry::COMPATIBILITY_LEVELS;
 use shore_sim::{Action, RegistryAction};
 use shore_view::message::{DiffLine, RejectedChange, SubjectDetails, Verdict, VersionSummary};
-use shore_view::state::Dialog;
 use shore_view::text;
 use web_sys::HtmlSelectElement;
 use yew::prelude::*;

@@ -3,18 +3,20 @@
 use std::rc::Rc;
 
 use shore_lesson::Control;
+use shore_page::state::{Msg, Selection};
+use shore_sim::NO_GROUP;
 use shore_view::message::{
-    AssignedPartition, Group, GroupType, Member, OutcomeFilter, Ownership, ProcessorState, Rebalance,
+    AssignedPartition, Group, GroupLag, GroupType, LagOrigin, Member, OutcomeFilter, Ownership, ProcessorState,
+    Rebalance,
 };
-use shore_view::state::{Msg, Selection};
 use shore_view::text;
 use yew::prelude::*;
 
 use super::{member_color, rebalance, share_group};
 use crate::ui::context::use_ui;
-use crate::ui::elements::{counter, on_toggle};
+use crate::ui::elements::{counter, on_toggle, since_reload};
 use crate::ui::icons::{self, icon};
-use crate::ui::live::{self, is_live};
+use crate::ui::live::{self, source};
 use crate::ui::record_text;
 use crate::ui::security::client_access;
 
@@ -26,8 +28,7 @@ pub struct GroupProps {
     pub selection: Option<Selection>,
     /// The members are hidden until the visitor unfolds the group.
     pub is_foldable: bool,
-    /// The lag of the committed offsets, if the group has no members.
-    pub lag: i64,
+    pub lag: Option<GroupLag>,
 }
 
 #[component]
@@ -80,7 +81,7 @@ pub fn GroupCard(props: &GroupProps) -> Html {
                 <button class="button plain slim fold" aria-expanded={is_unfolded.to_string()} onclick={toggle}>
                     { icon(icons::CHEVRON_RIGHT) }
                     { text::count(group.members.len(), "member") }
-                    { total_lag(&group.members) }
+                    { props.lag.map(|lag| total_lag(lag.records, lag.origin)) }
                 </button>
             }
             <>{ for members.iter().enumerate().map(|(index, member)| html! {
@@ -89,14 +90,15 @@ pub fn GroupCard(props: &GroupProps) -> Html {
             }) }</>
             if group.members.is_empty() && group.kind == GroupType::Share {
                 <p class="small muted">{ "No consumers. The states of the records are kept." }</p>
-            } else if group.has_no_commits() {
-                <p class="small muted">
-                    if group.members.is_empty() { { "No consumers. " } }
-                    { "Nothing is committed." }
-                </p>
             } else if group.members.is_empty() {
-                <p class="small muted">{ "No consumers. The committed offsets are kept." }</p>
-                <p class={classes!("small", (props.lag > 0).then_some("failing"))}>{ lag_text(props.lag) }</p>
+                <p class="small muted">
+                    { "No consumers. " }
+                    { if group.committed.is_empty() { "Nothing is committed." } else { "The committed offsets are kept." } }
+                </p>
+            }
+            // The cards of simulated consumers have their own lags, which count from their positions.
+            if let Some(lag) = props.lag.filter(|_| group.members.is_empty() || group.live.is_some()) {
+                { group_lag(lag, group) }
             }
             if let Some((rebalance, now)) = props.rebalance.as_ref().filter(|_| !props.is_foldable) {
                 { rebalance::strip(rebalance, group, *now, &ui.guide) }
@@ -119,11 +121,26 @@ fn lag_text(lag: i64) -> String {
     format!("lag {}", text::format_number(lag))
 }
 
-fn total_lag(members: &[Rc<Member>]) -> Html {
-    let lags = members.iter().flat_map(|member| &member.assignment).filter_map(|assigned| assigned.lag);
-    // There is no lag while no member has a position, as during an eager rebalance.
-    let Some(lag) = lags.reduce(|sum, lag| sum + lag) else { return Html::default() };
-    html! { <span class={classes!("total-lag", (lag > 0).then_some("behind"))}>{ lag_text(lag) }</span> }
+fn group_lag(lag: GroupLag, group: &Group) -> Html {
+    let is_unattended = lag.records > 0 && group.members.is_empty();
+    let class = classes!("small", if is_unattended { "failing" } else { "muted" });
+    html! { if group.kind != GroupType::Share { <p {class} title={lag.origin.explanation()}>{ lag.text() }</p> } }
+}
+
+fn member_lag(member: &Member, group: &str) -> Html {
+    let lags = member.assignment.iter().filter_map(|assigned| assigned.lag);
+    // There is no lag while the member has no position, as during an eager rebalance.
+    lags.reduce(i64::saturating_add).map(|lag| total_lag(lag, lag_origin(group))).unwrap_or_default()
+}
+
+fn total_lag(lag: i64, origin: LagOrigin) -> Html {
+    let class = classes!("total-lag", (lag > 0).then_some("behind"));
+    html! { <span {class} title={origin.explanation()}>{ lag_text(lag) }</span> }
+}
+
+/// From where the lags of a group's members count. A broker knows the position only of a consumer without a group.
+fn lag_origin(group: &str) -> LagOrigin {
+    if source().sees_inside_clients() || group == NO_GROUP { LagOrigin::Position } else { LagOrigin::CommittedOffset }
 }
 
 #[derive(PartialEq, Properties)]
@@ -171,6 +188,7 @@ fn MemberCard(props: &MemberProps) -> Html {
                     <code>{ processing.from.clone() }</code>{ " \u{2192} " }<code>{ processing.to.clone() }</code>
                 </p>
                 { transaction_figures(processing) }
+                { since_reload(&ui.guide) }
             }
             if member.settings.contains("isolation=read_committed") {
                 <p class="small muted target"><code>{ "read_committed" }</code></p>
@@ -198,8 +216,8 @@ fn MemberCard(props: &MemberProps) -> Html {
             } else if props.kind == GroupType::Share {
                 { share_group::held_records(&ui, member) }
             } else {
-                <ul class="assigned">{ for member.assignment.iter().map(assigned) }</ul>
-                { total_lag(std::slice::from_ref(member)) }
+                <ul class="assigned">{ for member.assignment.iter().map(|it| assigned(it, &props.group)) }</ul>
+                { member_lag(member, &props.group) }
                 if shows_read_count {
                     <p class="figures">{ counter(member.read as i64, " read") }</p>
                 }
@@ -253,7 +271,8 @@ fn last_records(member: &Member) -> Html {
     }
 }
 
-fn assigned(assigned: &AssignedPartition) -> Html {
+fn assigned(assigned: &AssignedPartition, group: &str) -> Html {
+    let origin = lag_origin(group);
     let (class, lag_class, status_text) = match (&assigned.ownership, assigned.lag) {
         (Ownership::Owned, Some(0)) => (None, None, "lag 0".to_owned()),
         (Ownership::Owned, Some(lag)) => (None, Some("behind"), lag_text(lag)),
@@ -267,10 +286,10 @@ fn assigned(assigned: &AssignedPartition) -> Html {
     html! {
         <li key={partition.clone()} {class}>
             <code>{ partition }</code>
-            <span title={is_live().then_some("The committed offset")}>
+            <span title={if origin == LagOrigin::Position { "The position" } else { "The committed offset" }}>
                 { assigned.position.map_or("–".into(), text::format_number) }
             </span>
-            <span class={classes!("lag", lag_class)}>{ status_text }</span>
+            <span class={classes!("lag", lag_class)} title={origin.explanation()}>{ status_text }</span>
         </li>
     }
 }

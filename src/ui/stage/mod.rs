@@ -16,8 +16,8 @@ mod topic_list;
 use std::rc::Rc;
 
 use shore_lesson::Control;
+use shore_page::state::{Selection, Tapes, TopicChoice};
 use shore_view::message::{Group, Producer, Screen, Transaction};
-use shore_view::state::{Selection, Tapes, TopicChoice};
 use yew::prelude::*;
 
 pub use self::cluster::rolling_restart;
@@ -30,6 +30,7 @@ use self::send_form::SendForm;
 use self::topic_list::{other_groups, other_producers, topic_list};
 use super::context::{Ui, use_ui};
 use super::learn::TermButton;
+use super::live::source;
 use super::motion::Motion;
 
 #[derive(PartialEq, Properties)]
@@ -62,7 +63,7 @@ pub fn Stage(props: &StageProps) -> Html {
     let excerpt = props.topic_choice.excerpt(&props.screen).filter(|_| !ui.guide.is_limited);
     let screen = excerpt.as_ref().map_or(&props.screen, |excerpt| &excerpt.screen);
     let has_rows = has_partition_rows(screen);
-    let has_send_form = has_rows && ui.guide.shows(Control::SendForm) && screen.live.is_none();
+    let has_send_form = has_rows && ui.guide.shows(Control::SendForm) && source().sends_records();
     let topics = screen.topics.iter().filter(|topic| has_send_form && !topic.internal);
     let form_topics: Vec<_> = topics.map(|topic| (topic.name.clone(), topic.partitions.len())).collect();
     // The producer behind the form and the dialog has no topic.
@@ -139,7 +140,7 @@ fn transaction_card(props: &StageProps, transaction: &Rc<Transaction>) -> Html {
 fn group_card(ui: &Ui, props: &StageProps, group: &Rc<Group>, is_foldable: bool) -> Html {
     let selection = props.selection.clone();
     let rebalance = rebalance::recent(&props.screen, &group.id, &ui.guide);
-    let lag = if group.members.is_empty() { props.screen.committed_lag(group) } else { 0 };
+    let lag = props.screen.lag(group);
     html! { <GroupCard key={&*group.id} group={group.clone()} {selection} {rebalance} {lag} {is_foldable} /> }
 }
 

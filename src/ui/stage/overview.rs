@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
+use shore_page::state::layout::overview::{Label, LabelKind, Overview, Side};
 use shore_view::message::{Partition, RecordTape};
-use shore_view::state::layout::overview::{Label, LabelKind, Overview, Side};
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
 

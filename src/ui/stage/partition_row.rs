@@ -3,11 +3,11 @@
 use std::rc::Rc;
 
 use shore_lesson::Control;
+use shore_page::state::Selection;
+use shore_page::state::summary::outcomes::describe_outcome;
 use shore_view::message::{
     BatchState, Group, Handling, Partition, Query, RecordTape, RecordText, TapeCell, TapeQuery, TapeRecord,
 };
-use shore_view::state::Selection;
-use shore_view::state::summary::outcomes::describe_outcome;
 use shore_view::text;
 use yew::prelude::*;
 
@@ -17,7 +17,7 @@ use super::{member_color, share_group};
 use crate::ui::context::{Ui, use_query, use_ui};
 use crate::ui::elements::tabindex;
 use crate::ui::learn::TermButton;
-use crate::ui::live::is_live;
+use crate::ui::live::source;
 use crate::ui::record_text;
 
 /// The width of a cell with the gap after it, and the padding of a row and its tape. `records.css` has the same.
@@ -75,7 +75,7 @@ pub fn PartitionRow(props: &PartitionRowProps) -> Html {
     let is_whole_log = tape.offsets().is_none_or(|(first, _)| first == 0) && from.is_none();
     let selection = Selection::Partition { topic: props.topic.clone(), partition: partition.index };
     // A running broker's page leaves the room to further partitions.
-    let is_compact = is_live() && from.is_none() && props.selection.as_ref() != Some(&selection);
+    let is_compact = source().has_real_load() && from.is_none() && props.selection.as_ref() != Some(&selection);
     let has_overview = ui.guide.shows(Control::Overview)
         && !is_compact
         && (ui.guide.is_limited || !is_whole_log || partition.log_start > 0 || !tape.kept.is_empty());

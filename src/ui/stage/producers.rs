@@ -3,15 +3,15 @@
 use std::rc::Rc;
 
 use shore_lesson::Control;
+use shore_page::state::summary::outcomes::{self, Tone};
+use shore_page::state::{Msg, Selection};
 use shore_sim::{Action, ClientAction, Rate};
 use shore_view::message::{OutcomeFilter, Producer, Transaction};
-use shore_view::state::summary::outcomes::{self, Tone};
-use shore_view::state::{Msg, Selection};
 use shore_view::text;
 use yew::prelude::*;
 
 use crate::ui::context::{Ui, use_ui};
-use crate::ui::elements::counter;
+use crate::ui::elements::{counter, since_reload};
 use crate::ui::live;
 use crate::ui::security::client_access;
 
@@ -41,7 +41,9 @@ pub fn ProducerCard(props: &ProducerProps) -> Html {
                 }
             </p>
             if !producer.topic.is_empty() {
-                <p class="small muted target">{ "to " }<code>{ producer.topic.clone() }</code></p>
+                <p class="small muted target">{ "to " }<code>{ producer.topic.clone() }</code>
+                    if producer.topics.len() > 1 { { format!(" and {} more", producer.topics.len() - 1) } }
+                </p>
             }
             if let Some(client) = &producer.live {
                 { live::clients::card_lines(client, &producer.access) }
@@ -130,6 +132,7 @@ fn record_counts(ui: &Ui, producer: &Producer) -> Html {
                     { counter(counts.in_log, " in the leader's log") }
                 }
             </p>
+            { since_reload(&ui.guide) }
         </>
     }
 }

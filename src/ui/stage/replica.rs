@@ -2,11 +2,11 @@
 
 use std::rc::Rc;
 
+use shore_page::state::layout::columns::Detail;
+use shore_page::state::layout::tape::{Block, Tape};
+use shore_page::state::summary::replica::ReplicaStatus;
+use shore_page::state::{Msg, Selection};
 use shore_view::message::{Batch, BatchState, Partition};
-use shore_view::state::layout::columns::Detail;
-use shore_view::state::layout::tape::{Block, Tape};
-use shore_view::state::summary::replica::ReplicaStatus;
-use shore_view::state::{Msg, Selection};
 use shore_view::text;
 use wasm_bindgen::JsCast;
 use web_sys::{Element, EventTarget, HtmlElement};

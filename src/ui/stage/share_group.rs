@@ -1,13 +1,13 @@
 //! Share groups: the state of each record below its tape, and the records that a member holds.
 
+use shore_page::state::Selection;
 use shore_sim::{Acknowledgement, Action, ClientAction};
 use shore_view::message::{Group, Lock, Member, RecordTape, ShareCell, ShareRow, ShareState};
-use shore_view::state::Selection;
 use shore_view::text;
 use yew::prelude::*;
 
 use crate::ui::context::Ui;
-use crate::ui::elements::counter;
+use crate::ui::elements::{counter, since_reload};
 use crate::ui::icons::{self, icon};
 use crate::ui::record_text;
 
@@ -82,6 +82,7 @@ pub fn held_records(ui: &Ui, member: &Member) -> Html {
         <>
             if shows_counts {
                 <p class="figures">{ counter(member.held_count, " held") }{ counter(member.read as i64, " done") }</p>
+                { since_reload(&ui.guide) }
             }
             { for member.held.iter().map(|record| html! {
                 <p class={classes!("held-record", urgency(record.lock))}>

@@ -3,9 +3,9 @@
 use std::rc::Rc;
 
 use shore_base::SmallSort;
-use shore_view::message::{Group, Producer, Screen};
-use shore_view::state::summary::replica::health_summary;
-use shore_view::state::{Msg, Selection, shared_prefix};
+use shore_page::state::summary::replica::health_summary;
+use shore_page::state::{Msg, Selection, shared_prefix};
+use shore_view::message::{Group, GroupLag, Producer, Screen};
 use shore_view::text;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
@@ -89,7 +89,8 @@ fn row(ui: &Ui, topic: &ListedTopic, prefix: &str) -> Html {
 
 pub fn other_producers(ui: &Ui, producers: &[Rc<Producer>]) -> Html {
     let card = |producer: &Rc<Producer>| {
-        let summary = producer.last_error.as_ref().unwrap_or(&producer.topic);
+        let topics = describe_topics(&producer.topics);
+        let summary = producer.last_error.as_deref().unwrap_or(&topics);
         other_client(ui, &producer.name, summary, Selection::Producer { name: producer.name.clone() })
     };
     other_clients(producers.iter().map(card).collect())
@@ -97,14 +98,19 @@ pub fn other_producers(ui: &Ui, producers: &[Rc<Producer>]) -> Html {
 
 pub fn other_groups(ui: &Ui, screen: &Screen, groups: &[Rc<Group>]) -> Html {
     let card = |group: &Rc<Group>| {
-        let topics = match &group.topics()[..] {
-            [topic] => topic.to_string(),
-            topics => text::count(topics.len(), "topic"),
-        };
-        let summary = format!("{topics}, lag {}", text::format_number(screen.lag(group)));
+        let topics = describe_topics(&group.topics());
+        let summary = text::join_non_empty([&topics, &screen.lag(group).map(GroupLag::text).unwrap_or_default()]);
         other_client(ui, &group.id, &summary, Selection::Group { id: group.id.clone() })
     };
     other_clients(groups.iter().map(card).collect())
+}
+
+fn describe_topics(topics: &[Rc<str>]) -> String {
+    match topics {
+        [] => String::new(),
+        [topic] => topic.to_string(),
+        topics => text::count(topics.len(), "topic"),
+    }
 }
 
 fn other_clients(cards: Vec<Html>) -> Html {

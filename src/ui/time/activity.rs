@@ -3,7 +3,8 @@
 use std::rc::Rc;
 
 use shore_lesson::Control;
-use shore_view::message::{Command, EventMark, History};
+use shore_page::protocol::Command;
+use shore_view::message::{EventMark, History};
 use yew::prelude::*;
 
 use crate::ui::context::{Ui, use_ui};

@@ -5,9 +5,10 @@ mod activity;
 use std::rc::Rc;
 
 use shore_lesson::Control;
+use shore_page::protocol::Command;
+use shore_page::state::Dialog;
 use shore_sim::{Action, ClockAction, Speed};
-use shore_view::message::{Clock, Command, History};
-use shore_view::state::Dialog;
+use shore_view::message::{Clock, History};
 use shore_view::text;
 use web_sys::{Element, HtmlSelectElement};
 use yew::prelude::*;
@@ -72,7 +73,7 @@ pub fn TimeBar(props: &TimeProps) -> Html {
                     <time title="Time since the cluster started">
                         { text::clock_in_tenths(props.clock.now_micros) }
                     </time>
-                    if !history.is_live {
+                    if !history.is_at_end {
                         <button class="button plain to-end" onclick={ui.on_command(Command::GoToEnd)}
                             title="Go to the end (End)">
                             { "/ " }{ text::clock_in_seconds(history.end_micros) }
@@ -107,10 +108,10 @@ pub fn TimeBar(props: &TimeProps) -> Html {
                 </select>
                 if let Some(speed) = actual_speed {
                     <span class="small actual-speed" title="This device cannot simulate the cluster faster">
-                        { format!("runs at {speed:.0}\u{d7}") }
+                        { format!("runs at {}\u{d7}", text::speed(speed)) }
                     </span>
                 }
-                <button class="button slim fork" hidden={is_basic || history.is_live}
+                <button class="button slim fork" hidden={is_basic || history.is_at_end}
                     onclick={ui.on_command(Command::Fork)}
                     title="Start a new run at this point in time. The current run is kept." aria-label="Fork from here">
                     { icon(icons::FORK) }<span>{ "Fork from here" }</span>
@@ -162,7 +163,7 @@ fn use_actual_speed(clock: Clock) -> Option<f64> {
         result.replace(None);
     } else if now - since >= MEASUREMENT_MILLIS {
         let speed = (clock.now_micros - old.now_micros) as f64 / 1_000.0 / (now - since);
-        let is_too_slow = clock.percent > 100 && speed * 100.0 < 0.7 * f64::from(clock.percent);
+        let is_too_slow = speed * 100.0 < 0.7 * f64::from(clock.percent);
         start.replace((now, clock));
         result.replace(is_too_slow.then_some(speed));
     }
@@ -195,7 +196,7 @@ fn Scrubber(props: &TimeProps) -> Html {
     });
     let history = &props.history;
     let begin = history.begin_micros;
-    let end = if history.is_live { history.end_micros.max(now_micros) } else { history.end_micros };
+    let end = if history.is_at_end { history.end_micros.max(now_micros) } else { history.end_micros };
     let bar_end = history.bar_end(end);
     let fraction = |micros: u64| (micros.clamp(begin, bar_end) - begin) as f64 / (bar_end - begin) as f64;
     let go_to = {
@@ -258,7 +259,7 @@ fn Scrubber(props: &TimeProps) -> Html {
         <div class="scrubber" ref={node} onpointerdown={on_down} onpointermove={on_move} onpointerup={on_up.clone()}
             onpointercancel={on_up}>
             <ActivityChart history={history.clone()} duration_micros={bar_end - begin}
-                shown_micros={(!history.is_live).then_some(now_micros)} />
+                shown_micros={(!history.is_at_end).then_some(now_micros)} />
             <div class="rail" style={format!("right:{:.2}%", 100.0 - fraction(end) * 100.0)}></div>
             <div class="rail elapsed" style={format!("width:{percent:.2}%")}></div>
             <i class="knob" role="slider" tabindex="0" aria-label="Time" style={format!("left:{percent:.2}%")}

@@ -5,11 +5,12 @@ mod menu;
 use std::rc::Rc;
 
 use shore_lesson::Control;
+use shore_page::protocol::Command;
+use shore_page::state::summary::replica::health_summary;
+use shore_page::state::{App, Dialog, FlowMsg, Msg};
 use shore_sim::{Action, AdminAction, GroupProtocol};
 use shore_view::examples::EMPTY_CLUSTER;
-use shore_view::message::{Command, NodeState, Screen};
-use shore_view::state::summary::replica::health_summary;
-use shore_view::state::{App, Dialog, FlowMsg, Msg};
+use shore_view::message::{NodeState, Screen};
 use yew::prelude::*;
 
 pub use self::menu::{Menu, MenuItem};

@@ -3,10 +3,10 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
+use shore_page::state::Selection;
+use shore_page::state::summary::topics;
 use shore_view::message::format::Format;
 use shore_view::message::{Query, Record, RecordPage, SeekTarget, Topic};
-use shore_view::state::Selection;
-use shore_view::state::summary::topics;
 use shore_view::text;
 use wasm_bindgen::JsCast;
 use web_sys::{Element, HtmlElement, HtmlInputElement};

@@ -3,10 +3,10 @@
 use std::rc::Rc;
 
 use shore_base::Collect;
+use shore_page::state::RecordList;
 use shore_view::message::{
     BatchState, Direction, Offsets, Partition, RecordFilter, RecordPage, RecordPart, RecordQuery, SeekTarget, Topic,
 };
-use shore_view::state::RecordList;
 
 use super::tools::PARTS;
 use crate::ui::router::{HistoryEntry, current_params, update_params};

@@ -7,7 +7,7 @@ mod row;
 mod tools;
 mod topic;
 
-use shore_view::state::{App, Msg};
+use shore_page::state::{App, Msg};
 use yew::prelude::*;
 
 use self::list::TopicList;

@@ -2,9 +2,9 @@
 
 use std::rc::Rc;
 
+use shore_page::state::Selection;
 use shore_view::message::format::{self, Format};
 use shore_view::message::{BatchState, Content, Record};
-use shore_view::state::Selection;
 use shore_view::text;
 use yew::prelude::*;
 

@@ -2,10 +2,10 @@
 
 use std::rc::Rc;
 
+use shore_page::state::summary::topics::{self, listed_partitions};
+use shore_page::state::{Dialog, Selection};
 use shore_view::message::format::Format;
 use shore_view::message::{Config, Outage, Partition, Query, RecordPage, Screen, Topic};
-use shore_view::state::summary::topics::{self, listed_partitions};
-use shore_view::state::{Dialog, Selection};
 use shore_view::text;
 use yew::prelude::*;
 

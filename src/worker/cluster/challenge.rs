@@ -3,8 +3,9 @@
 use std::rc::Rc;
 
 use shore_lesson::challenge::{Challenge, Change};
+use shore_page::protocol::{ChallengeUpdate, FromWorker};
 use shore_sim::Action;
-use shore_view::message::{ChallengeUpdate, ErrorText, FromWorker, decode, encode};
+use shore_view::message::{ErrorText, decode, encode};
 
 use super::{Cluster, Inner};
 use crate::worker::start;
@@ -66,7 +67,7 @@ impl Inner {
         let changes: Rc<[Change]> = workbench.changes(self.timeline.world()).into();
         let run = &mut self.challenge;
         // Rewinding must not overwrite the saved changes.
-        if self.timeline.is_live() && run.saved.as_ref() != Some(&changes) {
+        if self.timeline.is_at_end() && run.saved.as_ref() != Some(&changes) {
             self.messages.push(FromWorker::LessonRun(encode(&changes)));
             run.saved = Some(changes.clone());
         }

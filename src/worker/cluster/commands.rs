@@ -3,8 +3,8 @@
 use shore_base::Instant;
 use shore_history::timeline::{Input, Timeline};
 use shore_lesson::goal::Condition;
+use shore_page::protocol::{Command, FromWorker};
 use shore_sim::{Action, ActionId, ClockAction, Disk, ParseActionError, TerminalAction};
-use shore_view::message::{Command, FromWorker};
 use shore_view::text;
 
 use super::{Inner, PageWatcher};
@@ -82,7 +82,7 @@ impl Inner {
             output @ Action::Terminal(TerminalAction::ProgramOutput { .. }) => {
                 self.programs.terminal_output.push(output)
             }
-            result @ Action::Terminal(TerminalAction::TestResult { .. }) if !self.timeline.is_live() => {
+            result @ Action::Terminal(TerminalAction::TestResult { .. }) if !self.timeline.is_at_end() => {
                 self.programs.terminal_output.push(result)
             }
             action => {
@@ -121,9 +121,9 @@ impl Inner {
             return Err("pause the clock before you step".into());
         }
         for _ in 0..MAX_INVISIBLE_STEPS {
-            let is_live = self.timeline.is_live();
+            let is_at_end = self.timeline.is_at_end();
             let events = self.timeline.step().ok_or("nothing is due")?;
-            self.handle_events(&events, is_live);
+            self.handle_events(&events, is_at_end);
             if !events.is_empty() {
                 break;
             }
@@ -136,7 +136,7 @@ impl Inner {
         &mut self,
         move_timeline: impl FnOnce(&mut Timeline<PageWatcher>),
     ) -> Result<Option<ActionId>, String> {
-        self.resumes_at_end |= self.timeline.is_live() && !self.is_paused;
+        self.resumes_at_end |= self.timeline.is_at_end() && !self.is_paused;
         move_timeline(&mut self.timeline);
         self.is_paused = true;
         self.until = None;

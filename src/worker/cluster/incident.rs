@@ -6,7 +6,8 @@ use std::time::Duration;
 use shore_base::Instant;
 use shore_history::recording::{Recording, VERSION};
 use shore_lesson::incident::Incident;
-use shore_view::message::{ErrorText, FromWorker};
+use shore_page::protocol::FromWorker;
+use shore_view::message::ErrorText;
 
 use super::{Cluster, Inner};
 use crate::worker::start;
@@ -67,7 +68,7 @@ impl Inner {
             self.sent_report = Some(report);
         }
         // After a reload, the learner should be at the live end.
-        if self.timeline.is_live() {
+        if self.timeline.is_at_end() {
             self.save_run();
         }
     }

@@ -6,8 +6,9 @@ use shore_base::{Duration, Instant};
 use shore_history::recording::{Recording, VERSION};
 use shore_history::timeline::Input;
 use shore_lesson::{Lesson, Play, Solver};
+use shore_page::protocol::{FromWorker, LessonProgress};
 use shore_sim::Speed;
-use shore_view::message::{ErrorText, FromWorker, LessonProgress};
+use shore_view::message::ErrorText;
 use shore_web::browser::entropy;
 
 use super::{Cluster, Inner};
@@ -135,7 +136,7 @@ impl Inner {
             self.messages.push(FromWorker::Progress(progress));
         }
         let now = self.timeline.world().now();
-        let expects_effects = self.timeline.is_live() && run.acted_at.is_some_and(|at| now < at + EFFECT_TIME);
+        let expects_effects = self.timeline.is_at_end() && run.acted_at.is_some_and(|at| now < at + EFFECT_TIME);
         let is_due = now >= run.saved_at + SAVE_INTERVAL || (self.is_paused && now > run.saved_at);
         run.has_unsaved_changes |= expects_effects && is_due;
         self.save_run();

@@ -27,13 +27,14 @@ use shore_history::recording::{Recording, Setup};
 use shore_history::timeline::{Input, Position, Timeline};
 use shore_lesson::goal::Condition;
 use shore_lesson::incident::IncidentReport;
+use shore_page::protocol::{Command, FromWorker};
 use shore_sim::layout::Layout;
 use shore_sim::pace::Pace;
 use shore_sim::{Action, ActionId, ActorEvent, ClockAction, Event, EventKind, Speed, World};
 use shore_view::capture::history::{EventMarks, throughput};
 use shore_view::capture::records::RecoveredLogs;
 use shore_view::capture::{ScreenUpdates, ledger, queries};
-use shore_view::message::{BackgroundTasks, Branch, Command, ErrorText, FromWorker, History, Query, Storage};
+use shore_view::message::{BackgroundTasks, Branch, ErrorText, History, Query, Storage};
 use shore_web::browser::{now_micros, reserve_memory};
 use shore_web::store::Store;
 use talc::wasm::{WasmDynamicTalc, new_wasm_dynamic_allocator};
@@ -376,7 +377,8 @@ impl Cluster {
         let last_world = timeline.last_world();
         let observer = &timeline.watcher().observer;
         let record = &|| Some(Recording::new(setup.clone()?, timeline));
-        let message = queries::respond(id, query, queries::Sources { world, last_world, observer, recovered, record });
+        let message =
+            queries::respond(id, query, queries::Sources { world, last_world, observer, recovered, record }).into();
         if inner.is_writing { inner.messages.push(message) } else { port::post(&message) }
     }
 }
@@ -401,15 +403,15 @@ impl Inner {
             let slice_end = until.min(self.timeline.world().now() + CLOCK_CHECK_INTERVAL);
             // A lesson pauses exactly where its check has taken the figures.
             let slice_end = slice_end.min(self.timeline.after_next_check());
-            let is_live = self.timeline.is_live();
+            let is_at_end = self.timeline.is_at_end();
             let events = self.timeline.advance(slice_end);
-            self.handle_events(&events, is_live);
+            self.handle_events(&events, is_at_end);
             self.follow_lesson();
             if self.timeline.world().now() >= until || now_micros() - begin > MAX_ITERATION_MICROS {
                 break;
             }
         }
-        if step.skipped > Duration::ZERO && self.timeline.is_live() {
+        if step.skipped > Duration::ZERO && self.timeline.is_at_end() {
             // Advance the wall clock by the time that the cluster skipped, so that record timestamps match the real
             // time.
             let wall = self.timeline.world().wall().as_millis() + step.skipped.as_millis() as i64;
@@ -435,13 +437,13 @@ impl Inner {
         Some(self.pace.sleep(self.speed.unscale(wait).max(MIN_ITERATION_INTERVAL), true))
     }
 
-    /// Processes the world's events. `is_live` is false during a replay.
-    fn handle_events(&mut self, events: &[Event], is_live: bool) {
+    /// Processes the world's events. `is_at_end` is false during a replay.
+    fn handle_events(&mut self, events: &[Event], is_at_end: bool) {
         if let Some(until) = self.until.take_if(|until| until.holds(self.timeline.world(), events)) {
             self.is_paused = true;
             self.respond(0, Ok(format!("Paused, because {}", until.text)));
         }
-        if !is_live {
+        if !is_at_end {
             return;
         }
         if let Some(marks) = self.marks.get_mut(&self.timeline.branch_number()) {
@@ -496,7 +498,7 @@ impl Inner {
         History {
             begin_micros: begin.as_micros(),
             end_micros: end.as_micros(),
-            is_live: timeline.is_live(),
+            is_at_end: timeline.is_at_end(),
             branch,
             branches: timeline.branches().into_iter().map(summary).collect(),
             throughput: throughput(ledger(timeline.last_world()).metrics(), begin, end),

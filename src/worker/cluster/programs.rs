@@ -116,7 +116,7 @@ impl Inner {
         }
         let branch = self.timeline.branch_number();
         for program in &mut self.programs.running {
-            if *program.branch.get_or_insert(branch) != branch || !self.timeline.is_live() {
+            if *program.branch.get_or_insert(branch) != branch || !self.timeline.is_at_end() {
                 continue;
             }
             let result = program.take_reports().and_then(|reports| match reports.is_empty() {
@@ -130,7 +130,7 @@ impl Inner {
     }
 
     pub(super) fn apply_terminal_output(&mut self) {
-        if self.timeline.is_live() {
+        if self.timeline.is_at_end() {
             for action in std::mem::take(&mut self.programs.terminal_output) {
                 let _ = self.timeline.input(Input::Act(action));
             }
@@ -148,7 +148,7 @@ impl Inner {
         });
         // The history is immutable. A branch forked from it may still contain the clients of programs that ended long
         // ago.
-        while self.timeline.is_live() {
+        while self.timeline.is_at_end() {
             let ended = self.timeline.world().programs().find(|id| self.programs.find(*id).is_none());
             let Some(ended) = ended else { break };
             let _ = self.timeline.input(Input::EndProgram(ended));
@@ -160,7 +160,7 @@ impl Inner {
         let world = self.timeline.world();
         for program in &mut self.programs.running {
             let has_update = program.last_tick != Some(world.now()) || !program.arrivals.is_empty();
-            if has_update && self.timeline.is_live() && matches!(program.tick_state, TickState::Idle) {
+            if has_update && self.timeline.is_at_end() && matches!(program.tick_state, TickState::Idle) {
                 let tick = world.tick(std::mem::take(&mut program.arrivals));
                 let _ = program.port.post_message(&Uint8Array::from(&tick.encode()[..]));
                 program.last_tick = Some(world.now());

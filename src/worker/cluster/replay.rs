@@ -1,8 +1,9 @@
 //! Replays a shared run as fast as possible, while the page shows its progress.
 
 use shore_history::recording::{Recording, VERSION};
+use shore_page::protocol::Command;
 use shore_sim::{Action, ClockAction};
-use shore_view::message::{Command, ErrorText};
+use shore_view::message::ErrorText;
 use shore_view::text;
 use shore_web::browser::now_micros;
 

@@ -2,8 +2,8 @@
 
 use shore_history::timeline::Input;
 use shore_log::storage::StoreError;
+use shore_page::protocol::FromWorker;
 use shore_sim::{Action, DiskFault, NodeAction};
-use shore_view::message::FromWorker;
 use shore_web::browser::now_micros;
 
 use super::Inner;
@@ -15,7 +15,7 @@ impl Inner {
     /// Periodically lets the disks accept writes again. If the store is still full, those writes are rolled back.
     pub(super) fn retry_full_store(&mut self) {
         let is_due = |since| now_micros() - since > RETRY_INTERVAL_MICROS;
-        if self.full_since_micros.is_some_and(is_due) && self.timeline.is_live() {
+        if self.full_since_micros.is_some_and(is_due) && self.timeline.is_at_end() {
             self.full_since_micros = None;
             self.set_disks_full(false);
         }
@@ -31,7 +31,7 @@ impl Inner {
     pub(super) fn handle_failed_write(&mut self, error: &StoreError) {
         let was_full = self.full_since_micros.is_some();
         self.mark_store_full(error);
-        if was_full || !self.timeline.is_live() {
+        if was_full || !self.timeline.is_at_end() {
             return;
         }
         self.timeline.roll_back(self.persisted);

@@ -1,7 +1,8 @@
 //! Executes the commands for a Kafka Streams application.
 
+use shore_page::protocol::FromWorker;
 use shore_streams::maven_project;
-use shore_view::message::{ErrorText, FromWorker, StreamsCommand};
+use shore_view::message::{ErrorText, StreamsCommand};
 
 use super::Inner;
 

@@ -14,6 +14,7 @@ use shore_wire::security::scram::{ITERATIONS, ScramCredential, ScramMechanism};
 use super::{ApiError, Controller, STORAGE_ERROR, error_message};
 use crate::protocol::text;
 use crate::reply::ReplyTo;
+use crate::security::is_reserved_user;
 
 type Change = Result<MetadataRecord, (ErrorCode, &'static str)>;
 
@@ -57,6 +58,9 @@ impl Controller {
 fn new_credential(upsertion: &ScramCredentialUpsertion) -> Change {
     let ScramCredentialUpsertion { name, iterations, salt, salted_password, .. } = upsertion;
     let mechanism = check_key(name, upsertion.mechanism)?;
+    if is_reserved_user(name) {
+        return Err((ErrorCode::UnacceptableCredential, "This user name is reserved; choose another"));
+    }
     if iterations < ITERATIONS.start() {
         return Err((ErrorCode::UnacceptableCredential, "Too few iterations"));
     }

@@ -89,7 +89,7 @@ impl GroupCoordinator {
         let groups =
             self.shards.values().flat_map(|shard| shard.state.groups.latest_values().map(move |it| (shard, it)));
         let views = groups.map(|(shard, group)| match group {
-            Group::Classic(group) => shard.view_classic(group),
+            Group::Classic(group) => shard.view_classic(group, metadata),
             Group::Modern(group) => shard.view_modern(group, &self.fx.config, metadata),
         });
         views.collect()
@@ -97,17 +97,20 @@ impl GroupCoordinator {
 }
 
 impl Shard {
-    fn view_offsets(&self, group: &str) -> Vec<OffsetView> {
+    /// As in OffsetFetch, a commit counts only once it is replicated, and only while its topic exists.
+    fn view_offsets(&self, group: &str, metadata: &dyn ClusterMetadata) -> Vec<OffsetView> {
         let mut offsets = Vec::new();
-        for (topic, partition, stored) in self.state.offsets.iter_group(group) {
-            offsets.push(OffsetView {
+        for (topic, partitions) in self.state.offsets.of_group(group).into_iter().flatten() {
+            let topic_id = metadata.topic_id(topic);
+            let current = partitions.iter_committed().filter(|(_, stored)| stored.belongs_to(topic_id));
+            offsets.extend(current.map(|(&partition, stored)| OffsetView {
                 topic: topic.clone(),
                 partition,
                 offset: stored.offset,
                 leader_epoch: stored.leader_epoch,
                 metadata: stored.metadata.clone(),
                 committed_at: stored.committed_at,
-            });
+            }));
         }
         offsets
     }
@@ -149,11 +152,11 @@ impl Shard {
             leader: None,
             members: members.collect(),
             pending: 0,
-            offsets: self.view_offsets(&group.id),
+            offsets: self.view_offsets(&group.id, metadata),
         }
     }
 
-    fn view_classic(&self, group: &ClassicGroup) -> GroupView {
+    fn view_classic(&self, group: &ClassicGroup, metadata: &dyn ClusterMetadata) -> GroupView {
         GroupView {
             group: group.id.clone(),
             kind: None,
@@ -167,7 +170,7 @@ impl Shard {
             leader: group.leader.clone(),
             members: group.members.values().map(|member| member.view(group)).collect(),
             pending: group.pending_joins.len() as u32,
-            offsets: self.view_offsets(&group.id),
+            offsets: self.view_offsets(&group.id, metadata),
         }
     }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 use shore_base::{Duration, Instant};
 use shore_wire::security::Principal;
-use shore_wire::security::acl::{Acl, Operation, WILDCARD};
+use shore_wire::security::acl::{Acl, Operation, ResourceType, WILDCARD};
 
 use super::Output;
 use crate::event::Event;
@@ -33,6 +33,7 @@ impl AccessLog {
             && !needed.contains(&check.needed)
             && !is_own_principal(&check.session.principal)
             && !has_wildcard(&check.needed)
+            && !opens_cluster_to_anybody(&check.needed)
         {
             needed.insert(check.needed.clone());
             outputs.push_back(Output::AclNeeded(check.needed.clone()));
@@ -74,8 +75,20 @@ fn has_wildcard(needed: &Acl) -> bool {
     needed.resource_name == WILDCARD || needed.principal == "User:*"
 }
 
+/// Whether an ACL would let anonymous clients read all topics as followers, or change the ACLs and the configs. Such
+/// an ACL is never suggested.
+fn opens_cluster_to_anybody(needed: &Acl) -> bool {
+    let is_powerful = matches!(needed.operation, Operation::ClusterAction | Operation::Alter | Operation::AlterConfigs);
+    is_powerful && needed.resource_type == ResourceType::Cluster && needed.principal == Principal::anonymous().as_str()
+}
+
 fn describe(Check { session, api, needed, .. }: &Check, denial: &Denial) -> String {
     let remedy = match denial {
+        _ if opens_cluster_to_anybody(needed) => {
+            "an ACL would allow this to everybody, so nodes and admins need a listener with a login or a client \
+             certificate"
+                .to_owned()
+        }
         Denial::NoAcl if is_own_principal(&session.principal) => {
             "add the principal of the nodes to super.users".to_owned()
         }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use shore_wire::security::SecurityProtocol;
 
+use super::policy::ClientCertificates;
 use crate::config::{ConfigMap, broker_config_default, unknown_inter_broker_listener};
 use crate::node_config::{ConfigError, NodeConfig, Role};
 
@@ -56,6 +57,12 @@ impl Listener {
         limit.filter(|_| self.protocol.has_sasl())?.parse().ok()
     }
 
+    /// Whether a login or a certificate gives the clients of this listener their principals.
+    pub fn authenticates(&self, configs: &ConfigMap) -> bool {
+        let certificates = ClientCertificates::of(configs, &self.name, self.protocol);
+        self.protocol.has_sasl() || certificates != ClientCertificates::Ignored
+    }
+
     /// The names in `sasl.enabled.mechanisms`, in upper case. Empty without SASL.
     pub fn mechanism_names(&self, configs: &ConfigMap) -> Vec<String> {
         const MECHANISMS: &str = "sasl.enabled.mechanisms";
@@ -70,7 +77,7 @@ impl NodeConfig {
         let mut listeners = configured_listeners(&self.static_configs).unwrap_or_default();
         listeners.retain(|listener| listener.role == Role::Broker);
         if listeners.is_empty() {
-            listeners.push(self.default_listener("PLAINTEXT", Role::Broker, self.advertised_port));
+            listeners.push(default_listener(&self.static_configs, "PLAINTEXT", Role::Broker, self.advertised_port));
         }
         let distance = self.advertised_port.wrapping_sub(listeners[0].advertised_port);
         for (index, listener) in listeners.iter_mut().enumerate() {
@@ -95,29 +102,51 @@ impl NodeConfig {
 
     /// The controllers' listener, without addresses. Those are in `controller.quorum.voters`.
     pub fn controller_listener(&self) -> Listener {
-        let name = controller_names(&self.static_configs).swap_remove(0);
-        self.default_listener(&name, Role::Controller, 0)
-    }
-
-    /// A listener that needs no entry in `listeners`.
-    fn default_listener(&self, name: &str, role: Role, port: u16) -> Listener {
-        Listener {
-            name: name.into(),
-            role,
-            protocol: protocol_of(&self.static_configs, name).unwrap_or(SecurityProtocol::Plaintext),
-            host: String::new(),
-            port,
-            advertised_host: String::new(),
-            advertised_port: port,
-        }
+        controller_listener(&self.static_configs)
     }
 
     /// The listener to which other brokers connect.
     pub fn inter_broker_listener(&self) -> ListenerId {
-        let name = inter_broker_name(&self.static_configs);
-        let index = self.listeners().iter().position(|listener| Some(&*listener.name) == name.as_deref());
-        ListenerId::Broker(index.unwrap_or(0) as u8)
+        ListenerId::Broker(inter_broker_index(&self.static_configs, &self.listeners()) as u8)
     }
+
+    /// The index of the listener that the applications of a world use, unless they name another one.
+    pub fn application_listener(&self) -> usize {
+        application_index(&self.static_configs, &self.listeners())
+    }
+}
+
+pub(super) fn controller_listener(configs: &ConfigMap) -> Listener {
+    default_listener(configs, &controller_names(configs)[0], Role::Controller, 0)
+}
+
+/// A listener that needs no entry in `listeners`.
+fn default_listener(configs: &ConfigMap, name: &str, role: Role, port: u16) -> Listener {
+    Listener {
+        name: name.into(),
+        role,
+        protocol: protocol_of(configs, name).unwrap_or(SecurityProtocol::Plaintext),
+        host: String::new(),
+        port,
+        advertised_host: String::new(),
+        advertised_port: port,
+    }
+}
+
+pub(super) fn inter_broker_index(configs: &ConfigMap, of_broker: &[Listener]) -> usize {
+    let name = inter_broker_name(configs);
+    of_broker.iter().position(|listener| Some(&*listener.name) == name.as_deref()).unwrap_or(0)
+}
+
+/// The first listener. Under ACLs an application needs a principal of its own, so it is the first that authenticates.
+pub(super) fn application_index(configs: &ConfigMap, of_broker: &[Listener]) -> usize {
+    let authenticating = of_broker.iter().position(|listener| listener.authenticates(configs));
+    authenticating.filter(|_| has_authorizer(configs)).unwrap_or(0)
+}
+
+/// Whether these static configs turn ACLs on.
+pub fn has_authorizer(configs: &ConfigMap) -> bool {
+    configs.get("authorizer.class.name").is_some_and(|class| !class.trim().is_empty())
 }
 
 /// The values of `listeners` and `advertised.listeners`.

@@ -137,7 +137,7 @@ impl Exchange {
         message: &str,
     ) -> Result<Progress, Rejection> {
         let first = ScramFirstMessage::parse(message).ok_or_else(|| self.private(None, "malformed first message"))?;
-        let Some(credential) = context.image.scram_credentials.get(&(first.user.clone(), mechanism)) else {
+        let Some(credential) = find_credential(context.image, &first.user, mechanism) else {
             return Err(self.private(Some(&first.user), "the user has no credential for this mechanism"));
         };
         if first.authorization_id.is_some_and(|id| id != first.user) {
@@ -216,9 +216,14 @@ fn is_plain_password(policy: &ListenerPolicy, image: &MetadataImage, user: &str,
     if let Some(jaas) = &policy.plain_users {
         return jaas.option(&format!("user_{user}")) == Some(password);
     }
-    let find = |mechanism: &ScramMechanism| image.scram_credentials.get(&(user.to_owned(), *mechanism));
+    let find = |mechanism: &ScramMechanism| find_credential(image, user, *mechanism);
     // The SCRAM-SHA-512 credential has precedence, because the printed client settings use it.
     ScramMechanism::ALL.iter().rev().find_map(find).is_some_and(|credential| credential.has_password(password))
+}
+
+/// The metadata log can have a credential with a reserved name if Apache Kafka has written it.
+fn find_credential<'a>(image: &'a MetadataImage, user: &str, mechanism: ScramMechanism) -> Option<&'a ScramCredential> {
+    image.scram_credentials.get(&(user.to_owned(), mechanism)).filter(|_| !super::is_reserved_user(user))
 }
 
 struct ScramFirstMessage<'a> {

@@ -29,6 +29,15 @@ use crate::limits::truncate;
 pub const NODE_USER: &str = "shore-broker";
 /// The subject of the certificate that nodes present within a world.
 pub const NODE_SUBJECT: &str = "CN=shore-broker";
+/// The user of the schema registry, which `--acls` makes a super user.
+pub const REGISTRY_USER: &str = "schema-registry";
+
+/// Whether a name belongs to the nodes, the registry or anonymous clients. Configs can give these more rights than
+/// whoever creates a user has meant to, so no password or certificate may have such a name.
+pub fn is_reserved_user(name: &str) -> bool {
+    let common_name = name.strip_prefix("CN=").unwrap_or(name);
+    [NODE_USER, REGISTRY_USER].contains(&common_name) || name == Principal::anonymous().name()
+}
 
 /// The client of a connection, after it has authenticated.
 #[derive(Clone, Debug)]

@@ -113,15 +113,10 @@ impl ShareManager {
         if request.session_epoch == OPENING_EPOCH {
             self.reload(env, &request.group);
         }
-        // The session can have partitions from before a permission was revoked.
-        let mut results = ShareResults::new();
-        for &id in &unfetched {
-            if let Err(error) = check_topic(env, access, id) {
-                results.entry(id).or_default().fetch_error = Some(error.into());
-            }
-        }
+        let results = ShareResults::new();
         let mut parked =
             Parked { request, results, unstored: BTreeMap::new(), unfetched, is_loading: false, timer: env.now };
+        parked.authorize_fetch(env, access);
         self.acknowledge(env, access, &mut parked);
         let group = parked.request.group.clone();
         let closing = (parked.request.session_epoch == CLOSING_EPOCH).then(|| parked.request.holder.member_id.clone());
@@ -394,7 +389,8 @@ impl ShareManager {
 
     /// Continues a parked ShareFetch or ShareAcknowledge request. Ignores other requests.
     pub fn retry(&mut self, env: &mut Env, manager: &mut ReplicaManager, request: RequestId) {
-        if let Some(parked) = self.unpark(env, request) {
+        if let Some(mut parked) = self.unpark(env, request) {
+            parked.authorize_fetch(env, &mut env.access(&parked.request.ctx));
             let group = parked.request.group.clone();
             self.advance(env, manager, parked);
             self.unload_if_unused(&group);
@@ -530,6 +526,24 @@ impl ShareManager {
     fn groups_of(&mut self, id: PartitionId) -> impl Iterator<Item = &mut SharePartition> {
         let partitions = self.partitions.range_mut((id, Arc::default())..).map(|(_, partition)| partition);
         partitions.take_while(move |partition| partition.id == id)
+    }
+}
+
+impl Parked {
+    /// Runs before each read, so a revoked permission also stops a fetch that waits, and the partitions of a session.
+    fn authorize_fetch(&mut self, env: &Env, access: &mut Access) {
+        if access.is_unchecked() {
+            return;
+        }
+        // Only a whole response can have this error, so the member gets it with its next request.
+        if !access.allows(Operation::Read, Resource::group(&self.request.group)) {
+            self.unfetched.clear();
+        }
+        for &id in &self.unfetched {
+            if let Err(error) = check_topic(env, access, id) {
+                self.results.entry(id).or_default().fetch_error = Some(error.into());
+            }
+        }
     }
 }
 

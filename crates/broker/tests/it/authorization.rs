@@ -17,7 +17,7 @@ use crate::fetch::{fetch_request, values};
 use crate::groups::{commit, find_coordinator};
 use crate::harness::{Server, batch_with, config, new_topic, produce_request, produced};
 use crate::network::{CONTROLLERS, Network};
-use crate::quotas;
+use crate::{quotas, share_groups};
 
 const ALICE: &str = "User:CN=alice";
 const TOPIC_DENIED: i16 = ErrorCode::TopicAuthorizationFailed as i16;
@@ -25,10 +25,14 @@ const TOPIC_DENIED: i16 = ErrorCode::TopicAuthorizationFailed as i16;
 /// Clients have certificates, and `CN=root` is a super user.
 fn secure_config(configs: &[(&str, &str)]) -> NodeConfig {
     let super_users = vec!["CN=root".to_owned()];
-    let options =
-        SecurityOptions { needs_client_certificates: true, has_acls: true, super_users, ..Default::default() };
+    let options = SecurityOptions {
+        client_certificates: vec!["alice".into()],
+        has_acls: true,
+        super_users,
+        ..Default::default()
+    };
     let mut config = config();
-    config.static_configs.extend(options.configs(9092).unwrap());
+    config.static_configs.extend(options.configs(9092, Default::default()).unwrap());
     config.static_configs.extend(configs.iter().map(|&(name, value)| (name.into(), value.into())));
     config
 }
@@ -171,6 +175,56 @@ fn a_fetch_session_serves_only_its_principal_and_only_while_that_may_read() {
 }
 
 #[test]
+fn a_waiting_share_fetch_gets_no_records_after_a_permission_is_revoked() {
+    let needed = [Acl::allow(ALICE, Read, Topic, "t"), Acl::allow(ALICE, Read, Group, "g")];
+    for revoked in [None, Some(&needed[0]), Some(&needed[1])] {
+        let mut server = Server::with(secure_config(&[]));
+        server.add_acls(&needed);
+        let topic = server.create_topic("t", 1, &[]).topics[0].topic_id;
+        share_groups::join(server.by("alice"), vec!["t".into()]);
+        let mut request = share_groups::fetch_request(topic, "a", 1);
+        request.max_wait_ms = 60_000;
+        request.min_bytes = 1;
+        request.max_bytes = 1_000;
+        let conn = server.connect();
+        server.send(conn, 2, &request);
+        server.advance(Duration::from_secs(5));
+        server.add_acls(&Vec::from_iter(revoked.cloned().map(deny)));
+        server.produce("t", 0, &["a"]);
+        let (_, response) = server.take_response::<ShareFetchResponse>(conn, 2).unwrap();
+        let mut partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
+        assert_eq!(partitions.any(|partition| !partition.records.is_empty()), revoked.is_none(), "{revoked:?}");
+    }
+}
+
+#[test]
+fn no_user_can_get_the_name_of_the_nodes_or_of_the_registry() {
+    let mut server = Server::with(secure_config(&[]));
+    for name in ["shore-broker", "CN=shore-broker", "schema-registry", "ANONYMOUS"] {
+        let salted_password = vec![1; 32].into();
+        let user =
+            message!(ScramCredentialUpsertion { name: name.into(), mechanism: 1, iterations: 4096, salted_password });
+        let response =
+            server.by("root").call(0, &message!(AlterUserScramCredentialsRequest { upsertions: vec![user] }));
+        assert_eq!(response.results[0].error_code, ErrorCode::UnacceptableCredential.code(), "{name}");
+    }
+}
+
+#[test]
+fn no_hint_opens_the_cluster_to_anonymous_clients() {
+    let mut server = Server::with(secure_config(&[("listener.name.ssl.ssl.client.auth", "requested")]));
+    server.by_host().create_topic("t", 1, &[]);
+    server.peer = Peer::outside("10.0.0.1");
+    server.log.clear();
+    let mut as_follower = fetch_request("t", 0, 0);
+    as_follower.replica_id = 2;
+    server.call(12, &as_follower);
+    server.call(3, &CreateAclsRequest::default());
+    assert_eq!(server.log.len(), 2, "{:?}", server.log);
+    assert!(server.log.iter().all(|line| !line.contains("kafka-acls")), "{:?}", server.log);
+}
+
+#[test]
 fn a_regular_expression_matches_only_topics_that_the_member_may_describe() {
     let mut server = Server::with(secure_config(&[]));
     server.add_acls(&[Acl::allow(ALICE, Read, Group, "g"), Acl::allow(ALICE, Describe, Topic, "t1")]);
@@ -239,7 +293,7 @@ fn controllers_allow_only_super_users_until_they_have_the_acls() {
     let open = [("authorizer.class.name", STANDARD_AUTHORIZER), ("allow.everyone.if.no.acl.found", "true")];
     let mut network = Network::start(&[1], &open);
     assert!(!network.node(1).view().is_ready);
-    let is_hint = |line: &String| line.ends_with("the principals of nodes must be in super.users");
+    let is_hint = |line: &String| line.ends_with("need a listener with a login or a client certificate");
     assert!(CONTROLLERS.iter().any(|&id| network.member(id).log.iter().any(is_hint)));
 
     let network = Network::start(&[1], &[open[0], ("super.users", "User:ANONYMOUS")]);

@@ -120,7 +120,7 @@ fn topics_that_are_deleted_together_leave_their_group_together() {
     assert_eq!(offsets(&server, "__consumer_offsets").end, before + 1);
 }
 
-fn join(server: &mut Server, topics: Vec<StrBytes>) {
+pub fn join(server: &mut Server, topics: Vec<StrBytes>) {
     server.call(3, &message!(FindCoordinatorRequest { key: "g".into() }));
     server.advance(Duration::from_secs(1));
     let subscribed_topic_names = Some(topics);
@@ -179,18 +179,22 @@ fn fetch(server: &mut Server, topic_id: Uuid, member: &str) -> Vec<(i64, i64)> {
     response.responses[0].partitions[0].acquired_records.iter().map(|it| (it.first_offset, it.last_offset)).collect()
 }
 
-fn fetch_partitions(server: &mut Server, topic_id: Uuid, member: &str, count: i32) -> ShareFetchResponse {
+/// Opens a session for the first `count` partitions.
+pub fn fetch_request(topic_id: Uuid, member: &str, count: i32) -> ShareFetchRequest {
     let partitions = (0..count).map(|partition_index| message!(FetchPartition { partition_index })).collect();
-    let request = message!(ShareFetchRequest {
+    message!(ShareFetchRequest {
         group_id: Some("g".into()),
         member_id: Some(member.into()),
         max_wait_ms: 500,
         max_records: 10,
         batch_size: 10,
         topics: vec![message!(FetchTopic { topic_id, partitions })],
-    });
+    })
+}
+
+fn fetch_partitions(server: &mut Server, topic_id: Uuid, member: &str, count: i32) -> ShareFetchResponse {
     let conn = server.connect();
-    server.send(conn, 2, &request);
+    server.send(conn, 2, &fetch_request(topic_id, member, count));
     server.advance(Duration::from_secs(1));
     let (_, response) = server.take_response::<ShareFetchResponse>(conn, 2).expect("a response");
     response

@@ -56,6 +56,11 @@ impl Engine {
         self.add_actor(name, Body::of_app(app, files, process));
     }
 
+    /// Sets the local files that the next application with this name finds.
+    pub fn leave_files_for(&mut self, name: String, files: LocalFiles) {
+        self.actors.orphaned_files.insert(name, files);
+    }
+
     /// Adds an application that has no card and never ends. It first runs when it is used. `id` is at least 2³¹.
     pub fn add_built_in(&mut self, id: ActorId, name: &str, app: impl Application) {
         let body = Body::of_app(Box::new(app), LocalFiles::default(), None);

@@ -44,7 +44,7 @@ impl Engine {
         self.app_host()
     }
 
-    /// The config of a client that logs in as `user`, at a listener with this name or at the first one.
+    /// The config of a client that logs in as `user`, at a listener with this name or at that of the applications.
     pub fn client_config_as(
         &self,
         name: &str,
@@ -52,12 +52,12 @@ impl Engine {
         listener: Option<&str>,
         protocol: Option<SecurityProtocol>,
     ) -> Result<ClientConfig, ActionError> {
-        let mut index = 0;
+        let mut index = None;
         if let Some(wanted) = listener {
             let listeners = self.listeners();
             let names: Vec<&str> = listeners.iter().map(|listener| &*listener.name).collect();
             let found = names.iter().position(|name| name.eq_ignore_ascii_case(wanted));
-            index = found.ok_or_else(|| format!("there is no listener {wanted}; use {}", names.join(" or ")))?;
+            index = Some(found.ok_or_else(|| format!("there is no listener {wanted}; use {}", names.join(" or ")))?);
         }
         Ok(self.app_host().client_config_as(name, user, index, protocol))
     }
@@ -101,9 +101,9 @@ pub(crate) struct AppHost<'a> {
 }
 
 impl AppHost<'_> {
-    /// The config of a client that logs in as its application, at the first listener.
+    /// The config of a client that logs in as its application.
     pub fn client_config(&self, name: &str) -> ClientConfig {
-        self.client_config_as(name, self.user.unwrap_or(name), 0, None)
+        self.client_config_as(name, self.user.unwrap_or(name), None, None)
     }
 
     /// The config of a client that has what a listener needs, or what `protocol` needs: an issued password, and a
@@ -112,12 +112,13 @@ impl AppHost<'_> {
         &self,
         name: &str,
         user: &str,
-        listener: usize,
+        listener: Option<usize>,
         protocol: Option<SecurityProtocol>,
     ) -> ClientConfig {
         let mut config = self.anonymous_client_config(name);
         let brokers = || self.nodes.values().filter(|slot| slot.is_broker()).map(|slot| &slot.config);
         let Some(broker) = brokers().next() else { return config };
+        let listener = listener.unwrap_or_else(|| broker.application_listener());
         if listener > 0 {
             let listeners = brokers().filter_map(|broker| broker.listeners().into_iter().nth(listener));
             config.bootstrap = listeners.map(|listener| (listener.advertised_host, listener.advertised_port)).collect();

@@ -67,8 +67,7 @@ impl Engine {
 
     /// Whether the nodes check ACLs.
     pub fn has_authorizer(&self) -> bool {
-        let class = self.nodes.values().next().and_then(|slot| slot.config.static_configs.get("authorizer.class.name"));
-        class.is_some_and(|class| !class.trim().is_empty())
+        self.nodes.values().next().is_some_and(|slot| shore_broker::has_authorizer(&slot.config.static_configs))
     }
 
     /// Whether the nodes check ACLs, or a listener has TLS or SASL.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use shore_base::{ConnId, Duration, Instant};
-use shore_sim::{Engine, HOST_CLIENT_ID};
+use shore_engine::{Engine, HOST_CLIENT_ID};
 use shore_wire::api::ApiKey;
 use shore_wire::compress::Codec;
 use shore_wire::error::ErrorCode;

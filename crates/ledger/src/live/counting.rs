@@ -4,8 +4,8 @@
 use std::ops::{ControlFlow, Range};
 
 use shore_base::NodeId;
+use shore_engine::Engine;
 use shore_log::Log;
-use shore_sim::Engine;
 use shore_wire::batch::{BatchView, ControlKind};
 use shore_wire::compress::MAX_DECOMPRESSED;
 

@@ -171,7 +171,7 @@ fn the_recording_of_a_run_replays_that_run() {
     let mut recording = Recording::decode(&run.recording).unwrap();
     let mut timeline = Timeline::new(recording.setup.start(|_, _| {}).unwrap(), (), u64::MAX, || 0);
     while recording.replay(&mut timeline, Duration::from_millis(100)) {}
-    assert!(!timeline.is_live(), "it opens at the first broken guarantee");
+    assert!(!timeline.is_at_end(), "it opens at the first broken guarantee");
     let retried = timeline.last_world().ledger().unwrap().records().counts(|_| true).retried;
     assert!(retried > 0 && run.costs.last() == Some(&retried), "{retried} and {:?}", run.costs);
 }

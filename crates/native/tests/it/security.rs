@@ -110,6 +110,15 @@ fn both_sides_verify_certificates() {
 }
 
 #[test]
+#[cfg(unix)]
+fn an_existing_directory_that_others_can_read_gets_a_warning() {
+    let directory = TempDir::new();
+    fs::set_permissions(directory.path(), std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
+    let (_, log) = Broker::start(&["--data", directory.as_str(), "--user", "alice:secret"]).stop();
+    assert!(log.contains("other users of this machine can read the credentials"), "{log}");
+}
+
+#[test]
 fn a_client_cannot_send_large_frames_before_its_login() {
     let broker = Broker::start(&["--oauth-without-signature-check", "--listen", "0.0.0.0"]);
     let mut client = broker.connect();

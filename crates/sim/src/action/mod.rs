@@ -228,6 +228,10 @@ impl AnyAction for Action {
     fn carry_out(&self, engine: &mut Engine) -> Result<(), ActionError> {
         self.clone().act(engine).map(drop)
     }
+
+    fn killed_actor(&self) -> Option<&str> {
+        if let Self::Client(name, ClientAction::Vanish) = self { Some(name) } else { None }
+    }
 }
 
 impl Action {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use shore_app::ActionId;
-use shore_broker::{NODE_USER, NodeConfig};
+use shore_broker::{NodeConfig, is_reserved_user};
 use shore_client::AnyCall;
 use shore_client::calls::{self, AclFilter};
 use shore_engine::{Engine, actions};
@@ -155,7 +155,7 @@ impl SecurityAction {
 }
 
 fn add_user(engine: &Engine, name: &str, password: &Password) -> Result<Vec<AnyCall>, String> {
-    if [NODE_USER, Principal::anonymous().name()].contains(&name) {
+    if is_reserved_user(name) {
         return Err(format!("the user name {name} is reserved; choose another"));
     }
     if name.is_empty() || !name.is_ascii() {

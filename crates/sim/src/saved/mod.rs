@@ -14,7 +14,7 @@ use shore_app::external::{External, SharedFiles};
 use shore_app::{Application, PendingWork};
 use shore_base::Collect;
 use shore_engine::action::{ActionError, Condition, Ticket};
-use shore_engine::{ActorId, AnyAction, Engine, HOST_CLIENT_ID};
+use shore_engine::{Actor, ActorId, AnyAction, Engine, HOST_CLIENT_ID};
 
 use self::finisher::Finisher;
 use crate::apps::producer::ProducerApp;
@@ -22,12 +22,14 @@ use crate::world::Applications;
 use crate::{Action, ClientSpec, World};
 
 /// The names of all files. They are at the top of a store, where Apache Kafka ignores them.
-pub const FILES: [&str; 5] = [SCRIPT_FILE, GROUPS_FILE, SHARED_FILES_FILE, STORES_FILE, PENDING_WORK_FILE];
+pub const FILES: [&str; 6] =
+    [SCRIPT_FILE, GROUPS_FILE, SHARED_FILES_FILE, STORES_FILE, PENDING_WORK_FILE, NEXT_RECORDS_FILE];
 pub const SCRIPT_FILE: &str = "applications.txt";
 pub const GROUPS_FILE: &str = "application-groups.bin";
 pub const SHARED_FILES_FILE: &str = "external-files.bin";
 pub const STORES_FILE: &str = "external-stores.bin";
 pub const PENDING_WORK_FILE: &str = "pending-work.bin";
+pub const NEXT_RECORDS_FILE: &str = "next-records.bin";
 
 #[derive(Clone, Default)]
 pub struct SavedApplications {
@@ -40,6 +42,8 @@ pub struct SavedApplications {
     external: External,
     /// Each with the name of its application.
     pending_work: Vec<(String, PendingWork)>,
+    /// The number of the next record of each producer. Otherwise its new records would look like duplicates.
+    next_records: Vec<(String, u64)>,
 }
 
 shore_base::message_error! {
@@ -60,6 +64,7 @@ impl SavedApplications {
             }
             STORES_FILE => self.external.stores = decode(name, bytes)?,
             PENDING_WORK_FILE => self.pending_work = decode(name, bytes)?,
+            NEXT_RECORDS_FILE => self.next_records = decode(name, bytes)?,
             _ => unreachable!("{name} is not one of FILES"),
         }
         Ok(())
@@ -85,6 +90,9 @@ impl SavedApplications {
         }
         if self.pending_work != stored.pending_work {
             changed.push((PENDING_WORK_FILE, encode(&self.pending_work)));
+        }
+        if self.next_records != stored.next_records {
+            changed.push((NEXT_RECORDS_FILE, encode(&self.next_records)));
         }
         changed
     }
@@ -118,7 +126,17 @@ impl World {
             }
         }
         let groups = groups.into_iter().collect();
-        SavedApplications { script, invalid_lines: Vec::new(), groups, external, pending_work: Vec::new() }
+        let next_record = |actor: &Actor| Some((actor.name.clone(), actor.app::<ProducerApp>()?.next_record()));
+        let next_records =
+            self.actors().filter_map(|(_, actor)| next_record(actor)).filter(|(_, it)| *it > 0).collect();
+        SavedApplications {
+            script,
+            invalid_lines: Vec::new(),
+            groups,
+            external,
+            pending_work: Vec::new(),
+            next_records,
+        }
     }
 
     /// Like [`Self::save_applications`], for a world that can end without [`Self::shut_down`].
@@ -149,9 +167,8 @@ impl World {
     /// First it empties their groups and `abandoned_groups`, whose old members would block the new ones until their
     /// sessions expire.
     pub fn resume_applications(&mut self, mut abandoned_groups: Vec<String>) -> Option<Ticket> {
-        let loaded = self.suspended_applications().cloned().unwrap_or_default();
-        abandoned_groups.extend(loaded.groups);
-        let Some(finisher) = self.add_finisher(HOST_CLIENT_ID, &abandoned_groups, loaded.pending_work) else {
+        abandoned_groups.extend(self.suspended_applications().iter().flat_map(|loaded| loaded.groups.clone()));
+        let Some(finisher) = self.finish_pending_work(&abandoned_groups) else {
             self.start_loaded_applications();
             return None;
         };
@@ -161,9 +178,9 @@ impl World {
 
     /// The first half of [`Self::resume_applications`]. Returns the actor that does the work, unless it is done.
     /// That actor reports a problem for each application that will repeat records.
-    pub fn finish_pending_work(&mut self) -> Option<ActorId> {
-        let work = self.suspended_applications()?.pending_work.clone();
-        self.add_finisher(HOST_CLIENT_ID, &[], work)
+    pub fn finish_pending_work(&mut self, abandoned_groups: &[String]) -> Option<ActorId> {
+        let work = self.suspended_applications().map(|loaded| loaded.pending_work.clone());
+        self.add_finisher(HOST_CLIENT_ID, abandoned_groups, work.unwrap_or_default())
     }
 
     /// Like [`Self::finish_pending_work`], for any work and in an actor called `name`.
@@ -217,6 +234,9 @@ impl AnyAction for StartLoaded {
 fn start_loaded(engine: &mut Engine) {
     let Some(loaded) = Applications::of(engine).suspended.take() else { return };
     let mut dropped = loaded.invalid_lines;
+    for (name, number) in loaded.next_records {
+        engine.leave_files_for(name, ProducerApp::files_with_next_record(number));
+    }
     for action in &loaded.script {
         if let Err(error) = restore_action(engine, action) {
             dropped.push((action.without_password(), error.to_string()));

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use shore_app::{ApplicationSpec, HttpRequest, HttpResponse};
-use shore_base::NodeId;
+use shore_base::{Duration, NodeId};
+use shore_client::GroupProtocol;
 use shore_connect::{Config, Settings, Worker};
 use shore_engine::action::NodeAction;
-use shore_engine::{ActorId, AnyAction, Catalogue, Engine, Process};
+use shore_engine::{Actor, ActorId, AnyAction, Catalogue, Engine, Process};
 
 use super::{ADMIN, CONNECT_SERVICE, CONSOLE, REGISTRY, REST_PROXY};
 use crate::action::{Action, Launch};
@@ -55,6 +56,14 @@ impl Catalogue for Applications {
     /// The registry must not use up a rule that is meant for the program under test.
     fn is_exempt_from_general_rules(&self, owner: ActorId) -> bool {
         owner == REGISTRY
+    }
+
+    fn time_per_record(&self, actor: &Actor) -> Option<Duration> {
+        Some(match ClientSpec::of_actor(actor)? {
+            // A share consumer reports a record after its work.
+            ClientSpec::Consumer(spec) if spec.protocol != GroupProtocol::Share => spec.processing_time(1),
+            _ => Duration::ZERO,
+        })
     }
 }
 

@@ -18,7 +18,7 @@ fn cluster(configs: &[(&str, &str)]) -> Cluster {
 }
 
 fn cluster_with(options: SecurityOptions) -> Cluster {
-    let configs = options.configs(9092).unwrap();
+    let configs = options.configs(9092, Default::default()).unwrap();
     let configs: Vec<(&str, &str)> = configs.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
     cluster(&configs)
 }
@@ -47,7 +47,7 @@ fn last_login_failure(cluster: &Cluster) -> &str {
 
 #[test]
 fn each_mechanism_accepts_only_the_right_password() {
-    let options = SecurityOptions { has_tls: true, has_users: true, ..SecurityOptions::default() };
+    let options = SecurityOptions { has_tls: true, users: vec!["alice".into()], ..SecurityOptions::default() };
     let mut cluster = cluster_with(options);
     cluster.act("add-user name=alice password=hunter2");
     cluster.advance(1);
@@ -74,7 +74,8 @@ fn each_mechanism_accepts_only_the_right_password() {
 
 #[test]
 fn acls_apply_to_certificates_and_survive_a_restart_of_all_nodes() {
-    let options = SecurityOptions { needs_client_certificates: true, has_acls: true, ..SecurityOptions::default() };
+    let options =
+        SecurityOptions { client_certificates: vec!["alice".into()], has_acls: true, ..SecurityOptions::default() };
     let mut cluster = cluster_with(options);
     assert!(!can_write(&mut cluster, "early", "user=shop"));
     cluster.act("add-acl user=CN=shop operations=WRITE resource=TOPIC name=ord prefixed=true");
@@ -87,6 +88,26 @@ fn acls_apply_to_certificates_and_survive_a_restart_of_all_nodes() {
     cluster.advance(25);
     assert!(can_write(&mut cluster, "allowed", "user=shop"));
     assert!(!can_write(&mut cluster, "stranger", "user=other"));
+}
+
+#[test]
+fn under_acls_nodes_and_applications_use_a_listener_on_which_they_have_their_principals() {
+    let users = vec!["alice".to_owned()];
+    let options = SecurityOptions { users, has_acls: true, exempts_registry: true, ..SecurityOptions::default() };
+    let cases = [
+        "SASL_PLAINTEXT://:9092,PLAINTEXT://:9192",
+        "PLAINTEXT://:9092,SASL_PLAINTEXT://:9192",
+        "SSL://:9092,SASL_SSL://:9192",
+    ];
+    for listeners in cases {
+        let configs = options.configs(9092, [("listeners".to_owned(), listeners.to_owned())].into()).unwrap();
+        let mut cluster = cluster(&configs.iter().map(|(name, value)| (&**name, &**value)).collect::<Vec<_>>());
+        cluster.act("add-acl user=shop operations=WRITE resource=TOPIC name=orders");
+        cluster.advance(1);
+        // The producer needs the registry before it can send.
+        assert!(can_write(&mut cluster, "shop", "format=avro"), "{listeners}");
+        assert_eq!(cluster.log.iter().find(|line| line.contains("ANONYMOUS")), None, "{listeners}");
+    }
 }
 
 #[test]
@@ -143,7 +164,7 @@ fn listeners_whose_ports_would_collide_are_refused() {
 
 #[test]
 fn the_log_and_the_audit_never_suggest_a_wildcard() {
-    let options = SecurityOptions { has_users: true, has_acls: true, ..SecurityOptions::default() };
+    let options = SecurityOptions { users: vec!["alice".into()], has_acls: true, ..SecurityOptions::default() };
     let mut cluster = cluster_with(options);
     cluster.world.audit_access();
     cluster.act("add-consumer name=thief group=* topics=orders");

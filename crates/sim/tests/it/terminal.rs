@@ -64,10 +64,11 @@ fn security_of_http_services() {
 /// One broker with ACLs, and the users `admin`, who is a super user, and `alice`. Their password is `secret`.
 pub(crate) fn secured_world() -> World {
     let super_users = vec!["admin".to_owned()];
-    let options = SecurityOptions { has_users: true, has_acls: true, super_users, ..SecurityOptions::default() };
+    let options =
+        SecurityOptions { users: vec!["alice".into()], has_acls: true, super_users, ..SecurityOptions::default() };
     let mut world = World::new(7);
     for mut config in cluster_config(7, Durability::Written, 1, &CONTROLLERS[..1]) {
-        config.static_configs.extend(options.configs(9092).unwrap());
+        config.static_configs.extend(options.configs(9092, Default::default()).unwrap());
         world.boot(config, Disk::Model(DiskModel::default()));
     }
     for user in ["admin", "alice"] {

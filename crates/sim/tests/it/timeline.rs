@@ -86,7 +86,7 @@ fn restore_and_replay(seeds: std::ops::Range<u64>) {
             timeline.go_to(at);
             assert_eq!((timeline.world().now(), timeline.world().trace_hash()), (at, hash), "seed {seed}");
         }
-        while !timeline.is_live() {
+        while !timeline.is_at_end() {
             advance_millis(&mut timeline, 1 + random.below(3_000));
         }
         assert_eq!(timeline.world().trace_hash(), last, "seed {seed}");
@@ -101,10 +101,10 @@ fn an_input_after_a_rewind_forks_a_new_branch() {
     let hash = timeline.world().trace_hash();
     let middle = Instant::from_millis(4_000);
     timeline.go_to(middle);
-    assert_eq!((timeline.branch_number(), timeline.is_live()), (1, false));
+    assert_eq!((timeline.branch_number(), timeline.is_at_end()), (1, false));
     act(&mut timeline, "kill-node node=1");
     advance_millis(&mut timeline, 1_000);
-    assert!(timeline.is_live() && timeline.world().trace_hash() != hash);
+    assert!(timeline.is_at_end() && timeline.world().trace_hash() != hash);
     let branches: Vec<_> =
         timeline.branches().into_iter().map(|branch| (branch.number, branch.forked_from, branch.end)).collect();
     assert_eq!(branches, [(1, None, end.at), (2, Some((1, middle)), Instant::from_millis(5_000))]);
@@ -112,7 +112,7 @@ fn an_input_after_a_rewind_forks_a_new_branch() {
     timeline.switch_branch(1);
     assert_eq!((timeline.branch_number(), timeline.world().now()), (1, Instant::from_millis(5_000)));
     timeline.go_to(end.at);
-    assert_eq!((timeline.is_live(), timeline.world().trace_hash()), (true, hash));
+    assert_eq!((timeline.is_at_end(), timeline.world().trace_hash()), (true, hash));
 }
 
 #[test]
@@ -140,7 +140,7 @@ fn a_rollback_discards_the_later_history() {
     advance_millis(&mut timeline, 1_000);
     act(&mut timeline, "kill-node node=1");
     timeline.roll_back(committed);
-    assert_eq!((timeline.is_live(), timeline.branches().len(), timeline.world().trace_hash()), (true, 1, hash));
+    assert_eq!((timeline.is_at_end(), timeline.branches().len(), timeline.world().trace_hash()), (true, 1, hash));
     assert!(timeline.input(Input::Act("start-node node=1".parse().expect("an action"))).is_err(), "it still runs");
 }
 

@@ -5,9 +5,8 @@ use core::net::IpAddr;
 use sha2::{Digest, Sha256};
 use shore_app::{HttpRequest, HttpResponse};
 
-use super::{Credentials, MAX_BODY_BYTES};
-
-const MAX_HEAD_BYTES: usize = 16 << 10;
+use super::Credentials;
+use super::limits::{Limit, MAX_BODY_BYTES, MAX_HEAD_BYTES};
 
 /// Returns the first request and its size, or `None` if it is not complete yet. After an error, the host sends that
 /// response and closes the connection. The sender is checked before the body has arrived.
@@ -75,7 +74,7 @@ fn read_chunked_body(bytes: &[u8]) -> BodyResult {
 
 fn check_body_size(size: u64) -> Result<usize, HttpResponse> {
     if size > MAX_BODY_BYTES as u64 {
-        return Err(HttpResponse::error(413, &format!("The body has more than {MAX_BODY_BYTES} bytes.")));
+        return Err(Limit::Body.refusal());
     }
     Ok(size as usize)
 }

@@ -11,6 +11,7 @@
 
 pub mod http;
 mod instances;
+pub mod limits;
 mod messages;
 mod queries;
 mod request;
@@ -58,8 +59,6 @@ pub struct Credentials {
     pub password: String,
 }
 
-/// A request with a larger body gets the status 413.
-const MAX_BODY_BYTES: usize = 4 << 20;
 const MAX_PENDING_REQUESTS: usize = 1_000;
 /// Limits the partitions in all pending fetches together, because each partition can return a megabyte.
 const MAX_FETCHED_PARTITIONS: usize = 128;

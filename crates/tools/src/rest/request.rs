@@ -7,7 +7,7 @@ use shore_app::{HttpRequest, HttpResponse};
 use shore_base::{Duration, SmallSort};
 use shore_client::{OffsetReset, TopicPartition, calls};
 
-use super::MAX_BODY_BYTES;
+use super::limits::{Limit, MAX_BODY_BYTES};
 
 #[derive(Clone)]
 pub(super) enum Operation {
@@ -100,7 +100,7 @@ impl Operation {
             return Err(HttpResponse::error(405, "The method must be GET or POST."));
         }
         if request.body.len() > MAX_BODY_BYTES {
-            return Err(HttpResponse::error(413, &format!("The body has more than {MAX_BODY_BYTES} bytes.")));
+            return Err(Limit::Body.refusal());
         }
         let (path, query) = request.path.split_once('?').unwrap_or((&request.path, ""));
         let decode = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();

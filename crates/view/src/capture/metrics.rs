@@ -87,7 +87,13 @@ pub fn charts(metrics: &Metrics, seconds: Range<u64>, topic: Option<&str>, max_p
     ];
     charts.extend(groups.iter().map(latency));
     charts.extend([
-        chart("lag", "Consumer lag", "Records, by group", ChartUnit::Count, groups.iter().copied().map(lag).collect()),
+        chart(
+            "lag",
+            "Consumer lag",
+            "Records after the positions, by group",
+            ChartUnit::Count,
+            groups.iter().copied().map(lag).collect(),
+        ),
         chart(
             "under-replicated",
             "Under-replicated partitions",

@@ -16,7 +16,7 @@ pub mod exchanges;
 mod fields;
 mod flow;
 pub mod history;
-pub mod key_hues;
+mod key_hues;
 pub mod live;
 pub mod metrics;
 mod nodes;

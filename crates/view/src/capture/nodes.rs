@@ -1,5 +1,6 @@
 //! The combined views of all nodes. Each broker has its own logs, and coordinates some groups and transactions.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -36,7 +37,9 @@ impl Nodes {
         for node in &snapshot.nodes {
             let view = world.node(node.id).map(|node| node.view_with(internal_partitions));
             let new = match (self.by_id.get(&node.id), view) {
-                (Some(_), Some(view)) if view.is_ready => NodeEntry { node: node.clone(), view },
+                (Some(_), Some(view)) if view.is_ready || is_handing_over(node, &view) => {
+                    NodeEntry { node: node.clone(), view }
+                }
                 (Some(previous), _) => NodeEntry { node: node.clone(), view: previous.view.clone() },
                 (None, Some(view)) => NodeEntry { node: node.clone(), view },
                 (None, None) => continue,
@@ -149,12 +152,12 @@ impl Nodes {
     }
 
     /// Collects groups or transactions from their coordinators. A broker that is down remains a coordinator until it is
-    /// fenced. One that is fenced while it runs may not know of its successor, so the other running brokers come first.
+    /// fenced. One that is fenced while it runs may not know of its successor, so brokers with newer metadata come first.
     fn collect_from_coordinators<T>(&self, items: fn(&NodeView) -> &Vec<T>, name: fn(&T) -> &Arc<str>) -> Vec<&T> {
         let registered = self.metadata().map_or(&[][..], |view| &view.brokers);
         let is_fenced = |id: NodeId| registered.iter().any(|broker| broker.id == id.0 && broker.is_fenced);
         let mut running: Vec<_> = self.by_id.values().filter(|entry| entry.is_running()).collect();
-        running.small_sort_by_key(|entry| is_fenced(entry.node.id));
+        running.small_sort_by_key(|entry| (is_fenced(entry.node.id), Reverse(entry.view.metadata_end)));
         let unfenced_down = self.by_id.values().filter(|entry| !entry.is_running() && !is_fenced(entry.node.id));
         let mut found = BTreeMap::new();
         for item in running.into_iter().chain(unfenced_down).flat_map(|entry| items(&entry.view)) {
@@ -172,4 +175,9 @@ impl NodeEntry {
     fn is_running(&self) -> bool {
         matches!(self.node.state, NodeState::Ready | NodeState::Stopping)
     }
+}
+
+/// Whether a broker that shuts down still has its partitions. It serves them until it has moved their leaders.
+fn is_handing_over(node: &NodeSnapshot, view: &NodeView) -> bool {
+    node.state == NodeState::Stopping && !view.topics.is_empty()
 }

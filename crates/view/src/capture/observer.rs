@@ -19,7 +19,6 @@ use super::exchanges::Exchanges;
 use super::rebalance::Rebalances;
 use super::screen::{self, Errors};
 use super::security::Refusals;
-use super::stored_batches::StoredBatches;
 use super::{Nodes, live, share_groups};
 use crate::message::{Cause, EventEntry, EventType, Screen, Subject};
 use crate::text;
@@ -48,7 +47,8 @@ pub struct Observer {
     errors: Errors,
     /// Each client's last error, and how often it has occurred in a row.
     repeated_errors: BTreeMap<String, (String, u32)>,
-    stored_batches: Rc<StoredBatches>,
+    /// The cluster is older than the observer and the ledger.
+    is_restored: bool,
     nodes: Nodes,
     /// The screen at the last check. What has changed since then becomes events.
     screen: Screen,
@@ -82,7 +82,7 @@ impl Watcher for Observer {
         for change in changes(&self.screen, &screen) {
             self.events.add(world.now(), change);
         }
-        self.read_cleaned_batches(&nodes, world, &screen);
+        self.refusals.mark_allowed(world, &mut self.events);
         self.add_losses(world);
         self.add_new_clients(world);
         self.applications.check(world, &screen);
@@ -96,17 +96,11 @@ impl Watcher for Observer {
 }
 
 impl Observer {
-    /// Creates an observer for a restarted cluster, whose disks hold older batches.
+    /// Creates an observer for a cluster that has restarted on its old disks.
     pub fn for_existing_cluster(world: &World) -> Self {
-        let mut observer = Self::default();
-        observer.read_stored_batches(world);
+        let mut observer = Self { is_restored: true, ..Self::default() };
+        observer.nodes.update(&world.snapshot(), world, true);
         observer
-    }
-
-    /// Reads the last batches of all partitions from the disks, because the nodes may not have them in memory.
-    pub fn read_stored_batches(&mut self, world: &World) {
-        self.nodes.update(&world.snapshot(), world, true);
-        Rc::make_mut(&mut self.stored_batches).read(&self.nodes, world, |_, _| true);
     }
 
     /// The replicas of all topics at the last check, without the internal ones.
@@ -123,23 +117,6 @@ impl Observer {
             let subject = Subject::Client(live::shown(&client.name));
             let text = format!("Connected from {}", client.host);
             self.events.add(client.since, EventEntry::new(EventType::ClientConnected, subject, text));
-        }
-    }
-
-    /// Reads the partitions whose clean part has changed since the last check.
-    fn read_cleaned_batches(&mut self, nodes: &Nodes, world: &World, screen: &Screen) {
-        let was_cleaned = |topic: &str, index: i32| {
-            let clean_part = |screen: &Screen| {
-                screen.partition(topic, index)?.cleaning.as_ref().map(|it| (it.first_dirty, it.clean_bytes))
-            };
-            clean_part(screen) != clean_part(&self.screen)
-        };
-        let has_changed = screen
-            .topics
-            .iter()
-            .any(|topic| topic.partitions.iter().any(|it| it.cleaning.is_some() && was_cleaned(&topic.name, it.index)));
-        if has_changed {
-            Rc::make_mut(&mut self.stored_batches).read(nodes, world, was_cleaned);
         }
     }
 
@@ -165,7 +142,7 @@ impl Observer {
         for topic in screen.topics.iter_mut().filter(|topic| is_storage(&topic.name)) {
             Rc::make_mut(topic).internal = true;
         }
-        self.stored_batches.add_to_screen(&mut screen);
+        screen.counts_since_reload = self.is_restored;
         self.rebalances.add_to_screen(&mut screen);
         if let Some(live_ledger) = live_ledger {
             live::clients::add_to_screen(&mut screen, ledger(world), live_ledger, world.now());
@@ -236,10 +213,8 @@ impl Observer {
     }
 
     fn handle_node_event(&mut self, node: NodeId, event: &NodeEvent) -> Option<EventEntry> {
-        match event {
-            NodeEvent::TopicDeleted { topic, .. } => Rc::make_mut(&mut self.stored_batches).remove_topic(topic),
-            NodeEvent::TopicCreated { topic, id, .. } => self.exchanges.add_topic_name(*id, topic),
-            _ => {}
+        if let NodeEvent::TopicCreated { topic, id, .. } = event {
+            self.exchanges.add_topic_name(*id, topic);
         }
         describe(event, || self.screen.node_subject(node.0))
             .filter(|_| !is_follower_duplicate(event, node, &self.screen))

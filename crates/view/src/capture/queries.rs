@@ -22,7 +22,7 @@ use super::{
     stored_batches,
 };
 use crate::message::{
-    Charts, Config, Details, FromWorker, MetricsQuery, PartitionDetails, ProducerState, Query, RecordHistory,
+    Charts, Config, Details, FromCluster, MetricsQuery, PartitionDetails, ProducerState, Query, RecordHistory,
     RecordRef, SegmentDetails, Share,
 };
 use crate::text;
@@ -45,7 +45,7 @@ pub struct Sources<'a> {
 }
 
 /// The response to the query with this `id`. A query never changes the world.
-pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromWorker {
+pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromCluster {
     let Sources { world, last_world, observer, recovered, record } = sources;
     let nodes = || observer.capture(world, true).0;
     let live = ledger(world).live();
@@ -72,7 +72,7 @@ pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromWorker {
         Query::MetricsFile(query) => {
             let name = format!("metrics-{}.csv", query.topic.as_deref().unwrap_or("all-topics"));
             let csv = charts(query, world, last_world, u64::MAX).to_csv();
-            return FromWorker::Exported { name: name.into(), bytes: csv.into() };
+            return FromCluster::Exported { name: name.into(), bytes: csv.into() };
         }
         Query::Sequence(filter) => Details::Sequence(filter.clone(), observer.exchanges.sequence(filter, world)),
         Query::Segments(topic) => {
@@ -123,7 +123,7 @@ pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromWorker {
             })
         }
     };
-    FromWorker::Details { id, details: Box::new(details) }
+    FromCluster::Details { id, details: Box::new(details) }
 }
 
 fn history(record: &RecordRef, world: &World, observer: &Observer) -> Option<RecordHistory> {

@@ -1,20 +1,11 @@
 //! What the Sandbox keeps beside its disks, and how it continues after a reload.
 
-use std::collections::BTreeSet;
-
 use shore_base::{Duration, Instant, NodeId};
-use shore_broker::group::GroupView;
 use shore_history::timeline::Watcher;
 use shore_sim::snapshot::NodeState;
 use shore_sim::{
-    Action, ActionError, ActorEvent, Event, EventKind, HOST_CLIENT_ID, LinkAction, LinkEnd, NodeAction, StartError,
-    World, WorldOutput,
+    Action, ActionError, ActorEvent, Event, EventKind, LinkAction, LinkEnd, NodeAction, StartError, World, WorldOutput,
 };
-use shore_wire::frame::encode_request;
-use shore_wire::message;
-use shore_wire::messages::leave_group_request::MemberIdentity;
-use shore_wire::messages::{LeaveGroupRequest, ShareGroupHeartbeatRequest, StrBytes};
-use shore_wire::records::modern_group::GroupKind;
 
 use super::{Observer, share};
 
@@ -24,8 +15,8 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// Longer than the broker session timeout, so a partition that still has no leader needs an absent broker.
 const ELECTION_TIMEOUT: Duration = Duration::from_secs(12);
 const ELECTION_STEP: Duration = Duration::from_millis(250);
-/// The time that a new coordinator gets to load its groups, and then to store that their members have left.
-const SETTLE_TIME: Duration = Duration::from_millis(300);
+/// The time that a new coordinator gets to load its groups.
+const LOAD_TIME: Duration = Duration::from_millis(300);
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
 /// The actions that give a restarted cluster the same configs, racks and faults.
@@ -52,7 +43,7 @@ pub struct Resumed {
 pub fn resume(world: &mut World, actions: Vec<Action>) -> Result<Resumed, StartError> {
     let cut_off = start_absent_brokers_last(world, &absent_brokers(world, &actions))?;
     world.start(&[], |_, _| {})?;
-    remove_old_members(world);
+    wait_for_coordinators(world);
     if actions.iter().any(is_restored_fault) {
         wait_for_full_isrs(world, &cut_off);
     }
@@ -83,7 +74,10 @@ pub fn resume(world: &mut World, actions: Vec<Action>) -> Result<Resumed, StartE
 
 /// Returns a message for each application whose work cannot be finished.
 fn finish_pending_work(world: &mut World) -> Vec<String> {
-    let finisher = world.finish_pending_work();
+    // All consumers have ended with the previous page, including those of programs and of the terminal.
+    let groups = world.running_nodes().flat_map(|node| node.groups()).filter(|group| !group.members.is_empty());
+    let abandoned_groups: Vec<String> = groups.map(|group| group.group.to_string()).collect();
+    let finisher = world.finish_pending_work(&abandoned_groups);
     let mut events = world.events();
     while finisher.is_some_and(|id| world.actor(id).is_some()) {
         events.extend(step(world));
@@ -221,48 +215,16 @@ fn wait_for_full_isrs(world: &mut World, cut_off: &[NodeId]) {
     }
 }
 
-/// Removes all group members. Their consumers have ended with the previous page, and the members would block the new
-/// consumers until their sessions expire.
-fn remove_old_members(world: &mut World) {
+/// Waits until the coordinators have loaded their groups.
+fn wait_for_coordinators(world: &mut World) {
     let deadline = world.now() + TIMEOUT;
-    let mut settled_at = world.now() + SETTLE_TIME;
-    let mut removed = BTreeSet::new();
-    let nodes: Vec<NodeId> = world.files().map(|(node, _)| node).collect();
-    while world.now() < settled_at.min(deadline) {
-        let mut is_busy = world.leaders(OFFSETS_TOPIC).contains(&-1);
-        for &node in &nodes {
-            for group in world.node(node).map(|node| node.groups()).unwrap_or_default() {
-                if !group.members.is_empty() && removed.insert((node, group.group.clone())) {
-                    leave(world, node, &group);
-                    is_busy = true;
-                }
-            }
-        }
-        if is_busy {
-            settled_at = world.now() + SETTLE_TIME;
+    let mut loaded_at = world.now() + LOAD_TIME;
+    while world.now() < loaded_at.min(deadline) {
+        if world.leaders(OFFSETS_TOPIC).contains(&-1) {
+            loaded_at = world.now() + LOAD_TIME;
         }
         step(world);
     }
-}
-
-fn leave(world: &mut World, coordinator: NodeId, group: &GroupView) {
-    let group_id = StrBytes::from(&*group.group);
-    let ids = group.members.iter().map(|member| StrBytes::from(&*member.member));
-    let frames = if group.kind == Some(GroupKind::Share) {
-        let heartbeat = |member_id| {
-            message!(ShareGroupHeartbeatRequest { group_id: group_id.clone(), member_id, member_epoch: -1 })
-        };
-        ids.map(|id| encode_request(0, Some(HOST_CLIENT_ID), 1, &heartbeat(id))).collect()
-    } else {
-        let members = ids.map(|member_id| message!(MemberIdentity { member_id })).collect();
-        vec![encode_request(0, Some(HOST_CLIENT_ID), 5, &message!(LeaveGroupRequest { group_id, members }))]
-    };
-    let conn = world.connect(coordinator);
-    for frame in frames.into_iter().flatten() {
-        world.receive(conn, frame.body());
-        step(world);
-    }
-    world.disconnect(conn);
 }
 
 /// The page can show the logs of a broker only if it has started once. A clean stop then hands over its partitions, so

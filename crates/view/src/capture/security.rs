@@ -24,6 +24,7 @@ const BURST_GAP: Duration = Duration::from_secs(30);
 /// A client still counts as throttled this long after its last throttle, in which it sends its next request.
 const THROTTLE_MARGIN: Duration = Duration::from_secs(2);
 const MAX_COUNTED_DENIALS: usize = 1_000;
+const MAX_OPEN_DENIALS: usize = 100;
 
 /// What the brokers have refused or delayed.
 #[derive(Clone, Default)]
@@ -33,6 +34,8 @@ pub struct Refusals {
     last_burst: u64,
     /// By the ACL that was missing.
     denials: BTreeMap<Acl, u64>,
+    /// The events of denials that still apply, each with the ACL that is missing. Oldest first.
+    open_denials: Vec<(Acl, EventEntry)>,
     /// By the name of the client.
     throttles: SmallMap<String, Throttle>,
 }
@@ -76,6 +79,7 @@ impl Refusals {
             real_client.map(|client| live::shown(&client.name)).or_else(|| world.client_name_of(*conn).map(Into::into))
         };
         let client_of = |conn: &ConnId| name_of(conn).map(Subject::Client);
+        let mut denied = None;
         let (kind, subject, text): (fn(u64) -> EventType, _, _) = match event {
             NodeEvent::LoginFailed { conn, user, reason } => {
                 // The connection may be gone by now, but most clients log in under their own names.
@@ -89,8 +93,9 @@ impl Refusals {
                 let reason = if deny_acl.is_some() { "a Deny ACL forbids it" } else { "no ACL allows it" };
                 let needed = format!("{} {resource_name}", permission(&missing));
                 if self.denials.len() < MAX_COUNTED_DENIALS || self.denials.contains_key(&missing) {
-                    *self.denials.entry(missing).or_default() += 1;
+                    *self.denials.entry(missing.clone()).or_default() += 1;
                 }
+                denied = Some(missing);
                 let text = format!("{api} denied: {principal} needs {needed}, and {reason}");
                 (|burst| EventType::AccessDenied { burst }, client_of(conn), text)
             }
@@ -113,7 +118,27 @@ impl Refusals {
         let subject = subject.unwrap_or_else(node);
         let Burst { id, count, .. } = self.count(at, subject.label(), text.clone());
         let text = if count > 1 { format!("{text} ({} times)", text::format_number(count as i64)) } else { text };
-        log.add_or_update(at, EventEntry::new(kind(id), subject, text));
+        let entry = EventEntry::new(kind(id), subject, text);
+        if let Some(missing) = denied {
+            self.open_denials.retain(|(_, open)| open.kind != entry.kind);
+            self.open_denials.push((missing, entry.clone()));
+            self.open_denials.drain(..self.open_denials.len().saturating_sub(MAX_OPEN_DENIALS));
+        }
+        log.add_or_update(at, entry);
+    }
+
+    /// Rewrites the event of each denial that the ACLs now allow, because it would look like a current problem.
+    pub fn mark_allowed(&mut self, world: &World, log: &mut EventLog) {
+        let Some(broker) = world.newest_broker().filter(|_| !self.open_denials.is_empty()) else { return };
+        let is_allowed = |(acl, _): &mut (Acl, EventEntry)| broker.check_access(acl, &host_of(acl, world)).is_ok();
+        for (acl, entry) in self.open_denials.extract_if(.., is_allowed) {
+            let EventType::AccessDenied { burst } = entry.kind else { continue };
+            // Another denial begins a new event.
+            self.bursts.retain(|_, other| other.id != burst);
+            let needed = format!("{} {}", permission(&acl), acl.resource_name);
+            let text = format!("Fixed: {} was denied {needed}, and is now allowed", acl.principal);
+            log.replace(entry.kind, EventType::AccessRestored, text);
+        }
     }
 
     fn count(&mut self, at: Instant, subject: String, text: String) -> Burst {
@@ -181,8 +206,7 @@ impl Refusals {
     }
 
     fn needed(&self, acl: &Acl, broker: &Node, world: &World) -> NeededAcl {
-        let connection = world.client_connections().find(|connection| connection.principal.as_str() == acl.principal);
-        let host = connection.map(|connection| connection.host).unwrap_or_default();
+        let host = host_of(acl, world);
         let is_covered = |denied: &Acl| {
             acl.operation.implies(denied.operation) && *denied == Acl { operation: denied.operation, ..acl.clone() }
         };
@@ -244,6 +268,12 @@ fn set_quota(quota: &QuotaView, limit: Option<u64>) -> Action {
     };
     let [user, client, ip] = ["user", "client-id", "ip"].map(name_of);
     Action::Security(SecurityAction::SetQuota { quota: quota.name.clone(), limit, user, client, ip })
+}
+
+/// The address of a client with the ACL's principal. Empty if none is connected.
+fn host_of(acl: &Acl, world: &World) -> String {
+    let connection = world.client_connections().find(|connection| connection.principal.as_str() == acl.principal);
+    connection.map(|connection| connection.host.to_string()).unwrap_or_default()
 }
 
 fn listeners(world: &World) -> Vec<ListenerRow> {

@@ -49,6 +49,7 @@ pub(super) fn sent_record(id: RecordId, entry: &RecordEntry, ledger: &Ledger, no
     let mut stored_on: Vec<i32> = brokers.collect();
     stored_on.sort_unstable();
     stored_on.dedup();
+    let redelivery = entry.most_delivered_step().filter(|step| step.delivery_count > 1);
     SentRecord {
         id,
         sent_micros: entry.sent_at.as_micros(),
@@ -60,6 +61,7 @@ pub(super) fn sent_record(id: RecordId, entry: &RecordEntry, ledger: &Ledger, no
         outcome: entry.outcome(),
         stored_on,
         repeated_by: repeating_groups(entry),
+        redelivered: redelivery.map(|step| (step.group.clone(), step.delivery_count)),
     }
 }
 

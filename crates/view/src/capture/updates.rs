@@ -6,6 +6,7 @@ use shore_base::Duration;
 use shore_sim::{Speed, World};
 
 use super::exchanges::SentExchanges;
+use super::stored_batches::StoredBatches;
 use super::{Observer, key_hues, ledger};
 use crate::message::{
     BackgroundTasks, Delta, EventEntry, EventType, Faults, Finding, History, LiveStatus, Screen, Storage,
@@ -33,6 +34,7 @@ pub struct ScreenUpdates {
     /// The screen that was last sent to the page.
     sent: Screen,
     exchanges: SentExchanges,
+    stored_batches: StoredBatches,
     shows_node_requests: bool,
     event_revision: u64,
     has_jumped: bool,
@@ -52,6 +54,7 @@ impl ScreenUpdates {
             live: None,
             sent: Screen::default(),
             exchanges: SentExchanges::default(),
+            stored_batches: StoredBatches::default(),
             shows_node_requests: false,
             event_revision: 0,
             has_jumped: false,
@@ -63,6 +66,7 @@ impl ScreenUpdates {
     pub fn jump(&mut self) {
         self.has_jumped = true;
         self.exchanges = SentExchanges::default();
+        self.stored_batches = StoredBatches::default();
         self.event_revision = 0;
         self.sent_at_micros = 0;
     }
@@ -89,7 +93,8 @@ impl ScreenUpdates {
         speed: Speed,
         is_paused: bool,
     ) -> Delta {
-        let (_, mut next) = observer.capture(world, self.show_internal);
+        let (nodes, mut next) = observer.capture(world, self.show_internal);
+        self.stored_batches.add_to_screen(&mut next, &nodes, world);
         next.clock.paused = is_paused;
         next.clock.percent = speed.0;
         next.storage = Rc::new(self.storage.clone());

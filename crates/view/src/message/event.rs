@@ -69,6 +69,7 @@ impl EventEntry {
             EventType::TransactionTimedOut => ("timed out", "produce"),
             EventType::LoginFailed { .. } => ("failed login", "error"),
             EventType::AccessDenied { .. } => ("denied", "error"),
+            EventType::AccessRestored => ("allowed again", "good"),
             EventType::Throttled { .. } => ("throttled", "offsets"),
             _ => return None,
         })
@@ -145,6 +146,8 @@ pub enum EventType {
     AccessDenied {
         burst: u64,
     },
+    /// A denial that the ACLs no longer cause.
+    AccessRestored,
     Throttled {
         burst: u64,
     },

@@ -75,3 +75,21 @@ pub struct SegmentFile {
     /// `None` for an empty segment.
     pub newest_age_millis: Option<u64>,
 }
+
+/// Selects the requests of a sequence diagram.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct SequenceFilter {
+    /// The names of clients, or the ids of nodes. Empty for all clients.
+    pub senders: Vec<String>,
+    /// API keys. Empty for all.
+    pub apis: Vec<i16>,
+    /// How many of the newest requests are drawn.
+    pub count: usize,
+    /// Draws only the newest finished request of each sender, for senders that have many in flight.
+    pub is_one_per_sender: bool,
+}
+
+impl SequenceFilter {
+    /// The most requests in a diagram.
+    pub const MAX_COUNT: usize = 30;
+}

@@ -2,7 +2,6 @@
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
-pub use shore_lesson::FlowFocus;
 
 use super::{BatchState, ConnectWorker, ConnectorNode, RecordText, SystemNode};
 
@@ -22,6 +21,30 @@ pub struct Flow {
     pub lineage: Option<(usize, usize)>,
     /// Records arrive too quickly to follow each one.
     pub is_busy: bool,
+}
+
+/// What the Flow view shows: the cluster, or the application with an id.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum FlowFocus {
+    /// All clients, topics and applications.
+    #[default]
+    Cluster,
+    /// Its operators, stores and internal topics.
+    Operators(String),
+    /// One of its windowed aggregations and stream-stream joins, counted from 0.
+    Time(String, usize),
+    /// Its instances and their tasks.
+    Tasks(String),
+}
+
+impl FlowFocus {
+    /// The id of the open application.
+    pub fn application(&self) -> Option<&str> {
+        match self {
+            Self::Cluster => None,
+            Self::Operators(id) | Self::Time(id, _) | Self::Tasks(id) => Some(id),
+        }
+    }
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

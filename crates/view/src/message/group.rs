@@ -7,6 +7,7 @@ use shore_base::Collect;
 
 use super::share_group::{HeldRecord, SharePartition};
 use super::{RecordText, TransactionStats};
+use crate::text;
 
 /// A consumer group as its coordinator knows it, plus the clients that have not joined yet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,10 +40,14 @@ pub struct Group {
 }
 
 impl Group {
-    /// Whether a group of real consumers has committed nothing, so that its lag is unknown.
-    pub fn has_no_commits(&self) -> bool {
-        let has_coordinator = matches!(&*self.state, "Stable" | "Empty") || self.state.ends_with("Rebalance");
-        self.live.is_some() && has_coordinator && self.kind != GroupType::Share && self.committed.is_empty()
+    /// Whether a coordinator has reported the group. Otherwise its committed offsets are unknown.
+    pub fn has_coordinator(&self) -> bool {
+        *self.state != *NO_COORDINATOR
+    }
+
+    /// Whether one of its members writes to the topic, as a processor or an instance of Kafka Streams does.
+    pub fn writes_to(&self, topic: &Rc<str>) -> bool {
+        self.members.iter().any(|member| member.output_topics.contains(topic))
     }
 
     /// The topics that its members are assigned, or in which it has offsets.
@@ -61,6 +66,49 @@ impl Group {
     /// `None` unless this is a share group that has fetched from the partition.
     pub fn share_partition(&self, topic: &str, partition: i32) -> Option<&SharePartition> {
         self.share_partitions.iter().find(|it| *it.topic == *topic && it.partition == partition)
+    }
+}
+
+/// How far a group is behind.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GroupLag {
+    pub records: i64,
+    pub origin: LagOrigin,
+}
+
+impl GroupLag {
+    /// `lag 12 from commit`
+    pub fn text(self) -> String {
+        let origin = match self.origin {
+            LagOrigin::Position => " from position",
+            LagOrigin::CommittedOffset => " from commit",
+            LagOrigin::LogStart => ", no commit",
+            LagOrigin::ShareStart => "",
+        };
+        format!("lag {}{origin}", text::format_number(self.records))
+    }
+}
+
+/// From where a lag counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum LagOrigin {
+    Position,
+    CommittedOffset,
+    /// A group of real consumers has committed nothing.
+    LogStart,
+    /// The start offset of a share group.
+    ShareStart,
+}
+
+impl LagOrigin {
+    /// The tooltip of a lag.
+    pub const fn explanation(self) -> &'static str {
+        match self {
+            Self::Position => "Counts from the consumer's position, which can be ahead of the committed offset",
+            Self::CommittedOffset => "Counts from the committed offset",
+            Self::LogStart => "Nothing is committed, so all records count",
+            Self::ShareStart => "The records that are neither acknowledged nor archived",
+        }
     }
 }
 
@@ -98,6 +146,8 @@ pub struct Member {
     /// The action that adds this client, as text. Empty if it is not a simulated client.
     pub settings: Rc<str>,
     pub assignment: Vec<AssignedPartition>,
+    /// The topics that it writes.
+    pub output_topics: Vec<Rc<str>>,
     /// The offsets and contents of the records that the member has received last, oldest first.
     pub last_handled: Vec<(i64, Option<RecordText>)>,
     /// Set if the member's process is gone, and the coordinator has not noticed yet.
@@ -176,7 +226,8 @@ pub struct AssignedPartition {
     pub partition: i32,
     /// The next offset that the member reads, if known.
     pub position: Option<i64>,
-    /// The offsets from the position to the high watermark.
+    /// The offsets from the position to the high watermark. A running broker counts the records after the committed
+    /// offset, or else all records.
     pub lag: Option<i64>,
     pub ownership: Ownership,
 }

@@ -12,7 +12,7 @@ pub struct History {
     /// The live end of the branch that is shown.
     pub end_micros: u64,
     /// The page shows the live end, not a replay.
-    pub is_live: bool,
+    pub is_at_end: bool,
     /// The number of the branch that is shown.
     pub branch: u32,
     /// All branches, including the shown one.

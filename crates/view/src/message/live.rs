@@ -4,20 +4,45 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{FromWorker, ToWorker};
+use super::{FromCluster, Query};
 
 /// The body of an HTTP request from the page to its broker, which takes the place of the worker.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct LiveRequest {
-    /// The page chooses it. A broker responds to an unknown session with [`FromWorker::Opened`] and the whole screen.
+    /// The page chooses it. A broker responds to an unknown session with [`FromCluster::Opened`] and the whole screen.
     pub session: u64,
-    pub messages: Vec<ToWorker>,
+    pub messages: Vec<ToBroker>,
+}
+
+/// What a page can ask of a running broker. The response to a message with an `id` repeats it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum ToBroker {
+    /// The page is ready to draw, so the broker may send one delta.
+    RequestFrame,
+    /// The page shows the partitions of internal topics, or hides them. At first they are hidden.
+    ShowInternal(bool),
+    /// The page lists the requests between nodes, or hides them. At first they are hidden.
+    ShowNodeRequests(bool),
+    /// Executes an action, given in its text form.
+    Act {
+        id: u32,
+        action: Rc<str>,
+    },
+    /// Hides a [`Finding`] until the broker restarts.
+    Dismiss {
+        id: u32,
+        finding: u32,
+    },
+    Query {
+        id: u32,
+        query: Query,
+    },
 }
 
 /// The response to a [`LiveRequest`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct LiveResponse {
-    pub messages: Vec<FromWorker>,
+    pub messages: Vec<FromCluster>,
     /// The pause before the next request, unless the visitor does something. It grows with the cluster.
     pub pause_millis: u32,
 }
@@ -72,6 +97,8 @@ pub struct LiveClient {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LiveGroup {
     pub stable_seconds: Option<u64>,
+    /// In records, as `GET /lag` counts them.
+    pub lag: Option<super::GroupLag>,
     /// Newest first.
     pub rebalances: Vec<RebalanceRow>,
     /// The number of findings about it that are not resolved.

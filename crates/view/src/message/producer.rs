@@ -10,8 +10,10 @@ use super::{ClientAccess, Counts, SentRecord};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Producer {
     pub name: Rc<str>,
-    /// Empty for the producer that sends the visitor's own records.
+    /// The topic that its card names. Empty for the producer that sends the visitor's own records.
     pub topic: Rc<str>,
+    /// All existing topics that it writes or has written.
+    pub topics: Vec<Rc<str>>,
     /// The rate, in thousandths of a record per second.
     pub rate_milli: u32,
     /// Its rate is above 0, or it belongs to a program.

@@ -3,14 +3,13 @@
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
-use shore_lesson::SequenceFilter;
 use shore_tools::shell::Completion;
 
 use super::application::Application;
 use super::flow::{Flow, FlowQuery};
 use super::{
     Charts, Cleaning, MetricsQuery, Record, RecordHistory, RecordId, RecordPage, RecordQuery, RecordTape, Samples,
-    SchemaPage, SchemaQuery, SecurityPage, SegmentFiles, SentPage, SentQuery, Sequence, TapeQuery,
+    SchemaPage, SchemaQuery, SecurityPage, SegmentFiles, SentPage, SentQuery, Sequence, SequenceFilter, TapeQuery,
 };
 
 /// Asks for [`Details`] at the point in time that is shown.
@@ -66,7 +65,7 @@ pub enum Query {
     /// The last minutes of a group with real members.
     GroupTimeline(Rc<str>),
     Metrics(MetricsQuery),
-    /// The metrics as CSV, at full resolution. The reply is [`FromWorker::Exported`](super::FromWorker::Exported).
+    /// The metrics as CSV, at full resolution. The reply is [`FromCluster::Exported`](super::FromCluster::Exported).
     MetricsFile(MetricsQuery),
 }
 

@@ -1,5 +1,6 @@
 //! The state of the cluster on the page. The worker builds a [`Screen`] from a snapshot and sends only the changes.
 
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
@@ -7,8 +8,8 @@ use shore_sim::{Action, ClientSpec};
 use shore_tools::shell::TerminalView;
 
 use super::{
-    CommittedOffset, Group, History, Member, Node, NodeState, Partition, Producer, Rebalance, RegistryCard, Subject,
-    Topic, Transaction,
+    Group, GroupLag, GroupType, History, LagOrigin, Member, Node, NodeState, Partition, Producer, Rebalance,
+    RegistryCard, Subject, Topic, Transaction,
 };
 
 /// Everything that is always drawn. The page asks for details with a [`Query`](super::Query).
@@ -18,6 +19,8 @@ pub struct Screen {
     pub cluster_id: Rc<str>,
     /// Whether the nodes check ACLs, or a listener has TLS or SASL.
     pub is_secured: bool,
+    /// The counters of clients and nodes began at a reload, so the logs have more records than they count.
+    pub counts_since_reload: bool,
     /// Sorted by id.
     pub nodes: Vec<Rc<Node>>,
     pub topics: Vec<Rc<Topic>>,
@@ -90,22 +93,30 @@ impl Screen {
         group.members.iter().find(|member| &**member.name() == name)
     }
 
-    /// The records after a group's committed offsets.
-    pub fn committed_lag(&self, group: &Group) -> i64 {
-        let lag = |committed: &CommittedOffset| {
-            let partition = self.partition(&committed.topic, committed.partition)?;
-            Some(committed.lag.unwrap_or((partition.high_watermark - committed.offset.max(partition.log_start)).max(0)))
-        };
-        group.committed.iter().filter_map(lag).sum()
-    }
-
-    /// The lag of a group's consumers, or else of its committed offsets.
-    pub fn lag(&self, group: &Group) -> i64 {
-        if !group.share_partitions.is_empty() {
-            return group.share_partitions.iter().map(|shared| shared.lag).sum();
+    /// The lag of a group in all its partitions. Each counts from the position of its consumer, or else from the
+    /// committed offset. `None` if neither is known for any partition.
+    pub fn lag(&self, group: &Group) -> Option<GroupLag> {
+        if group.kind == GroupType::Share {
+            let records = group.share_partitions.iter().map(|shared| shared.lag).reduce(i64::saturating_add)?;
+            return Some(GroupLag { records, origin: LagOrigin::ShareStart });
         }
-        let lags = group.members.iter().flat_map(|member| &member.assignment).filter_map(|assigned| assigned.lag);
-        lags.reduce(|sum, lag| sum + lag).unwrap_or_else(|| self.committed_lag(group))
+        if let Some(live) = &group.live {
+            return live.lag;
+        }
+        // A removed member can still read the partition of another one. The later position counts.
+        let mut lags: BTreeMap<(&str, i32), i64> = BTreeMap::new();
+        for assigned in group.members.iter().flat_map(|member| &member.assignment) {
+            let Some(lag) = assigned.lag else { continue };
+            let least = lags.entry((&assigned.topic, assigned.partition)).or_insert(lag);
+            *least = lag.min(*least);
+        }
+        let origin = if lags.is_empty() { LagOrigin::CommittedOffset } else { LagOrigin::Position };
+        for committed in &group.committed {
+            let Some(partition) = self.partition(&committed.topic, committed.partition) else { continue };
+            let lag = partition.high_watermark - committed.offset.max(partition.log_start);
+            lags.entry((&committed.topic, committed.partition)).or_insert(lag.max(0));
+        }
+        Some(GroupLag { records: lags.into_values().reduce(i64::saturating_add)?, origin })
     }
 
     /// The settings of a simulated client.

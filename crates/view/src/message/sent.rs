@@ -88,6 +88,8 @@ pub struct SentRecord {
     pub stored_on: Vec<i32>,
     /// The groups that have handled the record more than once.
     pub repeated_by: Vec<Rc<str>>,
+    /// The share group that has delivered the record most often, and that number, if it is above 1.
+    pub redelivered: Option<(Rc<str>, i16)>,
 }
 
 impl SentRecord {

@@ -4,9 +4,9 @@ mod prompt;
 
 use std::rc::Rc;
 
+use shore_page::state::{Msg, TerminalMsg, Terminals};
 use shore_sim::{Action, ClockAction, TerminalAction};
 use shore_tools::shell::{Line, LineKind, TerminalView};
-use shore_view::state::{Msg, TerminalMsg, Terminals};
 use yew::prelude::*;
 
 use self::prompt::Prompt;

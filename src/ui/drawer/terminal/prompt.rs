@@ -3,10 +3,10 @@
 
 use std::rc::Rc;
 
+use shore_page::state::{Menu, Msg, TerminalMsg};
 use shore_sim::{Action, TerminalAction};
 use shore_tools::shell::TerminalView;
 use shore_view::message::Query;
-use shore_view::state::{Menu, Msg, TerminalMsg};
 use web_sys::{HtmlElement, HtmlTextAreaElement, ScrollIntoViewOptions, ScrollLogicalPosition};
 use yew::prelude::*;
 

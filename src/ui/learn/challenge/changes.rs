@@ -1,7 +1,8 @@
 //! The list of the learner's changes.
 
 use shore_lesson::challenge::{Change, CrashedClient, Difference, Setting};
-use shore_view::message::{Command, Start, encode};
+use shore_page::protocol::{Command, Start};
+use shore_view::message::encode;
 use yew::prelude::*;
 
 use super::Props;
@@ -12,7 +13,7 @@ use crate::ui::learn::markdown::inline;
 pub fn list(ui: &Ui, props: &Props) -> Html {
     let state = &props.state;
     // After a rewind and during a restart, the changes may not be the latest ones.
-    let can_undo = props.is_live && !props.is_restarting;
+    let can_undo = props.is_at_end && !props.is_restarting;
     let item = |change: &Change| {
         let label = format!("Undo: {}", change.title().replace('`', ""));
         let undo = restart_without(ui, props, std::slice::from_ref(change));

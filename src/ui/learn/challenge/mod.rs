@@ -12,7 +12,7 @@ use std::rc::Rc;
 use gloo::utils::document_element;
 use shore_lesson::Course;
 use shore_lesson::challenge::{MeasureText, RUNS};
-use shore_view::state::{ChallengeMsg, ChallengeState, Msg, Notes, TestState};
+use shore_page::state::{ChallengeMsg, ChallengeState, Msg, Notes, TestState};
 use shore_view::text;
 use yew::prelude::*;
 
@@ -41,7 +41,7 @@ pub struct Props {
     pub has_unapplied_code: bool,
     pub edited_topology: Option<Rc<str>>,
     /// False after a rewind.
-    pub is_live: bool,
+    pub is_at_end: bool,
     pub cluster_summary: Html,
 }
 

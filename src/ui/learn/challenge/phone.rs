@@ -1,8 +1,8 @@
 //! The parts of a challenge that only a narrow screen shows, where one pane is visible at a time.
 
+use shore_page::state::summary::topics::record_count;
+use shore_page::state::{App, ChallengeMsg, ChallengePane, Msg};
 use shore_view::message::Screen;
-use shore_view::state::summary::topics::record_count;
-use shore_view::state::{App, ChallengeMsg, ChallengePane, Msg};
 use shore_view::text;
 use yew::prelude::*;
 
@@ -32,7 +32,7 @@ pub fn cluster_summary(screen: &Screen) -> Html {
     let columns: [Vec<Html>; 3] = [
         producers.map(|it| item(&it.name, format!("{} sent", text::format_number(it.counts.sent)))).collect(),
         topics.map(|it| item(&it.name, text::count(record_count(&it.partitions), "record"))).collect(),
-        screen.groups.iter().map(|it| item(&it.id, format!("lag {}", text::format_number(screen.lag(it))))).collect(),
+        screen.groups.iter().map(|it| item(&it.id, screen.lag(it).map(|lag| lag.text()).unwrap_or_default())).collect(),
     ];
     let column = |items: Vec<Html>| html! { <>{ icon(icons::CHEVRON_RIGHT) }<div>{ for items }</div></> };
     let columns = columns.into_iter().filter(|items| !items.is_empty()).map(column);

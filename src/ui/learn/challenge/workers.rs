@@ -4,8 +4,8 @@ use std::rc::Rc;
 
 use gloo::utils::window;
 use shore_lesson::challenge::{ChallengeText, RUNS, RunReport};
-use shore_view::message::{FromWorker, STORE, Solution, Start, TestUpdate};
-use shore_view::state::{Msg, WorkerState};
+use shore_page::protocol::{FromWorker, STORE, Solution, Start, TestUpdate};
+use shore_page::state::{Msg, WorkerState};
 use wasm_bindgen::prelude::*;
 use yew::prelude::*;
 

@@ -3,12 +3,12 @@
 use std::rc::Rc;
 
 use shore_lesson::Control;
+use shore_page::state::Selection;
+use shore_page::state::layout::columns::Detail;
+use shore_page::state::summary::racks::Rack;
+use shore_page::state::summary::replica::describe;
 use shore_sim::{Action, AdminAction};
 use shore_view::message::{Node, NodeState, Partition, Screen};
-use shore_view::state::Selection;
-use shore_view::state::layout::columns::Detail;
-use shore_view::state::summary::racks::Rack;
-use shore_view::state::summary::replica::describe;
 use shore_view::text;
 use yew::prelude::*;
 

@@ -2,9 +2,9 @@
 
 use std::rc::Rc;
 
+use shore_page::state::summary::topics::listed_partitions;
+use shore_page::state::{Msg, Selection};
 use shore_view::message::Topic;
-use shore_view::state::summary::topics::listed_partitions;
-use shore_view::state::{Msg, Selection};
 use shore_view::text;
 use yew::prelude::*;
 

@@ -2,10 +2,10 @@
 
 use std::rc::Rc;
 
+use shore_page::state::Selection;
+use shore_page::state::layout::columns::{self, Columns, Demand, Detail, Priority};
+use shore_page::state::layout::tape::{self, Tape};
 use shore_view::message::{Group, Partition, Topic};
-use shore_view::state::Selection;
-use shore_view::state::layout::columns::{self, Columns, Demand, Detail, Priority};
-use shore_view::state::layout::tape::{self, Tape};
 
 use super::ClusterProps;
 use crate::ui::browser;

@@ -11,10 +11,10 @@ mod records;
 use std::rc::Rc;
 
 use shore_lesson::Control;
+use shore_page::state::summary::racks;
+use shore_page::state::{Selection, Tapes};
 use shore_sim::{Action, RestartAction};
 use shore_view::message::{Outage, Screen};
-use shore_view::state::summary::racks;
-use shore_view::state::{Selection, Tapes};
 use yew::prelude::*;
 
 use self::brokers::rack_rows;

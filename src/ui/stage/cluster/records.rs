@@ -2,11 +2,11 @@
 
 use std::rc::Rc;
 
+use shore_page::state::Selection;
+use shore_page::state::layout::overview;
+use shore_page::state::summary::replica::health;
+use shore_page::state::summary::topics::record_count;
 use shore_view::message::{Node, Partition, Screen, TapeCell, Topic};
-use shore_view::state::Selection;
-use shore_view::state::layout::overview;
-use shore_view::state::summary::replica::health;
-use shore_view::state::summary::topics::record_count;
 use shore_view::text;
 use yew::prelude::*;
 

@@ -340,7 +340,7 @@ impl Harness {
     }
 
     fn views(&mut self) -> Vec<String> {
-        let views = self.groups.view(&NO_TOPICS);
+        let views = self.groups.view(&letter_topics(&self.deleted));
         views.iter().map(|view| format_view(view, &mut self.names)).collect()
     }
 }

@@ -109,8 +109,15 @@ impl ProducerApp {
     }
 
     /// The number of the next generated record.
-    fn next_record(&self) -> u64 {
+    pub fn next_record(&self) -> u64 {
         self.first_record + self.sent
+    }
+
+    /// The local files of a producer that continues with this number.
+    pub fn files_with_next_record(number: u64) -> LocalFiles {
+        let mut files = LocalFiles::default();
+        save_next_record(&mut files, number);
+        files
     }
 
     pub fn set_rate(&mut self, now: Instant, rate: Rate) {
@@ -346,8 +353,7 @@ impl Application for ProducerApp {
         }
         let next_record = self.next_record();
         if next_record != saved_next_record(context.files) {
-            context.files.write(NEXT_RECORD_FILE, Bytes::copy_from_slice(&next_record.to_be_bytes()));
-            context.files.sync();
+            save_next_record(context.files, next_record);
         }
     }
 
@@ -407,6 +413,11 @@ impl Application for ProducerApp {
             transactions: self.transactions.as_ref().map(|driver| driver.snapshot(&self.producer)),
         }
     }
+}
+
+fn save_next_record(files: &mut LocalFiles, number: u64) {
+    files.write(NEXT_RECORD_FILE, Bytes::copy_from_slice(&number.to_be_bytes()));
+    files.sync();
 }
 
 fn saved_next_record(files: &LocalFiles) -> u64 {

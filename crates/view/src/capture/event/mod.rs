@@ -18,7 +18,7 @@ use shore_base::Instant;
 pub(super) use self::describe::{changes, describe};
 pub(super) use self::faults::{describe_action, describe_loss, describe_rule_hit};
 pub(super) use self::repeats::Repeats;
-use crate::message::{EventEntry, LOG_LENGTH};
+use crate::message::{EventEntry, EventType, LOG_LENGTH};
 
 /// The newest events of a cluster.
 #[derive(Clone, Default)]
@@ -50,6 +50,16 @@ impl EventLog {
             }
             None => self.add(at, entry),
         }
+    }
+
+    /// Gives the entry with the kind `old` another kind and text, if the log still has it.
+    pub fn replace(&mut self, old: EventType, kind: EventType, text: String) {
+        let Some((revision, known)) = self.entries.iter_mut().rev().find(|(_, known)| known.kind == old) else {
+            return;
+        };
+        self.revision += 1;
+        *revision = self.revision;
+        *known = Rc::new(EventEntry { kind, text: text.into(), ..EventEntry::clone(known) });
     }
 
     /// Oldest first.

@@ -5,7 +5,6 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 use shore_base::SmallSort;
-use shore_lesson::SequenceFilter;
 use shore_sim::World;
 use shore_wire::api::ApiKey;
 use shore_wire::batch::BatchView;
@@ -17,7 +16,7 @@ use shore_wire::messages::{
 
 use super::{Exchanges, Recorded};
 use crate::capture::ledger;
-use crate::message::{Append, AppendedBatch, Arrow, Exchange, NoResponse, Sequence};
+use crate::message::{Append, AppendedBatch, Arrow, Exchange, NoResponse, Sequence, SequenceFilter};
 use crate::text;
 
 /// The number of batches beside a Produce request.

@@ -24,7 +24,7 @@ use super::applications::LiveApplication;
 use super::records::RecoveredLogs;
 use super::{Nodes, Observer, ledger};
 use crate::message::{
-    ClientNode, EdgeKind, Flow, FlowFocus, FlowQuery, Group, GroupType, NodeContent, Producer, Screen,
+    ClientNode, EdgeKind, Flow, FlowFocus, FlowQuery, Group, GroupLag, GroupType, NodeContent, Producer, Screen,
 };
 use crate::text;
 
@@ -156,6 +156,9 @@ impl<'a> Capture<'a> {
         } else {
             format!("{} sent", text::format_number(producer.counts.sent))
         };
+        if self.screen.counts_since_reload {
+            summary += " since the reload";
+        }
         // With a steady rate, this figure would flicker.
         if !producer.running && producer.counts.pending > 0 {
             summary += &format!(", {} waiting", text::format_number(producer.counts.pending));
@@ -188,10 +191,7 @@ impl<'a> Capture<'a> {
     fn add_group(&mut self, group: &Group, all_lags: &[Lag]) {
         let id: Rc<str> = format!("group:{}", group.id).into();
         let lags = all_lags.iter().filter(|lag| lag.group == group.id);
-        let lag = match group.has_no_commits() {
-            true => "no commit".to_owned(),
-            false => format!("lag {}", text::format_number(lags.clone().map(|lag| lag.lag).sum())),
-        };
+        let lag = self.screen.lag(group).map(GroupLag::text).unwrap_or_default();
         let kind = match group.kind {
             GroupType::Share => "Share group",
             _ if group.members.iter().any(|member| member.processing.is_some()) => "Processor",
@@ -201,7 +201,7 @@ impl<'a> Capture<'a> {
             name: group.id.clone(),
             kind: kind.into(),
             is_running: group.members.iter().any(|member| member.running),
-            summary: format!("{}, {lag}", text::count(group.members.len(), "consumer")),
+            summary: text::join_non_empty([&text::count(group.members.len(), "consumer"), &lag]),
             error: group.members.iter().find_map(|member| member.last_error.clone()),
         };
         self.graph.add(id.clone(), NodeContent::Group(node));

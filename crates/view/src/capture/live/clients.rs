@@ -2,13 +2,16 @@
 
 use std::rc::Rc;
 
-use shore_base::{Duration, Instant, SmallSort};
+use shore_base::{Collect, Duration, Instant, SmallSort};
 use shore_ledger::live::{self, LiveLedger, Software, WINDOW, is_recent};
 use shore_ledger::{Counts, Ledger, RATE_WINDOW};
 use shore_sim::NO_GROUP;
 
 use super::{groups, shown};
-use crate::message::{AssignedPartition, ClientAccess, Group, LiveClient, Member, Producer, Screen, Silence};
+use crate::message::{
+    AssignedPartition, ClientAccess, Group, GroupLag, GroupType, LagOrigin, LiveClient, LiveGroup, Member, Producer,
+    Screen, Silence,
+};
 use crate::text;
 
 /// A card stays this long after the last connection of its client has closed.
@@ -29,7 +32,7 @@ pub fn add_to_screen(screen: &mut Screen, ledger: &Ledger, live: &LiveLedger, no
     }
     let is_member = |client: &live::LiveClient| {
         let mut members = screen.groups.iter().flat_map(|group| &group.members);
-        members.any(|member| member.live.as_ref().is_some_and(|details| details.id == client.id))
+        members.any(|member| member.live.as_ref().map(|it| &it.id).or(member.actor.as_ref()) == Some(&client.id))
     };
     let reads_alone = |client: &live::LiveClient| {
         let was_member = client.groups.iter().any(|id| live.group(id).is_some_and(|it| !it.rebalances.is_empty()));
@@ -84,7 +87,7 @@ fn producer(client: &live::LiveClient, now: Instant) -> Producer {
     let topics: Vec<&str> = producing.topics.keys().map(|topic| &**topic).take(20).collect();
     let behaviour = facts([
         ("Topics", topics.join(", ")),
-        ("Records", text::format_number(records)),
+        ("Records since start", text::format_number(records)),
         ("acks", acks.to_owned()),
         ("Idempotence", idempotence),
         ("Compression", producing.codec.map_or("not reported", |codec| codec.name()).to_owned()),
@@ -95,6 +98,7 @@ fn producer(client: &live::LiveClient, now: Instant) -> Producer {
     Producer {
         name: shown(&client.name),
         topic: busiest.map_or("", |(topic, _)| topic).into(),
+        topics: producing.topics.keys().map(|topic| (**topic).into()).collect(),
         rate_milli: (rate * 1_000.0) as u32,
         running: client.closed_at.is_none(),
         acks: Some(acks.into()),
@@ -120,22 +124,15 @@ pub(super) fn counts(client: &live::LiveClient, records: i64) -> Counts {
 
 fn complete_group(group: &mut Group, ledger: &Ledger, live: &LiveLedger, now: Instant) {
     let seen = live.group(&group.id);
-    group.live = Some(Rc::new(seen.map(|seen| groups::summary(seen, now)).unwrap_or_default()));
-    for committed in &mut group.committed {
-        committed.lag = ledger.group_lag(&group.id, (&committed.topic, committed.partition), committed.offset);
-    }
+    let summary = seen.map(|seen| groups::summary(seen, now)).unwrap_or_default();
+    let lag = add_lags(group, ledger);
+    group.live = Some(Rc::new(LiveGroup { lag, ..summary }));
     for member in group.members.iter_mut().map(Rc::make_mut).filter(|member| member.actor.is_none()) {
         let session = seen.and_then(|seen| seen.members.get(&*member.member_id));
         let by_id = || live.clients().rfind(|client| client.id == member.client_id);
         let client = session.and_then(|session| live.client(&session.client)).or_else(by_id);
         member.running = session.is_none_or(|session| live.is_connected(session)) && client.is_some();
         member.silence = member.silence.filter(|_| !member.running).map(|it| Silence { seconds: None, ..it });
-        for assigned in &mut member.assignment {
-            let mut offsets = group.committed.iter();
-            let committed = offsets.find(|it| it.topic == assigned.topic && it.partition == assigned.partition);
-            assigned.position = committed.map(|committed| committed.offset);
-            assigned.lag = committed.and_then(|committed| committed.lag);
-        }
         let Some(client) = client else {
             member.client_id = shown(&member.client_id);
             continue;
@@ -149,6 +146,28 @@ fn complete_group(group: &mut Group, ledger: &Ledger, live: &LiveLedger, now: In
         member.access = access(client);
         member.live = Some(Rc::new(details));
     }
+}
+
+/// A broker knows only the committed offsets, so all lags count from those. Returns the lag of the whole group.
+fn add_lags(group: &mut Group, ledger: &Ledger) -> Option<GroupLag> {
+    let id = group.id.clone();
+    for committed in &mut group.committed {
+        committed.lag = ledger.group_lag(&id, (&committed.topic, committed.partition), committed.offset);
+    }
+    let has_offsets = group.has_coordinator() && group.kind != GroupType::Share;
+    let offsets = group.committed.iter().map(|it| ((it.topic.clone(), it.partition), it.offset)).collect_map();
+    let committed = |topic: &Rc<str>, partition| offsets.get(&(topic.clone(), partition)).copied();
+    let lag = |topic: &Rc<str>, partition| {
+        ledger.group_lag(&id, (topic, partition), committed(topic, partition).unwrap_or(0)).filter(|_| has_offsets)
+    };
+    for assigned in group.members.iter_mut().flat_map(|member| &mut Rc::make_mut(member).assignment) {
+        assigned.position = committed(&assigned.topic, assigned.partition);
+        assigned.lag = lag(&assigned.topic, assigned.partition);
+    }
+    let topics = group.topics();
+    let lags = topics.iter().flat_map(|topic| ledger.partitions_of(topic).filter_map(|index| lag(topic, index)));
+    let origin = if offsets.is_empty() { LagOrigin::LogStart } else { LagOrigin::CommittedOffset };
+    Some(GroupLag { records: lags.reduce(i64::saturating_add)?, origin })
 }
 
 /// A consumer that assigns its partitions itself.

@@ -136,6 +136,7 @@ impl Reader<'_> {
             outcome: if is_aborted { Outcome::Aborted } else { outcome },
             stored_on: epoch.map(|it| self.nodes.brokers_with(topic, *partition, (offset, it.0))).unwrap_or_default(),
             repeated_by: Vec::new(),
+            redelivered: None,
         }
     }
 }

@@ -46,6 +46,7 @@ pub(super) fn producer(
         batching: (per_batch.round() as u32, (ledger.rate(&actor.name, now) / per_batch).round() as u32),
         name: actor.name.as_str().into(),
         topic: topic.as_str().into(),
+        topics: written_topics(&actor.name, topic, ledger),
         rate_milli: rate.in_1000_seconds().min(u64::from(u32::MAX)) as u32,
         running: *rate > Rate::default() || actor.spec.is_none(),
         acks: acks.map(|acks| acks.to_string().into()),
@@ -60,6 +61,15 @@ pub(super) fn producer(
         settings: settings(actor),
         live: None,
     })
+}
+
+/// The topic in a client's settings, unless it is empty, and the existing topics to which the client has sent records.
+fn written_topics(client: &str, configured: &str, ledger: &Ledger) -> Vec<Rc<str>> {
+    let streams = ledger.records().streams().iter().filter(|stream| *stream.producer == *client);
+    let written =
+        streams.map(|stream| stream.topic.clone()).filter(|topic| ledger.partitions_of(topic).next().is_some());
+    let configured = (!configured.is_empty()).then(|| configured.into());
+    written.chain(configured).collect_set().into_iter().collect()
 }
 
 fn settings(actor: &ActorSnapshot) -> Rc<str> {
@@ -150,6 +160,8 @@ fn add_progress(member: &mut Member, ledger: &Ledger, nodes: &Nodes) {
         let entry = ledger.record_at(&record.topic, record.partition, record.offset);
         (record.offset, entry.and_then(|(_, entry)| entry_text(entry, ledger, nodes)))
     };
+    let configured = member.processing.as_ref().map_or("", |processing| &processing.to);
+    member.output_topics = written_topics(member.name(), configured, ledger);
     member.last_handled = ledger.last_handled(member.name()).map(describe).collect();
 }
 

@@ -6,6 +6,7 @@ use std::rc::Rc;
 use shore_base::{Collect, Duration, Instant};
 use shore_broker::view::{LogView, PartitionView, TopicView};
 use shore_ledger::{Ledger, OffsetSet};
+use shore_log::BatchHeader;
 
 use super::divergence::diverges_at;
 use crate::capture::{Nodes, batch_state};
@@ -58,18 +59,7 @@ fn partition(topic: &TopicView, view: &PartitionView, nodes: &Nodes, ledger: &Le
     let diverged_batches = diverged_batches.iter().filter(|header| header.base_offset >= log.end_offset);
     // Records that an old leader had not replicated were above its high watermark, so they do not count as lost.
     let lost = diverged().map(|(at, replica)| (at, replica.high_watermark.min(replica.end_offset)));
-    // A restarted leader has not loaded its old batches yet, so take them from another replica.
-    let first = log.batches.first().map_or(log.end_offset, |header| header.base_offset);
-    let older = |broker: i32| {
-        let replica = log_of(broker)?;
-        let end = diverges_at(broker).unwrap_or(first).min(first);
-        let older = replica.batches.iter().filter(|header| (log.start_offset..end).contains(&header.last_offset));
-        Some(older.map(|header| batch_state::batch(header, replica)).collect::<Vec<_>>())
-    };
-    let older = view.replicas.iter().filter_map(|&broker| older(broker)).max_by_key(Vec::len);
-    let mut batches = older.unwrap_or_default();
-    batches.extend(log.batches.iter().map(|header| batch_state::batch(header, log)));
-    batches.drain(..batches.len().saturating_sub(MAX_BATCHES));
+    let mut batches: Vec<_> = newest_batches(log).iter().map(|header| batch_state::batch(header, log)).collect();
     let open = open_transactions(log);
     batch_state::resolve(&mut batches, &open);
     let known = ledger.partition(&topic.name, view.partition);
@@ -92,6 +82,16 @@ fn partition(topic: &TopicView, view: &PartitionView, nodes: &Nodes, ledger: &Le
         cleaning: cleaning(log),
         ..without_log
     }
+}
+
+/// The batches at the end of a log that follow each other without a gap. A node has only some of its batches in memory,
+/// so a gap can be compacted or just not loaded. `stored_batches` finds that out.
+fn newest_batches(log: &LogView) -> &[BatchHeader] {
+    let mut next_offset = log.end_offset;
+    let is_adjacent =
+        |header: &&BatchHeader| std::mem::replace(&mut next_offset, header.base_offset) == header.last_offset + 1;
+    let count = log.batches.iter().rev().take(MAX_BATCHES).take_while(is_adjacent).count();
+    &log.batches[log.batches.len() - count..]
 }
 
 /// More diverged batches would push the leader's batches out of view.

@@ -1,0 +1,119 @@
+//! The open dialog, and the command that it waits for.
+
+use std::fmt;
+use std::rc::Rc;
+
+use shore_sim::GroupProtocol;
+
+use shore_view::message::{ConnectorNode, SchemaDraft, TableRows};
+
+/// Which dialog is open, and for what. The dialog's component keeps the content of its form.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Dialog {
+    NewTopic,
+    DeleteTopic {
+        topic: Rc<str>,
+    },
+    AlterConfigs {
+        topic: Rc<str>,
+    },
+    CreatePartitions {
+        topic: Rc<str>,
+    },
+    /// `offset` is the initial value.
+    DeleteRecords {
+        topic: Rc<str>,
+        partition: i32,
+        offset: i64,
+    },
+    Reassign {
+        topic: Rc<str>,
+        partition: i32,
+    },
+    NewSchema(SchemaDraft),
+    NewAcl,
+    NewUser,
+    NewQuota,
+    /// Creates a connector, or changes this one.
+    Connector(Option<Rc<ConnectorNode>>),
+    DeleteConnector(String),
+    Sql,
+    InsertRow(Rc<TableRows>),
+    NewProducer,
+    /// With the initial protocol, unless the group decides it.
+    NewConsumer(Option<GroupProtocol>),
+    NewProcessor,
+    /// Changes the settings of a client.
+    ClientSettings {
+        name: Rc<str>,
+    },
+    ResetOffsets {
+        group: Rc<str>,
+    },
+    ShareGroupConfigs {
+        group: Rc<str>,
+    },
+    Send {
+        topic: Option<Rc<str>>,
+    },
+    StreamsConfigs {
+        application: Rc<str>,
+    },
+    /// A rule for the requests of real clients.
+    NewFault,
+    AssignRacks,
+    RollingRestart,
+    RunUntil,
+    Share,
+    Examples,
+    Storage,
+    SaveToSandbox,
+    Reset,
+    Confirm(Question),
+    Help,
+}
+
+impl Dialog {
+    /// The topic that the dialog needs.
+    pub(super) fn topic(&self) -> Option<&Rc<str>> {
+        match self {
+            Self::DeleteTopic { topic }
+            | Self::AlterConfigs { topic }
+            | Self::CreatePartitions { topic }
+            | Self::Reassign { topic, .. }
+            | Self::DeleteRecords { topic, .. } => Some(topic),
+            _ => None,
+        }
+    }
+}
+
+/// A dialog's command that is pending or has failed.
+#[derive(Clone, Debug, PartialEq)]
+pub struct SentCommand {
+    /// The id that its result will have.
+    pub id: u32,
+    /// Why the command failed.
+    pub error: Option<Rc<str>>,
+}
+
+/// Asks before the page itself discards the visitor's work.
+#[derive(Clone)]
+pub struct Question {
+    pub title: &'static str,
+    pub text: &'static str,
+    /// The label of the button that calls `on_confirm`.
+    pub action: &'static str,
+    pub on_confirm: Rc<dyn Fn()>,
+}
+
+impl PartialEq for Question {
+    fn eq(&self, other: &Self) -> bool {
+        Rc::ptr_eq(&self.on_confirm, &other.on_confirm)
+    }
+}
+
+impl fmt::Debug for Question {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.title)
+    }
+}

@@ -1,0 +1,81 @@
+// Splits the core of a hosted release into a small first module and the rest. docs/decisions/0003 explains the rules.
+import { execFileSync, spawnSync } from 'node:child_process';
+import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+const CORE = 'page-core_bg.wasm';
+const REST = 'page-core_rest.wasm';
+
+/** A profile has a hash of the module, and then a number for each function, which is 0 unless it was called. */
+const PROFILE_HEADER_BYTES = 8;
+
+/** Whether these run depends on chance and on sizes: a map splits a node, a vector grows, a value is dropped. */
+const LIBRARY_FUNCTION = /^<?(core|alloc|std|bytes|smallvec|talc|shore_base|futures_\w+|js_sys|wasm_bindgen\w*)::/;
+
+/** Whether Binaryen's native programs are on PATH. Its npm package has no wasm-split. */
+export function canSplit() {
+  return spawnSync('wasm-split', ['--version']).status === 0;
+}
+
+/** Replaces the core in `assets` with its two parts. `names` has the name of each function that the core defines. */
+export function splitCore(assets, names, lesson) {
+  const folder = mkdtempSync(join(tmpdir(), 'shore-split-'));
+  const core = join(assets, CORE);
+  try {
+    const profile = recordProfile(assets, folder, lesson);
+    addLibraryFunctions(profile, names, readCallGraph(core));
+    writeFileSync(join(folder, 'profile'), profile);
+    run('wasm-split', [core, `--profile=${join(folder, 'profile')}`, '-o1', core, '-o2', join(assets, REST)]);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+/**
+ * Lets the bindings load a core in two parts. Each function of the rest is at first a *placeholder*, which adds the rest
+ * and then calls that function. A host supplies the rest with `provideRest`.
+ */
+export function extendBindings(path) {
+  const imports = '"./page-core_bg.js": import0,';
+  const bindings = readFileSync(path, 'utf8');
+  if (!bindings.includes(imports)) throw new Error(`wasm-bindgen's output has changed: ${path} lacks ${imports}`);
+  const extension = readFileSync(new URL('../www/placeholders.js', import.meta.url), 'utf8');
+  writeFileSync(path, bindings.replace(imports, `${imports} placeholder: placeholders,`) + extension);
+}
+
+function recordProfile(assets, folder, lesson) {
+  run('wasm-split', [join(assets, CORE), '--instrument', '-o', join(folder, 'core.wasm')]);
+  copyFileSync(join(assets, 'page-core.js'), join(folder, 'bindings.mjs'));
+  run(process.execPath, [fileURLToPath(new URL('first-visits.mjs', import.meta.url)), folder, lesson]);
+  return readFileSync(join(folder, 'profile'));
+}
+
+/** Marks the library functions that a marked function can call, as if they had run. */
+function addLibraryFunctions(profile, names, callees) {
+  const position = (index) => PROFILE_HEADER_BYTES + 4 * index;
+  const isMarked = (index) => profile.readUInt32LE(position(index)) !== 0;
+  const remaining = [...names.keys()].filter(isMarked);
+  while (remaining.length > 0) {
+    for (const callee of callees.get(remaining.pop()) ?? []) {
+      if (isMarked(callee) || !LIBRARY_FUNCTION.test(names[callee])) continue;
+      profile.writeUInt32LE(1, position(callee));
+      remaining.push(callee);
+    }
+  }
+}
+
+/** The direct callees of each function. In a module without names, Binaryen names a function by its index. */
+function readCallGraph(core) {
+  const callees = new Map();
+  for (const [, caller, callee] of run('wasm-opt', [core, '--print-call-graph']).matchAll(/"(\d+)" -> "(\d+)"/g)) {
+    if (!callees.has(Number(caller))) callees.set(Number(caller), []);
+    callees.get(Number(caller)).push(Number(callee));
+  }
+  return callees;
+}
+
+function run(program, args) {
+  return execFileSync(program, args, { encoding: 'utf8', maxBuffer: Infinity, stdio: ['ignore', 'pipe', 'inherit'] });
+}

@@ -1,0 +1,60 @@
+//! What the page sends in the first minute of a visit. A hosted release starts from the code that these messages need,
+//! and downloads the rest in the background (`scripts/split-core.mjs`).
+
+use std::iter::repeat_n;
+
+use js_sys::{Array, Uint8Array};
+use shore_page::protocol::{Command, STORE, Start, ToWorker};
+use shore_view::message::{Query, SentQuery, TapeQuery, encode};
+use wasm_bindgen::prelude::wasm_bindgen;
+
+/// More than any lesson has.
+const LESSON_STEPS: usize = 6;
+
+/// Returns the encoded messages of each visit: a new Sandbox, its reload, and this lesson.
+#[wasm_bindgen(js_name = firstVisits)]
+pub fn first_visits(lesson: &str) -> Array {
+    let sandbox = [
+        start(Start::Stored),
+        act("set-speed speed=10000%"),
+        watch(8),
+        act("kill-node node=1"),
+        watch(4),
+        act("start-node node=1"),
+        watch(4),
+        act("pause"),
+        vec![ToWorker::Suspend, ToWorker::Resume],
+    ];
+    let reload = [start(Start::Stored), act("set-speed speed=10000%"), watch(3)];
+    let step = [command(Command::ShowSolution), act("set-speed speed=10000%"), watch(2), act("resume")].concat();
+    let lesson = [start(Start::Lesson { file: lesson.into(), saved: None }), vec![step; LESSON_STEPS].concat()];
+    let encode_all = |messages: Vec<ToWorker>| -> Array {
+        messages.iter().map(|message| Uint8Array::from(encode(message).as_slice())).collect()
+    };
+    [sandbox.concat(), reload.concat(), lesson.concat()].into_iter().map(encode_all).collect()
+}
+
+fn start(start: Start) -> Vec<ToWorker> {
+    let settings = [
+        ToWorker::ShowInternal(false),
+        ToWorker::ShowNodeRequests(false),
+        ToWorker::StorageEstimate { used: 0, quota: u64::MAX, persisted: false },
+    ];
+    [vec![ToWorker::Start { store: STORE.into(), start }], watch(1), settings.into(), watch(1)].concat()
+}
+
+/// The page draws the stage and the Records tab this many times.
+fn watch(count: usize) -> Vec<ToWorker> {
+    let tape = TapeQuery { topic: "orders".into(), partition: 0, from: None, cells: 10, lookup: None };
+    let queries = [Query::Tape(tape), Query::Sent(SentQuery { limit: 50, ..SentQuery::default() })];
+    let frame = queries.map(|query| ToWorker::Query { id: 1, query }).into_iter().chain([ToWorker::RequestFrame]);
+    repeat_n(frame, count).flatten().collect()
+}
+
+fn act(action: &str) -> Vec<ToWorker> {
+    command(Command::Act(action.into()))
+}
+
+fn command(command: Command) -> Vec<ToWorker> {
+    vec![ToWorker::Command { id: 1, command }]
+}
