@@ -1,4 +1,3 @@
-
 // scripts/split-core.mjs appends this file to the bindings of the core, whose variable `wasm` has its exports.
 
 let getRest;

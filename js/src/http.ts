@@ -122,7 +122,11 @@ function checkSender(
 }
 
 /** Returns the body, or the refusal. The size of a chunked body is only known at its end. */
-async function readBody(request: IncomingMessage, largeRequests: Set<IncomingMessage>, limits: HttpLimits): Promise<Buffer | HttpResponse> {
+async function readBody(
+  request: IncomingMessage,
+  largeRequests: Set<IncomingMessage>,
+  limits: HttpLimits,
+): Promise<Buffer | HttpResponse> {
   const earlyRefusal = admit(request, Number(request.headers['content-length'] ?? 0), largeRequests, limits);
   if (earlyRefusal) return earlyRefusal;
   const chunks: Buffer[] = [];

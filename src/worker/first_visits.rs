@@ -45,7 +45,7 @@ fn start(start: Start) -> Vec<ToWorker> {
 
 /// The page draws the stage and the Records tab this many times.
 fn watch(count: usize) -> Vec<ToWorker> {
-    let tape = TapeQuery { topic: "orders".into(), partition: 0, from: None, cells: 10, lookup: None };
+    let tape = TapeQuery { topic: "orders".into(), partition: 0, cells: 10, ..TapeQuery::default() };
     let queries = [Query::Tape(tape), Query::Sent(SentQuery { limit: 50, ..SentQuery::default() })];
     let frame = queries.map(|query| ToWorker::Query { id: 1, query }).into_iter().chain([ToWorker::RequestFrame]);
     repeat_n(frame, count).flatten().collect()

@@ -51,6 +51,15 @@ async function replaceLine(page, text, line) {
   await page.keyboard.insertText(line);
 }
 
+test('a challenge in code runs its program, and finds its bug', async ({ page }) => {
+  await page.goto('#/learn/charge-exactly-once');
+  await topic(page, 'orders')
+    .getByText(/^2 partitions/)
+    .waitFor();
+  await button(page, 'Test my solution').click();
+  await button(page, 'Run 2, failed').waitFor(TEST_TIMEOUT);
+});
+
 test('a challenge is solved in code, after a crash was replayed', { tag: '@long' }, async ({ page }) => {
   await page.goto('#/learn/charge-exactly-once');
   const bank = page.getByRole('region', { name: 'Outside system' });

@@ -87,7 +87,7 @@ async function takePort(url) {
 
 /** The sum of the committed offsets on the members' cards. */
 async function committed(page) {
-  const texts = await assigned(page, 'billing').getByTitle('The committed offset').allInnerTexts();
+  const texts = await assigned(page, 'billing').getByTitle('The committed offset', { exact: true }).allInnerTexts();
   return texts.reduce((sum, text) => sum + Number(text), 0);
 }
 
@@ -113,7 +113,7 @@ for (const [host, name, details] of [
       await card(page, 'Producer shop').getByText('acks=all').waitFor();
       await untilEqual(() => committed(page), 30);
       await page.getByRole('button', { name: 'Producer shop' }).click();
-      await untilEqual(() => fact(page, 'Records').innerText(), '30');
+      await untilEqual(() => fact(page, 'Records since start').innerText(), '30');
       assert.match(await fact(page, 'Idempotence').innerText(), isIdempotent ? /^On/ : /^Off/);
       await showGroup(page, 'billing');
       await panel(page)

@@ -16,15 +16,19 @@ const TYPES = {
 /** The page must work in a subfolder, so all tests use one. */
 const SUBFOLDER = '/kafka-shore/';
 
-/** Serves the files below `root` on a free local port, with these response headers. Returns `{ url, close }`. */
-export function serve(root, headers = {}) {
-  const server = createServer((request, response) => {
+/**
+ * Serves the files below `root` on a free local port, with these response headers. `admit` can delay the request for a
+ * path, or fail it. Returns `{ url, close }`.
+ */
+export function serve(root, headers = {}, admit = () => true) {
+  const server = createServer(async (request, response) => {
     const path = decodeURIComponent(new URL(request.url, 'http://x').pathname);
     const file = join(root, path.slice(SUBFOLDER.length), path.endsWith('/') ? 'index.html' : '');
     if (!path.startsWith(SUBFOLDER) || !file.startsWith(root) || !statSync(file, { throwIfNoEntry: false })?.isFile()) {
       response.writeHead(404).end();
       return;
     }
+    if (!(await admit(path))) return void response.writeHead(503).end();
     response.writeHead(200, { 'content-type': TYPES[extname(file)] ?? 'application/octet-stream', ...headers });
     createReadStream(file).pipe(response);
   });

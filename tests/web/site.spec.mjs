@@ -65,22 +65,38 @@ test('the cluster starts without waiting for the UI', { tag: '@long' }, async ({
   await waitForNewRecords(page);
 });
 
-test('the site offers a new version, and works offline', { tag: '@long' }, async ({ playwright }, info) => {
+/** Serves a copy of the site that registers its service worker, as a release does, and opens it in a new browser. */
+async function withOfflineSite(playwright, info, use) {
   const folder = info.outputPath('site');
   cpSync(PAGE_FOLDER, folder, { recursive: true });
   const edit = (name, from, to) => {
     const file = join(folder, name);
     writeFileSync(file, readFileSync(file, 'utf8').replace(from, to));
   };
-  // Only a release registers the service worker.
   for (const name of ['index.html', 'learn/consumers/index.html']) edit(name, '<html', '<html data-offline');
   const { url, close } = await serve(folder, { 'cache-control': 'no-store', connection: 'close' });
-  const context = await playwright.chromium.launchPersistentContext('', { baseURL: url });
+  const context = await playwright.chromium.launchPersistentContext('', { baseURL: url, reducedMotion: 'reduce' });
   try {
     const page = await context.newPage();
-    const version = () => page.locator('html').getAttribute('data-version');
     await page.goto(SANDBOX);
     await until(() => page.evaluate(() => isServedOffline()));
+    await use({ page, context, edit, close });
+  } finally {
+    await context.close();
+    await close();
+  }
+}
+
+test('after the first visit, a lesson opens offline', ({ playwright }, info) =>
+  withOfflineSite(playwright, info, async ({ page, close }) => {
+    await close();
+    await page.goto('learn/consumers/');
+    await broker(page, 1).waitFor();
+  }));
+
+test('the site offers a new version, which works offline', { tag: '@long' }, ({ playwright }, info) =>
+  withOfflineSite(playwright, info, async ({ page, context, edit, close }) => {
+    const version = () => page.locator('html').getAttribute('data-version');
     const session = await context.newCDPSession(page);
     assert.deepEqual(await session.send('Page.getInstallabilityErrors'), { installabilityErrors: [] });
     const offer = page.getByRole('status').filter({ hasText: 'A new version is ready' });
@@ -101,8 +117,5 @@ test('the site offers a new version, and works offline', { tag: '@long' }, async
     await openCode(page);
     await run(page, "console.log('The origin is', self.origin)");
     await waitForOutput(page, 'The origin is null');
-  } finally {
-    await context.close();
-    await close();
-  }
-});
+  }),
+);

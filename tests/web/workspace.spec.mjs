@@ -62,7 +62,7 @@ test('a first visit shows all brokers and the welcome card on a laptop', async (
   await assertLayoutOnLaptops(page, 'the sandbox', page.locator('.broker, .watermarks, .welcome .button'));
 });
 
-test('splitters work by pointer and by keyboard, and keep their sizes', { tag: '@long' }, async ({ page }) => {
+test('splitters work by pointer and by keyboard, and keep their sizes', async ({ page }) => {
   await page.goto('#/learn/consumer-groups');
   await button(page, 'Consumer billing-1').click();
   await panel(page).waitFor();
@@ -81,7 +81,9 @@ test('splitters work by pointer and by keyboard, and keep their sizes', { tag: '
   assert.equal(await widthOf(lesson(page)), 484);
   await splitter(page, 'lesson').press('Enter');
   assert.equal(await widthOf(lesson(page)), column.width);
+});
 
+test('the editor, its output and the drawer have splitters', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await broker(page, 3).waitFor();
   await showEditor(page);
@@ -257,3 +259,11 @@ function readFiles(folder, extension) {
   const paths = readdirSync(url, { recursive: true }).filter((path) => path.endsWith(extension));
   return paths.map((path) => ({ path, text: readFileSync(new URL(path, url), 'utf8') }));
 }
+
+test('both groups of the example Slow rebalances are in sight', { tag: '@long' }, async ({ page }) => {
+  await page.goto(SANDBOX);
+  await button(page, 'Examples').click();
+  await button(dialog(page), /^Slow rebalances/).click();
+  await button(page, 'Consumer eager-2').waitFor();
+  await assertLayoutOnLaptops(page, 'two groups', page.locator('.group-card .card'));
+});

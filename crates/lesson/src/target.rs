@@ -174,6 +174,7 @@ const KINDS: [(&str, Exists); 26] = [
     ("topic", |cluster, name| cluster.topic(name).is_some()),
     ("partition", has_partition),
     ("overview", has_partition),
+    ("commit", has_partition),
     ("lookup", has_partition),
     ("replica", |cluster, name| {
         let Some((partition, broker)) = name.split_once('/') else { return false };

@@ -79,7 +79,7 @@ fn keys_and_values_are_decoded_without_a_running_registry() {
     let mut reloaded = cluster.reload(1);
     reloaded.0.advance(reloaded.0.world().now() + Duration::from_secs(2));
     assert!(!reloaded.screen().registry.unwrap().is_running);
-    let query = Query::Tape(TapeQuery { topic: "t".into(), partition: 0, from: None, cells: 3, lookup: None });
+    let query = Query::Tape(TapeQuery { topic: "t".into(), partition: 0, cells: 3, ..TapeQuery::default() });
     for cluster in [cluster, reloaded] {
         let Details::Tape(tape) = cluster.query(&query) else { panic!() };
         let [TapeCell::Record(avro), TapeCell::Record(protobuf), TapeCell::Record(json)] = &tape.cells[..] else {
@@ -758,8 +758,12 @@ impl Cluster {
     }
 
     fn tape(&self, from: Option<i64>, cells: usize) -> String {
+        self.tape_with(from, cells, None)
+    }
+
+    fn tape_with(&self, from: Option<i64>, cells: usize, sticky: Option<i64>) -> String {
         let world = self.0.world();
-        let query = TapeQuery { topic: "t".into(), partition: 0, from, cells, lookup: None };
+        let query = TapeQuery { topic: "t".into(), partition: 0, from, cells, sticky, lookup: None };
         let tape = record_tape::read(&query, world, &self.0.watcher().nodes(world), &mut RecoveredLogs::default());
         let describe = |cell: &TapeCell| match cell {
             TapeCell::Record(record) => match record.duplicate_of {
@@ -767,6 +771,7 @@ impl Cluster {
                 None => record.offset.to_string(),
             },
             TapeCell::Gap { first, last } => format!("gap({first}-{last})"),
+            TapeCell::Skipped { first, last } => format!("skipped({first}-{last})"),
             TapeCell::Lost { offset, .. } => format!("lost({offset})"),
             TapeCell::Break { first, last, .. } => format!("break({first}-{last})"),
         };
@@ -785,4 +790,49 @@ fn a_consumer_whose_session_has_expired_is_shown_as_removed() {
     ];
     let screen = Cluster::run(1, &script).screen();
     assert_eq!(Vec::from_iter(screen.groups[0].members.iter().map(|member| member.is_removed)), [false, true]);
+}
+
+#[test]
+fn the_record_of_a_callout_stays_on_its_tape() {
+    let script = [("create-topic name=t partitions=1", 1), ("add-producer name=shop topic=t rate=10 limit=8", 2)];
+    let cluster = Cluster::run(1, &script);
+    let cases = [(0, 4, "0 skipped(1-5) 6 7"), (4, 4, "4 5 6 7"), (3, 4, "3 skipped(4-5) 6 7"), (0, 2, "6 7")];
+    for (sticky, cells, expected) in cases {
+        assert_eq!(cluster.tape_with(None, cells, Some(sticky)), expected);
+    }
+}
+
+#[test]
+fn the_job_of_a_crashed_member_shows_its_second_delivery() {
+    let script = [
+        ("create-topic name=t partitions=1", 1),
+        ("add-consumer name=a group=jobs topics=t protocol=share manual=true", 8),
+        ("send topic=t value=job", 2),
+        ("add-consumer name=b group=jobs topics=t protocol=share", 0),
+        ("vanish actor=a", 10),
+    ];
+    let cluster = Cluster::run(1, &script);
+    let Details::Sent(page) = cluster.query(&Query::Sent(SentQuery { limit: 1, ..SentQuery::default() })) else {
+        panic!()
+    };
+    assert_eq!(outcomes::describe_record(&page.rows[0]).0, "Delivered 2 times in jobs");
+    assert_eq!(cluster.events("The session of a ended, which released offset 0 of t-0").len(), 1);
+}
+
+#[test]
+fn the_event_of_a_denial_says_when_an_acl_has_fixed_it() {
+    let secure = "configure-nodes config.listeners=SASL_SSL://:9092 config.sasl.enabled.mechanisms=PLAIN \
+                  config.listener.security.protocol.map=SASL_SSL:SASL_SSL,CONTROLLER:SASL_SSL \
+                  config.authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer \
+                  config.super.users=User:shore-broker";
+    let script = [
+        (secure, 0),
+        ("create-topic name=t partitions=1", 1),
+        ("add-producer name=shop topic=t idempotence=false", 3),
+        ("add-acl user=shop operations=WRITE resource=TOPIC name=t", 3),
+    ];
+    assert_ne!(Cluster::run(1, &script[..3]).events("no ACL allows it"), [""; 0]);
+    let fixed = Cluster::run(1, &script);
+    assert_eq!(fixed.events("no ACL allows it"), [""; 0]);
+    assert_ne!(fixed.events("is now allowed"), [""; 0]);
 }

@@ -54,7 +54,12 @@ pub fn LogOverview(props: &OverviewProps) -> Html {
             None => "crowded",
         };
         let style = format!("left:{:.2}%", overview.fraction(label.offset) * 100.0);
-        html! { <p class={classes!(kind, side, label.tone.slug())} {style}><span>{ &label.text }</span></p> }
+        let anchor = (label.kind == LabelKind::Commit).then(|| format!("commit:{}", props.name));
+        html! {
+            <p class={classes!(kind, side, label.tone.slug())} {style}>
+                <span data-anchor={anchor}>{ &label.text }</span>
+            </p>
+        }
     };
     let shown = tape.offsets();
     let last = partition.log_end - tape.cells.len() as i64;

@@ -60,15 +60,22 @@ pub fn PartitionRow(props: &PartitionRowProps) -> Html {
         Some(Selection::Record { offset, .. }) if !ui.guide.is_limited || committed.is_some() => Some(offset),
         _ => committed,
     };
-    // Centres the records that a lesson points at.
-    let pinned = ui.guide.pinned_offsets(&name).or(committed.map(|offset| (offset, offset)));
-    let pinned = pinned.map(|(first, last)| (first - (cells as i64 - 1 - (last - first)).max(0) / 2).max(0));
+    let (pinned, sticky) = ui.guide.tape_window(&name, cells);
+    let pinned = pinned.or(committed.map(|offset| (offset - (cells as i64 - 1) / 2).max(0)));
+    // The visitor can move the tape anywhere.
+    let sticky = sticky.filter(|_| from.is_none());
     // The states of records change near the start offset of a share group.
     let active_groups = props.share_groups.iter().filter(|group| !group.members.is_empty());
     let shared = active_groups.filter_map(|group| group.share_partition(&props.topic, partition.index));
     let pinned = pinned.or(shared.map(|shared| (shared.start_offset - (cells as i64 - 1) / 3).max(0)).min());
-    let query =
-        TapeQuery { topic: props.topic.clone(), partition: partition.index, from: from.or(pinned), cells, lookup };
+    let query = TapeQuery {
+        topic: props.topic.clone(),
+        partition: partition.index,
+        from: from.or(pinned),
+        cells,
+        sticky,
+        lookup,
+    };
     use_query(Query::Tape(query), (partition.clone(), props.jumps, props.share_groups.clone()));
     let tape = props.tape.clone().unwrap_or_default();
     let title = if props.with_topic { format!("Records of {name}") } else { format!("Partition {}", partition.index) };
@@ -139,6 +146,7 @@ fn cell(ui: &Ui, props: &PartitionRowProps, cells: &[TapeCell], index: usize) ->
     let tabindex = tabindex(cells.iter().rposition(is_button) == Some(index));
     let (key, offset, content, mut class, note, selection) = match &cells[index] {
         TapeCell::Gap { first, last } => return range_cell("gap", *first, *last, "compacted"),
+        TapeCell::Skipped { first, last } => return range_cell("gap", *first, *last, "not shown"),
         TapeCell::Break { first, last, count } => {
             return range_cell("break", *first, *last, &format!("{count} more lost"));
         }

@@ -77,7 +77,8 @@ pub fn summary(group: &Group) -> String {
 
 /// The lower part of a member's card.
 pub fn held_records(ui: &Ui, member: &Member) -> Html {
-    let shows_counts = !member.is_manual || member.held.is_empty();
+    // The count of a crashed member has ended with its process.
+    let shows_counts = member.silence.is_none() && (!member.is_manual || member.held.is_empty());
     html! {
         <>
             if shows_counts {

@@ -43,6 +43,8 @@ pub struct Guide {
     charts: Vec<String>,
     /// The partitions and offsets of the records that callouts point at.
     records: Vec<(String, i64)>,
+    /// Only set if there are callouts, so that a pause does not redraw all components.
+    is_paused: bool,
 }
 
 impl Guide {
@@ -60,10 +62,14 @@ impl Guide {
         !self.is_limited || self.charts.is_empty() || self.charts.iter().any(|chart| chart == name)
     }
 
-    /// The offsets that the tape of a partition must show, if they fit.
-    pub fn pinned_offsets(&self, partition: &str) -> Option<(i64, i64)> {
+    /// Where a tape with this many cells begins, so that it has the records that callouts point at, and which of them
+    /// is [sticky](shore_view::message::TapeQuery::sticky). While the clock runs, a tape follows the new records.
+    pub fn tape_window(&self, partition: &str, cells: usize) -> (Option<i64>, Option<i64>) {
         let offsets = self.records.iter().filter(|(name, _)| name == partition).map(|(_, offset)| *offset);
-        offsets.clone().min().zip(offsets.max())
+        let Some((first, last)) = offsets.clone().min().zip(offsets.max()) else { return (None, None) };
+        let spare_cells = cells as i64 - 1 - (last - first);
+        let from = if spare_cells >= 0 { first - spare_cells / 2 } else { last + 1 - cells as i64 };
+        (self.is_paused.then_some(from.max(0)), Some(first))
     }
 }
 
@@ -182,8 +188,7 @@ impl App {
                 target.strip_prefix("record:").or(target.strip_prefix("state:"))?.split_once('/')?;
             Some((partition.to_owned(), offset.parse().ok()?))
         };
-        // While the clock runs, the tapes must follow the new records.
-        let callouts = if self.screen.clock.paused { self.callouts() } else { &[] };
+        let callouts = self.callouts();
         let mut listed = self.header().map(|header| header.controls.clone()).unwrap_or_default();
         if self.challenge.as_ref().is_some_and(|challenge| challenge.open_run.is_some()) {
             // A replay refuses all actions.
@@ -199,6 +204,7 @@ impl App {
             is_incident: self.incident.is_some(),
             allows_repairs: self.has_named_cause(),
             counts_since_reload: self.screen.counts_since_reload,
+            is_paused: self.screen.clock.paused && !callouts.is_empty(),
             is_lesson,
             is_limited: is_lesson && !self.notes.shows_all_controls,
             listed,

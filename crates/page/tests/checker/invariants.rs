@@ -28,7 +28,7 @@ pub fn check(screen: &Screen, truth: &Truth, query: &mut dyn FnMut(Query) -> Det
             add(&subject, check_offsets(partition, log));
             add(&subject, check_batches(partition, log));
             let tape =
-                TapeQuery { topic: topic.name.clone(), partition: name.1, from: None, cells: TAPE_CELLS, lookup: None };
+                TapeQuery { topic: topic.name.clone(), partition: name.1, cells: TAPE_CELLS, ..TapeQuery::default() };
             add(&subject, check_records(query(Query::Tape(tape)), log));
         }
     }

@@ -58,6 +58,11 @@ pub fn read(query: &TapeQuery, world: &World, nodes: &Nodes, recovered: &mut Rec
     }
     let excess = tape.cells.len().saturating_sub(query.cells);
     tape.cells.drain(if is_at_end { 0..excess } else { tape.cells.len() - excess..tape.cells.len() });
+    if let Some(offset) = query.sticky
+        && let Some(record) = read(SeekTarget::Offset(offset), Direction::Newer).iter().find(|it| it.offset == offset)
+    {
+        keep_on_tape(&mut tape.cells, tape_record(record, &query.topic, ledger), query.cells);
+    }
     tape.share_rows = share_groups::rows(&tape, world);
     tape.segments = log.segments.iter().map(|segment| segment.base_offset).collect();
     let path = |offset| Some((offset, world.node(broker)?.log(topic_id, query.partition)?.seek_path(offset)?));
@@ -65,6 +70,16 @@ pub fn read(query: &TapeQuery, world: &World, nodes: &Nodes, recovered: &mut Rec
         tape.lookup = describe_lookup(offset, &path, tape.segments.len());
     }
     tape
+}
+
+/// Puts a record from before the tape at its beginning. The record and a break take the place of the oldest cells.
+fn keep_on_tape(cells: &mut Vec<TapeCell>, record: TapeRecord, max_cells: usize) {
+    let is_before_tape = cells.first().is_some_and(|cell| record.offset < cell.offsets().0);
+    let excess = (cells.len() + 2).saturating_sub(max_cells);
+    let Some(next) = cells.get(excess).filter(|_| is_before_tape) else { return };
+    let skipped = TapeCell::Skipped { first: record.offset + 1, last: next.offsets().0 - 1 };
+    let is_adjacent = skipped.offsets().0 == skipped.offsets().1;
+    cells.splice(..excess, [TapeCell::Record(record)].into_iter().chain((!is_adjacent).then_some(skipped)));
 }
 
 fn describe_lookup(offset: i64, path: &SeekPath, segments: usize) -> Vec<(String, String)> {

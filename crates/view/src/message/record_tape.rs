@@ -9,7 +9,7 @@ use super::share_group::ShareRow;
 use super::{BatchState, RecordText};
 
 /// Which part of a partition's log a tape shows.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TapeQuery {
     pub topic: Rc<str>,
     pub partition: i32,
@@ -17,6 +17,8 @@ pub struct TapeQuery {
     pub from: Option<i64>,
     /// The number of cells that fit.
     pub cells: usize,
+    /// The offset of a record that stays on the tape when newer ones would push it off.
+    pub sticky: Option<i64>,
     /// The offset whose lookup is explained.
     pub lookup: Option<i64>,
 }
@@ -64,6 +66,11 @@ pub enum TapeCell {
         first: i64,
         last: i64,
     },
+    /// The offsets from `first` to `last` are left out, to make room for a sticky record.
+    Skipped {
+        first: i64,
+        last: i64,
+    },
     /// A record that a former leader had, and the current leader lacks.
     Lost {
         id: RecordId,
@@ -84,7 +91,7 @@ impl TapeCell {
     pub fn offsets(&self) -> (i64, i64) {
         match self {
             Self::Record(record) => (record.offset, record.offset + 1),
-            Self::Gap { first, last } => (*first, last + 1),
+            Self::Gap { first, last } | Self::Skipped { first, last } => (*first, last + 1),
             Self::Lost { offset, .. } | Self::Break { first: offset, .. } => (*offset, *offset),
         }
     }

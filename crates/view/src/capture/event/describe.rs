@@ -270,8 +270,9 @@ fn describe_share_event(event: &shore_broker::share::ShareEvent) -> Option<Descr
     let span = &event.span;
     let outcome = match event.change {
         Change::Stored | Change::Skipped | Change::Rejected => return None,
-        _ if span.state == RecordState::Archived => "Reached the delivery limit and archived",
-        Change::Expired => "The lock expired on",
+        _ if span.state == RecordState::Archived => "Reached the delivery limit and archived".to_owned(),
+        Change::Expired => "The lock expired on".to_owned(),
+        Change::Abandoned => format!("The session of {} ended, which released", span.holder.as_ref()?.client_id),
         _ => return None,
     };
     let offsets = text::offsets(span.offsets.start, span.offsets.end - 1);
