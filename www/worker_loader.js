@@ -1,4 +1,4 @@
-// Starts the cluster's worker (src/worker) with the modules that www/workers.js sends.
+// Starts the cluster's worker (crates/page-core/src/worker) with the modules that www/workers.js sends.
 import init, { provideRest, runWorker } from 'page-core';
 
 const RETRY_MILLIS = 1_000;

@@ -75,7 +75,7 @@ function copyDocuments() {
  */
 function buildCore(isDev) {
   // The page's core includes the package's exports, so the package can serve the page with one core for both.
-  const selection = ['--package', 'kafka-shore', '--bin', 'page-core', '--target', 'wasm32-unknown-unknown'];
+  const selection = ['--package', 'page-core', '--target', 'wasm32-unknown-unknown'];
   run('cargo', ['build', '--locked', ...selection, '--profile', isDev ? 'dev' : 'wasm'], root);
   const built = join(target, 'wasm32-unknown-unknown', isDev ? 'debug' : 'wasm', 'page-core.wasm');
   // Bundlers would try to resolve the default module path.

@@ -27,6 +27,9 @@ const CORE: &[&str] = &[
 /// The crates that observe and drive a world.
 const AROUND_WORLD: &[&str] = &["shore-ledger", "shore-history", "shore-explore"];
 
+/// The crates that both modules of the page use.
+const PAGE_MODEL: &[&str] = &["shore-view", "shore-lesson", "shore-page"];
+
 /// The crates of the workspace, each with lists of crates that it may use.
 const MAY_USE: &[(&str, &[&[&str]])] = &[
     ("shore-base", &[]),
@@ -63,7 +66,8 @@ const MAY_USE: &[(&str, &[&[&str]])] = &[
     ("codec-tests", &[&["shore-base", "shore-wire"]]),
     ("xtask", &[]),
     ("shore-js", &[CORE, AROUND_WORLD, &["shore-cli", "shore-live", "shore-web"]]),
-    ("kafka-shore", &[CORE, AROUND_WORLD, &["shore-lesson", "shore-view", "shore-page", "shore-web", "shore-js"]]),
+    ("kafka-shore", &[CORE, AROUND_WORLD, PAGE_MODEL]),
+    ("page-core", &[CORE, AROUND_WORLD, PAGE_MODEL, &["shore-web", "shore-js", "kafka-shore"]]),
 ];
 
 /// Crates that do no I/O, on any target.
@@ -119,7 +123,7 @@ const MUST_NOT_USE: &[(&str, &str)] = &[
     ("crates/view/src/message", "crate::capture"),
     ("crates/page/src", "shore_view::capture"),
     ("src/ui", "shore_view::capture"),
-    ("src/worker", "shore_page::state"),
+    ("crates/page-core/src/worker", "shore_page::state"),
 ];
 
 /// All folders of the broker's crate, from the top down. None of them may use one above it.

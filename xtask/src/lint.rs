@@ -6,7 +6,8 @@ use crate::runner::{Outcome, Run, target_directory};
 use crate::{setup, style};
 
 /// Clippy and rustdoc share this selection. Another one would change features, and so rebuild dependencies.
-const NATIVE_PACKAGES: &str = "--workspace --exclude kafka-shore --exclude shore-js --exclude codec-tests";
+const NATIVE_PACKAGES: &str =
+    "--workspace --exclude kafka-shore --exclude page-core --exclude shore-js --exclude codec-tests";
 
 /// The allowed licences.
 const LICENCES: &[&str] = &[
@@ -64,7 +65,7 @@ pub fn check_sources() -> Outcome {
     check_rustdoc()?;
     setup::wasm_target()?;
     // `--all-targets` would include the binary of bench-wasm, which is native.
-    let packages = "-p kafka-shore -p shore-web -p shore-js -p bench-wasm";
+    let packages = "-p kafka-shore -p page-core -p shore-web -p shore-js -p bench-wasm";
     clippy(&format!("--target wasm32-unknown-unknown {packages} --lib --bin app --bin page-core --test store")).go()?;
     lint_benchmarks()
 }

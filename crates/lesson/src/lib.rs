@@ -7,7 +7,7 @@
 //! The build joins the files of `lessons/` into `lessons.txt`, which the page fetches when it first needs a text. A
 //! lesson runs in a worker of its own, in memory. This crate parses the file, and its `Play` watches the timeline: it
 //! checks the current task, and fills in the figures and callouts of each page when that page is reached. It rewinds
-//! with the clock. `src/worker/cluster/lesson.rs` pauses the clock after a step and plays solutions.
+//! with the clock. The page's worker pauses the clock after a step and plays solutions.
 //!
 //! The learner's choices (page, predictions, hints) do not rewind. They are `Notes` in
 //! `crates/page/src/state/learner.rs`. A reload restores them, and replays a recording of the run. Callouts find their

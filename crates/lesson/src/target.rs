@@ -149,7 +149,7 @@ const BUTTONS: [&str; 29] = [
 type Exists = fn(&ClusterState, &str) -> bool;
 
 /// The kinds of targets. The page marks each element with `data-anchor="KIND:NAME"`.
-const KINDS: [(&str, Exists); 26] = [
+const KINDS: [(&str, Exists); 27] = [
     ("connector", |cluster, name| cluster.world.workers().any(|worker| worker.has_connector(name))),
     ("table", |cluster, name| cluster.world.external().stores.database.table(name).is_ok()),
     ("file", |cluster, name| has_system(cluster, &System::File(SharedFiles::resolve(HOME, name)))),

@@ -1,4 +1,4 @@
-//! The Sandbox, as `src/worker` runs it.
+//! The Sandbox, as `crates/page-core/src/worker` runs it.
 
 use std::rc::Rc;
 

@@ -1,7 +1,7 @@
 //! Runs the cluster in a Web Worker: opens the store that the page names, and then serves the page.
 //!
 //! In each iteration of its event loop, the worker writes the changes of the disks to IndexedDB
-//! (`src/worker/mirror.rs`). It sends messages only after that write, so whatever a visitor has seen survives a killed
+//! (`mirror.rs`). It sends messages only after that write, so whatever a visitor has seen survives a killed
 //! tab. If IndexedDB has no space, the worker rolls the iteration back and marks the world's disks as full.
 //!
 //! Beside the disks, the worker stores the applications (`crates/sim/src/saved`), the actions that recreate the racks
