@@ -39,8 +39,7 @@ await writeServiceWorker();
 async function writeAssets() {
   const bindings = join(assets, 'page-core.js');
   extendBindings(bindings);
-  if (isRelease) await prepareModules();
-  await buildEditor(assets);
+  await Promise.all([isRelease && prepareModules(), buildEditor(assets)]);
   await bundle('worker_loader.js', { format: 'esm', alias: { 'page-core': bindings } });
   rmSync(bindings);
   await bundle('styles/index.css');

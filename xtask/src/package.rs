@@ -1,5 +1,7 @@
 //! `cargo xtask package` builds the npm package and packs it into a tarball.
 
+use std::thread;
+
 use crate::runner::{Outcome, Profile, Run, root};
 use crate::{page, setup};
 
@@ -21,12 +23,15 @@ pub fn run(_: &[String]) -> Outcome {
 pub fn build(profile: Profile) -> Outcome {
     setup::wasm_target()?;
     setup::wasm_bindgen()?;
-    setup::npm_packages("js")?;
-    match profile {
-        // A dev build has no page, but uses its core. Compiling the UI beside it keeps both cores busy.
-        Profile::Dev => page::compile(profile)?,
-        Profile::Release => page::build(profile)?,
-    }
+    thread::scope(|scope| {
+        let packages = scope.spawn(|| setup::npm_packages("js"));
+        match profile {
+            // A dev build has no page, but uses its core. Compiling the UI beside it keeps both cores busy.
+            Profile::Dev => page::compile(profile)?,
+            Profile::Release => page::build(profile)?,
+        }
+        packages.join().expect("the installation does not panic")
+    })?;
     let build = Run::line("node js/scripts/build.mjs").args((profile == Profile::Dev).then_some("--dev"));
     build.step("Building the npm package")?;
     match profile {
