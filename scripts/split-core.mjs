@@ -14,6 +14,12 @@ const PROFILE_HEADER_BYTES = 8;
 /** Whether these run depends on chance and on sizes: a map splits a node, a vector grows, a value is dropped. */
 const LIBRARY_FUNCTION = /^<?(core|alloc|std|bytes|smallvec|talc|shore_base|futures_\w+|js_sys|wasm_bindgen\w*)::/;
 
+/** Smaller functions add little to the first module. Most compare, decode or look up a value, in a rare branch. */
+const SMALL_FUNCTION_BYTES = 400;
+
+const WASM_HEADER_BYTES = 8;
+const CODE_SECTION = 10;
+
 /** Whether Binaryen's native programs are on PATH. Its npm package has no wasm-split. */
 export function canSplit() {
   return spawnSync('wasm-split', ['--version']).status === 0;
@@ -25,7 +31,9 @@ export function splitCore(assets, names, lesson) {
   const core = join(assets, CORE);
   try {
     const profile = recordProfile(assets, folder, lesson);
-    addLibraryFunctions(profile, names, readCallGraph(core));
+    const sizes = readFunctionSizes(core);
+    const isLikely = (index) => LIBRARY_FUNCTION.test(names[index]) || sizes[index] < SMALL_FUNCTION_BYTES;
+    addCallees(profile, readCallGraph(core), isLikely);
     writeFileSync(join(folder, 'profile'), profile);
     run('wasm-split', [core, `--profile=${join(folder, 'profile')}`, '-o1', core, '-o2', join(assets, REST)]);
   } finally {
@@ -52,14 +60,14 @@ function recordProfile(assets, folder, lesson) {
   return readFileSync(join(folder, 'profile'));
 }
 
-/** Marks the library functions that a marked function can call, as if they had run. */
-function addLibraryFunctions(profile, names, callees) {
+/** Marks the likely functions that a marked function can call, as if they had run. */
+function addCallees(profile, callees, isLikely) {
   const position = (index) => PROFILE_HEADER_BYTES + 4 * index;
   const isMarked = (index) => profile.readUInt32LE(position(index)) !== 0;
-  const remaining = [...names.keys()].filter(isMarked);
+  const remaining = [...callees.keys()].filter(isMarked);
   while (remaining.length > 0) {
     for (const callee of callees.get(remaining.pop()) ?? []) {
-      if (isMarked(callee) || !LIBRARY_FUNCTION.test(names[callee])) continue;
+      if (isMarked(callee) || !isLikely(callee)) continue;
       profile.writeUInt32LE(1, position(callee));
       remaining.push(callee);
     }
@@ -74,6 +82,24 @@ function readCallGraph(core) {
     callees.get(Number(caller)).push(Number(callee));
   }
   return callees;
+}
+
+function readFunctionSizes(core) {
+  const wasm = readFileSync(core);
+  let position = WASM_HEADER_BYTES;
+  const readLeb128 = () => {
+    const byte = wasm[position++];
+    return byte < 0x80 ? byte : byte - 0x80 + 0x80 * readLeb128();
+  };
+  const skipItem = () => {
+    const size = readLeb128();
+    position += size;
+    return size;
+  };
+  while (wasm[position++] !== CODE_SECTION) skipItem();
+  // The size of the section comes before the number of its functions.
+  readLeb128();
+  return Array.from({ length: readLeb128() }, skipItem);
 }
 
 function run(program, args) {

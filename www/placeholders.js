@@ -22,8 +22,7 @@ const placeholders = new Proxy(
 );
 
 function addRest() {
-  const rest = getRest();
-  new WebAssembly.Instance(rest, { primary: wasm });
-  const tables = WebAssembly.Module.imports(rest).filter(({ kind }) => kind === 'table');
-  return wasm[tables.at(-1).name];
+  new WebAssembly.Instance(getRest(), { primary: wasm });
+  // The table of Rust's function pointers starts with null, and that of wasm-bindgen's objects with undefined.
+  return Object.values(wasm).find((table) => table instanceof WebAssembly.Table && table.get(0));
 }

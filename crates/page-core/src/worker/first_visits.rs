@@ -14,19 +14,11 @@ const LESSON_STEPS: usize = 6;
 /// Returns the encoded messages of each visit: a new Sandbox, its reload, and this lesson.
 #[wasm_bindgen(js_name = firstVisits)]
 pub fn first_visits(lesson: &str) -> Array {
-    let sandbox = [
-        start(Start::Stored),
-        act("set-speed speed=10000%"),
-        watch(8),
-        act("kill-node node=1"),
-        watch(4),
-        act("start-node node=1"),
-        watch(4),
-        act("pause"),
-        vec![ToWorker::Suspend, ToWorker::Resume],
-    ];
-    let reload = [start(Start::Stored), act("set-speed speed=10000%"), watch(3)];
-    let step = [command(Command::ShowSolution), act("set-speed speed=10000%"), watch(2), act("resume")].concat();
+    let fast = || act("set-speed speed=10000%");
+    let leave = [act("pause"), vec![ToWorker::Suspend, ToWorker::Resume]].concat();
+    let sandbox = [start(Start::Stored), fast(), watch(8), kill_and_start(1), leave];
+    let reload = [start(Start::Stored), fast(), watch(3), kill_and_start(2)];
+    let step = [command(Command::ShowSolution), fast(), watch(2), act("resume")].concat();
     let lesson = [start(Start::Lesson { file: lesson.into(), saved: None }), vec![step; LESSON_STEPS].concat()];
     let encode_all = |messages: Vec<ToWorker>| -> Array {
         messages.iter().map(|message| Uint8Array::from(encode(message).as_slice())).collect()
@@ -43,10 +35,19 @@ fn start(start: Start) -> Vec<ToWorker> {
     [vec![ToWorker::Start { store: STORE.into(), start }], watch(1), settings.into(), watch(1)].concat()
 }
 
-/// The page draws the stage and the Records tab this many times.
+fn kill_and_start(node: i32) -> Vec<ToWorker> {
+    [act(&format!("kill-node node={node}")), watch(4), act(&format!("start-node node={node}")), watch(4)].concat()
+}
+
+/// The page draws the stage, a record and the Records tab this many times.
 fn watch(count: usize) -> Vec<ToWorker> {
     let tape = TapeQuery { topic: "orders".into(), partition: 0, cells: 10, ..TapeQuery::default() };
-    let queries = [Query::Tape(tape), Query::Sent(SentQuery { limit: 50, ..SentQuery::default() })];
+    let queries = [
+        Query::Tape(TapeQuery { from: Some(0), sticky: Some(0), ..tape.clone() }),
+        Query::Tape(tape),
+        Query::Record { topic: "orders".into(), partition: 0, offset: 0 },
+        Query::Sent(SentQuery { limit: 50, ..SentQuery::default() }),
+    ];
     let frame = queries.map(|query| ToWorker::Query { id: 1, query }).into_iter().chain([ToWorker::RequestFrame]);
     repeat_n(frame, count).flatten().collect()
 }
