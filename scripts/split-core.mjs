@@ -11,6 +11,9 @@ const REST = 'page-core_rest.wasm';
 /** A profile has a hash of the module, and then a number for each function, which is 0 unless it was called. */
 const PROFILE_HEADER_BYTES = 8;
 
+/** The browser calls these, for timers and for IndexedDB. Which of them it calls depends on its timing. */
+const CALLBACK = /^wasm_bindgen::convert::closures::/;
+
 /** Whether these run depends on chance and on sizes: a map splits a node, a vector grows, a value is dropped. */
 const LIBRARY_FUNCTION = /^<?(core|alloc|std|bytes|smallvec|talc|shore_base|futures_\w+|js_sys|wasm_bindgen\w*)::/;
 
@@ -31,6 +34,7 @@ export function splitCore(assets, names, lesson) {
   const core = join(assets, CORE);
   try {
     const profile = recordProfile(assets, folder, lesson);
+    for (const [index, name] of names.entries()) if (CALLBACK.test(name)) mark(profile, index);
     const sizes = readFunctionSizes(core);
     const isLikely = (index) => LIBRARY_FUNCTION.test(names[index]) || sizes[index] < SMALL_FUNCTION_BYTES;
     addCallees(profile, readCallGraph(core), isLikely);
@@ -62,16 +66,23 @@ function recordProfile(assets, folder, lesson) {
 
 /** Marks the likely functions that a marked function can call, as if they had run. */
 function addCallees(profile, callees, isLikely) {
-  const position = (index) => PROFILE_HEADER_BYTES + 4 * index;
-  const isMarked = (index) => profile.readUInt32LE(position(index)) !== 0;
+  const isMarked = (index) => profile.readUInt32LE(profilePosition(index)) !== 0;
   const remaining = [...callees.keys()].filter(isMarked);
   while (remaining.length > 0) {
     for (const callee of callees.get(remaining.pop()) ?? []) {
       if (isMarked(callee) || !isLikely(callee)) continue;
-      profile.writeUInt32LE(1, position(callee));
+      mark(profile, callee);
       remaining.push(callee);
     }
   }
+}
+
+function mark(profile, index) {
+  profile.writeUInt32LE(1, profilePosition(index));
+}
+
+function profilePosition(index) {
+  return PROFILE_HEADER_BYTES + 4 * index;
 }
 
 /** The direct callees of each function. In a module without names, Binaryen names a function by its index. */
