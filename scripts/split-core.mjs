@@ -11,8 +11,8 @@ const REST = 'page-core_rest.wasm';
 /** A profile has a hash of the module, and then a number for each function, which is 0 unless it was called. */
 const PROFILE_HEADER_BYTES = 8;
 
-/** The browser calls these, for timers and for IndexedDB. Which of them it calls depends on its timing. */
-const CALLBACK = /^wasm_bindgen::convert::closures::/;
+/** The callbacks of timers and of IndexedDB, and their destructors. Which of them run depends on the browser's timing. */
+const CALLBACK = /wasm_bindgen::convert::closures::/;
 
 /** Whether these run depends on chance and on sizes: a map splits a node, a vector grows, a value is dropped. */
 const LIBRARY_FUNCTION = /^<?(core|alloc|std|bytes|smallvec|talc|shore_base|futures_\w+|js_sys|wasm_bindgen\w*)::/;

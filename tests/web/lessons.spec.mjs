@@ -97,6 +97,13 @@ for (const name of NAMES) {
   });
 }
 
+test('a callout stays on the stage after the task of its step', { tag: '@long' }, async ({ page }) => {
+  await page.goto('#/learn/records-and-offsets');
+  await button(page, 'Show me').click();
+  await lesson(page).getByText('1 of 1 done').waitFor();
+  await until(async () => (await visibleCallouts(page)).includes('A'), 10_000);
+});
+
 test('Start over resets the code of a lesson after a reload', { tag: '@long' }, async ({ page }) => {
   await play(page, 'repartitioning', () => {});
   await page.reload();

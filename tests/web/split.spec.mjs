@@ -13,7 +13,7 @@ const LONG = { tag: '@long' };
 const isSplit = readdirSync(join(PAGE_FOLDER, 'assets')).some((name) => REST.test(name));
 test.skip(!isSplit, 'only `cargo xtask build` splits the core');
 
-const notice = (page) => page.getByRole('status').filter({ hasText: 'needs the rest of the cluster' });
+const notice = (page) => page.getByRole('status').filter({ hasText: 'is still downloading' });
 const button = (page, name) => page.getByRole('button', { name, exact: true });
 
 /** A host whose responses for the rest wait until `release` is called, or fail while `isBroken` is set. */

@@ -117,3 +117,15 @@ test('a change in the history begins a new branch, which a reload keeps', { tag:
   await waitForNewRecords(page, seen);
   assert.equal(await broker(page, 4).count(), 0, 'the broker of the other branch is gone');
 });
+
+test('the time bar shows the real speed of a cluster that is too slow', { tag: '@long' }, async ({ page }) => {
+  await page.goto(SANDBOX);
+  await waitForNewRecords(page);
+  // The cluster follows the clock of its worker.
+  await page.workers()[0].evaluate(() => {
+    const now = performance.now.bind(performance);
+    const start = now();
+    performance.now = () => start + (now() - start) / 10;
+  });
+  await page.getByText(/^runs at 0\.\d\d\u00d7$/).waitFor();
+});

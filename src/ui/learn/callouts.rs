@@ -16,10 +16,11 @@ const REFRESH_MILLIS: u32 = 150;
 /// The stage takes some time to arrange itself, so a new mark is scrolled to this many times.
 const SCROLLS: u32 = 5;
 
-/// Labels the `callouts`, and highlights the last of `highlights` that is on the page.
+/// Labels the `callouts`, and highlights the last of `highlights` that is on the page. A finished step does not
+/// scroll to them, because the learner looks at the result of its task.
 #[hook]
-pub fn use_callouts(callouts: Vec<Option<String>>, highlights: Vec<String>) {
-    use_effect_with((callouts, highlights), |(callouts, highlights)| {
+pub fn use_callouts(callouts: Vec<Option<String>>, highlights: Vec<String>, is_current_step: bool) {
+    use_effect_with((callouts, highlights, is_current_step), move |(callouts, highlights, _)| {
         let callouts = callouts.clone();
         let highlights = highlights.clone();
         let mut revealed = None;
@@ -42,7 +43,7 @@ pub fn use_callouts(callouts: Vec<Option<String>>, highlights: Vec<String>) {
                 revealed = situation;
                 remaining_scrolls = SCROLLS;
             }
-            if let Some(element) = first.filter(|_| remaining_scrolls > 0) {
+            if let Some(element) = first.filter(|_| is_current_step && remaining_scrolls > 0) {
                 // Scroll to the first element last, so that it is visible even if the others do not fit.
                 for (other, _) in labelled.iter().rev() {
                     reveal(other);

@@ -37,7 +37,7 @@ pub fn LessonColumn(props: &ColumnProps) -> Html {
     let ui = use_ui();
     let app = &props.app;
     let task = app.current_task();
-    use_callouts(app.callouts().to_vec(), app.highlights());
+    use_callouts(app.callouts().to_vec(), app.highlights(), app.shows_current_step());
     use_effect_with((props.name.clone(), app.notes.clone()), |(name, notes)| saved::set_notes(name, notes));
     // A task that only waits has no action that would resume the clock.
     let must_resume = app.progress.is_pausing

@@ -126,14 +126,20 @@ impl App {
 
     /// The task that the learner sees and has to do now.
     pub fn current_task(&self) -> Option<&TaskText> {
-        let is_current = self.page_index() == Some(self.progress.report.step) && !self.awaits_prediction();
+        let is_current = self.shows_current_step() && !self.awaits_prediction();
         self.step().filter(|_| is_current)?.tasks.get(self.progress.report.task)
     }
 
-    /// The targets of the shown page's callouts. Empty for an earlier step, whose callouts point at a past state.
+    /// The targets of the shown page's callouts. They stay after its last task, because its text still has their
+    /// letters. An earlier step has none, because its callouts point at a past state.
     pub fn callouts(&self) -> &[Option<String>] {
-        let page = self.page().filter(|_| self.page_index() == Some(self.progress.report.step));
-        page.map_or(&[], |page| &page.callouts)
+        let is_recent = self.page_index().is_some_and(|index| index + 1 >= self.progress.report.step);
+        self.page().filter(|_| is_recent).map_or(&[], |page| &page.callouts)
+    }
+
+    /// Whether the shown page is the newest one, and not that of a finished step.
+    pub fn shows_current_step(&self) -> bool {
+        self.page_index() == Some(self.progress.report.step)
     }
 
     /// The targets that the current task highlights. Targets after the first are buttons in the first target's panel,
