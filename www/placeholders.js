@@ -9,6 +9,7 @@ export function provideRest(get) {
 }
 
 /** The name of a placeholder is the index of its function in a table, which the rest fills when it is instantiated. */
+// biome-ignore lint/correctness/noUnusedVariables: the bindings import it into the module.
 const placeholders = new Proxy(
   {},
   {

@@ -46,8 +46,8 @@ pub fn Banners(props: &BannersProps) -> Html {
                 <div class="banner banner-error" role="alert">
                     <p>
                         <b>{ "Storage is full: " }</b>{ reason.clone() }
-                        { ". Stored records are safe, but producers get KAFKA_STORAGE_ERROR. Free some disk space, \
-                           or save a copy and reset the cluster." }
+                        { ". Stored records are safe, but producers get KAFKA_STORAGE_ERROR. Free some space, or \
+                           save a copy and reset the cluster." }
                     </p>
                     { save_or_reset(&ui) }
                 </div>

@@ -364,10 +364,6 @@ impl WorkerLink {
         self.deliver(Msg::FromWorker(FromWorker::Crashed { trace }));
         self.restarts.set(self.restarts.get() + 1);
         match start {
-            Start::WithoutCluster => {
-                self.stop();
-                self.deliver(Msg::WorkerState(WorkerState::NotLoaded));
-            }
             Start::Test { .. } => self.stop(),
             _ if self.restarts.get() > MAX_RESTARTS => self.spawn(Start::WithoutCluster),
             _ => self.spawn(start),

@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { serveExport } from './serve-export.mjs';
-import { holdRequest, test, WORKER_LOADER, WORKER_WASM } from './fixtures.mjs';
+import { holdRequest, takePicture, test, WORKER_LOADER, WORKER_WASM } from './fixtures.mjs';
 import {
   chooseInAdd,
   chooseInCluster,
@@ -20,6 +20,7 @@ import {
   rows,
   SANDBOX,
   sendRecord,
+  sharedRoute,
   showTab,
   until,
   waitForDialogClose,
@@ -80,6 +81,27 @@ test('a full disk stops producers until there is space again', { tag: '@long' },
   await waitUntilCaughtUp(page);
 });
 
+test('a load test ends at the limit of a tab, and deleting its topic frees the space', { tag: '@long' }, async ({
+  page,
+}) => {
+  const server = '--bootstrap-server localhost:9092';
+  const terminal = page.getByRole('tabpanel');
+  const run = async (command) => {
+    await terminal.getByRole('textbox').fill(command);
+    await page.keyboard.press('Enter');
+  };
+  await page.goto(sharedRoute(6, ['create-topic name=load partitions=6 replication=3']));
+  await showTab(page, 'Terminal');
+  await run(`kafka-producer-perf-test ${server} --topic load --num-records 100000 --record-size 10000 --throughput -1`);
+  const banner = page.getByRole('alert').getByText('a tab holds 448 MiB');
+  await banner.waitFor();
+  await takePicture(page, 'tab-full');
+  await terminal.getByRole('button', { name: 'Stop' }).click();
+  await banner.waitFor({ state: 'detached' });
+  await run(`kafka-topics ${server} --delete --topic load`);
+  await topic(page, 'load').waitFor({ state: 'detached' });
+});
+
 test('a crashed cluster restarts with its data', { tag: '@long' }, async ({ page, allowErrors }) => {
   allowErrors();
   await page.goto(SANDBOX);
@@ -107,6 +129,13 @@ test('a crashed cluster restarts with its data', { tag: '@long' }, async ({ page
   await waitForNewRecords(page, seen);
   await crashWorker(page);
   await stopped.waitFor();
+  // The worker that saves a copy can crash too.
+  const nextWorker = page.waitForEvent('worker');
+  await page
+    .workers()
+    .at(-1)
+    .evaluate(() => setTimeout(() => reportError(new Error('out of memory')), 100));
+  await nextWorker;
   await reset(page);
   await waitForNewRecords(page);
 });

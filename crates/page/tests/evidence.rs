@@ -803,6 +803,20 @@ fn the_record_of_a_callout_stays_on_its_tape() {
 }
 
 #[test]
+fn a_producer_that_still_sends_its_last_records_shows_its_new_settings() {
+    let script = [
+        ("create-topic name=t partitions=1", 1),
+        ("add-producer name=shop topic=t rate=10", 1),
+        ("kill-node node=1", 1),
+        ("restart-producer name=shop topic=t rate=10 acks=1 idempotence=false", 0),
+    ];
+    let screen = Cluster::run(1, &script).screen();
+    let producer = &screen.producers[0];
+    assert_eq!((producer.is_restarting, producer.acks.as_deref()), (true, Some("all")));
+    assert!(producer.settings.contains("acks=1"), "{}", producer.settings);
+}
+
+#[test]
 fn the_job_of_a_crashed_member_shows_its_second_delivery() {
     let script = [
         ("create-topic name=t partitions=1", 1),

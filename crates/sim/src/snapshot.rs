@@ -28,6 +28,8 @@ pub struct ActorSnapshot {
     pub name: String,
     /// The client's current settings. `None` for the admin client and for the clients of programs and tools.
     pub spec: Option<ClientSpec>,
+    /// The settings with which the client restarts when it has stopped.
+    pub next_spec: Option<ClientSpec>,
     pub state: ActorState,
 }
 
@@ -50,6 +52,7 @@ impl World {
             id,
             name: actor.name.clone(),
             spec: ClientSpec::of_actor(actor),
+            next_spec: ClientSpec::of_successor(actor),
             state: actor.state(),
         })
     }

@@ -77,6 +77,7 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
     let reject = ui.on_command(Action::Rule(request_faults::reject_next_produce(&producer.name)));
     let remove = ui.on_command(Action::Client(producer.name.to_string(), ClientAction::Stop));
     let crash = ui.on_command(Action::Client(producer.name.to_string(), ClientAction::Vanish));
+    let settings_title = if producer.is_restarting { "New settings" } else { "Current settings" };
     // Lessons and incidents depend on their load.
     let can_crash = spec.is_some() && (!ui.guide.is_lesson || producer.rate_milli == 0);
     html! {
@@ -84,6 +85,9 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
             { figures }
             { since_reload(&ui.guide) }
             if let Some(error) = &producer.last_error { <p class="form-error">{ error.clone() }</p> }
+            if producer.is_restarting {
+                <p class="small" role="status">{ "The new settings apply when the waiting records have been sent." }</p>
+            }
             <RateControl producer={producer.clone()} />
             <div class="actions">
                 if spec.is_some() {
@@ -106,7 +110,7 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
             </div>
             { folded("Details", "", facts(&rows)) }
             if let Some(spec) = spec {
-                { folded("Current settings", &format!("acks={}", spec.acks), facts(&settings(spec))) }
+                { folded(settings_title, &format!("acks={}", spec.acks), facts(&settings(spec))) }
             }
         </Sheet>
     }

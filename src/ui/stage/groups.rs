@@ -90,11 +90,10 @@ pub fn GroupCard(props: &GroupProps) -> Html {
             }) }</>
             if group.members.is_empty() && group.kind == GroupType::Share {
                 <p class="small muted">{ "No consumers. The states of the records are kept." }</p>
+            } else if group.members.is_empty() && group.committed.is_empty() {
+                <p class="small muted">{ "No consumers. Nothing is committed." }</p>
             } else if group.members.is_empty() {
-                <p class="small muted">
-                    { "No consumers. " }
-                    { if group.committed.is_empty() { "Nothing is committed." } else { "The committed offsets are kept." } }
-                </p>
+                <p class="small muted">{ "No consumers. The committed offsets are kept." }</p>
             }
             // The cards of simulated consumers have their own lags, which count from their positions.
             if let Some(lag) = props.lag.filter(|_| group.members.is_empty() || group.live.is_some()) {

@@ -104,12 +104,17 @@ impl<'a> Parser<'a> {
             return Ok(Goal::For { time: Duration::from_secs(seconds), goals, since: None });
         }
         let left = self.query()?;
-        let Some((_, orders)) = OPERATORS.into_iter().find(|(text, _)| self.take(text)) else {
+        let Some((operator, orders)) = OPERATORS.into_iter().find(|(text, _)| self.take(text)) else {
             return self.fail("a comparison must follow: ==, !=, >=, <=, > or <");
         };
         let is_query = self.rest().starts_with(|ch: char| ch.is_ascii_alphabetic())
             && self.rest().trim_start_matches(is_name_char).starts_with('(');
+        let start = self.position;
         let right = if is_query { Operand::Query(self.query()?) } else { Operand::Value(self.value()?) };
+        if operator.starts_with(['<', '>']) && matches!(right, Operand::Value(Value::Text(_))) {
+            self.position = start;
+            return self.fail(format!("a number without a unit must follow {operator}"));
+        }
         Ok(Goal::Compare(left, orders, right))
     }
 
@@ -210,6 +215,7 @@ mod tests {
             ("records(orders) is 1", 17, "a comparison must follow"),
             ("records(orders) >= ", 20, "a value must follow"),
             ("records(orders) >= 1 now", 22, "a comma or the end"),
+            ("time() > 5m", 10, "a number without a unit must follow >"),
             ("for(soon, rate(shop) > 1)", 5, "a time such as 30s"),
         ] {
             let (actual_column, error) = parse_goals(text).expect_err(text);

@@ -21,6 +21,9 @@ const WALL_CLOCK: &str = "wall clock";
 /// Earlier versions of the page kept these files as notes.
 const FORMER_NOTES: [(&str, &str); 2] = [("shell files", SHARED_FILES_FILE), ("external stores", STORES_FILE)];
 
+/// The tab has all disks in its memory, and needs several times their size to save a copy or to start again.
+const MAX_RECORD_BYTES: u64 = 448 << 20;
+
 pub struct Mirror {
     store: Rc<Store>,
     stored: Content,
@@ -43,6 +46,7 @@ pub struct Changes {
     ops: Vec<StoreOp>,
     content: Content,
     pub notes: Notes,
+    exceeds_limit: bool,
 }
 
 impl Mirror {
@@ -131,7 +135,8 @@ impl Mirror {
         if ahead_until_millis != self.stored.ahead_until_millis {
             notes.push((WALL_CLOCK, encode(&ahead_until_millis)));
         }
-        Some(Changes { ops, notes, content: Content { disks, actions, applications, ahead_until_millis } })
+        let content = Content { disks, actions, applications, ahead_until_millis };
+        Some(Changes { ops, notes, exceeds_limit: content.grows_beyond_limit(&self.stored), content })
     }
 
     pub fn mark_written(&mut self, changes: Changes) {
@@ -139,9 +144,28 @@ impl Mirror {
     }
 }
 
+impl Content {
+    /// Only the records of users' topics count. Otherwise the controllers could not store the deletion of a topic.
+    fn grows_beyond_limit(&self, before: &Self) -> bool {
+        let is_large = self.disks.values().map(MemoryStore::size_bytes).sum::<u64>() > MAX_RECORD_BYTES;
+        is_large && self.record_bytes() > MAX_RECORD_BYTES.max(before.record_bytes())
+    }
+
+    fn record_bytes(&self) -> u64 {
+        let has_records = |path: &str| path.ends_with(".log") && !path.contains("/__");
+        let files = self.disks.values().flat_map(MemoryStore::files);
+        files.filter(|entry| has_records(entry.file.as_str())).map(|entry| entry.len).sum()
+    }
+}
+
 impl Changes {
     /// This is one transaction. Otherwise a killed tab could keep a connector's offsets, but not the data before them.
     pub async fn write(&mut self, store: &Store) -> Result<(), StoreError> {
+        if self.exceeds_limit {
+            let mebibytes = MAX_RECORD_BYTES >> 20;
+            let reason = format!("a tab holds {mebibytes} MiB of replicas; stop the producers, and delete a topic");
+            return Err(StoreError::Full(reason));
+        }
         store.write_with_notes(std::mem::take(&mut self.ops), std::mem::take(&mut self.notes)).await
     }
 }

@@ -65,6 +65,7 @@ trait Host {
     fn query(&mut self, query: Query) -> Details;
 }
 
+#[expect(clippy::disallowed_methods, reason = "the long run chooses its seeds")]
 fn check_seeds<H: Host>() {
     let seeds = std::env::var("SHORE_PAGE_SEEDS").map_or(GATE_SEEDS, |text| {
         let (first, end) = text.split_once("..").expect("a range such as 0..100");

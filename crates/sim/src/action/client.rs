@@ -177,6 +177,13 @@ pub(super) fn restart_client(engine: &mut Engine, client: ClientSpec) -> Result<
     Ok(())
 }
 
+impl ClientSpec {
+    /// The settings with which an actor restarts when it has stopped.
+    pub(crate) fn of_successor(actor: &Actor) -> Option<Self> {
+        Some(actor.successor()?.downcast_ref::<Launch>()?.client.clone())
+    }
+}
+
 impl World {
     /// Returns the actions that recreate the current clients in another cluster. Skips clients that are stopping.
     pub fn client_actions(&self) -> Vec<Action> {
@@ -188,8 +195,7 @@ impl World {
         // A command ends with its terminal.
         for (_, actor) in self.actors().filter(|(_, actor)| actor.name != CONSOLE && actor.process().is_none()) {
             if actor.is_stopping() {
-                let successor = actor.successor().and_then(|action| action.downcast_ref::<Launch>());
-                actions.extend(successor.map(|launch| Action::Add(launch.client.clone())));
+                actions.extend(ClientSpec::of_successor(actor).map(Action::Add));
                 continue;
             }
             let is_paused = actor.app::<ConsumerApp>().is_some_and(|consumer| consumer.paused);

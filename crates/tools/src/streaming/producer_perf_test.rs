@@ -87,7 +87,8 @@ struct Statistics {
 fn start(args: &Args, io: &mut Io) -> Started {
     let topic = args.required("topic")?.to_owned();
     let count = args.required_number("num-records")?;
-    let rate = Some(args.required_number::<f64>("throughput")?).filter(|rate| *rate > 0.0).map(|rate| rate.max(0.001));
+    let throughput = args.required_number::<f64>("throughput")?;
+    let mut rate = (throughput > 0.0).then_some(throughput.max(0.001));
     let mut properties = Properties::of_command(args)?;
     let id = args.value("transactional-id")?.map(str::to_owned).or(properties.take("transactional.id"));
     let duration = args.number::<u32>("transaction-duration-ms")?;
@@ -99,7 +100,10 @@ fn start(args: &Args, io: &mut Io) -> Started {
     }
     let mut random = Random::stream(config.client.seed, "payload");
     let payload = Payload::new(args, config.max_request_size as usize, &mut random, io)?;
-    let rate = if config.client.tracks_records { Some(rate.unwrap_or(f64::MAX).min(MAX_OBSERVED_RATE)) } else { rate };
+    if config.client.tracks_records && rate.is_none_or(|rate| rate > MAX_OBSERVED_RATE) {
+        rate = Some(MAX_OBSERVED_RATE);
+        io.print_hint("This simulation sends at most 20,000 records per second, so it does not measure a capacity.");
+    }
     let millis = |millis: u32| Duration::from_millis(millis.into());
     let transactions = config.transactional_id.is_some().then(|| (millis(duration.unwrap_or(3_000)), io.now));
     let statistics = Statistics { since: io.now, ..Statistics::default() };

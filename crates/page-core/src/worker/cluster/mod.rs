@@ -84,6 +84,8 @@ struct Inner {
     layout: Layout,
     /// When the store ran out of space. While this is set, the modelled disks are full too.
     full_since_micros: Option<u64>,
+    /// When a write has last failed.
+    last_full_micros: u64,
     /// Everything up to this position is in the store, and may have been sent to the page.
     persisted: Position,
     /// The changes of the last iteration are being written. No time passes until the write completes.
@@ -180,6 +182,7 @@ impl Cluster {
             mirror,
             layout,
             full_since_micros: None,
+            last_full_micros: 0,
             is_writing: false,
             has_missed_iteration: false,
             commands: Vec::new(),
@@ -242,7 +245,7 @@ impl Cluster {
             match result {
                 Ok(()) => {
                     inner.mirror.mark_written(changes);
-                    inner.screen.storage.full = None;
+                    inner.clear_store_full();
                 }
                 Err(error) => inner.handle_failed_write(&error),
             }

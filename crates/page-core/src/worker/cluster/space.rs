@@ -25,6 +25,14 @@ impl Inner {
         gloo::console::warn!(format!("store: {error}"));
         self.screen.storage.full = Some(error.to_string().into());
         self.full_since_micros = Some(now_micros());
+        self.last_full_micros = now_micros();
+    }
+
+    /// A small write can succeed while those of records still fail, so the banner outlasts the next retry.
+    pub(super) fn clear_store_full(&mut self) {
+        if now_micros() - self.last_full_micros > 2 * RETRY_INTERVAL_MICROS {
+            self.screen.storage.full = None;
+        }
     }
 
     /// Rolls back the changes that could not be written, which nobody has seen yet, and marks the disks as full.

@@ -59,6 +59,7 @@ pub(super) fn producer(
         access: ClientAccess::default(),
         transactions: transactions.as_ref().map(transactions_of),
         settings: settings(actor),
+        is_restarting: actor.next_spec.is_some(),
         live: None,
     })
 }
@@ -72,8 +73,10 @@ fn written_topics(client: &str, configured: &str, ledger: &Ledger) -> Vec<Rc<str
     written.chain(configured).collect_set().into_iter().collect()
 }
 
+/// The dialog starts from these. During a restart they are the new settings, or a second change would undo the first.
 fn settings(actor: &ActorSnapshot) -> Rc<str> {
-    actor.spec.clone().map_or("".into(), |spec| Action::Add(spec).to_string().into())
+    let spec = actor.next_spec.as_ref().or(actor.spec.as_ref());
+    spec.cloned().map_or("".into(), |spec| Action::Add(spec).to_string().into())
 }
 
 fn transactions_of(snapshot: &TransactionsSnapshot) -> TransactionStats {
