@@ -205,6 +205,7 @@ test('a producer and two consumers run side by side on the stage', { tag: '@long
   for (const name of ['my-app-2', 'my-app-3']) {
     await card(page, `Consumer ${name}`)
       .getByText(/lag 0$/)
+      .filter({ visible: true })
       .first()
       .waitFor();
   }

@@ -96,7 +96,8 @@ test('a load test ends at the limit of a tab, and deleting its topic frees the s
   const banner = page.getByRole('alert').getByText('a tab holds 448 MiB');
   await banner.waitFor();
   await takePicture(page, 'tab-full');
-  await terminal.getByRole('button', { name: 'Stop' }).click();
+  // The first one waits for the buffered records, and the second one kills the tool.
+  await terminal.getByRole('button', { name: 'Stop' }).click({ clickCount: 2 });
   await banner.waitFor({ state: 'detached' });
   await run(`kafka-topics ${server} --delete --topic load`);
   await topic(page, 'load').waitFor({ state: 'detached' });

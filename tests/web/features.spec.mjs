@@ -196,13 +196,7 @@ test('a cooperative rebalance can be compared with an eager one', { tag: '@long'
   await showGroup(page, 'audit');
   await panel(page).getByRole('heading', { name: 'For comparison: billing' }).waitFor();
   assert.equal(await revoked('audit').count(), 1);
-  assert.equal(
-    await assigned(page, 'audit')
-      .filter({ hasText: /lag \d/ })
-      .count(),
-    2,
-    'the others are still read',
-  );
+  assert.equal(await group(page, 'audit').locator('.total-lag').count(), 2, 'the others are still read');
   await takePicture(page, 'rebalance-cooperative');
 
   await resume(page);

@@ -74,7 +74,8 @@ pub fn Stage(props: &StageProps) -> Html {
     let shows_transactions = !screen.transactions.is_empty() && (!ui.guide.is_limited || ui.guide.is_incident);
     let member_count: usize = screen.groups.iter().map(|group| group.members.len()).sum();
     // In a lesson, the learner must see the consumers' full cards, unless the rebalances need that room.
-    let has_many_groups = screen.groups.len() >= 3 || (screen.groups.len() == 2 && member_count >= 4);
+    let groups_with_several_members = screen.groups.iter().filter(|group| group.members.len() > 1).count();
+    let has_many_groups = screen.groups.len() >= 3 || groups_with_several_members >= 2;
     let has_many_consumers = if ui.guide.is_limited { ui.guide.shows(Control::Rebalances) } else { has_many_groups };
     let is_crowded = producers.len() >= 4 || has_many_consumers || screen.brokers().count() >= 5;
     let are_groups_foldable = is_crowded && member_count > MAX_UNFOLDED_MEMBERS;
