@@ -210,7 +210,7 @@ test('a test shows its cluster, without markers and compacted records in the lag
     await consumer.connect();
     await consumer.subscribe({ topics: ['orders'], fromBeginning: true });
     await consumer.run({ autoCommit: false, eachMessage: async () => {} });
-    await group(page, 'stuck').getByText('Nothing is committed.').waitFor();
+    await group(page, 'stuck').getByText('lag 2, no commit').waitFor();
     await consumer.disconnect();
     await group(page, 'stuck').getByText('No consumers. Nothing is committed.').waitFor();
 
