@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use shore_base::NodeId;
+use shore_base::{NodeId, Uuid};
 use shore_client::{Isolation, TopicPartition, calls};
 use shore_log::storage::ReadRange;
 use shore_sim::{World, WorldOutput};
@@ -90,7 +90,11 @@ impl Truth {
         for topic in &screen.topics {
             for partition in &topic.partitions {
                 let name = (topic.name.to_string(), partition.index);
-                truth.logs.extend(read_log(world, NodeId(partition.leader), &name).map(|log| (name, log)));
+                let leader = NodeId(partition.leader);
+                // A leader that is cut off can still have an earlier topic of this name.
+                if read_topic_id(world, leader, &topic.name).is_some_and(|id| id == *topic.id) {
+                    truth.logs.extend(read_log(world, leader, &name).map(|log| (name, log)));
+                }
             }
         }
         for group in &screen.groups {
@@ -114,6 +118,12 @@ fn read_metadata(world: &mut World, broker: NodeId) -> Option<BTreeMap<Partition
         }
     }
     Some(partitions)
+}
+
+fn read_topic_id(world: &mut World, broker: NodeId, name: &str) -> Option<String> {
+    let response: MetadataResponse = call(world, broker, 12, &calls::metadata(None).request)?;
+    let topic = response.topics.iter().find(|topic| topic.name.as_deref() == Some(name))?;
+    Some(Uuid(topic.topic_id.to_bytes()).to_string())
 }
 
 fn read_log(world: &mut World, leader: NodeId, (topic, partition): &PartitionName) -> Option<Log> {

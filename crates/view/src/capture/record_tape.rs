@@ -133,7 +133,10 @@ fn insert_lost(
     let is_lost = |id: RecordId| ledger.records().get(id).is_some_and(|entry| entry.outcome().is_lost());
     let mut lost: Vec<(i64, RecordId)> = partition.orphans().filter(|(_, id)| is_lost(*id)).collect();
     lost.sort_unstable();
-    for run in lost.chunk_by(|one, next| next.0 <= one.0 + 1).filter(|run| offsets.contains(&run[0].0)) {
+    // After the last cell, all lost records are neighbours, even if transaction markers were between them.
+    let end = cells.last().map_or(offsets.start, |cell| cell.offsets().1);
+    let runs = lost.chunk_by(|one, next| next.0 <= one.0 + 1 || one.0 >= end);
+    for run in runs.filter(|run| offsets.contains(&run[0].0)) {
         let (shown, hidden) = run.split_at(if run.len() > MAX_LOST_CELLS + 1 { MAX_LOST_CELLS } else { run.len() });
         let shown = shown.iter().filter_map(|&(offset, id)| {
             let entry = ledger.records().get(id)?;
