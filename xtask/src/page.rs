@@ -96,7 +96,7 @@ pub fn compile(profile: Profile) -> Outcome {
         eprintln!("Compiling the page (4 to 9 minutes, unless it is compiled already)");
         return Run::line(BUILD).show();
     }
-    eprintln!("Compiling the page (6 to 15 minutes the first time)");
+    eprintln!("Compiling the page (4 to 12 minutes the first time)");
     // The profile is that of index.html.
     Run::line(&format!("{BUILD} --profile wasm")).show()
 }
