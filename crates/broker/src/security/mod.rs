@@ -32,8 +32,8 @@ pub const NODE_SUBJECT: &str = "CN=shore-broker";
 /// The user of the schema registry, which `--acls` makes a super user.
 pub const REGISTRY_USER: &str = "schema-registry";
 
-/// Whether a name belongs to the nodes, the registry or anonymous clients. Configs can give these more rights than
-/// whoever creates a user has meant to, so no password or certificate may have such a name.
+/// Whether a name belongs to the nodes, the registry or anonymous clients. These can be super users, so no user or
+/// client certificate may have such a name.
 pub fn is_reserved_user(name: &str) -> bool {
     let common_name = name.strip_prefix("CN=").unwrap_or(name);
     [NODE_USER, REGISTRY_USER].contains(&common_name) || name == Principal::anonymous().name()

@@ -87,7 +87,7 @@ pub enum Start {
     WithoutCluster,
 }
 
-/// What the worker sends.
+/// The messages from the worker to the page.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum FromWorker {
     /// The worker accepts messages.

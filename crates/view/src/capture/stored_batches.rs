@@ -18,7 +18,7 @@ use super::{Nodes, batch_state};
 use crate::message::{Batch, Partition, Screen};
 
 const HOST_BYTES_PER_PARTITION: u64 = 256 << 10;
-/// What one screen may read from real disks. Later screens complete the other tapes.
+/// The limit for reads from real disks in one capture. Later captures read the remaining tapes.
 const MAX_HOST_BYTES: u64 = 8 << 20;
 
 /// The batches that were read for the last screen, by topic and partition.

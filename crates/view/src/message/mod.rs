@@ -84,7 +84,7 @@ pub use self::sent::{OutcomeFilter, RecordHistory, RecordText, SentPage, SentQue
 pub use self::share_group::{HeldRecord, Lock, ShareCell, SharePartition, ShareRow, ShareState};
 pub use self::topic::{Batch, BatchState, Cleaning, Partition, Replica, Topic};
 
-/// What any host of a cluster sends to its page.
+/// The messages that both the worker and a running broker send to the page.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum FromCluster {
     /// The cluster runs. The next delta applies to an empty screen.

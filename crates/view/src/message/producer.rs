@@ -39,7 +39,7 @@ pub struct Producer {
     pub transactions: Option<TransactionStats>,
     /// The action that adds this client, as text. Empty if it belongs to a program.
     pub settings: Rc<str>,
-    /// It still sends its last records, and then restarts with `settings`.
+    /// The producer still sends its last records, and then restarts with `settings`.
     pub is_restarting: bool,
     /// Set on the page of a running broker.
     pub live: Option<Rc<super::LiveClient>>,

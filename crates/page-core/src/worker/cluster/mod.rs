@@ -84,7 +84,7 @@ struct Inner {
     layout: Layout,
     /// When the store ran out of space. While this is set, the modelled disks are full too.
     full_since_micros: Option<u64>,
-    /// When a write has last failed.
+    /// The time of the last failed write.
     last_full_micros: u64,
     /// Everything up to this position is in the store, and may have been sent to the page.
     persisted: Position,

@@ -73,7 +73,8 @@ fn written_topics(client: &str, configured: &str, ledger: &Ledger) -> Vec<Rc<str
     written.chain(configured).collect_set().into_iter().collect()
 }
 
-/// The dialog starts from these. During a restart they are the new settings, or a second change would undo the first.
+/// The Settings dialog is filled with these. During a restart they are the new settings, so that a second change
+/// keeps the first.
 fn settings(actor: &ActorSnapshot) -> Rc<str> {
     let spec = actor.next_spec.as_ref().or(actor.spec.as_ref());
     spec.cloned().map_or("".into(), |spec| Action::Add(spec).to_string().into())
