@@ -31,14 +31,14 @@ const visits = firstVisits(readFileSync(lesson, 'utf8'));
 for (let round = 0; round < ROUNDS; round++) {
   // A new browser profile, in which the later visits find the cluster of the first.
   globalThis.indexedDB = new IDBFactory();
-  for (const [index, messages] of visits.entries()) await play(messages, index === 0);
+  for (const [index, messages] of visits.entries()) await play(messages, index === 0 ? 'kafka-shore' : undefined);
 }
 writeFileSync(join(folder, 'profile'), profile);
 process.exit();
 
-async function play(messages, opensSandbox) {
+async function play(messages, store) {
   const { bindings, exports } = await instantiate();
-  bindings.runWorker(opensSandbox);
+  bindings.runWorker(store);
   for (const message of messages) {
     onmessage({ data: message.buffer });
     await sleep(MESSAGE_INTERVAL_MILLIS);

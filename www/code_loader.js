@@ -4,7 +4,7 @@ import { assetUrl } from './assets.js';
 const NOT_LOADED = 'The editor cannot be loaded. Check the connection, and reload the page.';
 let bundle;
 let cluster;
-let lesson = ['', []];
+let lesson = [undefined, []];
 let applications = [];
 let current;
 const topologyPane = Object.assign(document.createElement('div'), { className: 'topology-pane', tabIndex: 0 });
@@ -29,7 +29,7 @@ export const editorPane = {
     applications = [];
   },
   discardTemporary: () => bundle?.discardTemporary(),
-  keepTemporary: () => bundle?.keepTemporary(),
+  keepTemporary: (store) => bundle?.keepTemporary(lesson[0], store),
   topologyPane: () => topologyPane,
   setApplications(all) {
     applications = all;

@@ -1,6 +1,7 @@
 // Downloads both wasm modules while #loading shows the progress, and starts the UI (src/app.rs).
 import { assetSize, compile, fetchAsset, fetchLessons } from './assets.js';
 import { keepOffline } from './offline.js';
+import * as projects from './projects.js';
 import { loadRest } from './rest.js';
 import { currentPath, isEmbedded, liveToken } from './urls.js';
 import { startFirstWorker } from './workers.js';
@@ -18,7 +19,7 @@ export async function load() {
     if (/^\/(learn|glossary)/.test(path)) fetchLessons();
     // The cluster of a running broker needs no core.
     const core = liveToken ? {} : download(CORE);
-    if (!liveToken) startFirstWorker(core.module, opensSandbox);
+    if (!liveToken) startFirstWorker(core.module, opensSandbox ? projects.current() : undefined);
     // The core gets the whole bandwidth, so that its cluster can start during the download of the UI.
     if (opensSandbox) await core.isAlmostComplete;
     const ui = download(UI);
@@ -38,6 +39,7 @@ export function finishLoading() {
   const scrollTop = loading.querySelector('.lesson-body')?.scrollTop ?? 0;
   loading.remove();
   document.querySelector('.lesson-body')?.scrollBy(0, scrollTop);
+  if (!isEmbedded && !liveToken) projects.tidy();
   // The service worker then finds both parts in the browser's cache.
   loadRest().then(keepOffline);
 }

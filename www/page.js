@@ -6,6 +6,8 @@ import { editorPane } from './code_loader.js';
 import { postToBroker } from './live.js';
 import { finishLoading, load } from './loading.js';
 import { isServedOffline } from './offline.js';
+import { savePicture } from './picture.js';
+import * as projects from './projects.js';
 import { awaitRest } from './rest.js';
 import * as urls from './urls.js';
 import { startWorker } from './workers.js';
@@ -19,6 +21,8 @@ Object.assign(globalThis, {
   finishLoading,
   isServedOffline,
   postToBroker,
+  projects,
+  savePicture,
   startWorker,
   urls,
 });

@@ -14,7 +14,7 @@ addEventListener('message', async ({ data }) => {
   try {
     provideRest(() => rest ?? waitForRest(data.restUrl));
     await init({ module_or_path: data.module });
-    runWorker(data.opensSandbox);
+    runWorker(data.store);
   } catch (error) {
     // The page gets an event for errors in a worker, but none for rejected promises.
     reportError(error);

@@ -5,23 +5,23 @@ import { awaitRest, reportRestCached, rest, restUrl } from './rest.js';
 let core;
 let unclaimed;
 
-/** The first worker does not wait for the UI. `module` is a promise of the compiled core. */
-export function startFirstWorker(module, opensSandbox) {
+/** The first worker does not wait for the UI. `module` is a promise of the core, which opens `store` at once. */
+export function startFirstWorker(module, store) {
   core = module;
-  unclaimed = spawn(opensSandbox);
+  unclaimed = spawn(store);
 }
 
-/** Returns a worker, and the events that it has sent so far. One that tests a challenge needs the whole core. */
-export function startWorker(isForSandbox, isForTest) {
-  if (isForTest) return spawn(false, awaitRest());
+/** Returns a worker, and the events that it has sent so far. A headless one needs the whole core. */
+export function startWorker(store, isHeadless) {
+  if (isHeadless) return spawn(undefined, awaitRest());
   const first = unclaimed;
   unclaimed = undefined;
-  if (first && (isForSandbox || !first.opensSandbox)) return first;
+  if (first && (!first.store || first.store === store)) return first;
   first?.worker.terminate();
-  return spawn(false);
+  return spawn();
 }
 
-function spawn(opensSandbox, awaitedRest) {
+function spawn(store, awaitedRest) {
   const worker = new Worker(assetUrl('worker_loader.js'), { type: 'module' });
   const events = [];
   worker.onmessage = worker.onerror = (event) => events.push(event);
@@ -31,8 +31,8 @@ function spawn(opensSandbox, awaitedRest) {
   });
   rest.then((module) => module && worker.postMessage({ rest: module }));
   Promise.all([core, awaitedRest]).then(
-    ([module]) => worker.postMessage({ module, restUrl, opensSandbox }),
+    ([module]) => worker.postMessage({ module, restUrl, store }),
     () => worker.dispatchEvent(new Event('error')),
   );
-  return { worker, events, opensSandbox };
+  return { worker, events, store };
 }

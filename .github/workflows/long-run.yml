@@ -35,6 +35,7 @@ jobs:
           - clients
           - guides
           - export
+          - predictions
           - suites
           - librdkafka
           - librdkafka-groups

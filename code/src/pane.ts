@@ -42,48 +42,38 @@ type CodeFile = Program | Topology;
 
 const FIRST_PROGRAMS: InitialProgram[] = [['producer.ts'], ['consumer.ts']];
 
-const SANDBOX = '';
 const TEMPORARY = undefined;
 
+/** www/projects.js */
+declare const projects: { current(): string };
+
 const panes = new Map<string | undefined, Pane>();
-const sandboxFiles = new SavedFiles(SANDBOX);
 
 /**
- * Each lesson has its own programs, initially `programs`. Both arguments are empty in the Sandbox. A temporary
- * cluster, such as that of a link, has no `lesson`. Only a challenge has an outside `system`.
+ * Each project and each lesson has its own programs, under `key` in the storage. Those of a lesson are initially
+ * `programs`. A temporary cluster, such as that of a link, has no `key`. Only a challenge has an outside `system`.
  */
-export function paneOf(lesson: string | undefined, programs: InitialProgram[], system?: SourceFile): Pane {
+export function paneOf(key: string | undefined, programs: InitialProgram[], system?: SourceFile): Pane {
   const isLesson = programs.length > 0;
-  const pane =
-    panes.get(lesson) ?? new Pane(savedFilesOf(lesson), isLesson ? programs : FIRST_PROGRAMS, isLesson, system);
-  panes.set(lesson, pane);
+  const saved = key === TEMPORARY ? undefined : new SavedFiles(key);
+  const pane = panes.get(key) ?? new Pane(saved, isLesson ? programs : FIRST_PROGRAMS, isLesson, system);
+  panes.set(key, pane);
   pane.activate();
   return pane;
 }
 
-function savedFilesOf(lesson: string | undefined): SavedFiles | undefined {
-  if (lesson === TEMPORARY) return undefined;
-  return lesson === SANDBOX ? sandboxFiles : new SavedFiles(lesson);
+function filesOfProject(store: string): SavedFiles {
+  return new SavedFiles(`${store} programs`);
 }
 
 export function discardTemporary(): void {
   panes.delete(TEMPORARY);
 }
 
-/** Adds the temporary files to those of the Sandbox. */
-export function keepTemporary(): void {
-  const temporary = panes.get(TEMPORARY);
-  if (!temporary) return;
-  const files = sandboxFiles.load();
-  sandboxFiles.markUnchanged(new Map(files));
-  for (const [name, source] of temporary.sources()) {
-    // The new file keeps the name, because a Java file's name is its application id.
-    const existing = files.get(name) ?? source;
-    if (existing !== source) files.set(unusedName(name, [...files.keys(), ...temporary.sources().keys()]), existing);
-    files.set(name, source);
-  }
-  sandboxFiles.save(files);
-  panes.delete(SANDBOX);
+/** Stores the files of a link or of a lesson as those of a new project. */
+export function keepTemporary(key: string | undefined, store: string): void {
+  const pane = panes.get(key);
+  if (pane) filesOfProject(store).save(pane.sources());
 }
 
 class Pane {
@@ -371,7 +361,7 @@ class Pane {
 
 /** A temporary cluster gets copies. Java files are left out, because they could hide its own applications. */
 function sandboxPrograms(): InitialProgram[] {
-  return [...sandboxFiles.load()].filter(([name]) => !name.endsWith('.java'));
+  return [...filesOfProject(projects.current()).load()].filter(([name]) => !name.endsWith('.java'));
 }
 
 function unusedName(baseName: string, usedNames: string[]): string {

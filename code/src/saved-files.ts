@@ -4,7 +4,7 @@ const IS_EMBEDDED = document.documentElement.classList.contains('embedded');
 /** Sources by file name. */
 type Sources = Map<string, string>;
 
-/** The files of the Sandbox or of a lesson, in `localStorage`. */
+/** The files of a project or of a lesson, in `localStorage`. */
 export class SavedFiles {
   readonly #key: string;
   /** The files as this browser tab has last seen them. */
@@ -12,9 +12,8 @@ export class SavedFiles {
   /** Changes that the storage has rejected. A deleted file has no source. */
   readonly #unsaved = new Map<string, string | undefined>();
 
-  /** The Sandbox has an empty `lesson`. */
-  constructor(lesson: string) {
-    this.#key = `kafka-shore programs ${lesson}`.trim();
+  constructor(key: string) {
+    this.#key = key;
   }
 
   get isSaved(): boolean {

@@ -5,16 +5,18 @@ use std::rc::{Rc, Weak};
 
 use gloo::timers::callback::Timeout;
 use gloo::timers::future::TimeoutFuture;
-use shore_page::protocol::{FromWorker, STORE, Start, ToWorker};
+use shore_page::protocol::{FromWorker, ProjectUpdate, Start, ToWorker};
 use shore_page::state::{App, Filter, FlowState, Msg, Source, Tab, WorkerState};
 use yew::prelude::*;
 
 use super::browser;
 use super::clicks::defer_during_clicks;
+use super::compare::report::use_metrics_report;
+use super::compare::{run_banner, use_comparison};
 use super::context::{PageState, Ui};
 use super::dialogs::dialogs;
+use super::editor::discard_temporary_programs;
 use super::editor::topology::TopologyPane;
-use super::editor::{discard_temporary_programs, keep_temporary_programs};
 use super::flow::{self, use_flow_updates};
 use super::header::Header;
 use super::keys::listen_for_shortcuts;
@@ -24,9 +26,9 @@ use super::live::source;
 use super::motion::Motion;
 use super::not_running::NotRunning;
 use super::notices::{Announcer, Banners, Toast, replay_progress};
-use super::router::{HistoryEntry, navigate};
-use super::site::Route;
+use super::projects::{self, use_project_updates};
 use super::url_query::use_selection_in_url;
+use super::welcome::{self, Welcome};
 use super::worker_link::WorkerLink;
 use super::workspace::workspace;
 
@@ -73,7 +75,7 @@ pub fn Page(props: &PageProps) -> Html {
             ..App::default()
         })
     });
-    let link = use_memo((), |()| WorkerLink::for_cluster(STORE, &props.start));
+    let link = use_memo((), |()| WorkerLink::for_cluster(&projects::current(), &props.start));
     let motion = use_memo((), |()| Motion::new());
     let ui = Ui {
         dispatch: state.dispatcher(),
@@ -111,25 +113,13 @@ pub fn Page(props: &PageProps) -> Html {
 
     use_selection_in_url(&ui, &state.0);
     use_flow_updates(&ui, &state.0, &props.start);
+    use_project_updates(&ui, &state.0, &props.start);
+    use_comparison(&ui, &state.0, &props.start);
+    use_metrics_report(&ui, &state.0);
+    use_worker_settings(&ui, &state.0);
 
     let app = &state.0;
-    let open_run = app.challenge.as_ref().and_then(|challenge| challenge.open_run);
     let is_running = app.worker_state == WorkerState::Running;
-    use_effect_with((app.show_internal, is_running, open_run), {
-        let link = ui.link.clone();
-        // A new cluster starts with internal topics hidden, so send the setting again.
-        move |&(show_internal, ..)| link.send(&ToWorker::ShowInternal(show_internal))
-    });
-    use_effect_with((app.filter.shows_node_requests, is_running, open_run), {
-        let link = ui.link.clone();
-        move |&(shown, ..)| link.send(&ToWorker::ShowNodeRequests(shown))
-    });
-
-    use_effect_with(app.is_frozen, {
-        let link = ui.link.clone();
-        move |is_frozen| link.freeze(*is_frozen)
-    });
-
     let screen = &app.screen;
     let has_cluster = matches!(app.worker_state, WorkerState::Starting | WorkerState::Running);
     let awaits_lesson =
@@ -150,6 +140,7 @@ pub fn Page(props: &PageProps) -> Html {
     let is_temporary = props.start != Start::Stored;
     let replay = match &app.challenge {
         Some(challenge) => Some(replay_banner(&ui, challenge, screen)),
+        None if app.compare.open_run.is_some() => Some(run_banner(&ui, &app.compare, screen)),
         None => props.lesson.is_none().then(|| replay_progress(&ui, screen)),
     };
     let important = app.events.iter().rev().filter(|event| event.is_important());
@@ -159,8 +150,11 @@ pub fn Page(props: &PageProps) -> Html {
             <div class={classes!("page", screen.clock.paused.then_some("paused"))}>
                 <Header clock={screen.clock} outage={screen.outage()} worker_state={app.worker_state.clone()}
                     live={screen.live.clone()}
-                    {is_temporary} />
+                    {is_temporary} shows_comparison={app.shows_comparison()} />
                 <Banners running={is_running} storage={screen.storage.clone()} crash={app.crash.clone()} />
+                if has_cluster && !is_temporary && props.view == PageView::Cluster {
+                    <Welcome />
+                }
                 { replay }
                 if has_cluster {
                     { workspace(&ui, props, app, &motion) }
@@ -176,6 +170,25 @@ pub fn Page(props: &PageProps) -> Html {
     }
 }
 
+/// A new cluster starts with the default settings, so it gets them again.
+#[hook]
+fn use_worker_settings(ui: &Ui, app: &App) {
+    let open_run = (app.challenge.as_ref().and_then(|challenge| challenge.open_run), app.compare.open_run);
+    let cluster = (app.worker_state == WorkerState::Running, open_run);
+    use_effect_with((app.show_internal, cluster), {
+        let link = ui.link.clone();
+        move |&(show_internal, _)| link.send(&ToWorker::ShowInternal(show_internal))
+    });
+    use_effect_with((app.filter.shows_node_requests, cluster), {
+        let link = ui.link.clone();
+        move |&(shown, _)| link.send(&ToWorker::ShowNodeRequests(shown))
+    });
+    use_effect_with(app.is_frozen, {
+        let link = ui.link.clone();
+        move |is_frozen| link.freeze(*is_frozen)
+    });
+}
+
 /// A frame that took longer than this is slow.
 const SLOW_FRAME_MILLIS: f64 = 25.0;
 
@@ -185,8 +198,11 @@ const UPDATES_PER_LIST_REFRESH: u32 = 4;
 
 /// Starts the worker, and asks it for one update of the screen per frame.
 fn start_worker(ui: Ui, motion: Motion, start: Start, lesson: Option<AttrValue>) {
+    if lesson.is_some() {
+        welcome::dismiss();
+    }
     let link = ui.link.clone();
-    let dispatch = ui.dispatch.clone();
+    let page = ui.clone();
     let pending_exchanges = Rc::new(RefCell::new(Vec::new()));
     let updates = Cell::new(0_u32);
     if !ui.link.has_open_cluster() && !browser::is_embedded() && source() == Source::Simulator {
@@ -212,9 +228,8 @@ fn start_worker(ui: Ui, motion: Motion, start: Start, lesson: Option<AttrValue>)
                     pending_exchanges.borrow_mut().clear();
                     false
                 }
-                Msg::FromWorker(FromWorker::SavedToSandbox) => {
-                    keep_temporary_programs();
-                    navigate(&Route::Sandbox, HistoryEntry::Push);
+                Msg::FromWorker(FromWorker::Project(ProjectUpdate::Created(project))) => {
+                    projects::add(&page, project.clone());
                     false
                 }
                 Msg::FromWorker(FromWorker::LessonRun(run)) => {
@@ -226,7 +241,7 @@ fn start_worker(ui: Ui, motion: Motion, start: Start, lesson: Option<AttrValue>)
                 Msg::AddExchanges(_) => true,
                 _ => false,
             };
-            dispatch.dispatch(message);
+            page.send(message);
             if needs_next_frame {
                 let link = link.clone();
                 let pending_exchanges = pending_exchanges.clone();

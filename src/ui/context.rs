@@ -110,6 +110,11 @@ impl Ui {
         Callback::from(move |_| ui.send(message.clone()))
     }
 
+    pub fn on_click(&self, action: impl Fn(&Self) + 'static) -> Callback<MouseEvent> {
+        let ui = self.clone();
+        Callback::from(move |_| action(&ui))
+    }
+
     pub fn on_select(&self, selection: Selection) -> Callback<MouseEvent> {
         let ui = self.clone();
         Callback::from(move |_| ui.select(selection.clone()))

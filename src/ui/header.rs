@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use shore_page::protocol::{Origin, ProjectCommand};
 use shore_page::state::{Dialog, Source, WorkerState};
 use shore_view::message::{Clock, LiveStatus, Outage};
 use yew::prelude::*;
@@ -20,6 +21,7 @@ pub struct HeaderProps {
     pub outage: Option<Outage>,
     /// The cluster belongs to a lesson or a shared link, not to the sandbox.
     pub is_temporary: bool,
+    pub shows_comparison: bool,
     pub worker_state: WorkerState,
     pub live: Option<Rc<LiveStatus>>,
 }
@@ -44,6 +46,7 @@ pub fn Header(props: &HeaderProps) -> Html {
         WorkerState::Running | WorkerState::Starting => ("busy", "Starting"),
         _ => ("off", "Not running"),
     };
+    let share_dialog = if props.shows_comparison { Dialog::ShareComparison } else { Dialog::Share };
     let is_running = props.worker_state == WorkerState::Running;
     html! {
         <Bar>
@@ -55,7 +58,7 @@ pub fn Header(props: &HeaderProps) -> Html {
                     if props.is_temporary {
                         <SaveToSandboxButton />
                     }
-                    <ShareButton />
+                    <ShareButton dialog={share_dialog} />
                 }
                 <ThemeButton />
                 <HelpButton />
@@ -135,19 +138,28 @@ fn FullPageLink() -> Html {
 #[component]
 fn SaveToSandboxButton() -> Html {
     let ui = use_ui();
+    let copy = ui.on_click(|ui| {
+        let name = if ui.guide.is_lesson { "From a lesson" } else { "From a link" };
+        ui.command(ProjectCommand::Create { name: name.to_owned(), origin: Origin::Copy });
+    });
     html! {
-        <button class="button plain with-label" onclick={ui.on_open(Dialog::SaveToSandbox)}
-            aria-label="Open in the sandbox">
+        <button class="button plain with-label" onclick={copy} aria-label="Open in the sandbox"
+            title="Keeps this cluster as a new project">
             { icon(icons::IMPORT) }<span>{ "Open in the sandbox" }</span>
         </button>
     }
 }
 
+#[derive(PartialEq, Properties)]
+struct ShareProps {
+    dialog: Dialog,
+}
+
 #[component]
-fn ShareButton() -> Html {
+fn ShareButton(props: &ShareProps) -> Html {
     let ui = use_ui();
     html! {
-        <button class="button plain with-label" onclick={ui.on_open(Dialog::Share)} aria-label="Share"
+        <button class="button plain with-label" onclick={ui.on_open(props.dialog.clone())} aria-label="Share"
             title="A link to this run, or to a cluster like this one">
             { icon(icons::SHARE) }<span>{ "Share" }</span>
         </button>

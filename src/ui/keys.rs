@@ -35,7 +35,8 @@ pub fn listen_for_shortcuts(ui: Ui, paused: bool) -> EventListener {
                 ui.send(Msg::Flow(FlowMsg::Trace(None)));
             }
             "v" | "V" if !is_typing => {
-                click_if_found(|| query_all(&document_element(), ".view-switch [aria-pressed=false]").pop())
+                let other_views = ".view-switch [aria-pressed=false]:not(.to-comparison)";
+                click_if_found(|| query_all(&document_element(), other_views).pop());
             }
             key @ ("n" | "N" | "c" | "C" | "+" | "-" | "0") if !is_typing => {
                 let button = format!("[aria-keyshortcuts='{}']", key.to_uppercase());

@@ -3,6 +3,7 @@
 mod app;
 mod browser;
 mod clicks;
+mod compare;
 mod context;
 mod dialogs;
 mod drawer;
@@ -22,6 +23,7 @@ mod not_running;
 mod notices;
 mod other_tabs;
 mod panel;
+mod projects;
 mod record_text;
 mod router;
 mod schemas;

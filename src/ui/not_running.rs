@@ -4,12 +4,12 @@ use std::rc::Rc;
 
 use gloo::utils::window;
 use shore_page::protocol::{Start, StartError};
-use shore_page::state::WorkerState;
+use shore_page::state::{Dialog, WorkerState};
 use shore_view::text;
 use yew::prelude::*;
 
 use super::context::use_ui;
-use super::notices::save_or_reset;
+use super::notices::save_or_leave;
 use super::router::Link;
 use super::site::Route;
 
@@ -35,10 +35,15 @@ pub fn NotRunning(props: &NotRunningProps) -> Html {
     let take_over = {
         let link = ui.link.clone();
         let onclick = Callback::from(move |_| link.take_over());
-        html! { <button class="button primary" {onclick}>{ "Take over" }</button> }
+        html! {
+            <>
+                <button class="button primary" {onclick}>{ "Take over" }</button>
+                <button class="button" onclick={ui.on_open(Dialog::Projects)}>{ "Open another project" }</button>
+            </>
+        }
     };
     let in_memory = html! { <button class="button" onclick={restart(Start::InMemory)}>{ "Start in memory" }</button> };
-    let save_or_reset = save_or_reset(&ui);
+    let save_or_leave = save_or_leave(&ui);
     let format_reason = |reason: &Rc<str>| Some(format!("Reason: {reason}"));
     let to_sandbox = html! { <Link classes="button primary" to={Route::Sandbox}>{ "Go to your sandbox" }</Link> };
     let (title, advice, details, actions) = match &props.worker_state {
@@ -67,34 +72,34 @@ pub fn NotRunning(props: &NotRunningProps) -> Html {
             to_sandbox,
         ),
         WorkerState::StartFailed(StartError::Locked { since_millis }) => (
-            "The cluster is open in another tab",
+            "This project is open in another tab",
             "Only one tab at a time can run it. If you take it over, it stops there and continues here.",
             since_millis.map(|millis| format!("Open there since {}", text::timestamp(millis))),
             take_over,
         ),
         WorkerState::TakenOver => (
-            "The cluster has moved to another tab",
+            "This project has moved to another tab",
             "It continues there with all its records. You can close this tab, or take the cluster back.",
             None,
             take_over,
         ),
         WorkerState::StartFailed(StartError::NewerVersion { reason }) => (
             "This cluster needs a newer version of the page",
-            "Reload to get it. If that does not help, save a copy and reset the cluster.",
+            "Reload to get it. If that does not help, save the project as a file, and open another one.",
             format_reason(reason),
-            html! { <>{ reload }{ in_memory }{ save_or_reset }</> },
+            html! { <>{ reload }{ in_memory }{ save_or_leave }</> },
         ),
         WorkerState::StartFailed(StartError::Failed { reason }) => (
             "The cluster could not start",
-            "The stored data is unchanged. You can save a copy of it, start a temporary cluster in memory, or reset.",
+            "The stored data is unchanged. You can save it as a file, start in memory, or open another project.",
             format_reason(&reason.text),
-            html! { <>{ try_again }{ in_memory }{ save_or_reset }</> },
+            html! { <>{ try_again }{ in_memory }{ save_or_leave }</> },
         ),
         WorkerState::CrashLoop => (
             "The cluster keeps crashing",
-            "The page has stopped restarting it. The stored data is unchanged: save a copy, or reset to start over.",
+            "The page has stopped restarting it. The stored data is unchanged: save it, or open another project.",
             None,
-            html! { <>{ try_again }{ save_or_reset }</> },
+            html! { <>{ try_again }{ save_or_leave }</> },
         ),
         WorkerState::Starting | WorkerState::Running | WorkerState::NotLoaded => (
             "The cluster program could not be loaded",

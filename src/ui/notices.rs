@@ -3,7 +3,6 @@
 use std::rc::Rc;
 
 use gloo::timers::callback::Timeout;
-use shore_page::protocol::Command;
 use shore_page::state::{Crash, Dialog, Msg, Notice};
 use shore_sim::{Action, ClockAction};
 use shore_view::message::{EventEntry, Screen, Storage};
@@ -11,8 +10,8 @@ use shore_view::text;
 use yew::prelude::*;
 
 use super::context::{Ui, use_ui};
-use super::dialogs::on_undo_replacement;
 use super::elements::slim_button;
+use super::projects;
 
 #[derive(PartialEq, Properties)]
 pub struct BannersProps {
@@ -46,17 +45,17 @@ pub fn Banners(props: &BannersProps) -> Html {
                 <div class="banner banner-error" role="alert">
                     <p>
                         <b>{ "Storage is full: " }</b>{ reason.clone() }
-                        { ". Stored records are safe, but producers get KAFKA_STORAGE_ERROR. Free some space, or \
-                           save a copy and reset the cluster." }
+                        { ". Stored records are safe, but producers get KAFKA_STORAGE_ERROR. Delete a project \
+                           that you no longer need, and free its space." }
                     </p>
-                    { save_or_reset(&ui) }
+                    { save_or_leave(&ui) }
                 </div>
             }
             if let Some(Crash { trace, lost }) = &props.crash {
                 <div class="banner banner-error" role="alert">
                     <p><b>{ "The cluster crashed. " }</b>{ recovery_text(props.running, *lost) }</p>
                     if props.running {
-                        { save_or_reset(&ui) }
+                        { save_or_leave(&ui) }
                     }
                     <button class="button" onclick={dismiss_crash}>{ "Dismiss" }</button>
                     <details><summary>{ "Error details" }</summary><pre>{ trace.clone() }</pre></details>
@@ -74,28 +73,30 @@ fn recovery_text(is_running: bool, is_lost: bool) -> &'static str {
     }
 }
 
-/// The progress of a shared run that is catching up.
+/// The progress of a shared or stored run that is catching up.
 pub fn replay_progress(ui: &Ui, screen: &Screen) -> Html {
     let Some(end) = screen.tasks.replay_end_micros else { return Html::default() };
     let now = screen.clock.now_micros.min(end);
     html! {
         <div class="banner banner-info replay">
             <p>
-                <b>{ "Replaying the shared run: " }</b>
+                <b>{ "Replaying the run: " }</b>
                 { format!("{} of {}", text::clock_in_seconds(now), text::clock_in_seconds(end)) }
             </p>
-            <progress aria-label="Replay of the shared run" max={end.to_string()} value={now.to_string()}></progress>
+            <progress aria-label="Replay of the run" max={end.to_string()} value={now.to_string()}></progress>
             <button class="button" onclick={ui.on_command(Action::Clock(ClockAction::Pause))}>{ "Stop here" }</button>
         </div>
     }
 }
 
-/// Buttons to export or reset a cluster that cannot continue with its stored data.
-pub fn save_or_reset(ui: &Ui) -> Html {
+/// Buttons for a project that cannot continue with its stored data.
+pub fn save_or_leave(ui: &Ui) -> Html {
     html! {
         <>
-            <button class="button" onclick={ui.on_command(Command::Export)}>{ "Save a copy" }</button>
-            <button class="button danger" onclick={ui.on_open(Dialog::Reset)}>{ "Reset cluster" }</button>
+            <button class="button" onclick={ui.on_click(|ui| ui.command(projects::save_file()))}>
+                { "Save as a file" }
+            </button>
+            <button class="button" onclick={ui.on_open(Dialog::Projects)}>{ "All projects" }</button>
         </>
     }
 }
@@ -112,22 +113,27 @@ pub fn Toast(props: &ToastProps) -> Html {
     let ui = use_ui();
     {
         let ui = ui.clone();
-        let expiring = props.notice.as_ref().filter(|notice| !notice.offers_undo);
+        let expiring = props.notice.as_ref().filter(|notice| notice.undo.is_none());
         use_effect_with(expiring.map(|notice| notice.number), move |number| {
             let timeout = number.map(|_| Timeout::new(TOAST_MILLIS, move || ui.send(Msg::DismissNotice)));
             move || drop(timeout)
         });
     }
     let dismiss = ui.on_send(Msg::DismissNotice);
+    let undo_button = |store: Rc<str>| {
+        let restore = ui.on_click(move |ui| {
+            projects::restore(&store);
+            ui.notify("The project is back in the list.", false);
+        });
+        slim_button("Undo", restore)
+    };
     html! {
         <div role="status" aria-live="polite">
             if let Some(notice) = &props.notice {
                 <div class={classes!("toast", notice.is_error.then_some("toast-error"),
-                    notice.offers_undo.then_some("with-undo"))}>
+                    notice.undo.is_some().then_some("with-undo"))}>
                     <span>{ notice.text.clone() }</span>
-                    if notice.offers_undo {
-                        { slim_button("Undo", on_undo_replacement(&ui)) }
-                    }
+                    { notice.undo.clone().map(undo_button) }
                     <button class="button plain slim" onclick={dismiss}>{ "Close" }</button>
                 </div>
             }

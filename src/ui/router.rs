@@ -12,6 +12,7 @@ use yew_router::Routable;
 
 use super::browser::to_js;
 use super::live::source;
+use super::projects;
 use super::site::Route;
 
 #[wasm_bindgen(js_namespace = urls)]
@@ -37,12 +38,15 @@ pub type QueryParams = BTreeMap<String, String>;
 #[derive(Clone, PartialEq)]
 pub struct Location {
     pub route: Route,
+    /// The store of the tab's project. It is not a part of the URL.
+    pub project: String,
     params: QueryParams,
 }
 
 impl Location {
     pub fn current() -> Self {
-        Self { route: Route::recognize(&current_path()).unwrap_or(Route::Sandbox), params: current_params() }
+        let route = Route::recognize(&current_path()).unwrap_or(Route::Sandbox);
+        Self { route, project: projects::current(), params: current_params() }
     }
 }
 

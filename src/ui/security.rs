@@ -14,6 +14,7 @@ use yew::prelude::*;
 use super::context::{Ui, use_query, use_ui};
 use super::dialogs::{CopyButton, on_open_example};
 use super::icons::{self, icon};
+use super::projects;
 
 const REFRESH_MILLIS: u64 = 500;
 
@@ -22,7 +23,8 @@ pub fn security(app: &App, only: Option<SecurityPart>) -> Html {
     let refresh = app.refresh_key(REFRESH_MILLIS);
     // The list would be the solution of a challenge, and the cause of an incident.
     let lists_needed_acls = app.challenge.is_none() && app.incident.is_none();
-    html! { <Security page={app.security.clone()} {refresh} {only} is_stored={app.is_stored()} {lists_needed_acls} /> }
+    html! { <Security page={app.security.clone()} {refresh} {only}
+    can_create={projects::can_create(app)} {lists_needed_acls} /> }
 }
 
 /// The lines of a client's card about its principal and its throttle.
@@ -44,7 +46,7 @@ struct Props {
     page: Option<Rc<SecurityPage>>,
     refresh: RefreshKey,
     only: Option<SecurityPart>,
-    is_stored: bool,
+    can_create: bool,
     lists_needed_acls: bool,
 }
 
@@ -68,7 +70,7 @@ fn Security(props: &Props) -> Html {
         };
     }
     let has_sasl = page.listeners.iter().any(|listener| listener.has_sasl);
-    let open_example = on_open_example(&ui, SECURED_CLUSTER, props.is_stored);
+    let open_example = on_open_example(&ui, SECURED_CLUSTER, props.can_create);
     html! {
         <div class="security">
             <div class="security-settings">

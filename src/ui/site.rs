@@ -1,13 +1,10 @@
 //! The routes of the site. Each has a URL, so the back button and bookmarks work.
 
-use std::cell::RefCell;
-use std::collections::BTreeMap;
-use std::rc::Rc;
-
 use shore_page::protocol::Start;
 use shore_page::state::Source;
 use shore_sim::format_script;
 use shore_view::demo;
+use shore_wire::compress::Codec;
 use yew::prelude::*;
 use yew_router::Routable;
 
@@ -19,7 +16,7 @@ use super::router::{Location, url_of_route, use_location};
 
 #[derive(Clone, Debug, PartialEq, Routable)]
 pub enum Route {
-    /// The cluster that is stored in this browser.
+    /// The tab's project.
     #[at("/")]
     #[not_found]
     Sandbox,
@@ -54,7 +51,7 @@ pub enum Route {
     Topics,
     #[at("/topics/:topic")]
     Topic { topic: String },
-    /// A cluster from a shared link. The script is in URL-safe base64.
+    /// A cluster from a shared link. The script is in URL-safe base64, and a long one is compressed.
     #[at("/shared/:brokers/:script")]
     Shared { brokers: i32, script: String },
     #[at("/shared/:brokers/:script/topics")]
@@ -65,7 +62,7 @@ pub enum Route {
     SharedSchemas { brokers: i32, script: String },
     #[at("/shared/:brokers/:script/security")]
     SharedSecurity { brokers: i32, script: String },
-    /// A recorded run in URL-safe base64, or the name of one that was opened from a file.
+    /// A recorded run in URL-safe base64.
     #[at("/run/:run")]
     Run { run: String },
     #[at("/run/:run/topics")]
@@ -169,21 +166,14 @@ impl Route {
 
     /// The route that starts a cluster with this script.
     pub fn shared(brokers: i32, script: &str) -> Self {
-        Self::Shared { brokers, script: to_base64(script.as_bytes()) }
+        let compressed = (script.len() > MAX_PLAIN_SCRIPT_BYTES).then(|| Codec::Gzip.compress(script.as_bytes(), None));
+        let bytes = compressed.and_then(Result::ok).unwrap_or_else(|| script.as_bytes().to_vec());
+        Self::Shared { brokers, script: to_base64(&bytes) }
     }
 
     /// The route that replays a recording.
     pub fn run(recording: &[u8]) -> Self {
         Self::Run { run: to_base64(recording) }
-    }
-
-    /// Like [`Self::run`], for a recording that is too long for a URL. The route works until the page is reloaded.
-    pub fn run_from_file(recording: Vec<u8>) -> Self {
-        OPENED_FILES.with_borrow_mut(|files| {
-            let run = format!("{FILE_PREFIX}{}", files.len() + 1);
-            files.insert(run.clone(), recording.into());
-            Self::Run { run }
-        })
     }
 
     pub fn url(&self) -> String {
@@ -198,41 +188,39 @@ impl Route {
     }
 }
 
-const FILE_PREFIX: &str = "file-";
+const MAX_PLAIN_SCRIPT_BYTES: usize = 1_000;
+const MAX_SCRIPT_BYTES: usize = 4 << 20;
+const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 
-thread_local! {
-    static OPENED_FILES: RefCell<BTreeMap<String, Rc<[u8]>>> = RefCell::default();
+/// The script of a link. A damaged one is empty, which the worker reports.
+fn decode_script(encoded: &str) -> String {
+    let mut bytes = from_base64(encoded);
+    if bytes.starts_with(&GZIP_MAGIC) {
+        bytes = Codec::Gzip.decompress(&bytes, MAX_SCRIPT_BYTES).unwrap_or_default();
+    }
+    String::from_utf8(bytes).unwrap_or_default()
 }
 
 #[component]
 pub fn Site() -> Html {
     let location = use_location();
-    let content = page_of(location.route.clone());
+    let content = page_of(location.route.clone(), &location.project);
     html! { <ContextProvider<Location> context={location}>{ content }</ContextProvider<Location>> }
 }
 
 /// Only one cluster runs at a time. A lesson starts a new one, and the sandbox waits.
-fn page_of(route: Route) -> Html {
+fn page_of(route: Route, project: &str) -> Html {
     let view = route.view();
     let (key, start) = match route.cluster() {
         _ if source() == Source::Broker => ("live".to_owned(), Start::Live),
         Route::Sandbox if browser::is_embedded() => {
             ("sandbox".to_owned(), Start::Shared { brokers: 3, script: format_script(&demo::script()).into() })
         }
-        Route::Sandbox => ("sandbox".to_owned(), Start::Stored),
+        Route::Sandbox => (project.to_owned(), Start::Stored),
         Route::Shared { brokers, script } => {
-            let text = String::from_utf8(from_base64(&script)).unwrap_or_default();
-            (format!("{brokers}/{script}"), Start::Shared { brokers, script: text.into() })
+            (format!("{brokers}/{script}"), Start::Shared { brokers, script: decode_script(&script).into() })
         }
-        Route::Run { run } => {
-            let file = OPENED_FILES.with_borrow(|files| files.get(&run).cloned());
-            let start = match file {
-                Some(file) => Start::Recorded(file),
-                None if run.starts_with(FILE_PREFIX) => Start::Recorded(Rc::default()),
-                None => Start::Recorded(from_base64(&run).into()),
-            };
-            (run, start)
-        }
+        Route::Run { run } => (run.clone(), Start::Recorded(from_base64(&run).into())),
         Route::Lesson { name } => {
             let name = shore_lesson::current_name(&name).to_owned();
             return html! { <Learn view={LearnView::Lesson(name.into(), view)} /> };

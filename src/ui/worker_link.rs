@@ -5,7 +5,7 @@ use std::rc::{Rc, Weak};
 
 use js_sys::{Array, ArrayBuffer, Uint8Array};
 
-use shore_page::protocol::{Command, FromWorker, Start, ToWorker};
+use shore_page::protocol::{Command, FromWorker, ProjectCommand, Start, ToWorker};
 use shore_page::state::{Msg, Source, WorkerState};
 use shore_sim::Action;
 use shore_view::message::{Query, decode, encode};
@@ -17,6 +17,7 @@ use super::editor;
 use super::live::link::BrokerLink;
 use super::live::source;
 use super::other_tabs::{OtherTabs, TabMessage};
+use super::projects;
 
 /// The maximum number of automatic restarts after crashes. Only the visitor can start the cluster after that.
 const MAX_RESTARTS: u32 = 3;
@@ -69,7 +70,11 @@ impl RunningWorker {
     fn send(&mut self, message: &ToWorker) {
         let must_wait = match message {
             // These must also work if the cluster never starts.
-            ToWorker::Command { command: Command::Export | Command::Reset, .. } => self.phase == Phase::Loading,
+            ToWorker::Command {
+                command:
+                    Command::Export | Command::Project(ProjectCommand::Create { .. } | ProjectCommand::SaveFile { .. }),
+                ..
+            } => self.phase == Phase::Loading,
             ToWorker::Command { .. } | ToWorker::Query { .. } => {
                 matches!(self.phase, Phase::Loading | Phase::StartingCluster)
             }
@@ -86,10 +91,12 @@ impl RunningWorker {
 }
 
 impl WorkerLink {
-    /// The link to the suspended Sandbox if there is one and `start` is the stored cluster. Otherwise a new link.
+    /// The link to the suspended Sandbox if `start` is its project. Otherwise a new link.
     pub fn for_cluster(store: &str, start: &Start) -> Rc<Self> {
-        if let Some(suspended) = SUSPENDED.with_borrow_mut(|link| link.take_if(|_| *start == Start::Stored)) {
-            return suspended;
+        match SUSPENDED.with_borrow_mut(|link| link.take_if(|_| *start == Start::Stored)) {
+            Some(suspended) if *suspended.store == *store => return suspended,
+            Some(other_project) => other_project.stop(),
+            None => {}
         }
         Rc::new_cyclic(|weak_self: &Weak<Self>| Self {
             weak_self: weak_self.clone(),
@@ -133,13 +140,23 @@ impl WorkerLink {
         self.worker.borrow().as_ref().is_some_and(RunningWorker::is_open)
     }
 
-    /// The page no longer shows this cluster. The Sandbox is suspended, and any other cluster ends.
+    /// Whether this tab holds the lock of a store.
+    pub fn owns_store(&self, store: &str) -> bool {
+        let owns = |link: &Self| *link.store == *store && link.is_owner();
+        owns(self) || SUSPENDED.with_borrow(|link| link.as_deref().is_some_and(owns))
+    }
+
+    fn is_owner(&self) -> bool {
+        self.worker.borrow().as_ref().is_some_and(|it| it.is_open() && it.start == Start::Stored)
+    }
+
+    /// The page no longer shows this cluster. The tab's project is suspended, and any other cluster ends.
     pub fn leave(&self) {
         *self.on_message.borrow_mut() = Box::new(|_| {});
         self.is_taking_over.set(false);
         let is_sandbox =
             |running: &RunningWorker| running.is_open() && matches!(running.start, Start::Stored | Start::InMemory);
-        if self.worker.borrow().as_ref().is_some_and(is_sandbox) {
+        if self.worker.borrow().as_ref().is_some_and(is_sandbox) && *self.store == *projects::current() {
             editor::set_cluster(None);
             self.send(&ToWorker::Suspend);
             SUSPENDED.set(self.weak_self.upgrade());
@@ -163,7 +180,7 @@ impl WorkerLink {
     }
 
     fn handle_other_tab(&self, message: TabMessage) {
-        let is_owner = self.worker.borrow().as_ref().is_some_and(|it| it.is_open() && it.start == Start::Stored);
+        let is_owner = self.is_owner();
         match message {
             // Everything that the visitor has seen is stored, so the worker can end at any time.
             TabMessage::TakeOver if is_owner => {
@@ -186,17 +203,8 @@ impl WorkerLink {
 
     /// Sends a command. Returns the id that its response will have.
     pub fn command(&self, command: Command) -> u32 {
-        if command == Command::SaveToSandbox {
-            // Stop a stored Sandbox to release its lock. Keep one that is in memory, in case saving fails.
-            stop_suspended_if(|start| *start == Start::Stored);
-        }
-        let replaces_cluster = matches!(command, Command::Replace(_) | Command::UndoReplacement);
         let id = self.allocate_id();
         self.send(&ToWorker::Command { id, command });
-        if replaces_cluster && self.has_open_cluster() {
-            editor::set_cluster(None);
-            self.enter(Phase::StartingCluster);
-        }
         id
     }
 
@@ -228,7 +236,8 @@ impl WorkerLink {
 
     fn spawn(&self, start: Start) {
         self.stop();
-        let Ok(spawned) = start_worker(start == Start::Stored, matches!(start, Start::Test { .. })) else {
+        let store = (start == Start::Stored).then_some(&*self.store);
+        let Ok(spawned) = start_worker(store, is_headless(&start)) else {
             return self.deliver(Msg::WorkerState(WorkerState::NotLoaded));
         };
         let worker = spawned.worker();
@@ -264,7 +273,7 @@ impl WorkerLink {
 
     fn stop(&self) {
         if let Some(running) = self.worker.borrow_mut().take() {
-            // Workers that test a challenge have no cluster, and must leave the programs of the page running.
+            // Headless workers have no cluster, and must leave the programs of the page running.
             if running.is_open() {
                 editor::set_cluster(None);
             }
@@ -302,10 +311,6 @@ impl WorkerLink {
                 editor::set_cluster(self.worker.borrow().as_ref().map(|running| &running.worker));
                 self.deliver(Msg::FromWorker(FromWorker::Opened));
             }
-            Some(FromWorker::SavedToSandbox) => {
-                stop_suspended_if(|_| true);
-                self.deliver(Msg::FromWorker(FromWorker::SavedToSandbox));
-            }
             Some(FromWorker::Crashed { trace }) => self.handle_crash(trace),
             Some(FromWorker::Exported { name, bytes }) => browser::download(&name, &bytes),
             Some(FromWorker::Program { process, file }) => {
@@ -315,11 +320,6 @@ impl WorkerLink {
                         link.command(Action::Terminal(output).into());
                     }
                 });
-            }
-            Some(FromWorker::StoreDeleted) => {
-                self.deliver(Msg::FromWorker(FromWorker::StoreDeleted));
-                let start = self.worker.borrow().as_ref().map(|running| running.start.clone());
-                self.restart(start.filter(|start| *start != Start::WithoutCluster).unwrap_or(Start::Stored));
             }
             Some(FromWorker::LessonRun(run)) => {
                 self.remember_run(&run);
@@ -364,7 +364,7 @@ impl WorkerLink {
         self.deliver(Msg::FromWorker(FromWorker::Crashed { trace }));
         self.restarts.set(self.restarts.get() + 1);
         match start {
-            Start::Test { .. } => self.stop(),
+            _ if is_headless(&start) => self.stop(),
             _ if self.restarts.get() > MAX_RESTARTS => self.spawn(Start::WithoutCluster),
             _ => self.spawn(start),
         }
@@ -380,11 +380,9 @@ impl WorkerLink {
     }
 }
 
-fn stop_suspended_if(applies_to: fn(&Start) -> bool) {
-    let is_match = |link: &mut Rc<WorkerLink>| link.worker.borrow().as_ref().is_some_and(|it| applies_to(&it.start));
-    if let Some(sandbox) = SUSPENDED.with_borrow_mut(|link| link.take_if(is_match)) {
-        sandbox.stop();
-    }
+/// Whether the worker only plays runs and reports their results.
+fn is_headless(start: &Start) -> bool {
+    matches!(start, Start::Test { .. } | Start::Compare { .. })
 }
 
 // Defined in www/workers.js.
@@ -393,7 +391,7 @@ extern "C" {
     type SpawnedWorker;
 
     #[wasm_bindgen(js_name = startWorker, catch)]
-    fn start_worker(is_for_sandbox: bool, is_for_test: bool) -> Result<SpawnedWorker, JsValue>;
+    fn start_worker(store: Option<&str>, is_headless: bool) -> Result<SpawnedWorker, JsValue>;
 
     #[wasm_bindgen(method, getter)]
     fn worker(this: &SpawnedWorker) -> Worker;

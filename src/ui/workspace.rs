@@ -3,11 +3,11 @@
 
 use std::rc::Rc;
 
-use shore_page::protocol::Start;
 use shore_page::state::{App, Tab, WorkerState};
 use yew::prelude::*;
 
 use super::app::{PageProps, PageView};
+use super::compare::CompareView;
 use super::context::Ui;
 use super::drawer::drawer;
 use super::editor::editor;
@@ -24,7 +24,6 @@ use super::stage::{Stage, rolling_restart};
 use super::time::TimeBar;
 use super::toolbar::toolbar;
 use super::topics::topics;
-use super::welcome::{self, Welcome};
 
 pub fn workspace(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
     let screen = &app.screen;
@@ -34,7 +33,8 @@ pub fn workspace(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html
         return html! { <main class="connecting"><ConnectCard live={status.clone()} {can_close} /></main> };
     }
     let shows_stage = props.view == PageView::Cluster;
-    let shows_editor = shows_stage && app.is_editor_open;
+    let shows_comparison = shows_stage && app.shows_comparison();
+    let shows_editor = shows_stage && app.is_editor_open && !shows_comparison;
     let drawer_class = match app.tab {
         _ if !shows_stage => Some("with-topics"),
         _ if app.is_drawer_closed => Some("without-drawer"),
@@ -46,6 +46,7 @@ pub fn workspace(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html
     let class = classes!(
         "work",
         drawer_class,
+        shows_comparison.then_some("with-comparison"),
         lesson.is_some().then_some("in-lesson"),
         shows_editor.then_some("with-editor"),
         app.selection.is_some().then_some("with-panel"),
@@ -56,24 +57,24 @@ pub fn workspace(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html
     html! {
         <main {class} tabindex="-1" data-challenge-pane={app.challenge.as_ref().map(|it| it.pane.name())}>
             { pane_tabs(ui, app) }
-            if shows_stage && props.start == Start::Stored {
-                <Welcome leader={welcome::leader(screen)} />
-            }
             if shows_stage {
                 { toolbar(ui, app) }
             }
             { main_region(ui, props, app, motion) }
-            if !app.source.controls_time() {
+            if shows_comparison {
+                <div class="time" hidden=true></div>
+            } else if !app.source.controls_time() {
                 { live::bars::time_bar(ui, app) }
             } else if app.worker_state == WorkerState::Running {
                 <TimeBar clock={screen.clock} history={screen.history.clone()}
-                    is_paused_by_lesson={app.progress.is_pausing} />
+                    is_paused_by_lesson={app.progress.is_pausing}
+                    rebuilt_percent={screen.tasks.rebuilt_percent} />
             } else {
                 <div class="time"></div>
             }
             if shows_stage {
                 { splitter("drawer", "horizontal", !app.is_drawer_closed) }
-                { drawer(app) }
+                { drawer(ui, app) }
                 { splitter("editor", "vertical", shows_editor) }
                 { editor(app, lesson.clone()) }
             }
@@ -96,6 +97,9 @@ fn splitter(pane: &'static str, orientation: &'static str, is_shown: bool) -> Ht
 
 fn main_region(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
     let (label, class, content) = match &props.view {
+        PageView::Cluster if app.shows_comparison() => {
+            return html! { <CompareView key="Compare" state={app.compare.clone()} /> };
+        }
         PageView::Cluster => ("Cluster", "stage-region", stage(ui, props, app, motion)),
         PageView::Topics => ("Topics", "topics-region", topics(app, None)),
         PageView::Topic(name) => ("Topics", "topics-region", topics(app, Some(name))),

@@ -20,7 +20,7 @@ export const COMMON = {
   'transaction.abort.timed.out.transaction.cleanup.interval.ms': 500,
 };
 /** The configs of Apache Kafka, including the defaults of `shore serve`. */
-const CONFIGS = {
+export const CONFIGS = {
   ...COMMON,
   'offsets.topic.replication.factor': 1,
   'transaction.state.log.replication.factor': 1,
@@ -285,7 +285,10 @@ export async function runKafka(version, properties, { cluster = CLUSTER_ID, cont
   return started;
 }
 
-/** Writes the `server.properties` of an Apache Kafka node. Without `data`, the node gets a new directory. */
+/**
+ * Writes the `server.properties` of an Apache Kafka node. Without `data`, the node gets a new directory. A property
+ * that is `undefined` keeps Kafka's default.
+ */
 function prepareKafka(properties, { controller, port, data = mkdtempSync(join(tmpdir(), 'kafka-oracle-')) }) {
   const address = port && `PLAINTEXT://127.0.0.1:${port}`;
   const all = {
@@ -301,6 +304,7 @@ function prepareKafka(properties, { controller, port, data = mkdtempSync(join(tm
   writeFileSync(
     file,
     Object.entries(all)
+      .filter(([, value]) => value !== undefined)
       .map(([key, value]) => `${key}=${value}\n`)
       .join(''),
   );
@@ -362,7 +366,8 @@ export function runWithKafka(version, file, args) {
 function broker(name, address, lag, child, data, log, { cluster, controller, logs }) {
   let hasExited = false;
   const kill = () => child.kill('SIGKILL');
-  process.once('exit', kill);
+  // Other exit listeners may delete the files of the process, so kill it first.
+  process.prependOnceListener('exit', kill);
   const ended = new Promise((resolve) =>
     child.once('exit', (code) => {
       hasExited = true;

@@ -130,7 +130,7 @@ test('everything works by keyboard', { tag: '@long' }, async ({ page }) => {
   await keyboard.press('Escape');
   await tabTo(page, 'Cluster');
   await keyboard.press('Enter');
-  await waitForFocus(page, 'New empty cluster');
+  await waitForFocus(page, 'New run with this set-up');
   await keyboard.press('ArrowDown');
   await waitForFocus(page, 'Reset to the start');
   await keyboard.press('Escape');

@@ -15,6 +15,7 @@ import {
   fill,
   group,
   highWatermarks,
+  killRenderers,
   maxCommittedOffset,
   open,
   openGroup,
@@ -134,7 +135,7 @@ test('the Sandbox runs, fits all screens, takes a new topic, and is reset', asyn
     await addTopic(page, 'payments', 1);
     await topic(page, 'payments').waitFor();
     await chooseInCluster(page, 'Reset to the start');
-    await page.getByText('The cluster is back at its start').waitFor();
+    await page.getByText('Run 2 has started').waitFor();
     await waitForNewRecords(page);
     assert.equal(await topic(page, 'payments').count(), 0);
   });
@@ -295,12 +296,4 @@ async function drawnFlights() {
     left: edges('client:shop').right,
     right: edges('client:billing-1').left,
   };
-}
-
-/** Kills the processes of all tabs, like an out-of-memory killer. */
-async function killRenderers(context) {
-  const session = await context.browser().newBrowserCDPSession();
-  const { processInfo } = await session.send('SystemInfo.getProcessInfo');
-  for (const { type, id } of processInfo) if (type === 'renderer') process.kill(id, 'SIGKILL');
-  await session.detach();
 }

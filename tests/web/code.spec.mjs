@@ -298,7 +298,7 @@ test('rewinding replays a program, and a fork stops it', async ({ page, context 
   await page.getByRole('button', { name: 'Share' }).click();
   const shared = await open(context, await page.getByLabel('Link to this run').inputValue());
   await page.keyboard.press('Escape');
-  await shared.getByText(/^Replayed the shared run/).waitFor();
+  await shared.getByText(/^Replayed the run/).waitFor();
   await rows(shared)
     .filter({ hasText: `count ${count + 2}` })
     .waitFor();

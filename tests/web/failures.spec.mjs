@@ -9,14 +9,14 @@ import { holdRequest, takePicture, test, WORKER_LOADER, WORKER_WASM } from './fi
 import {
   chooseInAdd,
   chooseInCluster,
-  confirmReset,
   EMPTY_CLUSTER,
   topic,
   download,
+  downloadBy,
   fill,
   highWatermarks,
+  leaveForNewProject,
   open,
-  reset,
   rows,
   SANDBOX,
   sendRecord,
@@ -31,20 +31,21 @@ import {
 } from './page.mjs';
 
 const tryAgain = (page) => page.getByRole('button', { name: 'Try again' });
-const saveCopy = (page) => page.getByRole('button', { name: 'Save a copy' });
+const saveFile = (page) => page.getByRole('button', { name: 'Save as a file' });
+const exportCluster = (page) => downloadBy(page, () => chooseInCluster(page, 'Export for shore serve'));
 
 test('a second tab takes over the cluster, also from a tab that has closed', async ({ context }) => {
   const first = await open(context, SANDBOX);
   await waitForNewRecords(first);
   const second = await open(context, SANDBOX);
-  await second.getByRole('heading', { name: 'The cluster is open in another tab' }).waitFor();
+  await second.getByRole('heading', { name: 'This project is open in another tab' }).waitFor();
   await second.getByText(/since \d{4}-/).waitFor();
   const takeOver = (page) => page.getByRole('button', { name: 'Take over' }).click();
   await waitForNewRecords(first);
   const seen = await highWatermarks(first);
   await takeOver(second);
   await waitForNewRecords(second, seen);
-  await first.getByRole('heading', { name: 'The cluster has moved to another tab' }).waitFor();
+  await first.getByRole('heading', { name: 'This project has moved to another tab' }).waitFor();
   await second.close();
   await waitForFreeStore(first);
   await takeOver(first);
@@ -74,7 +75,7 @@ test('a full disk stops producers until there is space again', { tag: '@long' },
   // After a reload the cluster starts in spite of the full disk, and can be saved.
   await page.reload();
   await banner.waitFor();
-  assert.ok(await download(page, saveCopy(page)));
+  assert.ok(await download(page, saveFile(page)));
   await setQuota(1e9);
   await banner.waitFor({ state: 'detached' });
   await waitForNewRecords(page, seen);
@@ -115,30 +116,29 @@ test('a crashed cluster restarts with its data', { tag: '@long' }, async ({ page
     await waitForNewRecords(page, seen);
     await banner.getByText('Error details').click();
     assert.match(await banner.innerText(), /panicked at /);
-    assert.ok(await download(page, saveCopy(banner)));
+    assert.ok(await download(page, saveFile(banner)));
     await banner.getByRole('button', { name: 'Dismiss' }).click();
   }
 
-  // After the fourth crash it stays stopped. It can be saved, started again or reset.
+  // After the fourth crash it stays stopped. It can be saved, started again or left.
   await waitForNewRecords(page);
   const seen = await highWatermarks(page);
   const stopped = page.getByRole('heading', { name: 'The cluster keeps crashing' });
   await crashWorker(page);
   await stopped.waitFor();
-  assert.ok(await download(page, saveCopy(page.getByRole('main'))));
+  assert.ok(await download(page, saveFile(page.getByRole('main'))));
   await tryAgain(page).click();
   await waitForNewRecords(page, seen);
   await crashWorker(page);
   await stopped.waitFor();
-  // The worker that saves a copy can crash too.
+  // The worker that saves the file can crash too.
   const nextWorker = page.waitForEvent('worker');
   await page
     .workers()
     .at(-1)
     .evaluate(() => setTimeout(() => reportError(new Error('out of memory')), 100));
   await nextWorker;
-  await reset(page);
-  await waitForNewRecords(page);
+  await leaveForNewProject(page);
 });
 
 test('a tab that outlives its build asks for a reload instead of mixing two builds', async ({
@@ -213,26 +213,19 @@ test('a failed download of the cluster program can be retried', { tag: '@long' }
   await waitForNewRecords(page);
 });
 
-test('a cluster of a newer version can be saved and reset', { tag: '@long' }, async ({
-  context,
-  baseURL,
-  allowErrors,
-}) => {
-  allowErrors();
-  for (const newer of [{ meta: { format: 99 } }, { schema: 2 }]) {
+for (const newer of [{ meta: { format: 99 } }, { schema: 2 }]) {
+  const title = `a project of a newer version can be saved and left: ${JSON.stringify(newer)}`;
+  test(title, { tag: '@long' }, async ({ context, baseURL, allowErrors }) => {
+    allowErrors();
     const page = await open(context, SANDBOX);
     await waitForNewRecords(page);
     await changeDatabase(page, baseURL, newer);
     await page.getByRole('heading', { name: 'This cluster needs a newer version of the page' }).waitFor();
     await page.getByText(/newer version.*format \d+/).waitFor();
-    const copy = await unpack(await download(page, saveCopy(page)));
-    assert.ok(existsSync(join(copy, 'n1/d0/orders-0')));
-    rmSync(copy, { recursive: true });
-    await reset(page);
-    await waitForNewRecords(page);
-    await page.close();
-  }
-});
+    assert.ok(readFileSync(await download(page, saveFile(page))).includes('n1/d0/orders-0'));
+    await leaveForNewProject(page);
+  });
+}
 
 test('a broker that rejects the stored files reports the reason', { tag: '@long' }, async ({
   page,
@@ -246,25 +239,23 @@ test('a broker that rejects the stored files reports the reason', { tag: '@long'
   await changeDatabase(page, baseURL, { meta: { 'note:cluster id': new TextEncoder().encode(otherId) } });
   await page.getByRole('heading', { name: 'The cluster could not start' }).waitFor();
   await page.getByText(new RegExp(`has cluster.id=.*but this node has cluster.id=${otherId}`)).waitFor();
-  assert.ok(await download(page, saveCopy(page)));
+  assert.ok(await download(page, saveFile(page)));
   await page.getByRole('button', { name: 'Start in memory' }).click();
   await waitForNewRecords(page);
   // The stored files are unchanged.
   await page.reload();
   await page.getByRole('heading', { name: 'The cluster could not start' }).waitFor();
-  await reset(page);
-  await waitForNewRecords(page);
+  await leaveForNewProject(page);
 });
 
-test('shore serve runs on a saved copy', async ({ page }) => {
+test('shore serve runs on an export', async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await sendRecord(page, 0, 'take me along');
   await waitForNewRecords(page, await highWatermarks(page));
   const seen = await highWatermarks(page);
 
-  await chooseInCluster(page, 'Storage and files');
-  const copy = await unpack(await download(page, saveCopy(page)));
+  const copy = unpack(await exportCluster(page));
   try {
     const log = readdirSync(join(copy, 'n1/d0/orders-0')).find((name) => name.endsWith('.log'));
     assert.ok(readFileSync(join(copy, 'n1/d0/orders-0', log)).includes('take me along'));
@@ -288,15 +279,13 @@ test('without IndexedDB the cluster runs in memory', { tag: '@long' }, async ({ 
   const banner = page.getByRole('status').filter({ hasText: 'In memory only.' });
   await banner.waitFor();
   await waitUntilCaughtUp(page);
-  await chooseInCluster(page, 'Storage and files');
-  await page.getByText('Stored in memory').waitFor();
-  const copy = await unpack(await download(page, saveCopy(page)));
+  const copy = unpack(await exportCluster(page));
   assert.ok(existsSync(join(copy, 'cluster.id')) && existsSync(join(copy, 'n1/d0/orders-0')));
   rmSync(copy, { recursive: true });
   await banner.getByRole('button', { name: 'Dismiss' }).click();
   await banner.waitFor({ state: 'detached' });
   await chooseInCluster(page, 'Reset to the start');
-  await confirmReset(page);
+  await page.getByText('Run 2 has started').waitFor();
   await waitForNewRecords(page);
 });
 

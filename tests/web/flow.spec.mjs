@@ -156,19 +156,17 @@ test('a link and another browser tab leave the saved code alone', { tag: '@long'
   await untilEqual(saved, { 'words.java': '// mine!', 'other.ts': '// from another tab' });
 });
 
-test('Open in the sandbox keeps the code of both clusters', { tag: '@long' }, async ({ page }) => {
+test('Open in the sandbox gives the new project the code of the link, and leaves other code alone', { tag: '@long' }, async ({ page }) => {
   await page.goto(WORD_COUNT);
   await page.evaluate(() => localStorage.setItem('kafka-shore programs', '{"words.java":"// mine"}'));
   await button(page, 'words').click();
   await page.getByLabel('Code of words.java').press('ControlOrMeta+a');
   await page.keyboard.insertText('// not applied');
   await button(page, 'Open in the sandbox').click();
-  await fill(page, {}, 'Replace');
   await button(page, 'Open in the sandbox').waitFor({ state: 'detached' });
   await showEditor(page);
   await page.getByLabel('Code of words.java').getByText('// not applied').waitFor();
-  await button(page, 'words-2.java').click();
-  await page.getByLabel('Code of words-2.java').getByText('// mine').waitFor();
+  assert.equal(await page.evaluate(() => localStorage.getItem('kafka-shore programs')), '{"words.java":"// mine"}');
 });
 
 test('Open in the sandbox keeps the code while localStorage is full', { tag: '@long' }, async ({ page }) => {
@@ -187,19 +185,8 @@ test('Open in the sandbox keeps the code while localStorage is full', { tag: '@l
     }
   });
   await button(page, 'Open in the sandbox').click();
-  await fill(page, {}, 'Replace');
-  await button(page, 'Open in the sandbox').waitFor({ state: 'detached' });
-  await showEditor(page);
-  const warning = page.getByText('This browser does not save your programs');
-  await warning.waitFor();
-  await button(page, 'words.java').click();
+  await page.getByText('No project was created').waitFor();
   await editor.getByText('// not applied').waitFor();
-
-  await page.evaluate(() => localStorage.removeItem('filler'));
-  await button(page, 'producer.ts').click();
-  await page.getByLabel('Code of producer.ts').press('Enter');
-  await warning.waitFor({ state: 'hidden' });
-  assert.match(await page.evaluate(() => localStorage.getItem('kafka-shore programs')), /not applied/);
 });
 
 test('no edge passes behind an operator of another branch', { tag: '@long' }, async ({ page }) => {

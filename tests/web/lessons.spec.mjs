@@ -229,7 +229,7 @@ test('a lesson offers to rewind when a task can no longer be done', { tag: '@lon
   await page.getByRole('button', { name: 'Show all controls' }).click();
 
   await chooseInAdd(page, 'Consumer');
-  await dialog(page).getByText('More settings').click();
+  await dialog(page).getByText('Expert settings').click();
   await dialog(page).getByLabel('Isolation level').selectOption('read_committed');
   await fill(page, {}, 'Add');
   await lesson(page).getByText('This task can no longer be done.').waitFor();

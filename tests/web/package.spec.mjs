@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { takePicture, test } from './fixtures.mjs';
 import {
   batches,
-  chooseInCluster,
+  openProjectFile,
   highWatermarks,
   panel,
   SANDBOX,
@@ -53,9 +53,8 @@ test('a failed run of explore with a login opens on the page', { tag: '@long' },
 
 async function openRun(page, file) {
   await page.goto(SANDBOX);
-  await chooseInCluster(page, 'Storage and files');
-  await page.getByLabel('Open a run from a file').setInputFiles(file);
-  await page.getByText(/^Replayed the shared run/).waitFor();
+  await openProjectFile(page, file);
+  await page.getByText(/^Replayed the run/).waitFor();
   rmSync(file);
 }
 

@@ -159,6 +159,16 @@ export const toolbar = (page) => page.getByRole('region', { name: 'Toolbar' });
 export const chooseInAdd = (page, item) => choose(page, 'Add', item);
 export const chooseInCluster = (page, item) => choose(page, 'Cluster', item);
 
+/** The button of the project's menu, which has the project's name. */
+export const projectMenu = (page) => page.locator('.project-menu').getByRole('button').first();
+
+export async function chooseInProject(page, item) {
+  await projectMenu(page).click();
+  await page.getByRole('menuitem', { name: item, exact: true }).click();
+}
+
+export const waitForProject = (page, name) => untilEqual(() => projectMenu(page).innerText(), name);
+
 async function choose(page, menu, item) {
   await toolbar(page).getByRole('button', { name: menu, exact: true }).click();
   await page.getByRole('menuitem', { name: item, exact: true }).click();
@@ -287,22 +297,21 @@ export async function removeClient(page, name) {
 }
 
 /** Presses a button that downloads a file. Returns the path of the file. */
-export async function download(page, button) {
-  const [file] = await Promise.all([page.waitForEvent('download'), button.click()]);
+export const download = (page, button) => downloadBy(page, () => button.click());
+
+export async function downloadBy(page, action) {
+  const [file] = await Promise.all([page.waitForEvent('download'), action()]);
   return file.path();
 }
 
-/** Resets the cluster with the visible button, and waits for the new cluster. */
-export async function reset(page) {
-  await page.getByRole('button', { name: 'Reset cluster' }).first().click();
-  await confirmReset(page);
-}
+/** `file` is a path, or a name with a `buffer`. */
+export const openProjectFile = (page, file) => page.getByLabel('The file of a project').setInputFiles(file);
 
-export async function confirmReset(page) {
-  const confirm = dialog(page).getByRole('button', { name: 'Reset', exact: true });
-  await Promise.all([page.waitForEvent('worker'), confirm.click()]);
-  await waitForDialogClose(page);
-  await page.getByRole('banner').getByText('Running', { exact: true }).waitFor();
+/** Leaves a project that cannot run for a new, empty one. */
+export async function leaveForNewProject(page) {
+  await page.getByRole('button', { name: 'All projects' }).first().click();
+  await dialog(page).getByRole('button', { name: 'New project', exact: true }).click();
+  await page.getByText('No topics yet').waitFor();
 }
 
 /** Presses Tab until the control of this name has the focus. `within` limits the search to a part of the page. */
@@ -361,4 +370,12 @@ export async function practiceAfter(page, days) {
   await page.goto('#/learn');
   await page.getByRole('searchbox').waitFor();
   return (await page.getByRole('region', { name: 'Practice' }).allInnerTexts()).join();
+}
+
+/** Kills the processes of all tabs, like an out-of-memory killer. */
+export async function killRenderers(context) {
+  const session = await context.browser().newBrowserCDPSession();
+  const { processInfo } = await session.send('SystemInfo.getProcessInfo');
+  for (const { type, id } of processInfo) if (type === 'renderer') process.kill(id, 'SIGKILL');
+  await session.detach();
 }

@@ -7,7 +7,6 @@ import {
   chooseInAdd,
   clock,
   dialog,
-  fill,
   highWatermarks,
   open,
   pause,
@@ -19,8 +18,6 @@ import {
   sharedRoute,
   topic,
   until,
-  waitForDialogError,
-  waitForFreeStore,
   waitForNewRecords,
   waitUntilCaughtUp,
 } from './page.mjs';
@@ -43,21 +40,12 @@ test('a link replays a run with the same leaders and records', { tag: '@long' },
   const other = await context.newPage();
   await other.addInitScript(recordTexts, '.replay p');
   await other.goto(link);
-  await other.getByText(/^Replayed the shared run/).waitFor();
-  assert.match((await recordedTexts(other))[0], /^Replaying the shared run: \d\d:\d\d of \d\d:\d\d$/);
+  await other.getByText(/^Replayed the run/).waitFor();
+  assert.match((await recordedTexts(other))[0], /^Replaying the run: \d\d:\d\d of \d\d:\d\d$/);
   await other.getByRole('progressbar').waitFor({ state: 'detached' });
   const picture = async (tab) =>
     [await clock(tab), await tab.locator('.matrix').innerText(), await rows(tab).first().innerText()].join('\n');
   await until(async () => (await picture(other)) === (await picture(page)));
-
-  // A run that began from stored data offers a new one.
-  await page.reload();
-  await waitForNewRecords(page);
-  await page.getByRole('button', { name: 'Share' }).click();
-  await dialog(page).getByRole('link', { name: 'Start a new run in memory' }).click();
-  await page.getByText('This cluster was created from the setup in its URL.').waitFor();
-  await page.getByRole('button', { name: 'Share' }).click();
-  await dialog(page).getByLabel('Link to this run').waitFor();
 });
 
 test('a link starts a cluster with the same topics, clients and faults', { tag: '@long' }, async ({
@@ -96,27 +84,21 @@ test('a link starts a cluster with the same topics, clients and faults', { tag: 
   );
   assert.ok(link.length < 2_000, `the link has ${link.length} characters`);
 
-  // The cluster of the link and its records can replace the visitor's cluster.
+  // The cluster of the link and its records become a project, while another tab runs the first one.
   const openInSandbox = other.getByRole('button', { name: 'Open in the sandbox' });
-  await openInSandbox.click();
-  await fill(other, {}, 'Replace');
-  await waitForDialogError(other, 'Your sandbox is open in another tab');
-  await page.close();
-  await waitForFreeStore(other);
   const before = await highWatermarks(other);
-  await fill(other, {}, 'Replace');
+  await openInSandbox.click();
   await openInSandbox.waitFor({ state: 'detached' });
   await waitForNewRecords(other, before);
   await topic(other, 'payments').waitFor();
   assert.equal(new URL(other.url()).hash, '#/');
 });
 
-test('a cluster whose nodes are all down can become the sandbox', { tag: '@long' }, async ({ page }) => {
+test('a cluster whose nodes are all down can become a project', { tag: '@long' }, async ({ page }) => {
   const route = sharedRoute(1, ['create-topic name=payments partitions=1', '@2s kill-node node=1']);
   await page.goto(route);
   const openInSandbox = page.getByRole('button', { name: 'Open in the sandbox' });
   await openInSandbox.click();
-  await fill(page, {}, 'Replace');
   await openInSandbox.waitFor({ state: 'detached' });
   await page.getByRole('banner').getByText('Down', { exact: true }).waitFor();
   await page.getByRole('button', { name: 'Start' }).click();

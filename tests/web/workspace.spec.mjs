@@ -14,7 +14,6 @@ import {
   dialog,
   fact,
   group,
-  highWatermarks,
   lesson,
   openGroup,
   panel,
@@ -27,6 +26,7 @@ import {
   untilEqual,
   waitForClock,
   waitForNewRecords,
+  waitForProject,
 } from './page.mjs';
 
 const PHONE = { width: 390, height: 844 };
@@ -126,29 +126,7 @@ test('the groups of a panel stay as they were left', { tag: '@long' }, async ({ 
   await fact(page, 'Cluster id').waitFor();
 });
 
-test('an example and an empty cluster replace the sandbox, and can be undone', async ({ page }) => {
-  await page.goto(SANDBOX);
-  await waitForNewRecords(page);
-  await addTopic(page, 'mine', 1);
-  const before = await highWatermarks(page);
-  // Undo must also bring back what came after the time that is shown.
-  await page.getByRole('slider', { name: 'Time' }).press('Home');
-  await topic(page, 'mine').waitFor({ state: 'detached' });
-  await button(page, 'Examples').click();
-  await button(dialog(page), /^Share group queue/).click();
-  await topic(page, 'jobs').waitFor();
-  await chooseInCluster(page, 'New empty cluster');
-  await page.getByText('No topics yet').waitFor();
-  await button(page, 'Undo').click();
-  await button(dialog(page), 'Go back').click();
-  await topic(page, 'jobs').waitFor();
-  await chooseInCluster(page, 'Back to the previous cluster');
-  await button(dialog(page), 'Go back').click();
-  await topic(page, 'mine').waitFor();
-  await waitForNewRecords(page, before);
-});
-
-test('after a reload, Reset returns to the example that was opened last', { tag: '@long' }, async ({ page }) => {
+test('after a reload, Reset returns to the example of the project', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await button(page, 'Examples').click();
   await assertAccessible(page, 'the gallery');
@@ -168,9 +146,10 @@ for (const { text } of readFiles('crates/view/src/examples/', '.txt')) {
     await page.goto(SANDBOX);
     await button(page, 'Examples').click();
     await dialog(page).getByText(title, { exact: true }).click();
-    await button(page, 'Undo').waitFor();
-    await waitForClock(page, 6);
-    await assertLayoutOnLaptops(page, title, page.locator('.broker, .flow-topic'));
+    await waitForProject(page, title);
+    if (text.includes('# Variant:')) await button(page, 'Run again').waitFor();
+    else await waitForClock(page, 6);
+    await assertLayoutOnLaptops(page, title, page.locator('.broker, .flow-topic, .result-table, .plan footer'));
     await takePicture(page, `example-${title}`);
   });
 }
@@ -259,11 +238,3 @@ function readFiles(folder, extension) {
   const paths = readdirSync(url, { recursive: true }).filter((path) => path.endsWith(extension));
   return paths.map((path) => ({ path, text: readFileSync(new URL(path, url), 'utf8') }));
 }
-
-test('both groups of the example Slow rebalances are in sight', { tag: '@long' }, async ({ page }) => {
-  await page.goto(SANDBOX);
-  await button(page, 'Examples').click();
-  await button(dialog(page), /^Slow rebalances/).click();
-  await button(page, 'Consumer eager-2').waitFor();
-  await assertLayoutOnLaptops(page, 'two groups', page.locator('.group-card .card'));
-});

@@ -28,7 +28,7 @@ const CORE: &[&str] = &[
 const AROUND_WORLD: &[&str] = &["shore-ledger", "shore-history", "shore-explore"];
 
 /// The crates that both modules of the page use.
-const PAGE_MODEL: &[&str] = &["shore-view", "shore-lesson", "shore-page"];
+const PAGE_MODEL: &[&str] = &["shore-view", "shore-lesson", "shore-experiment", "shore-page"];
 
 /// The crates of the workspace, each with lists of crates that it may use.
 const MAY_USE: &[(&str, &[&[&str]])] = &[
@@ -57,7 +57,8 @@ const MAY_USE: &[(&str, &[&[&str]])] = &[
     ("shore-cli", &[CORE]),
     ("shore-view", &[CORE, AROUND_WORLD]),
     ("shore-lesson", &[CORE, AROUND_WORLD, &["shore-view"]]),
-    ("shore-page", &[CORE, AROUND_WORLD, &["shore-view", "shore-lesson", "shore-live"]]),
+    ("shore-experiment", &[CORE, AROUND_WORLD, &["shore-view"]]),
+    ("shore-page", &[CORE, AROUND_WORLD, PAGE_MODEL, &["shore-live"]]),
     ("shore-live", &[CORE, AROUND_WORLD, &["shore-view"]]),
     ("shore-web", &[CORE, AROUND_WORLD]),
     ("shore", &[CORE, &["shore-cli", "shore-live"]]),
@@ -93,6 +94,7 @@ const SANS_IO: &[&str] = &[
     "shore-check",
     "shore-cli",
     "shore-lesson",
+    "shore-experiment",
     "shore-view",
     "shore-page",
     "shore-live",

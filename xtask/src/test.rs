@@ -229,6 +229,15 @@ pub const LONG_RUN: &[Part] = &[
         run: || native::script("tests/oracle/export.mjs")?.go(),
     },
     Part {
+        name: "predictions",
+        about: "Three comparisons give the same ranking on Apache Kafka, and figures within 25 %",
+        needs: &[setup::node, setup::java],
+        run: || {
+            Run::line("cargo test --locked -p shore-experiment --test it -- --ignored predictions").go()?;
+            Run::line("node tests/predictions/run.mjs target/tmp/predictions.json").go()
+        },
+    },
+    Part {
         name: "suites",
         about: "The test suite of kafka-python, also over SASL_SSL, and sessions with Kafka's shell tools and ours",
         needs: &[setup::node, setup::python, setup::java],

@@ -40,7 +40,8 @@ pub mod view;
 pub use broker::{apis_markdown, served_apis};
 pub use config::STANDARD_AUTHORIZER;
 pub use config::{
-    broker_config_default, broker_config_names, configs_markdown, group_config_default, topic_config_default,
+    broker_config_default, broker_config_names, configs_markdown, group_config_default, is_valid_broker_config,
+    is_valid_topic_config, topic_config_default, used_broker_configs, used_topic_configs,
 };
 pub use node::access_log::MAX_NEEDED_ACLS;
 pub use node::{Input, Node, Output};

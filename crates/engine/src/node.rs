@@ -26,8 +26,8 @@ pub(crate) struct NodeSlot {
     pub conns: BTreeMap<LocalId, ConnId>,
     /// Whether the crash planned by `crash-in-calls` is a power loss.
     pub crash_is_power_loss: bool,
-    /// The node starts again when it has stopped: in a rolling restart, or to read a new static config.
-    pub is_restarting: bool,
+    /// The node starts again this long after it has stopped: in a rolling restart, or to read a new static config.
+    pub restarts_after: Option<Duration>,
     /// Overrides the advertised host and port, but not those at which the broker listens.
     pub advertised: Option<(String, u16)>,
 }
@@ -65,7 +65,7 @@ impl NodeSlot {
             clock: NodeClock::EXACT,
             conns: BTreeMap::new(),
             crash_is_power_loss: false,
-            is_restarting: false,
+            restarts_after: None,
             advertised: None,
         }
     }

@@ -7,6 +7,12 @@
 //!
 //! A *recording* is the setup and the inputs of one branch. "Share" puts it into a link or a file. Its version
 //! increases when the same inputs give another run; a test with the hash of a fixed run enforces that.
+//!
+//! A [`reload`] of the page is an input too. The page then continues at once with a new timeline, and a [`rebuild`]
+//! replays the earlier history in the background.
 
+pub mod faults;
+pub mod rebuild;
 pub mod recording;
+pub mod reload;
 pub mod timeline;

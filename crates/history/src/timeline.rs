@@ -8,8 +8,11 @@ use std::rc::Rc;
 
 use shore_base::{Duration, Instant, WallTime};
 use shore_broker::NodeConfig;
+use shore_ledger::WithLedger;
 use shore_sim::remote::{ProgramId, Reports};
 use shore_sim::{Action, ActionError, ActionId, Disk, Event, Ticket, World};
+
+use crate::reload::{Kept, Reload};
 
 /// Something that changes a world from outside.
 #[derive(Clone, Debug)]
@@ -25,6 +28,8 @@ pub enum Input {
     Reports(ProgramId, Rc<Reports>),
     /// Removes the clients of a program.
     EndProgram(ProgramId),
+    /// Replaces the world with one that restarts on its files. This takes some virtual time.
+    Reload(Rc<Reload>),
 }
 
 /// Observes a world. Checkpoints include the watcher, so it rewinds together with the world.
@@ -34,6 +39,9 @@ pub trait Watcher: Clone {
 
     /// Handles new events. `world` is in the state after them.
     fn observe(&mut self, world: &World, events: &[Event]);
+
+    /// Called when the nodes of a reload are ready. `world` is the new world.
+    fn restart(&mut self, _world: &World, _continues_ledger: bool) {}
 
     /// Called once per [`CHECK_INTERVAL`] of virtual time, always at the same times.
     fn check(&mut self, world: &World);
@@ -57,6 +65,12 @@ impl<W: Watcher> Watcher for Option<W> {
         }
     }
 
+    fn restart(&mut self, world: &World, continues_ledger: bool) {
+        if let Some(watcher) = self {
+            watcher.restart(world, continues_ledger);
+        }
+    }
+
     fn check(&mut self, world: &World) {
         if let Some(watcher) = self {
             watcher.check(world);
@@ -68,9 +82,9 @@ impl<W: Watcher> Watcher for Option<W> {
 pub const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A position in the order of events: the number of simulation steps so far, and the time.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position {
-    pub(crate) steps: u64,
+    pub steps: u64,
     /// Several steps can have the same time.
     pub at: Instant,
 }
@@ -85,6 +99,8 @@ pub struct Timeline<W> {
     state: State<W>,
     branches: Vec<Branch<W>>,
     current: usize,
+    /// The number of the next new branch.
+    next_number: u32,
     /// The memory limit in bytes, not counting the files on the disks. It applies to the whole heap: checkpoints share
     /// most of their data, so the size of a single one is unknown.
     budget: u64,
@@ -130,9 +146,20 @@ impl<W: Watcher> Timeline<W> {
         let state = State { world, watcher, next_check, inputs: 0 };
         let branch =
             Branch { number: 1, forked_from: None, inputs: Vec::new(), checkpoints: Vec::new(), end: state.position() };
-        let mut timeline = Self { state, branches: vec![branch], current: 0, budget, memory_in_use };
+        let mut timeline = Self { state, branches: vec![branch], current: 0, next_number: 2, budget, memory_in_use };
         timeline.add_checkpoint();
         timeline
+    }
+
+    /// Renumbers the current branch. New branches get numbers from `next` on.
+    pub fn set_numbers(&mut self, current: u32, next: u32) {
+        self.branches[self.current].number = current;
+        self.next_number = next;
+    }
+
+    /// The number of the next new branch.
+    pub fn next_number(&self) -> u32 {
+        self.next_number
     }
 
     /// The world at [`Self::position`]. Only inputs may change it, or a replay would differ.
@@ -147,10 +174,19 @@ impl<W: Watcher> Timeline<W> {
 
     /// The world at the end of the current branch.
     pub fn last_world(&self) -> &World {
+        &self.last_state().world
+    }
+
+    /// The watcher at the end of the current branch.
+    pub fn last_watcher(&self) -> &W {
+        &self.last_state().watcher
+    }
+
+    fn last_state(&self) -> &State<W> {
         // While history is shown, the last checkpoint is the live end: see `checkpoint_end`.
         match self.branch().checkpoints.last() {
-            Some(checkpoint) if !self.is_at_end() => &checkpoint.world,
-            _ => &self.state.world,
+            Some(checkpoint) if !self.is_at_end() => checkpoint,
+            _ => &self.state,
         }
     }
 
@@ -215,7 +251,7 @@ impl<W: Watcher> Timeline<W> {
     }
 
     /// The inputs of the current branch.
-    pub(crate) fn inputs(&self) -> &[(Position, Input)] {
+    pub fn inputs(&self) -> &[(Position, Input)] {
         &self.branch().inputs
     }
 
@@ -254,6 +290,7 @@ impl<W: Watcher> Timeline<W> {
         let position = self.state.position();
         let result = self.state.apply(input.clone());
         self.branches[self.current].inputs.push((position, input));
+        self.branches[self.current].end = self.state.position();
         result
     }
 
@@ -277,7 +314,8 @@ impl<W: Watcher> Timeline<W> {
         }
         let mut branch = self.branch().clone();
         branch.forked_from = Some((branch.number, self.state.world.now()));
-        branch.number = self.branches.iter().map(|branch| branch.number).max().unwrap_or(0) + 1;
+        branch.number = self.next_number;
+        self.next_number += 1;
         branch.truncate(&self.state);
         self.branches.push(branch);
         self.current = self.branches.len() - 1;
@@ -335,7 +373,8 @@ impl<W: Watcher> Timeline<W> {
         self.go_to(at);
     }
 
-    pub(crate) fn seek(&mut self, to: Position) {
+    /// Goes to a position on the current branch.
+    pub fn seek(&mut self, to: Position) {
         self.checkpoint_end();
         let is_before = |state: &State<W>| state.position() <= to && state.world.now() <= to.at;
         let nearest = self
@@ -355,8 +394,8 @@ impl<W: Watcher> Timeline<W> {
 
     /// Saves the live end before a rewind, so that returning there needs no replay.
     fn checkpoint_end(&mut self) {
-        let has_checkpoint =
-            self.branch().checkpoints.last().is_some_and(|checkpoint| checkpoint.position() == self.end());
+        let is_end = |state: &Rc<State<W>>| state.position() == self.end() && state.inputs == self.state.inputs;
+        let has_checkpoint = self.branch().checkpoints.last().is_some_and(is_end);
         if self.is_at_end() && !has_checkpoint {
             self.add_checkpoint();
         }
@@ -436,6 +475,12 @@ impl<W: Watcher> State<W> {
             Input::Boot(config, disk) => self.world.boot(*config, disk),
             Input::Reports(program, reports) => self.world.apply_reports(program, &reports)?,
             Input::EndProgram(program) => self.world.end_program(program),
+            Input::Reload(reload) => {
+                let kept = Kept::of(&self.world);
+                let started = reload.start(&kept, self.position(), self.world.ledger(), &mut self.watcher);
+                (self.world, _) = started.map_err(String::from)?;
+                self.next_check = self.world.now() + CHECK_INTERVAL;
+            }
         }
         Ok(None)
     }

@@ -29,6 +29,8 @@ pub struct GroupCounts {
     pub handled_twice: u64,
     /// The records that it has first received after a newer one with the same producer, topic and key.
     pub out_of_order: u64,
+    /// The records that retention or a deletion has removed before the group had handled them.
+    pub deleted_unread: u64,
     /// How often the lock of a record has expired, in a share group.
     pub expired: u64,
     /// The records that a share group has given up on.
@@ -82,6 +84,11 @@ impl Ledger {
     /// All counts are 0 for an unknown group.
     pub fn group_counts(&self, group: &str) -> GroupCounts {
         self.groups.get(group).map(|group| group.counts).unwrap_or_default()
+    }
+
+    /// The counts of each group that has handled a record.
+    pub fn all_group_counts(&self) -> impl Iterator<Item = GroupCounts> {
+        self.groups.values().map(|group| group.counts)
     }
 
     /// The offsets whose consumer crashed before it had handled them, and that the group has not handled since.
@@ -225,6 +232,16 @@ impl Ledger {
             progress.handled.remove(offset..offset + 1);
             progress.interrupted.insert(offset..offset + 1);
             group.counts.handled -= 1;
+        }
+    }
+
+    /// Counts the deleted records that the readers of a partition have not handled.
+    pub(crate) fn count_unread(&mut self, (topic, partition): PartitionName, deleted: &[i64]) {
+        let key = (topic.into(), partition);
+        for group in self.groups.values_mut() {
+            let Some(progress) = group.partitions.get(&key) else { continue };
+            let unread = deleted.iter().filter(|offset| !progress.handled.contains(**offset));
+            group.counts.deleted_unread += unread.count() as u64;
         }
     }
 

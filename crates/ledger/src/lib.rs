@@ -11,6 +11,7 @@
 //! - `order`: which records a group has handled out of order
 //! - `lineage`: which records were computed from which
 //! - `shares`: the deliveries in share groups
+//! - `write_pauses`: how long a partition has accepted no records
 //! - `metrics`: throughput, latency and lag over time
 //! - `live`: replaces the reports of clients with what the brokers see, for real clients
 //!
@@ -30,6 +31,7 @@ mod producing;
 mod records;
 mod shared_map;
 mod shares;
+mod write_pauses;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
@@ -44,6 +46,7 @@ use self::groups::{Consumption, GroupLedger};
 use self::keys::Keys;
 use self::live::LiveLedger;
 use self::producing::{Connection, Sends};
+use self::write_pauses::WritePauses;
 
 pub use self::groups::{GroupCounts, HandledRecord, Lag};
 pub use self::keys::{HUES, KeyHue};
@@ -74,6 +77,7 @@ pub struct Ledger {
     /// The batches that each client or group has finished within the [`RATE_WINDOW`].
     recent: BTreeMap<RateOwner, VecDeque<RecentBatches>>,
     metrics: Metrics,
+    write_pauses: WritePauses,
     /// Set after [`WithLedger::keep_live_ledger`].
     live: Option<Box<LiveLedger>>,
 }
@@ -117,6 +121,12 @@ pub trait WithLedger {
     /// Like [`Self::keep_ledger`], for a ledger that knows only [what the brokers see](live).
     fn keep_live_ledger(&mut self);
 
+    /// Lets the ledger follow every record instead of the newest ones. The caller must limit their number.
+    fn track_all_records(&mut self);
+
+    /// Continues the ledger of a world whose nodes and clients have all ended, in the world that restarts them.
+    fn continue_ledger(&mut self, old: &Ledger);
+
     /// `None` before [`Self::keep_ledger`].
     fn ledger(&self) -> Option<&Ledger>;
 }
@@ -130,6 +140,16 @@ impl WithLedger for Engine {
 
     fn keep_live_ledger(&mut self) {
         self.set_observer(Ledger { live: Some(Box::default()), metrics: Metrics::of_last_hour(), ..Ledger::default() });
+    }
+
+    fn track_all_records(&mut self) {
+        self.with_observer(|ledger: &mut Ledger, _| ledger.records.tracks_all = true);
+    }
+
+    fn continue_ledger(&mut self, old: &Ledger) {
+        let mut ledger = old.clone();
+        ledger.interrupt_all_sends(self.now());
+        self.set_observer(ledger);
     }
 
     fn ledger(&self) -> Option<&Ledger> {
@@ -267,8 +287,14 @@ impl Ledger {
             }
             EventKind::Actor { actor, event } => self.record_client_event(engine, now, *actor, event),
             EventKind::Acted(action) if let Some(name) = action.killed_actor() => self.interrupt_consumer(now, name),
-            EventKind::RequestSent { conn, frame } => self.record_request(engine, now, *conn, frame),
-            EventKind::Response { conn, frame } => self.record_response(now, *conn, frame),
+            EventKind::RequestSent { conn, frame } => {
+                self.metrics.add_network_bytes(now, size_of::<i32>() + frame.len());
+                self.record_request(engine, now, *conn, frame);
+            }
+            EventKind::Response { conn, frame } => {
+                self.metrics.add_network_bytes(now, frame.len());
+                self.record_response(now, *conn, frame);
+            }
             EventKind::ResponseArrived { conn, frame } => self.record_arrival(*conn, frame),
             EventKind::Dropped { conn } => self.break_connection(now, *conn, true),
             EventKind::Closed { conn, .. } => self.break_connection(now, *conn, false),
@@ -306,6 +332,7 @@ impl Ledger {
             }
             NodeEvent::Appended { topic, partition, base_offset, request: Some(request), bytes, .. } => {
                 let ids = self.take_transmitted(*request, (topic, *partition));
+                self.metrics.traffic_at(now, topic).written_bytes += *bytes as u64;
                 match bytes {
                     0 => self.records.add_event(&ids, now, &RecordEvent::Deduplicated { broker: node }),
                     _ => self.record_append(engine, now, node, (topic, *partition), *base_offset, &ids),

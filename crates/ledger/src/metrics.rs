@@ -29,6 +29,10 @@ type Bucket = Vec<(Rc<str>, Traffic)>;
 pub struct Traffic {
     /// Records that leaders have appended.
     pub written: u64,
+    /// The size of their batches.
+    pub written_bytes: u64,
+    /// All requests and responses, also between nodes. They belong to no topic.
+    pub network_bytes: u64,
     /// Records that consumers have received, summed over all groups.
     pub handled: u64,
     /// From the send to the acknowledgement.
@@ -104,6 +108,10 @@ impl Metrics {
         entry(self.buckets.get_mut(key).expect("the bucket was added"), topic)
     }
 
+    pub(crate) fn add_network_bytes(&mut self, at: Instant, bytes: usize) {
+        self.traffic_at(at, "").network_bytes += bytes as u64;
+    }
+
     pub(crate) fn is_sample_due(&self, now: Instant) -> bool {
         now.since(Instant::ZERO).as_secs() >= self.next_sample
     }
@@ -157,6 +165,8 @@ impl Traffic {
     /// Adds the traffic of `other`. `combine` merges the gauges: the sum over topics, or the maximum over time.
     fn merge(&mut self, other: &Self, combine: fn(i64, i64) -> i64) {
         self.written += other.written;
+        self.written_bytes += other.written_bytes;
+        self.network_bytes += other.network_bytes;
         self.handled += other.handled;
         self.produce_latency.merge(&other.produce_latency);
         for (group, latency) in &other.end_to_end_latencies {
@@ -190,7 +200,8 @@ impl Histogram {
         self.add_count((micros + unit / 2) / unit * unit, 1);
     }
 
-    fn merge(&mut self, other: &Self) {
+    /// Adds the samples of `other`.
+    pub fn merge(&mut self, other: &Self) {
         for &(micros, count) in &other.counts {
             self.add_count(micros, count);
         }

@@ -411,6 +411,7 @@ impl Ledger {
         partition.gaps.remove(0..start);
         partition.aborted.remove(0..start);
         let deleted = partition.appends.remove_range(0..start);
+        self.count_unread(name, &Vec::from_iter(deleted.iter().map(|(offset, _)| *offset)));
         self.forget_handled(name, 0..start);
         self.record_removal(now, deleted, &RecordEvent::Deleted);
     }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
 use bytes::Bytes;
-use shore_base::{ConnId, Duration, Instant, NodeId};
+use shore_base::{ConnId, Duration, Instant, NodeId, SmallMap};
 use shore_client::{Acks, SendProgress};
 use shore_wire::api::ApiKey;
 use shore_wire::batch::BatchView;
@@ -17,7 +17,7 @@ use shore_wire::messages::{ProduceRequest, ProduceResponse};
 
 use crate::records::SendResult;
 use crate::shared_map::SharedMap;
-use crate::{Details, Ledger, PartitionName, Preview, RateOwner, RecordEvent, RecordId};
+use crate::{Details, Ledger, Outcome, PartitionName, Preview, RateOwner, RecordEntry, RecordEvent, RecordId};
 use shore_app::SendFailure;
 use shore_engine::{ActorId, Engine};
 
@@ -234,6 +234,7 @@ impl Ledger {
     pub(crate) fn record_delivery(&mut self, now: Instant, actor: ActorId, topic: &str, numbers: &[u64]) {
         for id in self.take_unfinished(actor, numbers) {
             let Some(entry) = self.records.get(id) else { continue };
+            self.write_pauses.add_result(now, entry, true);
             if entry.acks == Some(Acks::None) {
                 self.update_and_track_loss(now, id, |entry| entry.result = SendResult::Unconfirmed);
                 continue;
@@ -253,6 +254,7 @@ impl Ledger {
         let event = RecordEvent::Failed { error: Rc::new(error.clone()) };
         for id in self.take_unfinished(actor, numbers) {
             self.records.update(id, |entry| {
+                self.write_pauses.add_result(now, entry, false);
                 entry.result = SendResult::Failed;
                 entry.add_event(now, event.clone());
             });
@@ -269,6 +271,22 @@ impl Ledger {
         self.end_transit(now, &unsent);
     }
 
+    /// Forgets all clients and connections, whose ids the next world uses again.
+    pub(crate) fn interrupt_all_sends(&mut self, now: Instant) {
+        let is_open = |(_, entry): &(RecordId, &RecordEntry)| entry.outcome() == Outcome::Sending;
+        let open: Vec<RecordId> = self.records.newest_first().filter(is_open).map(|(id, _)| id).collect();
+        for id in open {
+            self.records.update(id, |entry| {
+                self.write_pauses.add_result(now, entry, false);
+                entry.result = SendResult::CutOff;
+                entry.add_event(now, RecordEvent::CutOff);
+            });
+        }
+        self.write_pauses.end_all();
+        self.clients = SmallMap::new();
+        self.connections.clear();
+    }
+
     fn take_unfinished(&mut self, actor: ActorId, numbers: &[u64]) -> Vec<RecordId> {
         let Some(client) = self.clients.get_mut(&actor) else { return Vec::new() };
         numbers.iter().filter_map(|&number| client.sends.unfinished.remove(number as i64)).collect()
@@ -276,6 +294,10 @@ impl Ledger {
 }
 
 impl Sends {
+    pub fn unfinished(&self) -> impl Iterator<Item = RecordId> {
+        self.unfinished.iter().map(|(_, id)| *id)
+    }
+
     pub fn id_of(&self, number: u64) -> Option<RecordId> {
         self.unfinished.get(number as i64).copied()
     }

@@ -39,6 +39,8 @@ pub struct Records {
     first_tracked: i64,
     /// The old records that keep their details, oldest first.
     unusual: Rc<VecDeque<RecordId>>,
+    /// Lifts [`MAX_TRACKED`].
+    pub(crate) tracks_all: bool,
 }
 
 /// The records that the producers with one name have sent to one topic.
@@ -85,6 +87,8 @@ pub(crate) enum SendResult {
     /// Sent with `acks=0`.
     Unconfirmed,
     Failed,
+    /// The page was reloaded before the producer had a result.
+    CutOff,
 }
 
 /// The content and the history of a record.
@@ -145,6 +149,8 @@ pub enum RecordEvent {
     Failed {
         error: Rc<SendFailure>,
     },
+    /// The page was reloaded before the producer had a result.
+    CutOff,
     /// The broker that appended the record went down.
     BrokerDown {
         broker: NodeId,
@@ -195,7 +201,7 @@ pub enum Outcome {
     Sending,
     /// Acknowledged after one request, and in the log once.
     Acknowledged,
-    /// Sent with `acks=0`, and in the leader's log.
+    /// In the leader's log, but not acknowledged: it was sent with `acks=0`, or just before a reload.
     Stored,
     /// Acknowledged after more than one request, and in the log once.
     Retried,
@@ -211,6 +217,8 @@ pub enum Outcome {
     Failed,
     /// The producer reported an error, but the record is in the log.
     FailedButStored,
+    /// The page was reloaded before the producer had a result, and the record is not in the log.
+    CutOff,
     /// Part of an aborted transaction.
     Aborted,
     /// Removed by the log cleaner.
@@ -357,7 +365,7 @@ impl Records {
         } else {
             self.drop_details(old);
         }
-        while self.next_id - self.first_tracked > MAX_TRACKED {
+        while !self.tracks_all && self.next_id - self.first_tracked > MAX_TRACKED {
             let entry = self.entries.get(self.first_tracked).expect("tracked records have an entry");
             if entry.outcome() == Outcome::Sending && self.next_id - self.first_tracked <= MAX_UNFINISHED {
                 break;
@@ -389,12 +397,13 @@ impl RecordEntry {
             (SendResult::Unconfirmed, 0) if self.was_appended => Outcome::SentThenLost,
             (SendResult::Unconfirmed, 0) => Outcome::NeverStored,
             (SendResult::Failed, 0) => Outcome::Failed,
+            (SendResult::CutOff, 0) => Outcome::CutOff,
             _ if self.is_aborted => Outcome::Aborted,
             (SendResult::Failed, _) => Outcome::FailedButStored,
             _ if self.remaining_copies == 0 && self.was_compacted => Outcome::Compacted,
             _ if self.remaining_copies == 0 => Outcome::Deleted,
             _ if self.is_retried() => Outcome::Retried,
-            (SendResult::Unconfirmed, _) => Outcome::Stored,
+            (SendResult::Unconfirmed | SendResult::CutOff, _) => Outcome::Stored,
             (SendResult::Acknowledged, _) => Outcome::Acknowledged,
         }
     }
@@ -428,6 +437,18 @@ impl RecordEntry {
     /// Whether more than one request contained the record.
     pub fn is_retried(&self) -> bool {
         self.attempts > 1
+    }
+
+    /// Why the producer has last had to send the record again, if the record has its details.
+    pub fn retry_reason(&self) -> Option<&'static str> {
+        let events = self.details.iter().flat_map(|details| &details.events).map(|(_, event)| event);
+        let mut before_last_request =
+            events.rev().skip_while(|event| !matches!(event, RecordEvent::Transmitted { .. }));
+        before_last_request.find_map(|event| match event {
+            RecordEvent::Rejected { error, .. } => Some(*error),
+            RecordEvent::Disconnected { .. } => Some("no response"),
+            _ => None,
+        })
     }
 
     pub(crate) fn sources(&self) -> &[RecordId] {

@@ -3,7 +3,9 @@
 mod lifecycle;
 
 use shore_base::{Duration, NodeId, Uuid};
-use shore_history::timeline::{Input, Timeline};
+use shore_broker::NodeConfig;
+use shore_history::reload::{self, Kept, Problems, Reload};
+use shore_history::timeline::{Input, Position, Timeline};
 use shore_ledger::WithLedger;
 use shore_page::state::command_line;
 use shore_page::state::summary::{outcomes, racks, replica};
@@ -13,9 +15,7 @@ use shore_tools::shell::LineKind;
 use shore_view::capture::exchanges::SentExchanges;
 use shore_view::capture::queries::{Sources, respond};
 use shore_view::capture::records::RecoveredLogs;
-use shore_view::capture::{
-    Observer, ScreenUpdates, ledger, metrics, record_history, record_tape, restore, sent, share,
-};
+use shore_view::capture::{Observer, ScreenUpdates, ledger, metrics, record_history, record_tape, sent, share};
 use shore_view::message::{
     Application, Details, DiffLine, Flow, FlowQuery, FromCluster, NO_COORDINATOR, NodeContent, NodeState,
     OutcomeFilter, Query, SchemaQuery, Screen, SentQuery, SequenceFilter, TapeCell, TapeQuery,
@@ -672,17 +672,29 @@ fn a_cluster_that_was_down_keeps_its_topics_and_can_be_started() {
 }
 
 /// The nodes get the configs that the actions name.
+fn node_configs(brokers: i32) -> Vec<NodeConfig> {
+    let layout = Layout::new(brokers);
+    let base = base_config(Uuid([1; 16]), brokers as usize, 1);
+    fixed_node_configs(base, &layout.addresses(on_localhost), &layout.controllers)
+}
+
 fn boot_nodes(brokers: i32, actions: &[Action], disk: impl Fn(NodeId) -> Disk) -> World {
     let mut world = World::new(1);
     world.keep_ledger();
-    let layout = Layout::new(brokers);
-    let base = base_config(Uuid([1; 16]), brokers as usize, 1);
-    for mut config in fixed_node_configs(base, &layout.addresses(on_localhost), &layout.controllers) {
+    for mut config in node_configs(brokers) {
         shore_sim::configure_node(&mut config, actions);
         let disk = disk(config.node_id);
         world.boot(config, disk);
     }
     world
+}
+
+fn reload_world(old: &World, kept: &Kept, brokers: i32) -> (World, Observer, Problems) {
+    let reload =
+        Reload { seed: 1, wall: old.wall(), nodes: node_configs(brokers), disk_capacity: 1 << 30, is_full: false };
+    let mut observer = Observer::default();
+    let (world, problems) = reload.start(kept, Position::default(), None, &mut observer).expect("the nodes start");
+    (world, observer, problems)
 }
 
 struct Cluster(Timeline<Observer>);
@@ -704,13 +716,9 @@ impl Cluster {
     /// Starts the nodes again on their files, as the page does.
     fn reload(&self, brokers: i32) -> Self {
         let old = self.0.world();
-        let disk = |node| Disk::Files(DiskModel::default(), old.files_of(node).unwrap().clone());
-        let mut world = boot_nodes(brokers, &[], disk);
-        world.load_applications(old.save_applications_with_pending_work());
-        let restore::Resumed { observer, errors, .. } =
-            restore::resume(&mut world, restore::actions(old)).expect("the nodes start");
+        let (world, observer, Problems { errors, .. }) = reload_world(old, &Kept::of(old), brokers);
         assert_eq!(errors, []);
-        assert_eq!(restore::actions(&world), restore::actions(old));
+        assert_eq!(reload::actions(&world), reload::actions(old));
         Self(Timeline::new(world, observer, u64::MAX, || 0))
     }
 

@@ -13,21 +13,22 @@ mod start;
 mod world;
 
 pub use action::{
-    Action, AdminAction, ClientAction, ConnectAction, FormatName, RecordSpec, RegistryAction, SecurityAction,
-    TerminalAction, configure_node, reference,
+    Action, AdminAction, ClientAction, ConnectAction, FormatName, GroupAction, RecordSpec, RegistryAction, Replicas,
+    SecurityAction, TerminalAction, configure_node, reference,
 };
 pub use apps::ClientSpec;
 pub use apps::consumer::{CommitTime, ConsumerSpec, OnError};
 pub use apps::generator::Generator;
 pub use apps::login::Login;
 pub use apps::processor::ProcessorSpec;
-pub use apps::producer::ProducerSpec;
+pub use apps::producer::{Burst, HotKey, ProducerSpec};
 pub use apps::streams::StreamsSpec;
 pub use apps::transactions::TransactionSpec;
 pub use script::{ScriptError, ScriptLine, format_script, parse_script};
 pub use shore_app::{ActionId, ActorEvent, Clock, Rate, SendFailure, Source, TransactionStep};
-pub use shore_client::{Acknowledgement, Acks, AnyClient, Assignor, GroupProtocol, Isolation, key_hash};
+pub use shore_client::{Acknowledgement, Acks, AnyClient, Assignor, GroupProtocol, Isolation, OffsetReset, key_hash};
 pub use shore_engine::action::syntax::ParseActionError;
+pub use shore_engine::action::values::Value;
 pub use shore_engine::action::{
     ActionError, ClockAction, FaultAction, HttpEffect, HttpFilter, LinkAction, LinkEnd, NodeAction, RestartAction,
     Rule, RuleEffect, Speed, Ticket, Times, divide_among_racks,

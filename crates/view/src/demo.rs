@@ -21,12 +21,8 @@ pub fn consumer(name: &str, group: &str, topic: &str) -> ConsumerSpec {
 pub fn script() -> Vec<ScriptLine> {
     // An open tab must not fill the disk.
     let config = [("min.insync.replicas", "2"), ("retention.bytes", "4194304"), ("segment.bytes", "1048576")];
-    let topic = Action::Admin(AdminAction::CreateTopic {
-        name: TOPIC.into(),
-        partitions: 3,
-        replication: -1,
-        config: config.map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
-    });
+    let config = config.map(|(name, value)| (name.to_owned(), value.to_owned()));
+    let topic = Action::Admin(AdminAction::create_topic(TOPIC, 3, -1, config.into()));
     let clients = [
         Action::add(ProducerSpec { rate: Rate::per_second(2), keys: 6, ..ProducerSpec::new("shop", TOPIC) }),
         Action::add(consumer("billing-1", "billing", TOPIC)),

@@ -1,11 +1,12 @@
 //! Dialogs that change all brokers, one after the other.
 
+use shore_base::Duration;
 use shore_sim::{Action, RestartAction, divide_among_racks};
 use shore_view::text;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
 
-use super::frame::{Frame, OnSubmit};
+use super::frame::{Form, Frame, Input, OnSubmit};
 
 #[derive(PartialEq, Properties)]
 pub struct RacksProps {
@@ -53,13 +54,20 @@ pub fn AssignRacks(props: &RacksProps) -> Html {
 }
 
 pub fn rolling_restart() -> Html {
-    let onsubmit = OnSubmit::from(|_| Some(Action::RollingRestart(RestartAction::All).into()));
+    let onsubmit = OnSubmit::from(|form: Form| {
+        let downtime = form.text("downtime").parse().ok().map(Duration::from_secs);
+        Some(Action::RollingRestart(RestartAction::All { downtime }).into())
+    });
     html! {
         <Frame title="Rolling restart" action="Restart" {onsubmit}>
             <p>
                 { "Each broker hands over its partitions, stops and starts again. " }
                 { "The next one follows when all replicas are in sync." }
             </p>
+            <label class="field"><span>{ "Downtime of each broker (s)" }</span>
+                <Input kind="number" name="downtime" min="0" max="3600" placeholder="as short as possible" value="" />
+                <small>{ "The time that a real machine needs to come back, such as 60 for a reboot." }</small>
+            </label>
         </Frame>
     }
 }

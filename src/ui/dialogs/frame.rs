@@ -26,6 +26,9 @@ pub struct FrameProps {
     pub danger: bool,
     #[prop_or_default]
     pub wide: bool,
+    /// Whether the form can be submitted.
+    #[prop_or(true)]
+    pub is_ready: bool,
     /// The dialog closes when the command succeeds. If it fails, the form keeps its content.
     #[prop_or_default]
     pub onsubmit: Option<OnSubmit>,
@@ -173,7 +176,9 @@ pub fn Frame(props: &FrameProps) -> Html {
                     if waits_for_clock {
                         <button type="button" class="button primary" onclick={play}>{ "Play" }</button>
                     } else if let Some(action) = &props.action {
-                        <button type="submit" disabled={is_pending} class={submit_class}>{ action.clone() }</button>
+                        <button type="submit" disabled={is_pending || !props.is_ready} class={submit_class}>
+                            { action.clone() }
+                        </button>
                     }
                 </footer>
             </form>
@@ -252,13 +257,9 @@ pub fn Input(props: &InputProps) -> Html {
 }
 
 /// Folds the fields that most visitors do not need.
-pub fn more_settings(fields: Html) -> Html {
-    folded_settings(false, fields)
-}
-
-pub fn folded_settings(open: bool, fields: Html) -> Html {
+pub fn expert_settings(open: bool, fields: Html) -> Html {
     html! {
-        <details class="more-settings" {open}><summary>{ "More settings" }</summary><div>{ fields }</div></details>
+        <details class="expert-settings" {open}><summary>{ "Expert settings" }</summary><div>{ fields }</div></details>
     }
 }
 

@@ -12,13 +12,13 @@ mod schemas;
 mod security;
 mod share;
 mod share_group;
-mod storage;
 mod streams;
 mod topics;
 mod until;
 
 use std::rc::Rc;
 
+use shore_base::Duration;
 use shore_page::protocol::Command;
 use shore_page::state::{App, Dialog, Question, SentCommand};
 use shore_sim::{Action, AdminAction};
@@ -27,7 +27,7 @@ use yew::prelude::*;
 
 use self::brokers::AssignRacks;
 use self::clients::{
-    AddConsumer, AddProcessor, AddProducer, ClientSettings, ExistingGroup, ResetOffsets, locked_fields,
+    AddConsumer, AddProcessor, AddProducer, ClientSettings, ExistingGroup, GroupSettings, ResetOffsets, locked_fields,
 };
 use self::frame::Confirm;
 use self::help::Help;
@@ -37,9 +37,14 @@ use self::share::ShareDialog;
 use self::share_group::ShareGroupConfigs;
 use self::topics::{AddPartitions, EditConfigs, NewTopic, Reassign};
 use self::until::RunUntil;
+use super::compare::report::share_dialog;
+use super::compare::step::StepDialog;
 use super::context::Ui;
+use super::projects;
+use super::projects::dialogs::{AllProjects, RenameProject};
+use super::projects::import::ImportDialog;
 
-pub use self::examples::{on_open_example, on_undo_replacement};
+pub use self::examples::on_open_example;
 pub use self::frame::{Form, Frame, Input, OnSubmit};
 pub use self::share::{CopyButton, CopyField};
 
@@ -71,6 +76,7 @@ pub fn dialogs(ui: &Ui, app: &App) -> Html {
 fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
     let topics: Vec<Rc<str>> =
         app.screen.topics.iter().filter(|topic| !topic.internal).map(|topic| topic.name.clone()).collect();
+    let now = Duration::from_micros(app.screen.clock.now_micros);
     match dialog {
         Dialog::NewProducer | Dialog::NewConsumer(_) | Dialog::NewProcessor | Dialog::Send { .. }
             if topics.is_empty() =>
@@ -119,16 +125,20 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
         Dialog::DeleteConnector(name) => connect::confirm_deletion(name),
         Dialog::Sql => html! { <connect::RunSql has_tables={!app.flow.node_names("table:").is_empty()} /> },
         Dialog::InsertRow(table) => connect::insert_row(table),
-        Dialog::NewProducer => html! { <AddProducer {topics} /> },
+        Dialog::NewProducer => html! { <AddProducer {topics} {now} /> },
         Dialog::NewConsumer(protocol) => {
             let groups: Vec<_> = app.screen.groups.iter().map(|group| ExistingGroup::of(group, app)).collect();
             html! { <AddConsumer {topics} {groups} protocol={*protocol} /> }
         }
         Dialog::NewProcessor => html! { <AddProcessor {topics} /> },
         Dialog::ClientSettings { name } => match app.screen.client(name) {
-            Some(client) => html! { <ClientSettings locked={locked_fields(&client, app)} {client} /> },
+            Some(client) => html! { <ClientSettings locked={locked_fields(&client, app)} {client} {now} /> },
             None => Html::default(),
         },
+        Dialog::GroupSettings { group } => {
+            let found = app.screen.groups.iter().find(|candidate| candidate.id == *group);
+            html! { <GroupSettings members={found.map(|group| app.screen.consumers_of(group)).unwrap_or_default()} /> }
+        }
         Dialog::ResetOffsets { group } => {
             let committed =
                 app.screen.groups.iter().filter(|candidate| candidate.id == *group).flat_map(|group| &group.committed);
@@ -145,7 +155,6 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
             html! { <SendRecord {topics} topic={topic.clone()} topic_details={app.screen.topics.clone()} /> }
         }
         Dialog::DeleteTopic { topic } => confirm_topic_deletion(topic),
-        Dialog::Reset => confirm_reset(),
         Dialog::Confirm(question) => ask(question),
         Dialog::NewFault => match &app.screen.live {
             Some(live) => super::live::faults::dialog(ui, &app.screen, live),
@@ -157,22 +166,17 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
         Dialog::StreamsConfigs { application } => streams::configs(application, &app.flow),
         Dialog::RollingRestart => brokers::rolling_restart(),
         Dialog::RunUntil => html! { <RunUntil choices={until::choices(&app.screen)} /> },
-        Dialog::SaveToSandbox => html! {
-            <Confirm title="Open this cluster in the sandbox?"
-                text="This cluster and its records replace the cluster in your sandbox, which cannot be restored. \
-                    Your code is kept. If two files have the same name, yours is renamed and loses its configs."
-                action="Replace" command={Command::SaveToSandbox} />
-        },
         Dialog::Share => html! { <ShareDialog share={app.share.clone()} /> },
-        Dialog::Examples => examples::gallery(ui, app.is_stored()),
-        Dialog::Storage => html! { <storage::StorageDialog storage={app.screen.storage.clone()} /> },
+        Dialog::Examples => examples::gallery(ui, projects::can_create(app)),
+        Dialog::Projects => html! { <AllProjects storage={app.screen.storage.clone()} /> },
+        Dialog::RenameProject => html! { <RenameProject /> },
+        Dialog::Import => html! { <ImportDialog /> },
+        Dialog::Step(choice) => html! {
+            if let Some(comparison) = app.compare.comparison.clone() { <StepDialog {comparison} choice={*choice} /> }
+        },
+        Dialog::ShareComparison => app.compare.comparison.as_deref().map(share_dialog).unwrap_or_default(),
         Dialog::Help => html! { <Help /> },
     }
-}
-
-fn confirm_reset() -> Html {
-    let text = "This deletes all topics, records, groups and clients, and starts a new cluster.";
-    html! { <Confirm title="Reset the cluster?" {text} action="Reset" command={Command::Reset} /> }
 }
 
 fn confirm_topic_deletion(topic: &str) -> Html {

@@ -8,7 +8,7 @@ use shore_view::text;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 
-use super::frame::{Form, Frame, Input, OnSubmit, more_settings};
+use super::frame::{Form, Frame, Input, OnSubmit, expert_settings};
 use super::use_preset;
 use crate::ui::elements::{name_option, on_toggle};
 
@@ -63,7 +63,7 @@ pub fn SendRecord(props: &SendProps) -> Html {
                 <input type="checkbox" name="tombstone" checked={*is_tombstone} onchange={on_toggle(&is_tombstone)} />
                 { "No value (tombstone)" }
             </label>
-            { more_settings(html! {
+            { expert_settings(false, html! {
                 <label class="field"><span>{ "Headers" }</span>
                     <textarea name="headers" rows="2" placeholder="trace-id: 42" />
                     <small>{ "One per line: name, colon, value" }</small>

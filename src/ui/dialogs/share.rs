@@ -8,7 +8,9 @@ use yew::prelude::*;
 
 use super::frame::Frame;
 use crate::ui::browser;
-use crate::ui::router::{Link, use_current_route};
+use crate::ui::context::{Ui, use_ui};
+use crate::ui::projects;
+use crate::ui::router::use_current_route;
 use crate::ui::site::Route;
 
 /// Chat and mail programs cut longer links. In base64, this is 8,000 characters.
@@ -22,6 +24,7 @@ pub struct ShareProps {
 
 #[component]
 pub fn ShareDialog(props: &ShareProps) -> Html {
+    let ui = use_ui();
     let lesson = Some(use_current_route().cluster()).filter(|route| matches!(route, Route::Lesson { .. }));
     html! {
         <Frame title="Share" wide=true>
@@ -38,16 +41,15 @@ pub fn ShareDialog(props: &ShareProps) -> Html {
                 }
                 <h3>{ "This run" }</h3>
                 { match &share.run {
-                    Ok(recording) => recorded_run(recording),
-                    Err(reason) => unrecorded_run(share, reason),
+                    Ok(recording) => recorded_run(&ui, recording),
+                    Err(reason) => html! { <p>{ format!("This run cannot be replayed, because {reason}.") }</p> },
                 } }
                 <h3>{ "A new cluster like this one" }</h3>
                 <p>
-                    { "It has the same topics, simulated clients, ACLs, quotas, node faults and tables, \
+                    { "It has the same topics and replicas, simulated clients, ACLs, quotas, node faults and tables, \
                        the connectors of running workers, and the running Kafka Streams code. \
                        It lacks your programs and commands, records, schemas, history, dynamic broker configs, users, \
-                       clock drift, and client or request faults. " }
-                    { "Its replicas may be on other brokers, so a fault may have a different effect." }
+                       clock drift, and client or request faults." }
                 </p>
                 { link("Link to a new cluster", &Route::shared(share.brokers, &share.script)) }
             }
@@ -55,10 +57,9 @@ pub fn ShareDialog(props: &ShareProps) -> Html {
     }
 }
 
-fn recorded_run(recording: &Rc<[u8]>) -> Html {
+fn recorded_run(ui: &Ui, recording: &Rc<[u8]>) -> Html {
     let size = text::size(recording.len() as u64);
-    let bytes = recording.clone();
-    let save = Callback::from(move |_| browser::download("run.shore-run", &bytes));
+    let save = ui.on_click(|ui| ui.command(projects::save_file()));
     html! {
         <>
             <p>
@@ -73,20 +74,10 @@ fn recorded_run(recording: &Rc<[u8]>) -> Html {
                 <div class="group">
                     <button type="button" class="button primary" onclick={save}>{ "Save as a file" }</button>
                     <span class="muted">
-                        { format!("This run is too large for a link ({size}). The Cluster menu opens the file.") }
+                        { format!("This run is too large for a link ({size}). The project's file has all its runs.") }
                     </span>
                 </div>
             }
-        </>
-    }
-}
-
-fn unrecorded_run(share: &Share, reason: &str) -> Html {
-    let new_run = Route::shared(share.brokers, &share.script);
-    html! {
-        <>
-            <p>{ format!("This run cannot be replayed, because {reason}. To get a link, start a new run.") }</p>
-            <p><Link classes="button" to={new_run}>{ "Start a new run in memory" }</Link></p>
         </>
     }
 }

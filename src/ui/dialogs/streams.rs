@@ -9,7 +9,7 @@ use shore_streams::{CONFIGS, Values};
 use shore_view::message::StreamsCommand;
 use yew::prelude::*;
 
-use super::frame::{Form, Frame, Input, OnSubmit, more_settings};
+use super::frame::{Form, Frame, Input, OnSubmit, expert_settings};
 use crate::ui::editor::topology::saved_configs;
 use crate::ui::elements::name_option;
 
@@ -66,7 +66,7 @@ pub fn configs(application: &Rc<str>, state: &FlowState) -> Html {
     html! {
         <Frame title={format!("Configs of {application}")} {action} {onsubmit}>
             { fields(true) }
-            { more_settings(fields(false)) }
+            { expert_settings(false, fields(false)) }
             <p class="small muted">{ "The record cache is off, so each update of a store is sent." }</p>
         </Frame>
     }

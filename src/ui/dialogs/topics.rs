@@ -59,6 +59,7 @@ pub fn NewTopic(props: &NewTopicProps) -> Html {
                 name: form.trimmed("name"),
                 partitions: form.text("partitions").parse().unwrap_or(-1),
                 replication: form.text("replicas").parse().unwrap_or(-1),
+                assignment: Vec::new(),
                 config: overrides.iter().map(|row| (row.name.to_string(), row.value.trim().to_owned())).collect_map(),
             };
             Some(Action::Admin(create).into())

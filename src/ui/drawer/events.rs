@@ -74,13 +74,16 @@ fn EventRow(props: &EventRowProps) -> Html {
         }
     });
     let selection = match &event.subject {
-        Subject::Node(id, _) => Selection::Node { id: *id },
+        Subject::Node(id, _) => Some(Selection::Node { id: *id }),
         // `Msg::Select` finds the member if the client is a consumer.
-        Subject::Client(name) => Selection::Producer { name: name.clone() },
-        Subject::Topic(name) => Selection::Topic { name: name.clone() },
-        Subject::Partition(topic, partition) => Selection::Partition { topic: topic.clone(), partition: *partition },
-        Subject::Group(id) => Selection::Group { id: id.clone() },
-        Subject::Transaction(id) => Selection::Transaction { id: id.clone() },
+        Subject::Client(name) => Some(Selection::Producer { name: name.clone() }),
+        Subject::Topic(name) => Some(Selection::Topic { name: name.clone() }),
+        Subject::Partition(topic, partition) => {
+            Some(Selection::Partition { topic: topic.clone(), partition: *partition })
+        }
+        Subject::Group(id) => Some(Selection::Group { id: id.clone() }),
+        Subject::Transaction(id) => Some(Selection::Transaction { id: id.clone() }),
+        Subject::Page => None,
     };
     let is_loss = matches!(event.kind, EventType::RecordsLost { .. });
     let outcome = match event.kind {
@@ -88,10 +91,11 @@ fn EventRow(props: &EventRowProps) -> Html {
         EventType::HandledTwice { .. } => Some(OutcomeFilter::HandledTwice),
         _ => None,
     };
-    let show_records = outcome.map(|outcome| Msg::ShowRecords { outcome, topic: selection.topic().cloned() });
+    let topic = selection.as_ref().and_then(Selection::topic).cloned();
+    let show_records = outcome.map(|outcome| Msg::ShowRecords { outcome, topic });
     let class = classes!(is_loss.then_some("loss"), props.is_linked.then_some("selected"));
     html! {
-        <tr {class} onclick={ui.on_select(selection)}>
+        <tr {class} onclick={selection.map(|selection| ui.on_select(selection))}>
             <td class="mono muted">{ time_text(event.at_micros) }</td>
             <td>
                 <button ref={button}>

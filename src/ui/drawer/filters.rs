@@ -2,7 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_page::state::{Dialog, EventCategory, Filter, Msg, RANGES, RequestKind, Tab};
+use shore_page::protocol::ProjectCommand;
+use shore_page::state::{Dialog, EventCategory, Filter, Msg, RANGES, ReportFormat, RequestKind, Tab};
 use shore_view::message::{OutcomeFilter, Query};
 use shore_view::text;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
@@ -36,9 +37,25 @@ pub(super) fn of_tab(ui: &Ui, props: &HeadProps) -> Html {
         }
         Tab::Records => record_filters(ui, props),
         Tab::Events => event_filters(ui, &props.filter),
+        Tab::Metrics if props.has_runs => html! { <>{ metric_filters(ui, props) }{ report_buttons(ui) }</> },
         Tab::Metrics => metric_filters(ui, props),
         Tab::Requests => html! { <>{ view_choice(ui, props) }{ request_filters(ui, &props.filter) }</> },
-        Tab::Terminal => Html::default(),
+        Tab::Terminal | Tab::Runs => Html::default(),
+    }
+}
+
+fn report_buttons(ui: &Ui) -> Html {
+    let on_report = |format| {
+        ui.on_click(move |ui| {
+            ui.send(Msg::ReportMetrics(Some(format)));
+            ui.command(ProjectCommand::ReadScenario(None));
+        })
+    };
+    html! {
+        <div class="group push">
+            { slim_button("Copy as Markdown", on_report(ReportFormat::Markdown)) }
+            { slim_button("Save picture", on_report(ReportFormat::Picture)) }
+        </div>
     }
 }
 

@@ -5,6 +5,7 @@ mod filters;
 mod metrics;
 mod records;
 mod requests;
+mod runs;
 pub mod terminal;
 
 use std::collections::BTreeSet;
@@ -22,6 +23,7 @@ use self::events::EventList;
 use self::metrics::MetricCharts;
 use self::records::SentList;
 use self::requests::RequestList;
+use self::runs::RunList;
 use self::terminal::TerminalPanes;
 use super::context::{Ui, use_ui};
 use super::elements::tabindex;
@@ -36,21 +38,23 @@ const MAX_REQUESTS: usize = 120;
 const RECORDS_REFRESH_MILLIS: u64 = 250;
 const METRICS_REFRESH_MILLIS: u64 = 1_000;
 
-/// The simulator lacks the first one.
-const TABS: [(Tab, &str); 6] = [
+/// The simulator lacks the first one, and a lesson the last one.
+const TABS: [(Tab, &str); 7] = [
     (Tab::Advice, "Advice"),
     (Tab::Records, "Records"),
     (Tab::Events, "Events"),
     (Tab::Metrics, "Metrics"),
     (Tab::Requests, "Requests"),
     (Tab::Terminal, "Terminal"),
+    (Tab::Runs, "Runs"),
 ];
 
-fn tabs() -> &'static [(Tab, &'static str)] {
-    &TABS[usize::from(!source().gives_advice())..]
+fn tabs(has_runs: bool) -> &'static [(Tab, &'static str)] {
+    &TABS[usize::from(!source().gives_advice())..TABS.len() - usize::from(!has_runs)]
 }
 
-pub fn drawer(app: &App) -> Html {
+pub fn drawer(ui: &Ui, app: &App) -> Html {
+    let has_runs = !ui.guide.is_lesson && app.source.controls_time();
     let topics: Vec<_> =
         app.screen.topics.iter().filter(|topic| !topic.internal).map(|topic| topic.name.clone()).collect();
     let counts = app.sent.as_ref().filter(|_| app.tab == Tab::Records).map(|page| page.counts).unwrap_or_default();
@@ -58,7 +62,7 @@ pub fn drawer(app: &App) -> Html {
     html! {
         <section class="drawer" aria-label="Records, events, metrics, requests and terminal">
             <DrawerHead filter={app.filter.clone()} tab={app.tab} clients={diagram_clients(app)} {topics}
-                {counts} {findings} is_closed={app.is_drawer_closed} />
+                {counts} {findings} {has_runs} is_closed={app.is_drawer_closed} />
             { tab_content(app) }
         </section>
     }
@@ -98,7 +102,7 @@ fn tab_content(app: &App) -> Html {
     };
     let rewound_micros = (!app.screen.history.is_at_end).then_some(app.screen.clock.now_micros);
     match app.tab {
-        _ if app.is_drawer_closed => Html::default(),
+        _ if app.is_drawer_closed || app.shows_comparison() => Html::default(),
         Tab::Advice => {
             html! { { for app.screen.live.iter().map(|live| html! { <AdviceList live={live.clone()} /> }) } }
         }
@@ -121,6 +125,10 @@ fn tab_content(app: &App) -> Html {
             <RequestList requests={app.filtered_log().take(MAX_REQUESTS).cloned().collect::<Vec<_>>()}
                 has_requests={!app.log.is_empty()} selected={selected_request} figure={evidence_figure(app)} />
         },
+        Tab::Runs => html! {
+            <RunList runs={app.runs.clone()} current={(!app.is_replay()).then_some(app.screen.history.branch)}
+                refresh={(app.refresh_key(METRICS_REFRESH_MILLIS), app.screen.clock.paused)} />
+        },
         Tab::Terminal => html! {
             <TerminalPanes terminals={app.terminals.clone()} views={app.screen.terminals.clone()}
                 is_paused={app.screen.clock.paused} />
@@ -133,6 +141,7 @@ struct HeadProps {
     filter: Filter,
     tab: Tab,
     is_closed: bool,
+    has_runs: bool,
     /// The choices for the sequence diagram of the Requests tab.
     clients: BTreeSet<Rc<str>>,
     topics: Vec<Rc<str>>,
@@ -147,6 +156,7 @@ struct HeadProps {
 fn DrawerHead(props: &HeadProps) -> Html {
     let ui = use_ui();
     let is_open = !props.is_closed;
+    let tabs = tabs(props.has_runs);
     // As usual for tabs: the Tab key focuses the current tab, and the arrow keys switch.
     let on_arrow = {
         let ui = ui.clone();
@@ -155,12 +165,12 @@ fn DrawerHead(props: &HeadProps) -> Html {
                 return;
             }
             event.prevent_default();
-            let step = if event.key() == "ArrowRight" { 1 } else { tabs().len() - 1 };
+            let step = if event.key() == "ArrowRight" { 1 } else { tabs.len() - 1 };
             // The focus moves at once, but `props.tab` only with the next frame. A second key can come in between.
             let focused = event.target_unchecked_into::<Element>();
             let position = successors(focused.previous_element_sibling(), Element::previous_element_sibling).count();
-            let index = (position + step) % tabs().len();
-            let (next, _) = tabs()[index];
+            let index = (position + step) % tabs.len();
+            let (next, _) = tabs[index];
             let list = focused.parent_element();
             let button = list.and_then(|list| list.child_nodes().item(index as u32));
             ui.send(Msg::ShowTab(next));
@@ -173,7 +183,7 @@ fn DrawerHead(props: &HeadProps) -> Html {
     html! {
         <div class="drawer-head">
             <div class="tabs" role="tablist" aria-label="Drawer" onkeydown={on_arrow}>
-                { for tabs().iter().map(|&(tab, label)| tab_button(&ui, props, tab, label)) }
+                { for tabs.iter().map(|&(tab, label)| tab_button(&ui, props, tab, label)) }
             </div>
             if is_open {
                 { filters::of_tab(&ui, props) }

@@ -21,6 +21,7 @@ use self::topology::{saved_configs, send_command};
 use super::browser::to_js;
 use super::context::{Ui, use_ui};
 use super::learn::challenge::replayed_output;
+use super::projects;
 
 /// The pane exists while it is hidden, because terminals run its files.
 pub fn editor(app: &App, lesson: Option<AttrValue>) -> Html {
@@ -31,7 +32,7 @@ pub fn editor(app: &App, lesson: Option<AttrValue>) -> Html {
         _ => CodeOwner::Temporary,
     };
     html! {
-        <section class="editor-pane" aria-label="Code" hidden={!app.is_editor_open}>
+        <section class="editor-pane" aria-label="Code" hidden={!app.is_editor_open || app.shows_comparison()}>
             <Container {owner} is_shown={app.is_editor_open} />
             { replayed_output(app).unwrap_or_default() }
         </section>
@@ -44,14 +45,14 @@ extern "C" {
     fn show(container: Option<Element>);
 
     #[wasm_bindgen(js_namespace = editorPane, js_name = setLesson)]
-    fn set_lesson(lesson: Option<&str>, programs: JsValue, system: JsValue);
+    fn set_lesson(storage_key: Option<&str>, programs: JsValue, system: JsValue);
 
     #[wasm_bindgen(js_namespace = editorPane, js_name = discardTemporary)]
     pub fn discard_temporary_programs();
 
-    /// Adds the temporary programs to those of the Sandbox.
+    /// Stores the temporary programs as those of a new project.
     #[wasm_bindgen(js_namespace = editorPane, js_name = keepTemporary)]
-    pub fn keep_temporary_programs();
+    pub fn keep_temporary_programs(store: &str);
 
     /// `on_update` gets the report of each run, or a string with the reason why the test has ended. Returns a function
     /// that stops the test.
@@ -65,13 +66,21 @@ extern "C" {
     #[wasm_bindgen(js_namespace = editorPane, js_name = stopFile)]
     fn stop_file(process: u32);
 
-    /// Gives a lesson its original programs again.
-    #[wasm_bindgen(js_namespace = editorPane, js_name = reset)]
-    pub fn reset_programs(lesson: &str);
+    #[wasm_bindgen(js_namespace = editorPane)]
+    fn reset(storage_key: &str);
 
     /// Sets the worker whose cluster the programs connect to. Programs connected to the previous worker stop.
     #[wasm_bindgen(js_namespace = editorPane, js_name = setCluster)]
     pub fn set_cluster(worker: Option<&Worker>);
+}
+
+/// Gives a lesson its original programs again.
+pub fn reset_programs(lesson: &str) {
+    reset(&storage_key(lesson));
+}
+
+fn storage_key(lesson: &str) -> String {
+    format!("kafka-shore programs {lesson}")
 }
 
 /// The owner of the editor's programs. A lesson or a challenge has its own, under its name.
@@ -127,16 +136,23 @@ fn Container(ContainerProps { owner, is_shown }: &ContainerProps) -> Html {
 
 fn set_programs(owner: &CodeOwner) {
     match owner {
-        CodeOwner::Sandbox => set_lesson(Some(""), js_sys::Array::new().into(), JsValue::UNDEFINED),
+        CodeOwner::Sandbox => {
+            let key = format!("{} programs", projects::current());
+            set_lesson(Some(&key), js_sys::Array::new().into(), JsValue::UNDEFINED);
+        }
         CodeOwner::Temporary => set_lesson(None, js_sys::Array::new().into(), JsValue::UNDEFINED),
         CodeOwner::Lesson(name, text) => {
             let samples = text.header.samples.iter().map(|name| (name, None));
             let own = text.programs.iter().map(|(name, source)| (name, Some(source)));
-            set_lesson(Some(name.as_str()), to_js(&samples.chain(own).collect::<Vec<_>>()), JsValue::UNDEFINED);
+            set_lesson(Some(&storage_key(name)), to_js(&samples.chain(own).collect::<Vec<_>>()), JsValue::UNDEFINED);
         }
         CodeOwner::Challenge(name, text) => {
             let programs: Vec<_> = text.program.iter().map(|code| &code.program).chain(&text.topologies).collect();
-            set_lesson(Some(name.as_str()), to_js(&programs), to_js(&text.program.as_ref().map(|code| &code.system)));
+            set_lesson(
+                Some(&storage_key(name)),
+                to_js(&programs),
+                to_js(&text.program.as_ref().map(|code| &code.system)),
+            );
         }
     }
 }

@@ -16,6 +16,7 @@ use crate::ui::browser::to_js;
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::elements::slim_button;
 use crate::ui::flow::tasks::{application_buttons, instance};
+use crate::ui::projects;
 use crate::ui::{browser, record_text};
 
 #[wasm_bindgen]
@@ -120,7 +121,7 @@ pub fn saved_configs(id: &str) -> BTreeMap<String, String> {
 }
 
 fn configs_key(id: &str) -> String {
-    format!("kafka-shore configs {id}")
+    format!("{} configs {id}", projects::current())
 }
 
 fn printed_lines(application: &Application) -> String {

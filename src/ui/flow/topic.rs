@@ -78,8 +78,7 @@ pub fn mark_full_lanes(board: &Element) {
 }
 
 fn on_create(ui: &Ui, name: &str) -> Callback<MouseEvent> {
-    let action =
-        AdminAction::CreateTopic { name: name.to_owned(), partitions: 2, replication: -1, config: Default::default() };
+    let action = AdminAction::create_topic(name, 2, -1, Default::default());
     ui.on_command(Action::Admin(action))
 }
 

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_page::state::layout::state_diagram::{CONSUMER_GROUP, GROUP};
-use shore_page::state::{App, Dialog};
+use shore_page::state::{App, Dialog, Selection};
 use shore_view::message::{AssignedPartition, CommittedOffset, Group, GroupType, Member, Ownership, Subject};
 use shore_view::text;
 use yew::prelude::*;
@@ -11,10 +11,11 @@ use yew::prelude::*;
 use super::summary::{KeyFigure, folded, key_figures, unfolded};
 use super::{Sheet, events, facts, state_diagram};
 use crate::ui::context::use_ui;
-use crate::ui::elements::{anchored_button, since_reload, table_head};
+use crate::ui::elements::{anchored_button, select_button, since_reload, table_head};
 use crate::ui::figure::assignment_table;
 use crate::ui::live;
 use crate::ui::live::source;
+use crate::ui::stage::member_grid::MIN_MEMBERS;
 use crate::ui::stage::rebalance;
 
 pub fn group(app: &App, id: &Rc<str>) -> Html {
@@ -46,10 +47,13 @@ pub fn group(app: &App, id: &Rc<str>) -> Html {
     if let Some(since) = group.since_millis {
         rows.push(("In this state since", text::timestamp(since)));
     }
+    let has_consumers = group.members.iter().any(|member| member.settings.starts_with("add-consumer"));
+    let settings_button = html! { if has_consumers { <SettingsButton group={id.clone()} /> } };
     if group.kind == GroupType::Share {
         return html! {
             <Sheet title={group.id.to_string()} subtitle="Share group">
                 { figures }
+                { settings_button }
                 <StartOffsets group={group.clone()} />
                 { members(group) }
                 { folded("Details", "", facts(&rows)) }
@@ -61,6 +65,7 @@ pub fn group(app: &App, id: &Rc<str>) -> Html {
     html! {
         <Sheet title={group.id.to_string()} subtitle="Consumer group">
             { figures }
+            { settings_button }
             { since_reload(&app.guide(false)) }
             { committed_offsets(app, group) }
             { members(group) }
@@ -81,23 +86,27 @@ fn members(group: &Group) -> Html {
     let content = html! {
         if group.members.is_empty() {
             <p class="muted">{ "None" }</p>
-        } else if group.kind == GroupType::Consumer {
+        } else if group.kind == GroupType::Consumer && group.members.len() < MIN_MEMBERS {
             { assignment_table(group) }
         } else {
             <table class="table members">
                 { table_head(&["Member", "State", "Partitions"]) }
-                <tbody>{ for group.members.iter().map(|member| member_row(member)) }</tbody>
+                <tbody>{ for group.members.iter().map(|member| member_row(group, member)) }</tbody>
             </table>
         }
     };
     folded("Members", &group.members.len().to_string(), content)
 }
 
-fn member_row(member: &Member) -> Html {
+fn member_row(group: &Group, member: &Member) -> Html {
     html! {
         <tr key={&**member.name()}>
             <td>
-                { member.client_id.clone() }
+                if group.members.len() >= MIN_MEMBERS {
+                    <MemberButton group={group.id.clone()} name={member.name()} label={member.client_id.clone()} />
+                } else {
+                    { member.client_id.clone() }
+                }
                 if member.leader { <small>{ " leader" }</small> }
                 if let Some(instance) = &member.instance { <small>{ format!(" static: {instance}") }</small> }
             </td>
@@ -121,12 +130,40 @@ fn partitions(member: &Member) -> String {
 }
 
 #[derive(PartialEq, Properties)]
-struct ResetProps {
+struct ButtonProps {
     group: Rc<str>,
 }
 
 #[component]
-fn ResetButton(props: &ResetProps) -> Html {
+fn SettingsButton(props: &ButtonProps) -> Html {
+    let ui = use_ui();
+    let onclick = ui.on_open(Dialog::GroupSettings { group: props.group.clone() });
+    html! {
+        if !ui.guide.is_lesson {
+            <div class="actions"><button class="button" {onclick}>{ "Members and settings" }</button></div>
+        }
+    }
+}
+
+#[derive(PartialEq, Properties)]
+struct MemberProps {
+    group: Rc<str>,
+    name: Rc<str>,
+    label: Rc<str>,
+}
+
+/// The members of a large group have no cards, so the table is the way to them.
+#[component]
+fn MemberButton(props: &MemberProps) -> Html {
+    select_button(
+        &use_ui(),
+        props.label.clone(),
+        Selection::Member { group: props.group.clone(), name: props.name.clone() },
+    )
+}
+
+#[component]
+fn ResetButton(props: &ButtonProps) -> Html {
     let ui = use_ui();
     let reset = ui.on_open(Dialog::ResetOffsets { group: props.group.clone() });
     html! { <div class="actions">{ anchored_button("control:reset-offsets", "Reset offsets", reset) }</div> }

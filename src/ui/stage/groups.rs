@@ -12,6 +12,7 @@ use shore_view::message::{
 use shore_view::text;
 use yew::prelude::*;
 
+use super::member_grid::{MIN_MEMBERS, member_grid};
 use super::{member_color, rebalance, share_group};
 use crate::ui::context::use_ui;
 use crate::ui::elements::{counter, on_toggle, since_reload};
@@ -49,7 +50,9 @@ pub fn GroupCard(props: &GroupProps) -> Html {
         None => state.to_owned(),
     };
     let is_unfolded = use_state_eq(|| false);
-    let members = if props.is_foldable && !*is_unfolded { &[][..] } else { &group.members };
+    let is_large = group.members.len() >= MIN_MEMBERS;
+    let is_foldable = props.is_foldable && !is_large;
+    let members = if is_large || (is_foldable && !*is_unfolded) { &[][..] } else { &group.members };
     let toggle = on_toggle(&is_unfolded);
     let show_repeated = ui.on_send(Msg::ShowRecords { outcome: OutcomeFilter::HandledTwice, topic: None });
     let is_selected = |member: &Member| {
@@ -77,7 +80,13 @@ pub fn GroupCard(props: &GroupProps) -> Html {
                     { format!("{} handled out of order", text::format_number(group.out_of_order as i64)) }
                 </p>
             }
-            if props.is_foldable && !group.members.is_empty() {
+            if is_large {
+                <p class="group small">
+                    { text::count(group.members.len(), "member") }
+                    { props.lag.map(|lag| total_lag(lag.records, lag.origin)) }
+                </p>
+                { member_grid(&ui, group) }
+            } else if is_foldable && !group.members.is_empty() {
                 <button class="button plain slim fold" aria-expanded={is_unfolded.to_string()} onclick={toggle}>
                     { icon(icons::CHEVRON_RIGHT) }
                     { text::count(group.members.len(), "member") }
@@ -99,7 +108,7 @@ pub fn GroupCard(props: &GroupProps) -> Html {
             if let Some(lag) = props.lag.filter(|_| group.members.is_empty() || group.live.is_some()) {
                 { group_lag(lag, group) }
             }
-            if let Some((rebalance, now)) = props.rebalance.as_ref().filter(|_| !props.is_foldable) {
+            if let Some((rebalance, now)) = props.rebalance.as_ref().filter(|_| !props.is_foldable && !is_large) {
                 { rebalance::strip(rebalance, group, *now, &ui.guide) }
             }
         </section>

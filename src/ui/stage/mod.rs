@@ -2,6 +2,7 @@
 
 mod cluster;
 mod groups;
+pub mod member_grid;
 mod overview;
 mod partition_row;
 mod producers;

@@ -2,10 +2,11 @@
 
 use std::rc::Rc;
 
+use shore_experiment::scenario::clock;
 use shore_lesson::Control;
 use shore_page::state::summary::outcomes::{self, Tone};
 use shore_page::state::{Msg, Selection};
-use shore_sim::{Action, ClientAction, Rate};
+use shore_sim::{Action, ClientAction, ClientSpec, ProducerSpec, Rate};
 use shore_view::message::{OutcomeFilter, Producer, Transaction};
 use shore_view::text;
 use yew::prelude::*;
@@ -55,11 +56,23 @@ pub fn ProducerCard(props: &ProducerProps) -> Html {
     }
 }
 
+fn burst(producer: &Producer) -> Option<Html> {
+    // Most producers have none, and a card is drawn in every frame.
+    let settings = Some(&producer.settings).filter(|settings| settings.contains("burst-rate="))?;
+    let Ok(Action::Add(ClientSpec::Producer(ProducerSpec { burst: Some(burst), .. }))) = settings.parse() else {
+        return None;
+    };
+    let [start, end] = [burst.start, burst.start + burst.length].map(clock);
+    let rate = text::rate(burst.rate.in_1000_seconds() as u32);
+    Some(html! { <p class="small muted">{ format!("Burst of {rate}/s, {start} to {end}") }</p> })
+}
+
 /// What a producer reports about itself.
 fn simulated_state(ui: &Ui, producer: &Rc<Producer>) -> Html {
     html! {
         <>
             { client_access(&producer.access) }
+            { burst(producer) }
             { record_counts(ui, producer) }
             { buffer_state(producer) }
             if let Some(transactions) = &producer.transactions {

@@ -39,6 +39,9 @@ pub struct TimeProps {
     pub history: Rc<History>,
     #[prop_or_default]
     pub is_paused_by_lesson: bool,
+    /// The progress of the history from before a reload.
+    #[prop_or_default]
+    pub rebuilt_percent: Option<u32>,
 }
 
 #[component]
@@ -88,6 +91,11 @@ pub fn TimeBar(props: &TimeProps) -> Html {
             </div>
             <Scrubber clock={props.clock} history={history.clone()} />
             <div class="time-options">
+                if let Some(percent) = props.rebuilt_percent {
+                    <label class="small muted rebuild">
+                        { "Rebuilding the history" }<progress max="100" value={percent.to_string()}></progress>
+                    </label>
+                }
                 if history.branches.len() > 1 && !is_basic {
                     <select aria-label="Run" onchange={show_branch} title="A change to the history starts a new run">
                         { for history.branches.iter().map(|branch| html! {

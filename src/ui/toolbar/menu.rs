@@ -10,7 +10,7 @@ use crate::ui::icons::{self, icon};
 
 #[derive(PartialEq, Properties)]
 pub struct MenuProps {
-    pub label: &'static str,
+    pub label: AttrValue,
     /// A menu with an icon stands out.
     #[prop_or_default]
     pub icon: Option<&'static str>,
@@ -22,14 +22,20 @@ pub struct MenuProps {
 
 #[derive(PartialEq)]
 pub struct MenuItem {
-    label: &'static str,
+    label: AttrValue,
     icon: &'static str,
+    detail: Option<String>,
     onclick: Callback<MouseEvent>,
 }
 
 impl MenuItem {
-    pub fn new(label: &'static str, icon: &'static str, onclick: Callback<MouseEvent>) -> Self {
-        Self { label, icon, onclick }
+    pub fn new(label: impl Into<AttrValue>, icon: &'static str, onclick: Callback<MouseEvent>) -> Self {
+        Self { label: label.into(), icon, detail: None, onclick }
+    }
+
+    /// Adds a remark at the end of the row.
+    pub fn with_detail(self, detail: String) -> Self {
+        Self { detail: Some(detail), ..self }
     }
 }
 
@@ -58,7 +64,8 @@ pub fn Menu(props: &MenuProps) -> Html {
         });
         html! {
             <button class="button plain" role="menuitem" tabindex="-1" {onclick}>
-                { icon(item.icon) }{ item.label }
+                { icon(item.icon) }<span>{ &item.label }</span>
+                if let Some(detail) = &item.detail { <small class="muted">{ detail }</small> }
             </button>
         }
     };
@@ -92,10 +99,10 @@ pub fn Menu(props: &MenuProps) -> Html {
             <button class={classes!("button", props.icon.is_none().then_some("plain"))} ref={button}
                 aria-haspopup="menu" aria-expanded={is_open.to_string()} aria-keyshortcuts={props.shortcut}
                 onclick={on_toggle(&is_open)}>
-                { props.icon.map(icon) }{ props.label }{ icon(icons::CHEVRON_DOWN) }
+                { props.icon.map(icon) }<span>{ &props.label }</span>{ icon(icons::CHEVRON_DOWN) }
             </button>
             if *is_open {
-                <div role="menu" aria-label={props.label} {onkeydown}>
+                <div role="menu" aria-label={&props.label} {onkeydown}>
                     { for groups.map(|items| html! { <div role="group">{ for items.iter().map(item) }</div> }) }
                 </div>
             }

@@ -5,21 +5,20 @@ mod menu;
 use std::rc::Rc;
 
 use shore_lesson::Control;
-use shore_page::protocol::Command;
+use shore_page::protocol::{Command, ProjectCommand, RunChoice};
 use shore_page::state::summary::replica::health_summary;
-use shore_page::state::{App, Dialog, FlowMsg, Msg};
+use shore_page::state::{App, CompareMsg, Dialog, FlowMsg, Msg};
 use shore_sim::{Action, AdminAction, GroupProtocol};
-use shore_view::examples::EMPTY_CLUSTER;
 use shore_view::message::{NodeState, Screen};
 use yew::prelude::*;
 
 pub use self::menu::{Menu, MenuItem};
 use super::browser;
 use super::context::{Ui, use_ui};
-use super::dialogs::{on_open_example, on_undo_replacement};
 use super::elements::view_button;
 use super::icons::{self, icon};
 use super::live;
+use super::projects::menu::ProjectMenu;
 use super::router::{HistoryEntry, navigate};
 use super::site::Route;
 
@@ -27,15 +26,20 @@ pub fn toolbar(ui: &Ui, app: &App) -> Html {
     let screen = &app.screen;
     html! {
         <section class="toolbar" aria-label="Toolbar">
+            if app.is_stored() || (app.flow.is_stored && app.is_replay()) {
+                <ProjectMenu />
+            }
             { view_switch(ui, app) }
-            { status(screen) }
+            if !app.shows_comparison() {
+                { status(screen) }
+            }
             if let Some(live) = &screen.live {
                 { live::bars::actions(ui, app, live) }
-            } else {
+            } else if app.shows_comparison() {
+                <div class="group push">{ examples_button(ui) }</div>
+            } else if app.compare.open_run.is_none() {
                 <Actions has_tasks={app.lesson.is_some()} has_code={app.has_code()} is_editor_open={app.is_editor_open}
-                    is_sandbox={app.flow.is_stored} is_stored={app.is_stored()}
-                    has_several_brokers={screen.brokers().count() > 1}
-                    can_undo_replacement={screen.storage.can_undo_replacement}
+                    is_sandbox={app.flow.is_stored} has_several_brokers={screen.brokers().count() > 1}
                     new_application={app.flow.unused_application_id()} />
             }
         </section>
@@ -46,8 +50,10 @@ fn view_switch(ui: &Ui, app: &App) -> Html {
     let has_figure = app.figure().is_some();
     let shows_figure = has_figure && !app.hides_figure;
     let has_flow = !ui.guide.is_limited || app.teaches_streams() || app.flow.is_shown;
+    let has_comparison = !ui.guide.is_lesson && app.source.controls_time() && app.compare.open_run.is_none();
+    let shows_stage = !shows_figure && !app.shows_comparison();
     let choice = |label, is_flow: bool| {
-        view_button(ui, label, !shows_figure && app.flow.is_shown == is_flow, Msg::Flow(FlowMsg::Show(is_flow)))
+        view_button(ui, label, shows_stage && app.flow.is_shown == is_flow, Msg::Flow(FlowMsg::Show(is_flow)))
     };
     html! {
         if has_figure || has_flow {
@@ -55,9 +61,17 @@ fn view_switch(ui: &Ui, app: &App) -> Html {
                 { has_figure.then(|| view_button(ui, "Figure", shows_figure, Msg::ShowFigure)) }
                 { choice("Brokers", false) }
                 { has_flow.then(|| choice("Flow", true)) }
+                if has_comparison {
+                    <button class="button slim to-comparison" aria-pressed={app.shows_comparison().to_string()}
+                        onclick={ui.on_send(Msg::Compare(CompareMsg::Show(true)))}>{ "Compare" }</button>
+                }
             </div>
         }
     }
+}
+
+fn examples_button(ui: &Ui) -> Html {
+    html! { <button class="button plain" onclick={ui.on_open(Dialog::Examples)}>{ "Examples" }</button> }
 }
 
 fn status(screen: &Screen) -> Html {
@@ -85,9 +99,7 @@ struct ActionsProps {
     has_code: bool,
     is_editor_open: bool,
     is_sandbox: bool,
-    is_stored: bool,
     has_several_brokers: bool,
-    can_undo_replacement: bool,
     new_application: Rc<str>,
 }
 
@@ -110,7 +122,7 @@ fn Actions(props: &ActionsProps) -> Html {
                     { icon(icons::SLIDERS) }<span>{ controls_label }</span>
                 </button>
             } else {
-                <button class="button plain" onclick={ui.on_open(Dialog::Examples)}>{ "Examples" }</button>
+                { examples_button(&ui) }
                 <Menu label="Cluster" groups={cluster_menu(&ui, props)} />
             }
             if props.has_code || props.is_editor_open || !guide.is_limited {
@@ -168,21 +180,16 @@ fn add_menu(ui: &Ui, props: &ActionsProps) -> Vec<Vec<MenuItem>> {
 }
 
 fn cluster_menu(ui: &Ui, props: &ActionsProps) -> Vec<Vec<MenuItem>> {
-    // The reset of a cluster in memory cannot be undone, so it asks first.
-    let reset = if props.is_stored { ui.on_command(Command::Replace(None)) } else { ui.on_open(Dialog::Reset) };
-    let mut replacements = vec![
-        MenuItem::new("New empty cluster", icons::PLUS, on_open_example(ui, EMPTY_CLUSTER, props.is_stored)),
-        MenuItem::new("Reset to the start", icons::STEP_BACK, reset),
+    let begin = |choice| ui.on_command(ProjectCommand::Begin(choice));
+    let mut runs = vec![
+        MenuItem::new("New run with this set-up", icons::PLAY, begin(RunChoice::SameSetUp)),
+        MenuItem::new("Reset to the start", icons::STEP_BACK, begin(RunChoice::FromStart)),
     ];
-    if props.can_undo_replacement {
-        let undo = on_undo_replacement(ui);
-        replacements.push(MenuItem::new("Back to the previous cluster", icons::UNDO, undo));
-    }
     if !props.is_sandbox && !browser::is_embedded() {
         let leave = Callback::from(|_| navigate(&Route::Sandbox, HistoryEntry::Push));
-        replacements.push(MenuItem::new("Discard, and go to my sandbox", icons::CLOSE, leave));
+        runs.push(MenuItem::new("Discard, and go to my sandbox", icons::CLOSE, leave));
     }
-    let mut groups = vec![replacements];
+    let mut groups = vec![runs];
     if props.has_several_brokers {
         let spread = ui.on_command(Action::Admin(AdminAction::SpreadPartitions));
         groups.push(vec![
@@ -192,7 +199,7 @@ fn cluster_menu(ui: &Ui, props: &ActionsProps) -> Vec<Vec<MenuItem>> {
         ]);
     }
     if !browser::is_embedded() {
-        groups.push(vec![MenuItem::new("Storage and files", icons::STORAGE, ui.on_open(Dialog::Storage))]);
+        groups.push(vec![MenuItem::new("Export for shore serve", icons::STORAGE, ui.on_command(Command::Export))]);
     }
     groups
 }

@@ -1,7 +1,7 @@
 //! The lifecycle of a broker: it registers, applies the metadata log, opens its partitions, and serves clients once it
 //! is unfenced. Before it stops, it hands over its partitions and is fenced.
 
-use shore_base::{Collect, Duration};
+use shore_base::{Collect, Duration, Random};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::broker_registration_request::{Feature, Listener};
 use shore_wire::messages::{
@@ -176,10 +176,21 @@ impl Broker {
                 let delay =
                     self.env.settings.static_value("log.initial.task.delay.ms").and_then(|text| text.parse().ok());
                 self.env.set_timer(self.env.now + Duration::from_millis(delay.unwrap_or(30_000)), Timer::Maintenance);
+                self.shift_heartbeats();
                 self.env.output(BrokerOutput::Ready);
             }
             _ => {}
         }
+    }
+
+    /// Simulated brokers all start in the same moment, and real ones do not. Without a shift, a failure at a round time
+    /// would always come just before a heartbeat, and so be noticed unusually early.
+    fn shift_heartbeats(&mut self) {
+        let interval = self.env.settings.interval("broker.heartbeat.interval.ms");
+        let mut random = Random::stream(self.env.node.seed, "phase of heartbeats");
+        let delay = Duration::from_micros(1 + random.below(interval.as_micros() as u64));
+        self.env.timers.retain(|(_, timer)| *timer != Timer::Heartbeat);
+        self.env.set_timer(self.env.now + delay, Timer::Heartbeat);
     }
 
     /// Asks the controller to hand over the partitions and to fence this broker. [`BrokerOutput::ShutDown`] follows.

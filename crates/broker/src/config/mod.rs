@@ -158,6 +158,26 @@ pub fn group_config_default(name: &str) -> Option<&'static str> {
     GROUP_CONFIGS.iter().find(|config| config.name == name).map(|config| config.default)
 }
 
+/// The names of the topic configs that have an effect here.
+pub fn used_topic_configs() -> impl Iterator<Item = &'static str> {
+    TOPIC_CONFIGS.iter().filter(|config| config.effect == Effect::Used).map(|config| config.name)
+}
+
+/// The names of the broker configs that have an effect here.
+pub fn used_broker_configs() -> impl Iterator<Item = &'static str> {
+    BROKER_CONFIGS.iter().filter(|config| config.effect == Effect::Used).map(|config| config.name)
+}
+
+/// Whether a new topic can have this config with this value.
+pub fn is_valid_topic_config(name: &str, value: &str) -> bool {
+    check_topic_configs(&[(name.to_owned(), value.to_owned())].into()).is_ok()
+}
+
+/// Whether a broker accepts this value, regardless of its other configs.
+pub fn is_valid_broker_config(name: &str, value: &str) -> bool {
+    check_broker_config(name, value).is_ok()
+}
+
 /// Checks the value of a broker config. Unknown configs can have any value.
 pub(crate) fn check_broker_config(name: &str, value: &str) -> Result<(), String> {
     broker_config(name).map_or(Ok(()), |config| check_broker::check_config(config, value))

@@ -641,7 +641,15 @@ mod tests {
         (&["fail-http", "delay-http"], "the service only misses a request, or gets it later"),
         (&["add-streams-app", "restart-streams-app"], "`streams` plans them"),
         (
-            &["stop", "vanish", "restart-producer", "restart-consumer", "restart-processor"],
+            &[
+                "stop",
+                "vanish",
+                "restart-producer",
+                "restart-consumer",
+                "restart-processor",
+                "set-group",
+                "restart-group",
+            ],
             "they end a client, and the runs with one broker stop and kill clients at any time",
         ),
         (

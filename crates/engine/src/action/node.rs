@@ -112,7 +112,7 @@ impl Engine {
 
     fn restart_if_up(&mut self, id: NodeId) {
         if let Some(slot) = self.nodes.get_mut(&id).filter(|slot| matches!(slot.lifecycle, Lifecycle::Up { .. })) {
-            slot.is_restarting = true;
+            slot.restarts_after = Some(Duration::ZERO);
             self.stop_node(id);
         }
     }

@@ -15,8 +15,9 @@ use crate::world::Engine;
 actions! {
     /// Actions that restart several brokers.
     pub enum RestartAction {
-        /// Begins to restart the brokers one after the other. Each stops only when all replicas are in sync.
-        "rolling-restart" => All,
+        /// Begins to restart the brokers one after the other. Each stops only when all replicas are in sync, and
+        /// stays down for the `downtime`.
+        "rolling-restart" => All { downtime: Option<Duration> = None },
         /// Divides the brokers among these racks, with a rolling restart. Without `racks`, removes the racks.
         "assign-racks" => AssignRacks { racks: Vec<String> = Vec::new() },
         /// Ends a rolling restart. A broker that is stopping still starts again.
@@ -33,6 +34,7 @@ pub(crate) struct RollingRestart {
     /// Each broker with the action that stops it.
     remaining: VecDeque<(NodeId, NodeAction)>,
     total: usize,
+    downtime: Duration,
     /// Since when all replicas have been in sync.
     in_sync_since: Option<Instant>,
     status: String,
@@ -46,6 +48,7 @@ impl Engine {
 
     pub fn act_on_restarts(&mut self, action: RestartAction) -> Result<(), ActionError> {
         let brokers: Vec<i32> = self.nodes.iter().filter(|(_, slot)| slot.is_broker()).map(|(id, _)| id.0).collect();
+        let downtime = if let RestartAction::All { downtime } = action { downtime } else { None };
         let remaining: VecDeque<(NodeId, NodeAction)> = match action {
             RestartAction::Cancel => {
                 return self.rolling_restart.take().map(drop).ok_or_else(|| "no rolling restart is in progress".into());
@@ -55,7 +58,7 @@ impl Engine {
                     format!("a rolling restart is in progress ({status}); wait for its end, or cancel it").into()
                 );
             }
-            RestartAction::All => brokers.into_iter().map(|id| (NodeId(id), NodeAction::Stop)).collect(),
+            RestartAction::All { .. } => brokers.into_iter().map(|id| (NodeId(id), NodeAction::Stop)).collect(),
             RestartAction::AssignRacks { racks } => {
                 let mut racks = divide_among_racks(&brokers, &racks)?;
                 racks.retain(|(id, rack)| self.nodes[&NodeId(*id)].rack() != *rack);
@@ -64,8 +67,9 @@ impl Engine {
         };
         if !remaining.is_empty() {
             let total = remaining.len();
+            let downtime = downtime.unwrap_or_default();
             self.rolling_restart =
-                Some(RollingRestart { remaining, total, in_sync_since: None, status: String::new() });
+                Some(RollingRestart { remaining, total, downtime, in_sync_since: None, status: String::new() });
             self.continue_rolling_restart();
         }
         Ok(())
@@ -80,16 +84,16 @@ impl Engine {
             let Some((id, action)) = restart.remaining.pop_front() else { return };
             restart.in_sync_since = None;
             restart.set_status(&format!("stopping broker {id}"));
-            self.restart_broker(id, action);
+            self.restart_broker(id, action, restart.downtime);
         }
         self.rolling_restart = Some(restart);
         self.queue.set_wake(WakeTarget::RollingRestart, Some((self.now + CHECK_INTERVAL, "a rolling restart")));
     }
 
-    fn restart_broker(&mut self, id: NodeId, action: NodeAction) {
+    fn restart_broker(&mut self, id: NodeId, action: NodeAction, downtime: Duration) {
         // `set-rack` restarts the broker by itself, unless the broker has got that rack meanwhile.
         if let Some(slot) = self.nodes.get_mut(&id).filter(|_| action == NodeAction::Stop) {
-            slot.is_restarting = true;
+            slot.restarts_after = Some(downtime);
         }
         let action = self.catalogue.node_action(id, action);
         self.carry_out_or_report(&*action);

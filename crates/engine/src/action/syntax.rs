@@ -74,6 +74,11 @@ impl<'a> Fields<'a> {
         self.fields.into_iter().map(|(name, (_, value))| (name, value)).collect_map()
     }
 
+    /// Sets the text of a field.
+    pub fn replace(&mut self, name: &str, value: &str) {
+        self.fields.insert(name.to_owned(), (self.verb_column, value.to_owned()));
+    }
+
     /// Returns an error about the line as a whole.
     pub fn error(&self, message: String) -> ParseActionError {
         ParseActionError { column: self.verb_column, message }

@@ -165,6 +165,13 @@ impl Engine {
         true
     }
 
+    /// Undoes the second half of [`Self::replace_actor`].
+    pub fn cancel_successor(&mut self, id: ActorId) {
+        if let Some(running) = self.actors.running_mut(id) {
+            running.successor = None;
+        }
+    }
+
     /// Ends the part of an application that has opened this client. Returns false if that is not possible.
     pub fn signal_client(&mut self, id: ActorId, signal: Signal) -> bool {
         let Some(Body::Client(card)) = self.actors.body_mut(id) else { return false };

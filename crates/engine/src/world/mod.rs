@@ -173,6 +173,13 @@ impl Engine {
         }
     }
 
+    /// Lets a new engine continue the clock and the count of steps of another one.
+    pub fn begin_at(&mut self, now: Instant, steps: u64) {
+        assert!(self.nodes.is_empty(), "the clock of a running cluster must not jump");
+        self.now = now;
+        self.steps = steps;
+    }
+
     /// Adds a node and starts it.
     pub fn boot(&mut self, mut config: NodeConfig, disk: Disk) {
         config.static_configs.extend(self.shared_configs.clone());

@@ -17,7 +17,7 @@ impl Engine {
     pub(crate) fn start_node(&mut self, node: NodeId) {
         let is_observed = self.recorder.is_enabled();
         let Some(slot) = self.nodes.get_mut(&node) else { return };
-        slot.is_restarting = false;
+        slot.restarts_after = None;
         let started = slot.start(self.now, self.wall, is_observed);
         if let Some(started) = slot.node_mut() {
             started.audit_access(self.needed_acls.is_some());
@@ -140,8 +140,9 @@ impl Engine {
                     self.recorder.add(self.now, || EventKind::NodeStopped { node });
                     self.outputs.push_back(WorldOutput::Stopped { node, has_lost_writes });
                     self.disconnect_node(node, "stopped");
-                    if self.nodes.get(&node).is_some_and(|slot| slot.is_restarting) && self.shutdown.is_none() {
-                        self.schedule(self.now, self.catalogue.node_action(node, NodeAction::Start));
+                    let downtime = self.nodes.get(&node).and_then(|slot| slot.restarts_after);
+                    if let Some(downtime) = downtime.filter(|_| self.shutdown.is_none()) {
+                        self.schedule(self.now + downtime, self.catalogue.node_action(node, NodeAction::Start));
                     }
                     self.continue_shutdown();
                 }

@@ -1,6 +1,7 @@
 //! The bytes of a recording: postcard, compressed with gzip.
 //!
-//! Every version must be able to read every other one, so these types must not change. Actions are text, and the
+//! Every version must be able to read every other one, so these types must not change, except for new kinds of inputs.
+//! Actions are text, and the
 //! reports of programs are opaque bytes.
 
 use std::collections::BTreeMap;
@@ -13,6 +14,7 @@ use shore_sim::{Disk, ParseActionError, ScriptError, format_script, parse_script
 use shore_wire::compress::{Codec, CompressError, MAX_DECOMPRESSED};
 
 use super::{Recording, Setup, VERSION, empty_disk};
+use crate::reload::Reload;
 use crate::timeline::{Input, Position};
 
 /// Limits the nodes of a recording, so that a shared link cannot exhaust the memory of a tab.
@@ -79,13 +81,13 @@ enum StoredInput {
     Boot(StoredNode, Option<u64>),
     Reports(u32, Vec<u8>),
     EndProgram(u32),
+    Reload { seed: u64, wall_millis: i64, nodes: Vec<StoredNode>, disk_capacity: u64, is_full: bool },
 }
 
 impl Recording {
     /// Fails if a broker was added with a disk that was not new, because a recording contains no files.
     pub fn encode(&self) -> Result<Vec<u8>, RecordingError> {
-        let position = |position: &Position| (position.steps, position.at.as_micros());
-        let input = |(at, input): &(Position, Input)| Ok((position(at), store_input(input)?));
+        let input = |(at, input): &(Position, Input)| Ok((store_position(*at), store_input(input)?));
         let stored = Stored {
             version: self.version,
             seed: self.setup.seed,
@@ -94,8 +96,8 @@ impl Recording {
             disk_capacity: self.setup.disk_capacity,
             script: format_script(&self.setup.script),
             inputs: self.inputs.iter().map(input).collect::<Result<_, RecordingError>>()?,
-            end: position(&self.end),
-            shown: position(&self.shown),
+            end: store_position(self.end),
+            shown: store_position(self.shown),
         };
         let bytes = postcard::to_allocvec(&stored).expect("plain data can always be encoded");
         if bytes.len() > MAX_DECOMPRESSED {
@@ -104,11 +106,27 @@ impl Recording {
         Codec::Gzip.compress(&bytes, None).map_err(RecordingError::Compression)
     }
 
-    /// A recording of another version keeps its actions and their times. It loses the reports of programs, which only
-    /// fit the original run.
+    /// A recording of another version keeps its actions and their times. It loses its reloads and the reports of
+    /// programs, which only fit the original run.
     pub fn decode(bytes: &[u8]) -> Result<Self, RecordingError> {
-        let bytes = Codec::Gzip.decompress(bytes, MAX_DECOMPRESSED).map_err(|_| RecordingError::Damaged)?;
-        let stored: Stored = postcard::from_bytes(&bytes).map_err(|_| RecordingError::Damaged)?;
+        Self::load(Stored::decode(bytes)?)
+    }
+
+    /// Joins the parts in which a growing run is stored: a recording without inputs, and the results of
+    /// [`encode_inputs`], one after the other.
+    pub fn join(start: &[u8], mut inputs: &[u8], end: Position) -> Result<Self, RecordingError> {
+        let mut stored = Stored::decode(start)?;
+        while !inputs.is_empty() {
+            let (input, rest) = postcard::take_from_bytes(inputs).map_err(|_| RecordingError::Damaged)?;
+            stored.inputs.push(input);
+            inputs = rest;
+        }
+        stored.end = store_position(end);
+        stored.shown = stored.end;
+        Self::load(stored)
+    }
+
+    fn load(stored: Stored) -> Result<Self, RecordingError> {
         if !stored.is_valid() {
             return Err(RecordingError::Damaged);
         }
@@ -119,7 +137,8 @@ impl Recording {
             at: Instant::from_micros(micros),
         };
         let is_kept = |(_, input): &(_, StoredInput)| {
-            is_exact || !matches!(input, StoredInput::Reports(..) | StoredInput::EndProgram(_))
+            is_exact
+                || !matches!(input, StoredInput::Reports(..) | StoredInput::EndProgram(_) | StoredInput::Reload { .. })
         };
         let inputs =
             stored.inputs.into_iter().filter(is_kept).map(|(at, input)| Ok((position(at), load_input(input)?)));
@@ -135,20 +154,45 @@ impl Recording {
     }
 }
 
+/// The bytes for [`Recording::join`].
+pub fn encode_inputs(inputs: &[(Position, Input)]) -> Result<Vec<u8>, RecordingError> {
+    let mut bytes = Vec::new();
+    for (position, input) in inputs {
+        let stored = (store_position(*position), store_input(input)?);
+        bytes.extend(postcard::to_allocvec(&stored).expect("plain data can always be encoded"));
+    }
+    Ok(bytes)
+}
+
 impl Stored {
+    fn decode(bytes: &[u8]) -> Result<Self, RecordingError> {
+        let bytes = Codec::Gzip.decompress(bytes, MAX_DECOMPRESSED).map_err(|_| RecordingError::Damaged)?;
+        postcard::from_bytes(&bytes).map_err(|_| RecordingError::Damaged)
+    }
+
     fn is_valid(&self) -> bool {
-        let added = self.inputs.iter().filter_map(|(_, input)| match input {
-            StoredInput::Boot(node, _) => Some(node),
-            _ => None,
-        });
-        let ids: Vec<i32> = self.nodes.iter().chain(added).map(|node| node.id).collect();
+        let mut ids: Vec<i32> = self.nodes.iter().map(|node| node.id).collect();
+        let are_valid =
+            |ids: &[i32]| (1..=MAX_NODES).contains(&ids.len()) && ids.iter().collect_set().len() == ids.len();
+        let mut has_valid_nodes = are_valid(&ids);
+        for (_, input) in &self.inputs {
+            match input {
+                StoredInput::Boot(node, _) => ids.push(node.id),
+                StoredInput::Reload { nodes, .. } => ids = nodes.iter().map(|node| node.id).collect(),
+                _ => continue,
+            }
+            has_valid_nodes = has_valid_nodes && are_valid(&ids);
+        }
         let positions = self.inputs.iter().map(|(position, _)| *position).chain([self.end]);
-        (1..=MAX_NODES).contains(&ids.len())
-            && ids.iter().collect_set().len() == ids.len()
+        has_valid_nodes
             && positions.is_sorted_by(|one, next| one.0 <= next.0 && one.1 <= next.1)
             && self.end.1 < MAX_MICROS
             && self.shown.1 <= self.end.1
     }
+}
+
+fn store_position(position: Position) -> StoredPosition {
+    (position.steps, position.at.as_micros())
 }
 
 fn store_input(input: &Input) -> Result<StoredInput, RecordingError> {
@@ -161,6 +205,13 @@ fn store_input(input: &Input) -> Result<StoredInput, RecordingError> {
         Input::Boot(..) => return Err(RecordingError::UsedDisk),
         Input::Reports(program, reports) => StoredInput::Reports(program.0, reports.encode()),
         Input::EndProgram(program) => StoredInput::EndProgram(program.0),
+        Input::Reload(reload) => StoredInput::Reload {
+            seed: reload.seed,
+            wall_millis: reload.wall.as_millis(),
+            nodes: reload.nodes.iter().map(store_node).collect(),
+            disk_capacity: reload.disk_capacity,
+            is_full: reload.is_full,
+        },
     })
 }
 
@@ -173,6 +224,11 @@ fn load_input(input: StoredInput) -> Result<Input, RecordingError> {
             Input::Reports(ProgramId(program), Reports::decode(&bytes).ok_or(RecordingError::Damaged)?.into())
         }
         StoredInput::EndProgram(program) => Input::EndProgram(ProgramId(program)),
+        StoredInput::Reload { seed, wall_millis, nodes, disk_capacity, is_full } => {
+            let nodes = nodes.into_iter().map(load_node).collect::<Result<_, _>>()?;
+            let wall = WallTime::from_millis(wall_millis);
+            Input::Reload(Reload { seed, wall, nodes, disk_capacity, is_full }.into())
+        }
     })
 }
 

@@ -11,12 +11,12 @@ use shore_base::{Duration, Instant, WallTime};
 use shore_broker::NodeConfig;
 use shore_ledger::WithLedger;
 
-pub use self::format::RecordingError;
+pub use self::format::{RecordingError, encode_inputs};
 use crate::timeline::{Input, Position, Timeline, Watcher};
 use shore_sim::{Action, Disk, DiskModel, Event, ScriptLine, StartError, World};
 
 /// Increases whenever the same inputs give a different run. A test with the hash of a fixed run enforces that.
-pub const VERSION: u32 = 8;
+pub const VERSION: u32 = 9;
 
 /// A run that can be replayed.
 #[derive(Clone, Debug)]
@@ -79,9 +79,24 @@ impl Recording {
         Self { version: VERSION, setup, inputs, end: position(end), shown: position(shown) }
     }
 
+    /// A run that has not begun yet.
+    pub fn of_setup(setup: Setup) -> Self {
+        Self::of_actions(setup, Vec::new(), Instant::ZERO, Instant::ZERO)
+    }
+
+    /// Whether there is anything to replay after the setup.
+    pub fn has_history(&self) -> bool {
+        self.end.at > Instant::ZERO
+    }
+
     /// The time at which the run ends.
     pub fn end(&self) -> Instant {
         self.end.at
+    }
+
+    /// Opens at another point in time.
+    pub fn shown_at(self, at: Instant) -> Self {
+        Self { shown: if at < self.end.at { Position { steps: u64::MAX, at } } else { self.end }, ..self }
     }
 
     /// Lets the run continue without inputs, and shows its new end.

@@ -171,7 +171,9 @@ impl LiveLedger {
     pub(super) fn record_append(&mut self, ledger: &mut Ledger, now: Instant, append: &Append<'_>) {
         // The message sets of old clients have no batch header.
         let batch = BatchView::parse(append.sent).ok();
-        ledger.metrics.traffic_at(now, append.topic).written += append.records();
+        let traffic = ledger.metrics.traffic_at(now, append.topic);
+        traffic.written += append.records();
+        traffic.written_bytes += append.sent.len() as u64;
         if let Some(batch) = batch.as_ref().filter(|batch| batch.is_transactional()) {
             ledger.add_to_transaction((append.topic, append.partition), batch.producer_id(), append.offsets.clone());
         }

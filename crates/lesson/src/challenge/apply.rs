@@ -103,12 +103,7 @@ fn action_for(Change { setting, from, to }: Change) -> Option<Action> {
         }
         Setting::Topic { topic } => {
             let partitions = to?.parse().ok()?;
-            Action::Admin(AdminAction::CreateTopic {
-                name: topic,
-                partitions,
-                replication: -1,
-                config: BTreeMap::new(),
-            })
+            Action::Admin(AdminAction::create_topic(&topic, partitions, -1, BTreeMap::new()))
         }
         Setting::Replicas { topic, partition } => {
             let replicas = to?.split(',').filter_map(|broker| broker.parse().ok()).collect();

@@ -179,6 +179,7 @@ impl Workbench {
     pub fn permit(&self, action: &Action) -> Result<(), NotPermitted> {
         match action {
             Action::Add(client) | Action::Restart(client) => self.permit_client(client).map_err(NotPermitted),
+            Action::Group(_) => Err("in a challenge, change each consumer by itself".into()),
             Action::Client(_, ClientAction::SetRate { .. } | ClientAction::SetPace { .. }) => {
                 Err(format!("{FIXED_LOAD}, so the records per second cannot be changed").into())
             }
@@ -196,7 +197,10 @@ impl Workbench {
     }
 
     fn permit_client(&self, client: &ClientSpec) -> Result<(), String> {
-        let load = |spec: &ProducerSpec| (spec.topic.clone(), spec.rate, spec.generator, spec.keys, spec.limit);
+        let load = |spec: &ProducerSpec| {
+            let shape = (spec.size, spec.hot_key.clone(), spec.burst);
+            (spec.topic.clone(), spec.rate, spec.generator, spec.keys, spec.limit, shape)
+        };
         let enables_idempotence_in_vain =
             |new: &ProducerSpec, old: &ProducerSpec| new.idempotence && !old.idempotence && new.acks != Acks::All;
         match (client, self.start_producer(client.name())) {
@@ -401,9 +405,9 @@ pub(crate) fn permit_consumer(
         _ => None,
     });
     let requirement = match old {
-        Some(old) if old.records_per_second != new.records_per_second => match old.records_per_second {
-            0 => "has no limit for its records per second".to_owned(),
-            pace => format!("handles {pace} records per second"),
+        Some(old) if old.pace != new.pace => match old.processing_time(1).as_millis() {
+            0 => "needs no time for a record".to_owned(),
+            millis => format!("needs {millis} ms for each record"),
         },
         Some(old) if old.fails_on != new.fails_on => {
             old.fails_on.map_or("fails on no records".to_owned(), |text| format!("fails on records with {text}"))

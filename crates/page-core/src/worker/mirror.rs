@@ -1,141 +1,129 @@
 //! Copies the disks of the cluster to the store, so that the cluster outlives the tab.
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use shore_base::{NodeId, WallTime};
+use shore_base::{NodeId, Uuid, WallTime};
 use shore_broker::node_directory;
+use shore_experiment::project::{DIRECTORY, Journal};
+use shore_history::reload::Kept;
 use shore_log::memory::MemoryStore;
-use shore_log::storage::{FileEntry, ReadRange, StoreCall, StoreError, StoreOp, StoreReply, Token};
-use shore_sim::saved::{SHARED_FILES_FILE, STORES_FILE, SavedApplications};
-use shore_sim::{Action, World};
-use shore_view::capture::restore;
-use shore_view::message::{decode, encode};
-use shore_web::store::{Notes, Store, application_changes};
+use shore_log::storage::{FileEntry, FileName, ReadRange, StoreCall, StoreError, StoreOp, StoreReply, Token};
+use shore_sim::World;
+use shore_sim::saved::{SHARED_FILES_FILE, STORES_FILE};
+use shore_view::message::decode;
+use shore_web::store::{CLUSTER_ID, Notes, Store, application_changes};
 
 use super::start::wall_time_now;
 
-/// The note with the actions that set the racks and the faults, one per line.
-const ACTIONS: &str = "clients";
-const WALL_CLOCK: &str = "wall clock";
-/// Earlier versions of the page kept these files as notes.
+/// The file of the journal with the actions that set the racks and the faults.
+const ACTIONS_FILE: &str = "actions";
+/// Earlier versions of the page kept these as notes: the actions, the wall clock, and two files.
+const FORMER_ACTIONS: &str = "clients";
+const FORMER_WALL_CLOCK: &str = "wall clock";
 const FORMER_NOTES: [(&str, &str); 2] = [("shell files", SHARED_FILES_FILE), ("external stores", STORES_FILE)];
 
-/// The tab has all disks in its memory, and needs several times their size to save a copy or to start again.
+/// The tab has all disks in its memory, and needs several times their size to save a file or to start again.
 const MAX_RECORD_BYTES: u64 = 448 << 20;
 
+#[derive(Clone)]
 pub struct Mirror {
     store: Rc<Store>,
     stored: Content,
-    /// [`Content::ahead_until_millis`] when the store was read.
-    resumed_at_millis: i64,
+    /// The cluster's wall clock when the store was read. A high speed moves it ahead of the real one.
+    resumed_wall: WallTime,
 }
 
-/// The files of all nodes, the faults, and the applications.
+/// What the store has.
 #[derive(Clone, Default)]
 struct Content {
-    disks: BTreeMap<NodeId, MemoryStore>,
-    actions: String,
-    applications: SavedApplications,
-    /// The next full second of the cluster's wall clock, if a high speed has moved it ahead of the real one. Else 0.
-    ahead_until_millis: i64,
+    kept: Kept,
+    journal: Journal,
+    cluster_id: Option<Uuid>,
 }
 
 /// The changes that have not been written to the store yet.
 pub struct Changes {
     ops: Vec<StoreOp>,
+    notes: Notes,
     content: Content,
-    pub notes: Notes,
     exceeds_limit: bool,
 }
 
 impl Mirror {
-    /// Reads everything that these nodes have in the store.
+    /// Reads the journal, and everything that these nodes have in the store.
     pub async fn read(store: Rc<Store>, nodes: impl Iterator<Item = NodeId>) -> Result<Self, StoreError> {
-        let mut stored = Content::default();
-        let nodes: Vec<_> = nodes.map(|node| (node, store.list(&node_directory(node)))).collect();
-        let whole_file = |entry: &FileEntry| ReadRange { file: entry.file.clone(), position: 0, len: entry.len };
-        let loads = nodes
-            .iter()
-            .map(|(_, files)| StoreCall::Load { token: Token(0), reads: files.iter().map(whole_file).collect() });
-        let loaded = store.execute(loads.collect()).await;
-        for ((node, files), reply) in nodes.into_iter().zip(loaded) {
-            let StoreReply::Loaded { result, .. } = reply else { continue };
-            let mut disk = MemoryStore::new();
-            for (entry, bytes) in files.into_iter().zip(result?) {
-                disk.apply(StoreOp::Replace { file: entry.file, bytes })?;
-            }
-            stored.disks.insert(node, disk);
-        }
-        let actions = store.get_note(ACTIONS).await?.unwrap_or_default();
-        stored.actions = String::from_utf8_lossy(&actions).into_owned();
-        for (note, file) in FORMER_NOTES {
-            if let Some(bytes) = store.get_note(note).await?.filter(|bytes| !bytes.is_empty()) {
-                let ops = vec![StoreOp::Replace { file: file.into(), bytes: bytes.into() }];
-                store.write_with_notes(ops, vec![(note, Vec::new())]).await?;
+        let nodes: Vec<NodeId> = nodes.collect();
+        let directories = nodes.iter().map(|node| node_directory(*node)).chain([DIRECTORY.into()]);
+        let mut disks = read_directories(&store, directories).await?;
+        let journal = Journal::new(disks.pop().unwrap_or_default());
+        let mut kept = Kept::default();
+        kept.disks.extend(nodes.into_iter().zip(disks).filter(|(_, disk)| disk.files().next().is_some()));
+        let mut resumed_wall = journal.end().1;
+        let mut actions = journal.read(ACTIONS_FILE).unwrap_or_default();
+        if journal.current().is_none() {
+            actions = store.get_note(FORMER_ACTIONS).await?.unwrap_or_default().into();
+            let wall_clock = store.get_note(FORMER_WALL_CLOCK).await?.unwrap_or_default();
+            resumed_wall = WallTime::from_millis(decode(&wall_clock).unwrap_or_default());
+            for (note, file) in FORMER_NOTES {
+                if let Some(bytes) = store.get_note(note).await?.filter(|bytes| !bytes.is_empty()) {
+                    let ops = vec![StoreOp::Replace { file: file.into(), bytes: bytes.into() }];
+                    store.write_with_notes(ops, vec![(note, Vec::new())]).await?;
+                }
             }
         }
-        stored.applications = store.read_applications().await?;
-        let wall_clock = store.get_note(WALL_CLOCK).await?.unwrap_or_default();
-        stored.ahead_until_millis = decode(&wall_clock).unwrap_or_default();
-        Ok(Self { store, resumed_at_millis: stored.ahead_until_millis, stored })
+        kept.actions = String::from_utf8_lossy(&actions).into_owned();
+        kept.applications = store.read_applications().await?;
+        let stored = Content { kept, journal, cluster_id: Some(store.cluster_id()) };
+        Ok(Self { store, stored, resumed_wall })
     }
 
     /// The time at which the stored cluster continues. If it went back, windows would drop all new records as late.
     pub fn resumed_wall_time(&self) -> WallTime {
-        wall_time_now().max(WallTime::from_millis(self.resumed_at_millis))
+        wall_time_now().max(self.resumed_wall)
     }
 
     pub fn store(&self) -> &Rc<Store> {
         &self.store
     }
 
-    /// The stored files of a node.
-    pub fn disk(&self, node: NodeId) -> MemoryStore {
-        self.stored.disks.get(&node).cloned().unwrap_or_default()
+    pub fn kept(&self) -> &Kept {
+        &self.stored.kept
     }
 
-    pub fn applications(&self) -> SavedApplications {
-        self.stored.applications.clone()
-    }
-
-    /// The actions that restore the racks and the faults. Skips actions that this release cannot parse.
-    pub fn actions(&self) -> Vec<Action> {
-        self.stored.actions.lines().filter_map(|line| line.parse().ok()).collect()
+    pub fn journal(&self) -> &Journal {
+        &self.stored.journal
     }
 
     /// The changes that must be written before anyone may see this world. `None` if there are none.
-    pub fn changes(&self, world: &World) -> Option<Changes> {
-        // The visitor may have rewound to before a broker was added.
-        let absent = self.stored.disks.keys().filter(|node| world.files_of(**node).is_none());
+    pub fn changes(&self, world: &World, journal: &mut Journal, urgency: Urgency) -> Option<Changes> {
+        let stored = &self.stored.kept;
+        // Only a copy of a cluster in memory is ever reloaded.
+        let is_reloadable = urgency == Urgency::Copy || !self.store.is_in_memory();
+        let kept = if is_reloadable { Kept::of(world) } else { Kept::without_pending_work(world) };
+        // The visitor may have rewound to before a broker was added, or have begun another run.
+        let absent = stored.disks.keys().filter(|node| !kept.disks.contains_key(node));
         let mut ops: Vec<_> =
             absent.map(|node| StoreOp::DeleteDirectory { directory: node_directory(*node) }).collect();
-        let mut disks = BTreeMap::new();
-        for (node, files) in world.files() {
-            ops.extend(files.changes_since(&self.disk(node)));
-            disks.insert(node, files.clone());
+        for (node, files) in &kept.disks {
+            ops.extend(files.changes_since(&stored.disks.get(node).cloned().unwrap_or_default()));
         }
-        // Nothing reloads a cluster in memory.
-        let applications = match self.store.is_in_memory() {
-            true => world.save_applications(),
-            false => world.save_applications_with_pending_work(),
+        ops.extend(application_changes(&kept.applications, &stored.applications));
+        if journal.read(ACTIONS_FILE).as_deref() != Some(kept.actions.as_bytes()) {
+            journal.write(ACTIONS_FILE, kept.actions.clone());
+        }
+        let must_write_journal = match urgency {
+            Urgency::Usual => journal.revision() != self.stored.journal.revision(),
+            Urgency::StoreIsFull => false,
+            Urgency::Copy => true,
         };
-        ops.extend(application_changes(&applications, &self.stored.applications));
-        let actions: String = restore::actions(world).iter().map(|action| format!("{action}\n")).collect();
-        let mut notes = Notes::new();
-        if actions != self.stored.actions {
-            notes.push((ACTIONS, actions.clone().into()));
-        }
-        if ops.is_empty() && notes.is_empty() {
+        if ops.is_empty() && !must_write_journal {
             return None;
         }
-        let seconds = world.wall().as_millis() / 1_000;
-        let is_ahead = seconds * 1_000 > wall_time_now().as_millis();
-        let ahead_until_millis = if is_ahead { (seconds + 1) * 1_000 } else { 0 };
-        if ahead_until_millis != self.stored.ahead_until_millis {
-            notes.push((WALL_CLOCK, encode(&ahead_until_millis)));
-        }
-        let content = Content { disks, actions, applications, ahead_until_millis };
+        ops.extend(journal.files().changes_since(self.stored.journal.files()));
+        let cluster_id = world.cluster_id();
+        let new_id = cluster_id.filter(|_| cluster_id != self.stored.cluster_id);
+        let notes = new_id.map(|id| (CLUSTER_ID, id.to_string().into())).into_iter().collect();
+        let content = Content { kept, journal: journal.clone(), cluster_id };
         Some(Changes { ops, notes, exceeds_limit: content.grows_beyond_limit(&self.stored), content })
     }
 
@@ -144,18 +132,54 @@ impl Mirror {
     }
 }
 
+/// Whether a change of the journal alone is worth a write.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Urgency {
+    Usual,
+    /// The write would only fail again.
+    StoreIsFull,
+    /// The store is about to be copied, so it needs everything.
+    Copy,
+}
+
+async fn read_directories(
+    store: &Store,
+    directories: impl Iterator<Item = FileName>,
+) -> Result<Vec<MemoryStore>, StoreError> {
+    let lists: Vec<Vec<FileEntry>> = directories.map(|directory| store.list(&directory)).collect();
+    let whole_file = |entry: &FileEntry| ReadRange { file: entry.file.clone(), position: 0, len: entry.len };
+    let load =
+        |files: &Vec<FileEntry>| StoreCall::Load { token: Token(0), reads: files.iter().map(whole_file).collect() };
+    let replies = store.execute(lists.iter().map(load).collect()).await;
+    let mut disks = Vec::new();
+    for (files, reply) in lists.into_iter().zip(replies) {
+        let StoreReply::Loaded { result, .. } = reply else { unreachable!("each call has its kind of reply") };
+        let mut disk = MemoryStore::new();
+        for (entry, bytes) in files.into_iter().zip(result?) {
+            disk.apply(StoreOp::Replace { file: entry.file, bytes })?;
+        }
+        disks.push(disk);
+    }
+    Ok(disks)
+}
+
 impl Content {
     /// Only the records of users' topics count. Otherwise the controllers could not store the deletion of a topic.
     fn grows_beyond_limit(&self, before: &Self) -> bool {
-        let is_large = self.disks.values().map(MemoryStore::size_bytes).sum::<u64>() > MAX_RECORD_BYTES;
+        let is_large = self.kept.disks.values().map(MemoryStore::size_bytes).sum::<u64>() > MAX_RECORD_BYTES;
         is_large && self.record_bytes() > MAX_RECORD_BYTES.max(before.record_bytes())
     }
 
     fn record_bytes(&self) -> u64 {
-        let has_records = |path: &str| path.ends_with(".log") && !path.contains("/__");
-        let files = self.disks.values().flat_map(MemoryStore::files);
+        let has_records = |path: &str| path.ends_with(".log") && !path.split('/').any(is_internal_partition);
+        let files = self.kept.disks.values().flat_map(MemoryStore::files);
         files.filter(|entry| has_records(entry.file.as_str())).map(|entry| entry.len).sum()
     }
+}
+
+fn is_internal_partition(directory: &str) -> bool {
+    let topic = directory.rsplit_once('-').map_or(directory, |(topic, _)| topic);
+    topic == "__cluster_metadata" || shore_broker::is_internal_topic(topic)
 }
 
 impl Changes {

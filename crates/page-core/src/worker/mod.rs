@@ -5,39 +5,37 @@
 //! tab. If IndexedDB has no space, the worker rolls the iteration back and marks the world's disks as full.
 //!
 //! Beside the disks, the worker stores the applications (`crates/sim/src/saved`), the actions that recreate the racks
-//! and the faults, and the wall clock. `crates/view/src/capture/restore.rs` restores them after a reload. Only one tab
-//! can own the store. Another tab can ask the owner to end its worker (`src/ui/other_tabs.rs`).
+//! and the faults, and the project's runs (`crates/experiment/src/project`). `crates/history/src/reload.rs` restores
+//! them after a reload. Each project has a store, which only one tab can own. Another tab can ask the owner to end its
+//! worker (`src/ui/other_tabs.rs`).
 //!
 //! While the visitor is in a lesson, the Sandbox's worker stays alive with its clock stopped (`src/ui/worker_link.rs`).
 
 mod cluster;
-mod export;
+mod compare;
 mod first_visits;
 mod mirror;
 mod port;
-mod replace;
+mod projects;
 mod start;
 mod test;
 
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 use std::rc::Rc;
 
 use shore_lesson::Kind;
-use shore_page::protocol::{Command, FromWorker, STORE, Start, StartError, ToWorker};
-use shore_sim::ScriptLine;
+use shore_page::protocol::{Command, FromWorker, ProjectCommand, Start, StartError, ToWorker};
 use shore_view::message::{Details, ErrorText};
-use shore_web::store::IndexedStore;
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen_futures::spawn_local;
 
 use cluster::Cluster;
-use replace::Replaced;
 
 const NO_CLUSTER: &str = "No cluster is running.";
 
-/// With `opens_sandbox`, the stored cluster starts at once, while the page still loads its UI.
+/// The cluster of the `store` starts at once, while the page still loads its UI.
 #[wasm_bindgen(js_name = runWorker)]
-pub fn start(opens_sandbox: bool) {
+pub fn start(store: Option<String>) {
     std::panic::set_hook(Box::new(|panic| {
         let trace = format!("{panic}\n{}", stack());
         port::post(&FromWorker::Crashed { trace: trace.into() });
@@ -51,8 +49,8 @@ pub fn start(opens_sandbox: bool) {
             }
         }
     };
-    if opens_sandbox {
-        worker.receive(ToWorker::Start { store: STORE.into(), start: Start::Stored });
+    if let Some(store) = store {
+        worker.receive(ToWorker::Start { store: store.into(), start: Start::Stored });
     }
     port::listen(move |message| worker.receive(message), add_program);
     port::post(&FromWorker::Ready);
@@ -62,13 +60,9 @@ pub fn start(opens_sandbox: bool) {
 struct Worker {
     /// The name of the store.
     store: RefCell<Rc<str>>,
-    /// The worker was started for a lesson or a link. It must not delete the store, even if that start has failed.
-    is_temporary: Cell<bool>,
     cluster: RefCell<Option<Cluster>>,
-    /// The cluster of a challenge, while `cluster` replays one of its test runs.
+    /// The cluster that waits while `cluster` replays a run of its test or of its comparison.
     waiting: RefCell<Option<Cluster>>,
-    /// The earlier clusters of the store, oldest first.
-    replaced: RefCell<Vec<Replaced>>,
 }
 
 impl Worker {
@@ -79,13 +73,9 @@ impl Worker {
             (ToWorker::Start { .. }, _) if !self.store.borrow().is_empty() => {}
             (ToWorker::Start { store, start }, _) => {
                 *self.store.borrow_mut() = store;
-                self.is_temporary.set(matches!(
-                    start,
-                    Start::Incident { .. } | Start::Lesson { .. } | Start::Shared { .. } | Start::Recorded(_)
-                ));
                 let worker = self.clone();
                 match start {
-                    Start::Stored => spawn_local(worker.open(None)),
+                    Start::Stored => spawn_local(worker.open()),
                     Start::InMemory => spawn_local(async move {
                         let opened = start::open_in_memory("You chose to run the cluster in memory.").await;
                         worker.run(Cluster::start(opened).await);
@@ -111,30 +101,18 @@ impl Worker {
                         spawn_local(async move { worker.run(Cluster::start_recorded(&bytes).await) })
                     }
                     Start::Test { file, solution, runs } => test::run(&file, solution, &runs),
+                    Start::Compare { text, runs } => compare::run(&text, &runs),
                     Start::WithoutCluster | Start::Live => {}
                 }
             }
-            (ToWorker::Command { command: Command::Export, .. }, cluster) => {
-                let name = self.store.borrow().clone();
-                spawn_local(async move { export::export(&name, cluster).await });
-            }
-            (ToWorker::Command { id, command: Command::SaveToSandbox }, Some(cluster)) => {
-                let name = self.store.borrow().clone();
+            (ToWorker::Command { id, command: command @ (Command::Export | Command::Project(_)) }, shown) => {
+                let cluster = self.waiting.borrow().clone().or(shown);
+                let source = projects::Source { store: self.store.borrow().to_string(), cluster };
                 spawn_local(async move {
-                    port::post(&match start::replace_stored_cluster(&name, &cluster.world(), &[]).await {
-                        Ok(()) => FromWorker::SavedToSandbox,
-                        Err(reason) => FromWorker::CommandResult { id, result: Err(reason.into()) },
-                    });
+                    if let Err(reason) = execute_for_project(source, id, command).await {
+                        port::post(&FromWorker::CommandResult { id, result: Err(reason.into()) });
+                    }
                 });
-            }
-            (ToWorker::Command { id, command: Command::Reset }, _) => spawn_local(self.clone().reset(id)),
-            (ToWorker::Command { command: Command::Replace(script), .. }, Some(cluster)) => {
-                self.cluster.take();
-                spawn_local(self.clone().replace(cluster, script));
-            }
-            (ToWorker::Command { command: Command::UndoReplacement, .. }, Some(cluster)) => {
-                self.cluster.take();
-                spawn_local(self.clone().undo_replacement(cluster));
             }
             (ToWorker::Command { id, command }, Some(cluster)) => cluster.command(id, command),
             (ToWorker::Command { id, .. }, None) => {
@@ -148,10 +126,19 @@ impl Worker {
             (ToWorker::RequestFrame, Some(cluster)) => cluster.request_frame(),
             (ToWorker::ShowInternal(shown), Some(cluster)) => cluster.show_internal(shown),
             (ToWorker::ShowNodeRequests(shown), Some(cluster)) => cluster.show_node_requests(shown),
-            (ToWorker::OpenRun(recording), Some(shown)) => spawn_local(self.clone().open_run(shown, recording)),
+            (ToWorker::OpenRun { recording, shown_micros }, Some(shown)) => {
+                spawn_local(self.clone().open_run(shown, recording, shown_micros));
+            }
             (ToWorker::CloseRun, Some(replay)) => spawn_local(self.clone().close_run(replay)),
             (ToWorker::RevealFaults, Some(cluster)) => cluster.reveal_faults(),
-            (ToWorker::Suspend, Some(cluster)) => cluster.suspend(),
+            (ToWorker::Suspend, Some(cluster)) => match self.waiting.take() {
+                // The page that resumes the worker knows nothing about the replay.
+                Some(waiting) => {
+                    spawn_local(cluster.stop());
+                    self.cluster.replace(Some(waiting));
+                }
+                None => cluster.suspend(),
+            },
             (ToWorker::Resume, Some(cluster)) => cluster.resume(),
             (ToWorker::StorageEstimate { used, quota, persisted }, Some(cluster)) => {
                 cluster.set_storage_estimate(used, quota, persisted);
@@ -160,7 +147,7 @@ impl Worker {
                 ToWorker::RequestFrame
                 | ToWorker::ShowInternal(_)
                 | ToWorker::ShowNodeRequests(_)
-                | ToWorker::OpenRun(_)
+                | ToWorker::OpenRun { .. }
                 | ToWorker::CloseRun
                 | ToWorker::RevealFaults
                 | ToWorker::Suspend
@@ -171,12 +158,10 @@ impl Worker {
         }
     }
 
-    /// If the store is empty, `script` sets up the cluster instead of the usual one.
-    async fn open(self: Rc<Self>, script: Option<Vec<ScriptLine>>) {
+    async fn open(self: Rc<Self>) {
         let store = self.store.borrow().clone();
         match start::open(&store).await {
-            Ok(mut opened) => {
-                opened.script = script.unwrap_or(opened.script);
+            Ok(opened) => {
                 let store = opened.mirror.store().clone();
                 let started = Cluster::start(opened).await;
                 if started.is_err() {
@@ -189,14 +174,14 @@ impl Worker {
         }
     }
 
-    async fn open_run(self: Rc<Self>, shown: Cluster, recording: Rc<[u8]>) {
+    async fn open_run(self: Rc<Self>, shown: Cluster, recording: Rc<[u8]>, shown_micros: Option<u64>) {
         if self.waiting.borrow().is_some() {
             shown.stop().await;
         } else {
             shown.suspend();
             *self.waiting.borrow_mut() = Some(shown);
         }
-        self.run(Cluster::start_test_run(&recording).await);
+        self.run(Cluster::start_test_run(&recording, shown_micros).await);
     }
 
     async fn close_run(self: Rc<Self>, replay: Cluster) {
@@ -209,31 +194,24 @@ impl Worker {
     fn run(&self, started: Result<Cluster, ErrorText>) {
         match started {
             Ok(cluster) => {
-                port::post(&FromWorker::Opened);
-                cluster.set_can_undo_replacement(!self.replaced.borrow().is_empty());
+                cluster.announce();
                 *self.cluster.borrow_mut() = Some(cluster.clone());
                 cluster.run_iteration();
             }
             Err(reason) => port::post(&FromWorker::StartFailed(StartError::Failed { reason })),
         }
     }
+}
 
-    /// Deletes the cluster. The page then starts another worker.
-    async fn reset(self: Rc<Self>, id: u32) {
-        let cluster = self.cluster.borrow_mut().take();
-        let mut is_in_memory = self.is_temporary.get();
-        if let Some(cluster) = cluster {
-            is_in_memory = cluster.store().is_in_memory();
-            cluster.stop().await;
-        }
-        let name = self.store.borrow().clone();
-        let deleted = if is_in_memory { Ok(()) } else { IndexedStore::delete(&name).await };
-        port::post(&match deleted {
-            Ok(()) => FromWorker::StoreDeleted,
-            Err(error) => {
-                FromWorker::CommandResult { id, result: Err(format!("cannot delete the store: {error}").into()) }
-            }
-        });
+async fn execute_for_project(source: projects::Source, id: u32, command: Command) -> Result<(), String> {
+    match command {
+        Command::Project(ProjectCommand::Create { name, origin }) => projects::create(source, name, origin).await,
+        Command::Project(ProjectCommand::SaveFile { name, editor }) => projects::save_file(source, name, editor).await,
+        Command::Project(command) => match source.cluster.ok_or(NO_CLUSTER)?.project_command(id, command)? {
+            Some(recording) => projects::create_for_run(&recording).await,
+            None => Ok(()),
+        },
+        _ => projects::export(source).await,
     }
 }
 

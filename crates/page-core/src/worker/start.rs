@@ -3,45 +3,36 @@
 use std::rc::Rc;
 
 use shore_base::{Instant, WallTime};
-use shore_broker::NodeConfig;
+use shore_experiment::MAX_BROKERS;
+use shore_experiment::project::Journal;
+use shore_experiment::scenario::{DISK_BYTES, SetUp, node_configs};
 use shore_history::recording::{Recording, Setup};
-use shore_history::timeline::{CHECK_INTERVAL, Watcher};
-use shore_ledger::WithLedger;
+use shore_history::reload::Reload;
+use shore_history::timeline::{CHECK_INTERVAL, Input, Watcher};
 use shore_lesson::challenge::{Challenge, Change, Prepared};
 use shore_lesson::incident::{Incident, IncidentStart};
 use shore_lesson::{Lesson, Play};
 use shore_page::protocol::StartError;
-use shore_sim::layout::{Layout, base_config, on_localhost};
-use shore_sim::{
-    Action, Disk, DiskFault, DiskModel, Event, NodeAction, RACK_CONFIG, ScriptLine, World, configure_node, parse_script,
-};
-use shore_view::capture::{Observer, restore, share};
+use shore_sim::layout::Layout;
+use shore_sim::{Event, World, parse_script};
+use shore_view::capture::{Observer, share};
 use shore_view::demo;
 use shore_view::examples::Example;
 use shore_web::browser::entropy;
 use shore_web::host::stored_layout;
-use shore_web::store::{CLUSTER_ID, OpenError, Store};
+use shore_web::store::{OpenError, Store, cluster_id_of};
 
 use super::cluster::PageWatcher;
 use super::mirror::Mirror;
 use super::port;
-use super::replace::START_SCRIPT;
-
-/// The number of brokers in a new cluster: enough to tolerate the loss of one.
-const BROKERS: i32 = 3;
-/// The capacity of a node's disk.
-const DISK_BYTES: u64 = 160 << 20;
-/// The size of a node's log cache. Its modelled disk is in memory too.
-const CACHE_BYTES: u64 = 8 << 20;
-/// More brokers would exceed a tab's memory.
-pub const MAX_BROKERS: i32 = 16;
 
 /// An open store and its contents.
+#[derive(Clone)]
 pub struct Opened {
     pub mirror: Mirror,
     pub layout: Layout,
-    /// The script that sets up a new cluster.
-    pub script: Vec<ScriptLine>,
+    /// How a shared link sets up its cluster.
+    pub setup: Option<Setup>,
     /// Why the cluster runs in memory only. `None` for a stored cluster.
     pub memory_only: Option<Rc<str>>,
 }
@@ -50,7 +41,7 @@ pub struct Opened {
 pub struct Started {
     pub world: World,
     pub watcher: PageWatcher,
-    /// `None` if the cluster has begun from stored data, so that its run cannot be replayed.
+    /// `None` if the cluster has begun from stored data, until its history has been rebuilt.
     pub setup: Option<Setup>,
 }
 
@@ -58,11 +49,12 @@ pub async fn open(name: &str) -> Result<Opened, StartError> {
     let failed = |reason: String| StartError::Failed { reason: reason.into() };
     match Store::open_indexed(name, &page_url()).await {
         Ok(store) => {
-            let layout = if store.bytes() == 0 { Ok(Layout::new(BROKERS)) } else { stored_layout(&store, None).await };
+            let has_disks = !store.list(&shore_broker::node_directory(shore_sim::layout::FIRST_BROKER)).is_empty();
+            let layout = if has_disks { stored_layout(&store, None).await } else { Ok(default_layout()) };
             let layout = layout.map_err(|error| failed(error.to_string()))?;
             let mirror = Mirror::read(Rc::new(store), layout.nodes()).await;
             let mirror = mirror.map_err(|error| failed(error.to_string()))?;
-            Ok(Opened { mirror, layout, script: demo::script(), memory_only: None })
+            Ok(Opened { mirror, layout, setup: None, memory_only: None })
         }
         Err(OpenError::Held(holder)) => Err(StartError::Locked { since_millis: holder.since_millis }),
         Err(error @ OpenError::Newer { .. }) => Err(StartError::NewerVersion { reason: error.to_string().into() }),
@@ -77,7 +69,11 @@ pub async fn open(name: &str) -> Result<Opened, StartError> {
 pub async fn open_in_memory(reason: &str) -> Opened {
     let mirror = Mirror::read(Rc::new(Store::in_memory()), std::iter::empty()).await;
     let mirror = mirror.expect("an empty store can be read");
-    Opened { mirror, layout: Layout::new(BROKERS), script: demo::script(), memory_only: Some(reason.into()) }
+    Opened { mirror, layout: default_layout(), setup: None, memory_only: Some(reason.into()) }
+}
+
+fn default_layout() -> Layout {
+    Layout::new(SetUp::default().brokers)
 }
 
 /// Opens the cluster of a shared link, in memory.
@@ -89,47 +85,30 @@ pub async fn open_shared(brokers: i32, script: &str) -> Result<Opened, String> {
         return Err("The link is invalid: its end is missing. Copy the whole link.".into());
     }
     let reason = match Example::find(script) {
-        Some(example) => format!("{}: {} Your sandbox is unchanged.", example.title(), example.suggestion()),
-        None => "This cluster was created from the setup in its URL. Your sandbox is unchanged.".to_owned(),
+        Some(example) => format!("{}: {} Your projects are unchanged.", example.title(), example.suggestion()),
+        None => "This cluster was created from the setup in its URL. Your projects are unchanged.".to_owned(),
     };
-    let script = parse_script(script).map_err(|error| format!("The link is invalid. In its script, {error}."))?;
-    Ok(Opened { layout: Layout::new(brokers), script, ..open_in_memory(&reason).await })
+    let setup = new_setup(brokers, script).map_err(|error| format!("The link is invalid. In its script, {error}."))?;
+    Ok(Opened { setup: Some(setup), ..open_in_memory(&reason).await })
 }
 
-/// Replaces the cluster in the store `name` with the cluster of `world`.
-pub async fn replace_stored_cluster(name: &str, world: &World, start_script: &[u8]) -> Result<(), String> {
-    let cluster_id = world.cluster_id().ok_or("the cluster has no nodes")?;
-    let Opened { mirror, memory_only, .. } = open(name).await.map_err(|error| match error {
-        StartError::Locked { .. } => "Your sandbox is open in another tab. Close that tab first.".to_owned(),
-        StartError::NewerVersion { reason } => reason.to_string(),
-        StartError::Failed { reason } => reason.text.to_string(),
-    })?;
-    if let Some(reason) = memory_only {
-        return Err(reason.to_string());
-    }
-    let write = async || {
-        let store = mirror.store();
-        let Some(mut changes) = mirror.changes(world) else { return Ok(()) };
-        changes.notes.push((CLUSTER_ID, cluster_id.to_string().into()));
-        changes.notes.push((START_SCRIPT, start_script.to_vec()));
-        changes.write(store).await
-    };
-    let written = write().await.map_err(|error| error.to_string());
-    let _ = mirror.store().close().await;
-    written
+/// How a cluster begins that runs this script now.
+pub fn new_setup(brokers: i32, script: &str) -> Result<Setup, String> {
+    let script = parse_script(script).map_err(|error| error.to_string())?;
+    Ok(Setup { script, ..setup_of(&SetUp { brokers, actions: Vec::new() }) })
 }
 
-/// Starts the stored cluster or, if the store is empty and the browser has space, a new cluster with its script.
-/// Also returns [`restore::Resumed::crashes`].
-pub fn start(opened: &Opened, is_full: bool) -> Result<(Started, Vec<String>), String> {
-    let Opened { mirror, layout, script, .. } = opened;
-    if mirror.store().bytes() > 0 || is_full {
-        return start_stored(opened, is_full);
-    }
-    let nodes = configs(layout, mirror.store());
-    let script = script.clone();
-    let setup = Setup { seed: entropy(), wall: wall_time_now(), nodes, disk_capacity: Some(DISK_BYTES), script };
-    Ok((start_setup(setup)?, Vec::new()))
+pub fn setup_of(set_up: &SetUp) -> Setup {
+    set_up.to_start(cluster_id_of(entropy()), entropy(), wall_time_now())
+}
+
+pub fn demo_setup() -> Setup {
+    Setup { script: demo::script(), ..setup_of(&SetUp::default()) }
+}
+
+/// The same setup with another seed, and at the current time.
+pub fn renewed(setup: Setup) -> Setup {
+    Setup { seed: entropy(), wall: wall_time_now(), ..setup }
 }
 
 pub fn start_setup(setup: Setup) -> Result<Started, String> {
@@ -138,30 +117,20 @@ pub fn start_setup(setup: Setup) -> Result<Started, String> {
     Ok(Started { world, watcher: PageWatcher::new(observer), setup: Some(setup) })
 }
 
-/// Starts the nodes on their stored files, and then restores the faults and the clients.
-fn start_stored(Opened { mirror, layout, .. }: &Opened, is_full: bool) -> Result<(Started, Vec<String>), String> {
-    let mut world = World::new(entropy());
-    world.keep_ledger();
-    world.set_wall(mirror.resumed_wall_time());
-    let actions = mirror.actions();
-    for mut config in configs(layout, mirror.store()) {
-        // Put the rack into the config, so that the restored `SetRack` action does not restart the broker.
-        config.static_configs.extend(actions.iter().filter_map(|action| match action {
-            Action::Node(node, NodeAction::SetRack { rack }) if *node == config.node_id => {
-                Some((RACK_CONFIG.to_owned(), rack.clone()?))
-            }
-            _ => None,
-        }));
-        configure_node(&mut config, &actions);
-        let disk = Disk::Files(disk_model(is_full), mirror.disk(config.node_id));
-        world.boot(config, disk);
-    }
-    world.load_applications(mirror.applications());
-    let restore::Resumed { observer, errors, crashes } = restore::resume(&mut world, actions)?;
-    for error in errors {
+/// Starts the nodes on their stored files, and adds the reload to the journal. Also returns the number of the run, and
+/// a message for each application whose results the reload changes.
+pub fn reload(opened: &Opened, journal: &mut Journal, is_full: bool) -> Result<(Started, u32, Vec<String>), String> {
+    let Opened { mirror, layout, .. } = opened;
+    let nodes = node_configs(layout, mirror.store().cluster_id(), entropy());
+    let reload =
+        Reload { seed: entropy(), wall: mirror.resumed_wall_time(), nodes, disk_capacity: DISK_BYTES, is_full };
+    let mut watcher = PageWatcher { log: journal.current_log(), ..PageWatcher::new(Observer::default()) };
+    let (world, problems) = reload.start(mirror.kept(), journal.end().0, None, &mut watcher)?;
+    for error in problems.errors {
         gloo::console::warn!(error.to_string());
     }
-    Ok((Started { world, watcher: PageWatcher::new(observer), setup: None }, crashes))
+    let run = journal.follow_after_reload(Input::Reload(reload.into()));
+    Ok((Started { world, watcher, setup: None }, run, problems.crashes))
 }
 
 /// Starts the cluster of a lesson, and runs its start script.
@@ -202,16 +171,6 @@ fn observe(observer: &mut Observer) -> impl FnMut(&World, &[Event]) {
             next_check = world.now() + CHECK_INTERVAL;
         }
     }
-}
-
-/// The node configs of a cluster whose disks and clients are simulated.
-pub fn configs(layout: &Layout, store: &Store) -> Vec<NodeConfig> {
-    let base = base_config(store.cluster_id(), layout.brokers as usize, entropy());
-    layout.node_configs(&NodeConfig { cache_bytes: CACHE_BYTES, ..base }, on_localhost)
-}
-
-pub fn disk_model(is_full: bool) -> DiskModel {
-    DiskModel { capacity: Some(DISK_BYTES), fault: is_full.then_some(DiskFault::Full), ..DiskModel::default() }
 }
 
 pub fn wall_time_now() -> WallTime {

@@ -4,6 +4,7 @@
 //! cluster understands. For the page of a running broker, they are translated to and from those.
 
 mod challenge;
+mod project;
 
 use std::rc::Rc;
 
@@ -14,8 +15,12 @@ use shore_sim::Action;
 use shore_view::message::{Delta, Details, ErrorText, FromCluster, Query, StreamsCommand, ToBroker};
 
 pub use self::challenge::{ChallengeUpdate, Solution, TestUpdate};
+pub use self::project::{
+    CompareUpdate, EditorEntries, NewProject, Origin, ProjectCommand, ProjectUpdate, RunChoice, SavedComparison,
+    SavedResults,
+};
 
-/// The name of the cluster's database. All tabs of a site use the same one.
+/// The name of the first project's database. Those of the other projects begin with it.
 pub const STORE: &str = "kafka-shore";
 
 /// What the page sends. The page chooses the `id` of a command or a query, and the response repeats it.
@@ -35,10 +40,10 @@ pub enum ToWorker {
     Suspend,
     /// The visitor is back. The worker replies as it does to [`ToWorker::Start`].
     Resume,
-    /// Replays a test run in place of a challenge's cluster, which waits. The worker replies as it does to
-    /// [`ToWorker::Start`].
-    OpenRun(Rc<[u8]>),
-    /// Ends the replay, and resumes the challenge's cluster.
+    /// Replays a run of a test or of a comparison in place of the cluster, which waits. The worker replies as it does
+    /// to [`ToWorker::Start`].
+    OpenRun { recording: Rc<[u8]>, shown_micros: Option<u64> },
+    /// Ends the replay, and resumes the cluster.
     CloseRun,
     /// The response is [`FromWorker::CommandResult`].
     Command { id: u32, command: Command },
@@ -81,9 +86,11 @@ pub enum Start {
     Recorded(Rc<[u8]>),
     /// Takes these runs of the test of a challenge. The replies are [`FromWorker::Test`].
     Test { file: Rc<str>, solution: Solution, runs: Vec<u32> },
+    /// Plays these runs of a comparison, each a variant and a seed. The replies are [`FromWorker::Compare`].
+    Compare { text: Rc<str>, runs: Vec<(usize, u32)> },
     /// Shows the cluster of the broker that serves the page. No worker runs.
     Live,
-    /// Runs no cluster. The worker can only export or delete the store.
+    /// Runs no cluster. The worker can only copy the store, and create others.
     WithoutCluster,
 }
 
@@ -108,8 +115,8 @@ pub enum FromWorker {
     /// An incident begins.
     Incident(Rc<IncidentText>),
     IncidentReport(Rc<IncidentReport>),
-    /// The cluster has been saved as the sandbox. Its files are as they would be after a crash.
-    SavedToSandbox,
+    Project(ProjectUpdate),
+    Compare(CompareUpdate),
     /// The result of a command, as text for the visitor. The `id` 0 marks a notice that no command has caused.
     CommandResult {
         id: u32,
@@ -128,13 +135,6 @@ pub enum FromWorker {
     Exported {
         name: Rc<str>,
         bytes: Vec<u8>,
-    },
-    /// The store was deleted. The page starts a new worker.
-    StoreDeleted,
-    /// The response to [`Command::Replace`]. Only an example chooses the view.
-    Replaced {
-        notice: Rc<str>,
-        shows_flow: Option<bool>,
     },
     /// The worker panicked and has stopped.
     Crashed {
@@ -195,7 +195,9 @@ pub enum Command {
     /// Rewinds to just before the last event.
     StepBack,
     /// Seeks to a point in the history, and pauses there.
-    GoTo { micros: u64 },
+    GoTo {
+        micros: u64,
+    },
     /// Returns to the live end.
     GoToEnd,
     /// Starts a new branch at the point in time that is shown.
@@ -208,23 +210,22 @@ pub enum Command {
     ShowBranch(u32),
     /// Adds a broker to the cluster.
     AddBroker,
-    /// Replaces the stored sandbox with this in-memory cluster.
-    SaveToSandbox,
-    /// Exports the store as an archive.
+    /// Exports the cluster as an archive for `shore serve --data`.
     Export,
-    /// Deletes the store and starts a new cluster.
-    Reset,
-    /// Replaces the stored cluster with one that starts with this script, or else as the current one has started.
-    Replace(Option<Rc<str>>),
+    Project(ProjectCommand),
     /// Hides the finding with this id until the broker restarts.
     Dismiss(u32),
-    /// Brings back the cluster from before the last [`Command::Replace`].
-    UndoReplacement,
 }
 
 impl From<Action> for Command {
     fn from(action: Action) -> Self {
         Self::Act(action.to_string().into())
+    }
+}
+
+impl From<ProjectCommand> for Command {
+    fn from(command: ProjectCommand) -> Self {
+        Self::Project(command)
     }
 }
 

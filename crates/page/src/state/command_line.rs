@@ -57,7 +57,8 @@ fn psql(text: &str) -> String {
 
 fn admin(action: &AdminAction) -> Option<String> {
     Some(match action {
-        AdminAction::CreateTopic { name, partitions, replication, config } => {
+        AdminAction::CreateTopic { assignment, .. } if !assignment.is_empty() => return None,
+        AdminAction::CreateTopic { name, partitions, replication, config, .. } => {
             let name = if name.is_empty() { "NAME" } else { name };
             let mut command = Tool::new("topics").flag("create").option("topic", name);
             for (option, count) in [("partitions", *partitions), ("replication-factor", i32::from(*replication))] {

@@ -47,6 +47,10 @@ pub enum Dialog {
     ClientSettings {
         name: Rc<str>,
     },
+    /// Changes all simulated consumers of a group.
+    GroupSettings {
+        group: Rc<str>,
+    },
     ResetOffsets {
         group: Rc<str>,
     },
@@ -66,14 +70,28 @@ pub enum Dialog {
     RunUntil,
     Share,
     Examples,
-    Storage,
-    SaveToSandbox,
-    Reset,
+    Projects,
+    RenameProject,
+    Import,
+    Step(StepChoice),
+    ShareComparison,
     Confirm(Question),
     Help,
 }
 
+/// The row of a scenario that a dialog edits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StepChoice {
+    New,
+    At(usize),
+    End,
+}
+
 impl Dialog {
+    pub(super) fn changes_settings(&self) -> bool {
+        matches!(self, Self::ClientSettings { .. } | Self::GroupSettings { .. } | Self::StreamsConfigs { .. })
+    }
+
     /// The topic that the dialog needs.
     pub(super) fn topic(&self) -> Option<&Rc<str>> {
         match self {

@@ -107,8 +107,8 @@ impl App {
             || self.challenge.as_ref().is_some_and(|challenge| !challenge.text.topologies.is_empty())
     }
 
-    pub(super) fn is_replay(&self) -> bool {
-        self.challenge.as_ref().is_some_and(|challenge| challenge.open_run.is_some())
+    pub fn is_replay(&self) -> bool {
+        self.compare.open_run.is_some() || self.challenge.as_ref().is_some_and(|challenge| challenge.open_run.is_some())
     }
 
     /// Whether the lesson or the challenge has files for the editor.

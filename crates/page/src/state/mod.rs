@@ -5,6 +5,7 @@
 
 mod challenge;
 pub mod command_line;
+mod compare;
 pub mod connector_form;
 mod dialog;
 mod filter;
@@ -26,10 +27,12 @@ use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
 use shore_base::SmallMap;
+use shore_experiment::project::RunSummary;
 use shore_lesson::LessonText;
 
 pub use self::challenge::{ChallengeMsg, ChallengePane, ChallengeState, SavedTest, TestState};
-pub use self::dialog::{Dialog, Question, SentCommand};
+pub use self::compare::{CompareMsg, CompareState};
+pub use self::dialog::{Dialog, Question, SentCommand, StepChoice};
 pub use self::filter::{EventCategory, Filter, RANGES};
 pub use self::flow::{FlowMsg, FlowState};
 pub use self::incident::IncidentState;
@@ -40,12 +43,12 @@ pub use self::selection::Selection;
 pub use self::source::Source;
 pub use self::terminals::{Menu, TerminalMsg, Terminals};
 pub use self::topic_choice::{Excerpt, TopicChoice, shared_prefix};
-use crate::protocol::{FromWorker, LessonProgress, StartError};
+use crate::protocol::{FromWorker, LessonProgress, ProjectUpdate, StartError};
 use shore_view::message::format::Format;
 use shore_view::message::{
-    Charts, Config, Details, EventEntry, Evidence, Exchange, FlowQuery, GroupTimeline, LIVE_LOG_LENGTH, LOG_LENGTH,
-    OutcomeFilter, RecordHistory, RecordPage, RecordRef, RecordTape, Samples, SchemaPage, Screen, SecurityPage,
-    SegmentFiles, SentPage, Sequence, SequenceFilter, Share, Subject,
+    Charts, Config, Details, EventEntry, Evidence, Exchange, GroupTimeline, LIVE_LOG_LENGTH, LOG_LENGTH, OutcomeFilter,
+    RecordHistory, RecordPage, RecordRef, RecordTape, Samples, SchemaPage, Screen, SecurityPage, SegmentFiles,
+    SentPage, Sequence, SequenceFilter, Share, Subject,
 };
 use shore_view::thinning::thin_out;
 
@@ -67,6 +70,11 @@ pub struct App {
     pub filter: Filter,
     pub terminals: Rc<Terminals>,
     pub flow: Rc<FlowState>,
+    pub compare: Rc<CompareState>,
+    /// The contents of the Runs tab.
+    pub runs: Rc<[RunSummary]>,
+    /// The export of the Metrics tab that the visitor has asked for, and the run's scenario once it has arrived.
+    pub metrics_report: Option<(ReportFormat, Option<Rc<str>>)>,
     /// The event that a cause has linked to.
     pub linked_event: Option<u64>,
     /// The contents of the Records tab and of the Metrics tab.
@@ -152,8 +160,17 @@ pub enum Tab {
     Metrics,
     Requests,
     Terminal,
+    /// Only in a project or a link.
+    Runs,
     /// Only on the page of a running broker.
     Advice,
+}
+
+/// How results leave the page.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ReportFormat {
+    Markdown,
+    Picture,
 }
 
 /// The state of the worker.
@@ -165,7 +182,7 @@ pub enum WorkerState {
     StartFailed(StartError),
     /// The worker could not be loaded.
     NotLoaded,
-    /// The worker crashed too often. Its replacement runs no cluster, and can only export or delete the store.
+    /// The worker crashed too often. Its replacement runs no cluster, and can only copy the store.
     CrashLoop,
     /// Another tab has taken over the stored cluster.
     TakenOver,
@@ -180,8 +197,8 @@ pub enum WorkerState {
 pub struct Notice {
     pub text: Rc<str>,
     pub is_error: bool,
-    /// The cluster was replaced. Such a notice stays until it is closed.
-    pub offers_undo: bool,
+    /// The store of a deleted project, which Undo restores. Such a notice stays until it is closed.
+    pub undo: Option<Rc<str>>,
     /// Increases with every notice, so that the same text can be shown again.
     pub number: u32,
 }
@@ -206,6 +223,8 @@ pub enum Msg {
     Flow(FlowMsg),
     SetNotes(Notes),
     Challenge(ChallengeMsg),
+    Compare(CompareMsg),
+    ReportMetrics(Option<ReportFormat>),
     /// Switches between the controls of the lesson and all of them.
     ToggleControls,
     ShowFigure,
@@ -228,6 +247,11 @@ pub enum Msg {
     Notify {
         text: Rc<str>,
         is_error: bool,
+    },
+    /// Reports that the project with this store was deleted.
+    OfferUndo {
+        text: Rc<str>,
+        store: Rc<str>,
     },
     DismissNotice,
     DismissCrash,
@@ -257,7 +281,7 @@ impl App {
                 next.selection = selection;
             }
             // The worker would refuse the change only after the learner has filled in the form.
-            Msg::SetDialog(Some(Dialog::ClientSettings { .. } | Dialog::StreamsConfigs { .. })) if self.is_replay() => {
+            Msg::SetDialog(Some(dialog)) if self.is_replay() && dialog.changes_settings() => {
                 let text = "This is a replay. Go back to your set-up to change something.".into();
                 return self.reduce(Msg::Notify { text, is_error: true });
             }
@@ -283,29 +307,18 @@ impl App {
                 }
                 Rc::make_mut(&mut next.terminals).update(message, &self.screen.terminals);
             }
-            Msg::Flow(message) => {
-                if matches!(message, FlowMsg::ShowCode(..)) {
-                    next.open_editor();
-                    next.show_challenge_pane(ChallengePane::Code);
-                }
-                next.hides_figure |= matches!(message, FlowMsg::Show(_));
-                Rc::make_mut(&mut next.flow).update(message);
-            }
+            Msg::Flow(message) => next.update_flow(message),
             Msg::SetNotes(notes) => {
                 next.notes = Rc::new(notes);
                 // The notes of a challenge are its hints.
                 next.show_challenge_pane(ChallengePane::Task);
             }
-            Msg::Challenge(message) => {
-                // On a phone, a panel would cover the other pane.
-                next.selection.take_if(|_| matches!(message, ChallengeMsg::StartTest | ChallengeMsg::ShowPane(_)));
-                if matches!(message, ChallengeMsg::SetOpenRun(_)) {
-                    // The result belongs to the other cluster.
-                    Rc::make_mut(&mut next.flow).result = None;
-                }
-                next.is_editor_open |= matches!(message, ChallengeMsg::ShowPane(ChallengePane::Code));
-                Rc::make_mut(next.challenge.get_or_insert_default()).update(message);
+            Msg::Challenge(message) => next.update_challenge(message),
+            Msg::Compare(message) => {
+                next.selection.take_if(|_| matches!(message, CompareMsg::Show(true)));
+                Rc::make_mut(&mut next.compare).update(message);
             }
+            Msg::ReportMetrics(format) => next.metrics_report = format.map(|format| (format, None)),
             Msg::ToggleControls => Rc::make_mut(&mut next.notes).shows_all_controls ^= true,
             Msg::ShowFigure => next.hides_figure = false,
             Msg::SetFilter(filter) => next.filter = filter,
@@ -324,6 +337,10 @@ impl App {
             Msg::ShowInternal(shown) => next.show_internal = shown,
             Msg::Format(format) => next.format = format,
             Msg::Notify { text, is_error } => next.notify(text, is_error),
+            Msg::OfferUndo { text, store } => {
+                next.notify(text, false);
+                next.notice = next.notice.map(|notice| Notice { undo: Some(store), ..notice });
+            }
             Msg::DismissNotice => next.notice = None,
             Msg::DismissCrash => next.crash = None,
             Msg::WorkerState(worker_state) => next.worker_state = worker_state,
@@ -332,6 +349,50 @@ impl App {
             next.turn_page();
         }
         next
+    }
+
+    fn update_flow(&mut self, message: FlowMsg) {
+        if matches!(message, FlowMsg::ShowCode(..)) {
+            self.open_editor();
+            self.show_challenge_pane(ChallengePane::Code);
+        }
+        self.hides_figure |= matches!(message, FlowMsg::Show(_));
+        if matches!(message, FlowMsg::Show(_)) && self.shows_comparison() {
+            Rc::make_mut(&mut self.compare).is_shown = false;
+        }
+        Rc::make_mut(&mut self.flow).update(message);
+    }
+
+    fn update_challenge(&mut self, message: ChallengeMsg) {
+        // On a phone, a panel would cover the other pane.
+        self.selection.take_if(|_| matches!(message, ChallengeMsg::StartTest | ChallengeMsg::ShowPane(_)));
+        if matches!(message, ChallengeMsg::SetOpenRun(_)) {
+            // The result belongs to the other cluster.
+            Rc::make_mut(&mut self.flow).result = None;
+        }
+        self.is_editor_open |= matches!(message, ChallengeMsg::ShowPane(ChallengePane::Code));
+        Rc::make_mut(self.challenge.get_or_insert_default()).update(message);
+    }
+
+    fn update_project(&mut self, update: ProjectUpdate) {
+        match update {
+            ProjectUpdate::Created(_) => {}
+            ProjectUpdate::Runs(runs) => self.runs = runs,
+            ProjectUpdate::Comparison(saved) => Rc::make_mut(&mut self.compare).restore(&saved),
+            ProjectUpdate::Scenario { run, .. } if let Some((_, wanted @ None)) = &mut self.metrics_report => {
+                *wanted = Some(run);
+            }
+            ProjectUpdate::Scenario { stage, run, number } => {
+                let compare = Rc::make_mut(&mut self.compare);
+                compare.read_scenario(&stage, &run, number.is_some());
+                compare.is_shown |= number.is_some();
+            }
+        }
+    }
+
+    /// Whether the Compare view takes the place of the stage.
+    pub fn shows_comparison(&self) -> bool {
+        self.compare.is_shown && self.compare.open_run.is_none()
     }
 
     /// Whether the cluster is the one in the browser's storage.
@@ -407,27 +468,15 @@ impl App {
             | FromWorker::Exported { .. }
             | FromWorker::Program { .. }
             | FromWorker::LessonRun(_)
+            | FromWorker::Compare(_)
             | FromWorker::Test(_) => {}
-            FromWorker::SavedToSandbox | FromWorker::StoreDeleted => {
-                self.close_dialog();
-            }
+            FromWorker::Project(update) => self.update_project(update),
             FromWorker::Opened => {
                 self.worker_state = WorkerState::Running;
                 self.screen = Screen::default();
                 self.log.clear();
                 self.events.clear();
                 self.jumps += 1;
-            }
-            FromWorker::Replaced { notice, shows_flow } => {
-                self.notify(notice, false);
-                self.notice = self.notice.take().map(|notice| Notice { offers_undo: true, ..notice });
-                self.selection = None;
-                self.filter = Filter::default();
-                // The stage of an example needs the height.
-                self.is_drawer_closed |= shows_flow.is_some();
-                let flow = Rc::make_mut(&mut self.flow);
-                flow.query = FlowQuery::default();
-                flow.is_shown = shows_flow.unwrap_or(flow.is_shown);
             }
             FromWorker::StartFailed(error) => self.worker_state = WorkerState::StartFailed(error),
             FromWorker::Delta(mut delta) => {
@@ -606,7 +655,7 @@ impl App {
 
     fn notify(&mut self, text: Rc<str>, is_error: bool) {
         let number = self.notice.as_ref().map_or(0, |notice| notice.number) + 1;
-        self.notice = Some(Notice { text, is_error, offers_undo: false, number });
+        self.notice = Some(Notice { text, is_error, undo: None, number });
     }
 
     /// Whether the selected item exists in the cluster.

@@ -1,8 +1,8 @@
 //! The checker of the page's model. In random runs, it compares each screen with the truth.
 //!
 //! - `scenario` chooses the actions and the faults of a seed.
-//! - `sandbox` and `broker` are the two hosts of a page: the simulator, with reloads, rewinds and Undo, and a broker with
-//!   `--ui`. Both send their messages through the page's own state.
+//! - `sandbox` and `broker` are the two hosts of a page: the simulator, with reloads, stored runs and rewinds, and a
+//!   broker with `--ui`. Both send their messages through the page's own state.
 //! - `truth` reads the segment files, and asks the brokers as an admin client would. It uses no view and no ledger.
 //! - `invariants` has what the screen must satisfy.
 //!

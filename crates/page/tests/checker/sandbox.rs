@@ -1,64 +1,113 @@
-//! The Sandbox, as `crates/page-core/src/worker` runs it.
+//! A project of the Sandbox, as `crates/page-core/src/worker` runs it.
+//!
+//! After each reload, the history is rebuilt from the journal alone, and must lead to the files of the running cluster.
 
 use std::rc::Rc;
 
-use shore_base::{Duration, Instant, Random};
-use shore_history::timeline::{Input, Timeline, Watcher};
-use shore_ledger::WithLedger;
+use shore_base::{Duration, Instant, Random, Uuid, WallTime};
+use shore_experiment::project::Journal;
+use shore_experiment::scenario::{DISK_BYTES, SetUp};
+use shore_history::rebuild::{Progress, Rebuild, has_same_files};
+use shore_history::recording::Setup;
+use shore_history::reload::{Kept, Reload};
+use shore_history::timeline::{Input, Timeline};
 use shore_page::protocol::FromWorker;
 use shore_page::state::{App, Msg};
 use shore_sim::{Speed, World};
 use shore_view::capture::queries::{Sources, respond};
 use shore_view::capture::records::RecoveredLogs;
-use shore_view::capture::{Observer, ScreenUpdates, restore};
+use shore_view::capture::{Observer, ScreenUpdates};
 use shore_view::demo;
 use shore_view::message::{Details, FromCluster, Query, Storage};
 
 use crate::Host;
-use crate::scenario::{Scenario, boot};
+use crate::scenario::Scenario;
 
 pub struct Sandbox {
     seed: u64,
     timeline: Timeline<Observer>,
+    journal: Journal,
+    /// The history from before the last reload is not rebuilt yet.
+    lacks_history: bool,
     updates: ScreenUpdates,
     recovered: RecoveredLogs,
     app: App,
 }
 
+fn setup(seed: u64) -> Setup {
+    Setup { script: demo::script(), ..SetUp::default().to_start(Uuid([1; 16]), seed, WallTime::from_millis(1 << 40)) }
+}
+
+fn start_timeline(setup: &Setup) -> Timeline<Observer> {
+    let mut observer = Observer::default();
+    let world = setup.start(|world, events| observer.observe(world, events)).expect("the nodes start");
+    Timeline::new(world, observer, u64::MAX, || 0)
+}
+
 impl Sandbox {
-    fn new(seed: u64, world: World, observer: Observer) -> Self {
-        let timeline = Timeline::new(world, observer, u64::MAX, || 0);
-        let updates = ScreenUpdates::new(Storage::default());
-        Self { seed, timeline, updates, recovered: RecoveredLogs::default(), app: App::default() }
+    fn store(&mut self) {
+        self.journal.update(&self.timeline, WallTime::from_millis(0));
     }
 
-    /// The page outlives the cluster, as it does in an Undo.
-    fn replace(&mut self, other: Self) {
-        let app = self.app.reduce(Msg::FromWorker(FromWorker::Opened));
-        *self = Self { app, ..other };
+    /// The page outlives the timeline.
+    fn show(&mut self, timeline: Timeline<Observer>) {
+        self.timeline = timeline;
+        self.updates.jump();
+        self.recovered = RecoveredLogs::default();
     }
 
-    fn restore(seed: u64, old: &World) -> Self {
-        let mut world = World::new(seed);
-        world.keep_ledger();
-        boot(&mut world, seed, Some(old));
-        world.load_applications(old.save_applications_with_pending_work());
-        let resumed = restore::resume(&mut world, restore::actions(old)).expect("the nodes start");
-        Self::new(seed, world, resumed.observer)
+    fn rebuild_history(&mut self) {
+        self.store();
+        let run = self.timeline.branch_number();
+        let mut recording = self.journal.recording(run).expect("the run can be replayed");
+        let setup = recording.setup.clone();
+        let mut replay = start_timeline(&setup);
+        while recording.replay(&mut replay, Duration::from_mins(60)) {}
+        assert!(has_same_files(replay.world(), self.timeline.last_world()), "seed {}: the replay differs", self.seed);
+        replay.set_numbers(run, self.journal.next_number());
+        assert!(self.journal.follow_replay(run, &setup, &replay));
+        self.show(replay);
+        self.lacks_history = false;
+    }
+
+    /// The page follows the live timeline while it rebuilds, so the recording ends with the reload.
+    fn reload_and_rebuild(&mut self) {
+        self.restart();
+        let run = self.timeline.branch_number();
+        let recording = self.journal.recording(run).expect("the run can be replayed");
+        let setup = recording.setup.clone();
+        let mut rebuild = Rebuild::new(start_timeline(&setup), recording);
+        self.act("kill-node node=2");
+        self.advance(Duration::from_millis(700));
+        self.act("start-node node=2");
+        let progress = std::iter::repeat_with(|| rebuild.advance(&self.timeline)).find(|it| *it != Progress::Working);
+        assert_eq!(progress, Some(Progress::CaughtUp), "seed {}", self.seed);
+        self.store();
+        let rebuilt = rebuild.finish(&self.timeline);
+        assert!(self.journal.follow_replay(run, &setup, &rebuilt));
+        self.show(rebuilt);
+        self.lacks_history = false;
     }
 }
 
 impl Host for Sandbox {
     fn start(seed: u64) -> Self {
-        let mut world = World::new(seed);
-        world.keep_ledger();
-        boot(&mut world, seed, None);
-        let mut observer = Observer::default();
-        world.start(&demo::script(), |world, events| observer.observe(world, events)).expect("the nodes start");
-        Self::new(seed, world, observer)
+        let mut journal = Journal::default();
+        journal.follow_from_start(&setup(seed));
+        Self {
+            seed,
+            timeline: start_timeline(&setup(seed)),
+            journal,
+            lacks_history: false,
+            updates: ScreenUpdates::new(Storage::default()),
+            recovered: RecoveredLogs::default(),
+            app: App::default(),
+        }
     }
 
     fn act(&mut self, action: &str) {
+        // A change to the past starts a new run, and the journal must have the end of the old one.
+        self.store();
         let _ = self.timeline.input(Input::Act(action.parse().expect("an action")));
     }
 
@@ -67,17 +116,33 @@ impl Host for Sandbox {
     }
 
     fn restart(&mut self) {
-        self.replace(Self::restore(self.seed + 1, self.timeline.last_world()));
+        self.store();
+        let old = self.timeline.last_world();
+        let seed = self.seed + self.timeline.end().steps;
+        let reload =
+            Reload { seed, wall: old.wall(), nodes: setup(seed).nodes, disk_capacity: DISK_BYTES, is_full: false };
+        self.journal = Journal::new(self.journal.files().clone());
+        let mut observer = Observer::default();
+        let (world, _) = reload.start(&Kept::of(old), self.journal.end().0, None, &mut observer).expect("nodes start");
+        let run = self.journal.follow_after_reload(Input::Reload(reload.into()));
+        let mut timeline = Timeline::new(world, observer, u64::MAX, || 0);
+        timeline.set_numbers(run, self.journal.next_number());
+        self.show(timeline);
+        self.app = App::default().reduce(Msg::FromWorker(FromWorker::Opened));
+        self.updates = ScreenUpdates::new(Storage::default());
+        self.lacks_history = true;
     }
 
     fn take_own_step(&mut self, random: &mut Random, _: &Scenario) -> String {
-        if random.percent(15) {
-            let previous = self.timeline.last_world().clone();
-            self.replace(Self::start(self.seed + 1));
-            self.capture();
-            self.replace(Self::restore(self.seed + 1, &previous));
-            return "open an example, and undo".to_owned();
+        if self.lacks_history && random.percent(30) {
+            self.rebuild_history();
+            return "open the stored run".to_owned();
         }
+        if random.percent(10) {
+            self.reload_and_rebuild();
+            return "reload, restart broker 2, and rebuild the history".to_owned();
+        }
+        self.store();
         let end = self.timeline.end().at.as_micros();
         let target = Instant::from_micros(end.saturating_sub(random.below(8_000_000)));
         self.timeline.go_to(target.max(self.timeline.beginning()));

@@ -1,9 +1,9 @@
 //! Plays `tests/applications.txt` in the page's cluster.
 
 use shore_base::{Duration, NodeId};
+use shore_history::reload::Kept;
 use shore_sim::saved::SavedApplications;
 use shore_sim::{ActionError, ActorEvent, Disk, DiskModel, EventKind, Ticket, World, WorldOutput};
-use shore_view::capture::restore;
 
 use super::boot_nodes;
 
@@ -148,8 +148,9 @@ fn start(brokers: i32) -> World {
 
 /// Returns the messages about crashes.
 fn reload(world: &mut World, brokers: i32) -> Vec<String> {
-    *world = boot_again(world, brokers);
-    restore::resume(world, Vec::new()).unwrap().crashes
+    let (new, _, problems) = super::reload_world(world, &Kept::of(world), brokers);
+    *world = new;
+    problems.crashes
 }
 
 fn boot_again(old: &World, brokers: i32) -> World {

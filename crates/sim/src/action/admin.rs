@@ -7,6 +7,8 @@ use shore_base::{Collect, NodeId, SmallMap};
 use shore_broker::NodeView;
 use shore_client::calls::{self, ConfigResource, NewTopic};
 use shore_client::{AnyCall, TopicPartition};
+use shore_engine::action::ActionError;
+use shore_engine::action::values::{Value, ValueError};
 use shore_engine::{ActorId, Engine, actions};
 
 use crate::apps::admin::AdminApp;
@@ -16,11 +18,13 @@ use crate::world::{ADMIN, World};
 actions! {
     /// A change that the cluster's admin client requests.
     pub enum AdminAction {
-        /// Creates a topic. For `partitions` and `replication`, -1 selects the broker's default.
+        /// Creates a topic. For `partitions` and `replication`, -1 selects the broker's default. An `assignment` such
+        /// as `1:2,2:3` replaces both: it lists the brokers of each partition.
         "create-topic" => CreateTopic {
             name: String,
             partitions: i32 = -1,
             replication: i16 = -1,
+            assignment: Vec<Replicas> = Vec::new(),
             config: BTreeMap<String, String>,
         },
         /// Deletes a topic with its records.
@@ -54,12 +58,37 @@ actions! {
     }
 }
 
+/// The brokers of a partition, with the preferred leader first. In text, colons separate them.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Replicas(pub Vec<i32>);
+
+impl Value for Replicas {
+    fn parse(text: &str) -> Result<Self, ValueError> {
+        text.split(':').map(i32::parse).collect::<Result<_, _>>().map(Self)
+    }
+
+    fn text(&self) -> String {
+        self.0.iter().map(i32::text).collect::<Vec<_>>().join(":")
+    }
+}
+
 impl AdminAction {
+    /// Creates a topic whose replicas the controller places.
+    pub fn create_topic(name: &str, partitions: i32, replication: i16, config: BTreeMap<String, String>) -> Self {
+        Self::CreateTopic { name: name.to_owned(), partitions, replication, assignment: Vec::new(), config }
+    }
+
     /// The admin client is created on first use.
-    pub(super) fn perform(self, engine: &mut Engine) -> ActionId {
+    pub(super) fn perform(self, engine: &mut Engine) -> Result<ActionId, ActionError> {
+        if let Self::CreateTopic { partitions, replication, assignment, .. } = &self
+            && !assignment.is_empty()
+            && (*partitions, *replication) != (-1, -1)
+        {
+            return Err("an assignment decides the partitions and the replication; leave those out".into());
+        }
         let success_message = self.success_message();
         let call = self.into_call(engine);
-        send_calls(engine, vec![call], success_message)
+        Ok(send_calls(engine, vec![call], success_message))
     }
 
     /// The message to report on success.
@@ -85,9 +114,10 @@ impl AdminAction {
 
     fn into_call(self, engine: &Engine) -> AnyCall {
         match self {
-            Self::CreateTopic { name, partitions, replication, config } => {
+            Self::CreateTopic { name, partitions, replication, assignment, config } => {
                 let configs = config.into_iter().collect();
-                calls::create_topics(vec![NewTopic { replication, configs, ..NewTopic::new(name, partitions) }]).into()
+                let replicas = (0..).zip(assignment.into_iter().map(|Replicas(brokers)| brokers)).collect();
+                calls::create_topics(vec![NewTopic { name, partitions, replication, replicas, configs }]).into()
             }
             Self::DeleteTopic { name } => calls::delete_topics(&[name]).into(),
             Self::AlterConfigs { topic, config, reset } => alter_configs(ConfigResource::TOPIC, topic, config, reset),

@@ -24,7 +24,7 @@ actions! {
         /// Changes the rate of a producer.
         "set-rate" => SetRate { rate: Rate },
         /// Changes how many records a consumer's application processes in a second; 0 for no limit.
-        "set-pace" => SetPace { pace: u64 },
+        "set-pace" => SetPace { pace: Rate },
         /// Makes a consumer stop fetching. It stays in its group.
         "pause-consumer" => Pause,
         /// Makes a paused consumer fetch again.
@@ -78,7 +78,7 @@ impl ClientAction {
             Self::LimitVersion { api, newest } => engine.limit_version(name, api, newest),
             Self::SetRate { rate } => with_producer(engine, &name, |producer| producer.set_rate(now, rate))?,
             Self::SetPace { pace } => {
-                with_consumer(engine, &name, |consumer| consumer.spec.records_per_second = pace)?;
+                with_consumer(engine, &name, |consumer| consumer.spec.pace = pace)?;
             }
             Self::Pause => with_consumer(engine, &name, |consumer| consumer.set_paused(now, true))?,
             Self::Resume => with_consumer(engine, &name, |consumer| consumer.set_paused(now, false))?,
@@ -169,8 +169,7 @@ pub(super) fn name_client(engine: &Engine, client: &mut ClientSpec) {
 pub(super) fn restart_client(engine: &mut Engine, client: ClientSpec) -> Result<(), ActionError> {
     let name = client.name().to_owned();
     let id = find_actor(engine, &name)?;
-    check_spec(&client)?;
-    client_config(engine, &client)?;
+    check_client(engine, &client)?;
     if !engine.replace_actor(id, Arc::new(Launch { client, process: None })) {
         return Err(format!("{name} belongs to a program or a command; restart that instead").into());
     }
@@ -202,11 +201,18 @@ impl World {
             actions.extend(ClientSpec::of_actor(actor).map(Action::Add));
             actions.extend(is_paused.then(|| Action::Client(actor.name.clone(), ClientAction::Pause)));
         }
+        let redeployed = self.catalogue::<Applications>().into_iter().flat_map(|it| &it.redeployed);
+        actions.extend(redeployed.cloned().map(Action::add));
         actions
     }
 }
 
-/// Checks a client before it is added, or before its predecessor is stopped.
+/// Checks a client before its predecessor is stopped.
+pub(super) fn check_client(engine: &Engine, client: &ClientSpec) -> Result<(), String> {
+    check_spec(client)?;
+    client_config(engine, client).map(drop)
+}
+
 fn check_spec(client: &ClientSpec) -> Result<(), String> {
     if [ADMIN, CONSOLE].contains(&client.name()) {
         return Err(format!("there is a client called {} already", client.name()));
@@ -226,6 +232,6 @@ fn with_consumer<T>(engine: &mut Engine, name: &str, call: impl FnOnce(&mut Cons
     engine.with_app(find_actor(engine, name)?, call).ok_or_else(|| format!("{name} is not a consumer"))
 }
 
-fn find_actor(engine: &Engine, name: &str) -> Result<ActorId, String> {
+pub(super) fn find_actor(engine: &Engine, name: &str) -> Result<ActorId, String> {
     engine.find_actor(name).ok_or_else(|| format!("there is no client called {name}"))
 }

@@ -6,6 +6,7 @@
 mod admin;
 mod client;
 mod connect;
+mod group;
 mod record;
 pub mod reference;
 mod registry;
@@ -28,10 +29,11 @@ use shore_engine::{AnyAction, Engine};
 use crate::apps::ClientSpec;
 use crate::world::World;
 
-pub use admin::AdminAction;
+pub use admin::{AdminAction, Replicas};
 pub use client::ClientAction;
 pub(crate) use client::Launch;
 pub use connect::ConnectAction;
+pub use group::GroupAction;
 pub use record::RecordSpec;
 pub use registry::{FormatName, RegistryAction};
 pub use security::{SecurityAction, configure_node};
@@ -61,6 +63,8 @@ pub enum Action {
     Restart(ClientSpec),
     /// Acts on a client by its name.
     Client(String, ClientAction),
+    /// Acts on all simulated consumers of a group.
+    Group(GroupAction),
     /// Sends one record.
     Send(RecordSpec),
     /// Pauses or resumes the clock, or changes its speed.
@@ -84,6 +88,16 @@ impl Action {
     /// The fields of the text form, by name.
     pub fn fields(&self) -> BTreeMap<String, String> {
         Fields::parse(&self.to_string()).map(Fields::into_values).unwrap_or_default()
+    }
+
+    /// The same action with another value in one field of its text form.
+    pub fn with_field(&self, name: &str, value: &str) -> Result<Self, ParseActionError> {
+        let text = self.to_string();
+        let mut fields = Fields::parse(&text)?;
+        fields.replace(name, value);
+        let action = Self::read(&mut fields)?;
+        fields.finish()?;
+        Ok(action)
     }
 
     fn read(fields: &mut Fields) -> Result<Self, ParseActionError> {
@@ -120,6 +134,9 @@ impl Action {
         if let Some(action) = ClientAction::read(fields)? {
             return Ok(Self::Client(fields.require("actor")?, action));
         }
+        if let Some(action) = GroupAction::read(fields)? {
+            return Ok(Self::Group(action));
+        }
         if let Some(record) = RecordSpec::read(fields)? {
             return Ok(Self::Send(record));
         }
@@ -153,6 +170,7 @@ impl Action {
                 &["Stops the client with this name, and adds it again with these settings."; ClientSpec::VERBS.len()],
             ),
             (ClientAction::VERBS, ClientAction::DOCS),
+            (GroupAction::VERBS, GroupAction::DOCS),
             (RecordSpec::VERBS, RecordSpec::DOCS),
             (ClockAction::VERBS, ClockAction::DOCS),
             (TerminalAction::VERBS, TerminalAction::DOCS),
@@ -193,6 +211,7 @@ impl Action {
             Self::Add(client) => client.write(Line::new(client.verb())),
             Self::Restart(client) => client.write(Line::new(client.restart_verb())),
             Self::Client(name, action) => action.write(Line::new(action.verb()).field("actor", name)),
+            Self::Group(action) => action.write(Line::new(action.verb())),
             Self::Send(record) => record.write(Line::new(record.verb())),
             Self::Clock(action) => action.write(Line::new(action.verb())),
             Self::Connect(action) => action.write(Line::new(action.verb())),
@@ -251,7 +270,7 @@ impl Action {
             Self::Admin(AdminAction::SpreadPartitions) if engine.rolling_restart_status().is_some() => {
                 return Err("a rolling restart is in progress; spread the replicas when it has ended".into());
             }
-            Self::Admin(action) => return Ok(Some(action.perform(engine))),
+            Self::Admin(action) => return action.perform(engine).map(Some),
             Self::Security(action) => return Ok(action.perform(engine)?),
             Self::Registry(action) => return action.perform(engine).map(Some),
             Self::Send(record) => return record.send(engine).map(Some),
@@ -263,6 +282,7 @@ impl Action {
             Self::Add(client) => client::add_client(engine, client, None)?,
             Self::Restart(client) => client::restart_client(engine, client)?,
             Self::Client(name, action) => action.perform(engine, name)?,
+            Self::Group(action) => action.perform(engine)?,
             Self::Clock(action) => engine.act_on_clock(action)?,
             Self::Connect(action) => return action.perform(engine).map_err(ActionError),
             Self::Terminal(action) => action.perform(engine)?,

@@ -39,6 +39,7 @@ pub(super) fn examples_of(verb: &str) -> impl Iterator<Item = &'static str> {
 /// read when another field is set, an example must set that other field.
 const EXAMPLES: &[&str] = &[
     "create-topic name=orders partitions=3 replication=1 config.retention.bytes=1000",
+    "create-topic name=orders partitions=-1 replication=-1 assignment=1:2,2:3",
     "delete-topic name=orders",
     "alter-configs topic=orders config.retention.ms=1000 reset=cleanup.policy,segment.bytes",
     "create-partitions topic=orders total=6",
@@ -74,7 +75,7 @@ const EXAMPLES: &[&str] = &[
     "drift-clock node=1 speed=110%",
     "set-rack node=1 rack=a",
     "advertise node=1 address=kafka:9092",
-    "rolling-restart",
+    "rolling-restart downtime=30s",
     "assign-racks racks=a,b,c",
     "cancel-rolling-restart",
     "cut-link from=a to=1 oneway=false",
@@ -105,6 +106,8 @@ const EXAMPLES: &[&str] = &[
     "commit actor=a",
     "acknowledge actor=a with=release",
     "configure-group group=g config.share.auto.offset.reset=earliest",
+    "set-group members=3 group=g topics=x pace=50 protocol=consumer reset=earliest isolation=read_uncommitted auto-commit=5s on-error=retry",
+    "restart-group group=g downtime=2s pause=5s",
     "stop actor=a",
     "vanish actor=a",
     r#"send topic=x partition=1 key="a b" value="say \"hi\"\n" header.trace=7"#,

@@ -98,7 +98,7 @@ fn random_producer(random: &mut Random) -> Action {
 fn random_consumer(random: &mut Random) -> Action {
     Action::add(ConsumerSpec {
         topics: one_of(random, &[vec!["x".to_owned()], vec!["x".to_owned(), "y z".to_owned()]]),
-        records_per_second: random.next_u64(),
+        pace: Rate::per_1000_seconds(random.below(10_000_000_000)),
         assignors: one_of(random, &[vec![Assignor::Range], Assignor::ALL.to_vec()]),
         reset: one_of(random, &[OffsetReset::Earliest, OffsetReset::Latest, OffsetReset::None]),
         isolation: one_of(random, &[Isolation::ReadCommitted, Isolation::ReadUncommitted]),

@@ -59,6 +59,7 @@ impl Action {
             | Self::Rule(_)
             | Self::Fault(_)
             | Self::Client(..)
+            | Self::Group(_)
             | Self::Clock(_)
             | Self::Terminal(_) => Vec::new(),
         }

@@ -116,6 +116,33 @@ impl Generator {
     }
 }
 
+/// Gives a value exactly this size. It gets random words and numbers, which compress about as well as JSON events do.
+/// A JSON object gets them as another field. If the value is too long already, they replace it.
+pub(crate) fn fill_to_size(value: &[u8], size: usize, random: &mut Random) -> Bytes {
+    let (mut filled, end) = match value.strip_suffix(b"}") {
+        Some(fields) => ([fields, br#","note":""#].concat(), &br#""}"#[..]),
+        None => ([value, b" "].concat(), &b""[..]),
+    };
+    let end = if filled.len() + end.len() > size {
+        filled.clear();
+        &b""[..]
+    } else {
+        end
+    };
+    filled.reserve(size);
+    while filled.len() < size {
+        let [name, good, first_digit, second_digit, ..] = random.next_u64().to_le_bytes();
+        filled.extend(NAMES[usize::from(name) % NAMES.len()].as_bytes());
+        filled.push(b' ');
+        filled.extend(GOODS[usize::from(good) % GOODS.len()].as_bytes());
+        filled.extend([b' ', b'0' + first_digit % 10, b'0' + second_digit % 10, b' ']);
+    }
+    filled.truncate(size - end.len());
+    filled.extend(end);
+    // The ledger and the logs keep many values, and `Bytes` would keep the spare capacity too.
+    filled.into_boxed_slice().into()
+}
+
 impl Value for Generator {
     fn parse(text: &str) -> Result<Self, ValueError> {
         match text {

@@ -8,7 +8,7 @@ pub(crate) mod generator;
 pub(crate) mod login;
 pub(crate) mod processor;
 pub(crate) mod producer;
-mod spec;
+pub(crate) mod spec;
 pub(crate) mod streams;
 #[cfg(test)]
 mod tests;

@@ -62,7 +62,8 @@ macro_rules! applications {
                 match self { $(Self::$variant(spec) => spec.name_prefix(),)* }
             }
 
-            pub(crate) fn check(&self) -> Result<(), String> {
+            /// Refuses invalid settings.
+            pub fn check(&self) -> Result<(), String> {
                 match self { $(Self::$variant(spec) => spec.check().map_err(String::from),)* }
             }
 
@@ -121,7 +122,7 @@ pub(super) fn read_name(fields: &mut Fields) -> Result<String, ParseActionError>
     Ok(fields.get("name")?.unwrap_or_default())
 }
 
-pub(super) fn check_timeout(field: &str, timeout: Duration) -> Result<(), String> {
+pub(crate) fn check_timeout(field: &str, timeout: Duration) -> Result<(), String> {
     if i32::try_from(timeout.as_millis()).is_err() {
         return Err(format!("{field} is too long for Kafka's protocol; use at most {}ms", i32::MAX));
     }

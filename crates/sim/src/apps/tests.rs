@@ -25,14 +25,7 @@ fn orders() -> World {
     };
     world.boot(config, Disk::Model(DiskModel::default()));
     let configs = Default::default();
-    world
-        .act(Action::Admin(AdminAction::CreateTopic {
-            name: "orders".into(),
-            partitions: 2,
-            replication: 1,
-            config: configs,
-        }))
-        .unwrap();
+    world.act(Action::Admin(AdminAction::create_topic("orders", 2, 1, configs))).unwrap();
     world.act(Action::add(ProducerSpec::new("shop", "orders"))).unwrap();
     world
 }
@@ -190,6 +183,31 @@ fn a_restarted_producer_never_repeats_a_record() {
     assert!(old.len() > 20 && new.len() > 20, "{values:?}");
     // The first record was sent before the subscription.
     assert_eq!(*new[0], format!("shop-{}", old.len() + 1));
+}
+
+fn act_and_wait(world: &mut World, line: &str, seconds: u64) {
+    world.act(line.parse().unwrap()).unwrap();
+    world.advance(world.now() + Duration::from_secs(seconds));
+}
+
+#[test]
+fn a_group_is_resized_and_restarted_as_a_whole() {
+    let mut world = orders();
+    for (line, seconds, expected) in [
+        ("set-group members=3 group=g topics=orders", 10, "g-1 g-2 g-3"),
+        ("set-group members=2 group=g topics=orders pace=5", 10, "g-1 g-2"),
+        ("restart-group group=g downtime=10s pause=10s", 5, "g-2"),
+        ("set-rate actor=shop rate=1", 10, "g-1 g-2"),
+        ("set-rate actor=shop rate=1", 10, "g-1"),
+        ("set-rate actor=shop rate=1", 10, "g-1 g-2"),
+        ("set-group members=0 group=g topics=orders", 10, ""),
+    ] {
+        act_and_wait(&mut world, line, seconds);
+        let actors = world.snapshot().actors;
+        let members = actors.iter().filter(|actor| matches!(actor.state, ActorState::Consumer { .. }));
+        let names: std::collections::BTreeSet<&str> = members.map(|actor| &*actor.name).collect();
+        assert_eq!(names.into_iter().collect::<Vec<_>>().join(" "), expected, "{line}");
+    }
 }
 
 #[test]

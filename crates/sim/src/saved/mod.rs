@@ -97,6 +97,15 @@ impl SavedApplications {
         changed
     }
 
+    /// What a host would read after it has written these applications. Files do not keep every setting.
+    pub fn through_files(&self) -> Self {
+        let mut read = Self { invalid_lines: self.invalid_lines.clone(), ..Self::default() };
+        for (name, bytes) in self.changed_files(&read) {
+            read.read_file(name, &bytes).expect("a file that was just written can be read");
+        }
+        read
+    }
+
     fn read_script(&mut self, text: &str) {
         for line in text.lines().filter(|line| !line.trim().is_empty()) {
             match line.parse::<Action>() {

@@ -12,7 +12,7 @@ use shore_engine::{Actor, ActorId, AnyAction, Catalogue, Engine, Process};
 use super::{ADMIN, CONNECT_SERVICE, CONSOLE, REGISTRY, REST_PROXY};
 use crate::action::{Action, Launch};
 use crate::saved::SavedApplications;
-use crate::{ClientSpec, StreamsSpec};
+use crate::{ClientSpec, ConsumerSpec, StreamsSpec};
 
 const NO_WORKER: &str = "No worker of Kafka Connect is running. Choose Connector in the Add menu, or run \
     connect-distributed.sh config/connect-distributed.properties in another terminal. In a script, use the action \
@@ -26,6 +26,8 @@ pub(crate) struct Applications {
     pub suspended: Option<Box<SavedApplications>>,
     /// The actors that the store has restored.
     pub restored: Vec<ActorId>,
+    /// The consumers that `restart-group` has stopped, and will start again.
+    pub redeployed: Vec<ConsumerSpec>,
 }
 
 impl Catalogue for Applications {

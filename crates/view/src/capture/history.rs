@@ -33,7 +33,8 @@ impl EventMarks {
 
     /// Discards the marks of events that the observer has not seen.
     pub fn truncate(&mut self, observer: &Observer) {
-        self.last_event_id = observer.events.iter().next_back().map_or(0, |event| event.id);
+        let newest = observer.events.iter().next_back().map_or(0, |event| event.id);
+        self.last_event_id = self.last_event_id.min(newest);
         self.marks.retain(|(event, _)| *event <= self.last_event_id);
     }
 

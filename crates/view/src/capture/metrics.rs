@@ -102,6 +102,12 @@ pub fn charts(metrics: &Metrics, seconds: Range<u64>, topic: Option<&str>, max_p
             vec![under_replicated],
         ),
     ]);
+    let mut bytes =
+        vec![series("Written", "bytes_written_per_second", &|it| Some(it.written_bytes as f32 / step as f32))];
+    if points.iter().any(|point| point.network_bytes > 0) {
+        bytes.push(series("Network", "network_bytes_per_second", &|it| Some(it.network_bytes as f32 / step as f32)));
+    }
+    charts.push(chart("bytes", "Bytes", "Per second. The network includes replication.", ChartUnit::Bytes, bytes));
     // Most runs have no such records, and a flat line would only take room.
     if points.iter().any(|point| !point.out_of_order.is_empty()) {
         let of_group = |group: &Rc<str>| {

@@ -6,7 +6,7 @@
 //! 2. It sends the deltas of [`ScreenUpdates`] when the page requests frames.
 //! 3. It passes the page's queries to [`queries::respond`].
 //!
-//! [`share`] and [`restore`] capture the setup of a world as actions, with which another world can continue.
+//! [`share`] captures the setup of a world as actions, with which another world can begin.
 
 mod applications;
 mod batch_state;
@@ -26,7 +26,6 @@ mod rebalance;
 pub mod record_history;
 pub mod record_tape;
 pub mod records;
-pub mod restore;
 mod schemas;
 mod screen;
 mod security;

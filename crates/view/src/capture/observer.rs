@@ -76,6 +76,16 @@ impl Watcher for Observer {
         }
     }
 
+    fn restart(&mut self, world: &World, continues_ledger: bool) {
+        // The other fields describe connections, clients and nodes that have ended.
+        let Self { events, losses, repeats, applications, .. } = std::mem::take(self);
+        *self = Self { events, losses, repeats, applications, ..Self::for_existing_cluster(world) };
+        self.is_restored = !continues_ledger;
+        let text = "Reloaded. All nodes and clients have restarted, and rules and running commands have ended";
+        self.events.add(world.now(), EventEntry::new(EventType::Reloaded, Subject::Page, text.to_owned()));
+        self.check(world);
+    }
+
     fn check(&mut self, world: &World) {
         self.rebalances.end_timed_out(world.now().as_micros());
         let (nodes, screen) = self.capture(world, false);
@@ -101,6 +111,11 @@ impl Observer {
         let mut observer = Self { is_restored: true, ..Self::default() };
         observer.nodes.update(&world.snapshot(), world, true);
         observer
+    }
+
+    /// The screen at the last check.
+    pub fn last_screen(&self) -> &Screen {
+        &self.screen
     }
 
     /// The replicas of all topics at the last check, without the internal ones.

@@ -40,7 +40,7 @@ pub struct Sources<'a> {
     pub observer: &'a Observer,
     /// A cache that the host keeps from one query to the next.
     pub recovered: &'a mut RecoveredLogs,
-    /// Records the run, unless it has begun from stored data.
+    /// Records the run, unless it cannot be replayed.
     pub record: &'a dyn Fn() -> Option<Recording>,
 }
 
@@ -151,10 +151,15 @@ fn charts(query: &MetricsQuery, world: &World, last_world: &World, max_points: u
 
 fn shareable(world: &World, observer: &Observer, recording: Option<Recording>) -> Share {
     let screen = observer.capture(world, true).1;
-    let brokers = screen.brokers().count() as i32;
-    let script = share::script(world, &screen);
+    share(recording, screen.brokers().count() as i32, share::script(world, &screen))
+}
+
+/// The links to a run, and to a new cluster with this script.
+pub fn share(recording: Option<Recording>, brokers: i32, script: String) -> Share {
     let has_password = mentions_password(script.as_bytes()) || recording.as_ref().is_some_and(has_password);
-    let run = recording.ok_or("it began from stored data".to_owned()).and_then(|recording| Ok(recording.encode()?));
+    let run = recording
+        .ok_or("it is from another version of this page, or has diverged in a replay".to_owned())
+        .and_then(|recording| Ok(recording.encode()?));
     Share { run: run.map(Into::into).map_err(Into::into), brokers, script: script.into(), has_password }
 }
 

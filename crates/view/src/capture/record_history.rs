@@ -42,6 +42,7 @@ fn sentence(event: &RecordEvent, producer: &str, is_retry: bool) -> String {
         RecordEvent::Replicated => "The high watermark passed it, so consumers can read it.".to_owned(),
         RecordEvent::Acknowledged => format!("{producer} received the acknowledgement."),
         RecordEvent::Failed { error } => format!("{producer} gave up: {error}."),
+        RecordEvent::CutOff => format!("The page was reloaded before {producer} had a result."),
         RecordEvent::BrokerDown { broker } => format!("Broker {broker} went down."),
         RecordEvent::Missing { leader, leader_end, .. } => format!(
             "Broker {leader} is the new leader and does not have it. Its log end offset was {}.",

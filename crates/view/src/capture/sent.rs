@@ -59,6 +59,7 @@ pub(super) fn sent_record(id: RecordId, entry: &RecordEntry, ledger: &Ledger, no
         offset: entry.appends().next_back().map(|(offset, _)| offset),
         content: entry_text(entry, ledger, nodes),
         outcome: entry.outcome(),
+        retry_reason: entry.retry_reason().map(Into::into),
         stored_on,
         repeated_by: repeating_groups(entry),
         redelivered: redelivery.map(|step| (step.group.clone(), step.delivery_count)),

@@ -13,8 +13,10 @@ macro_rules! examples {
 pub const EXAMPLES: &[Example] = examples![
     "leader-failover",
     "lost-writes",
-    "consumer-lag",
+    "burst",
     "rebalances",
+    "batching",
+    "consumer-lag",
     "job-queue",
     "log-compaction",
     "exactly-once",

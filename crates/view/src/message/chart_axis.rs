@@ -9,7 +9,7 @@ impl Chart {
         let max = self.series.iter().filter_map(Series::peak).fold(1.0, f32::max);
         let magnitude = 10_f32.powf(max.log10().floor());
         match self.unit {
-            ChartUnit::Count => (
+            ChartUnit::Count | ChartUnit::Bytes => (
                 0.0,
                 [1.0, 2.0, 5.0, 10.0].map(|step| step * magnitude).into_iter().find(|top| *top >= max).unwrap_or(max),
             ),
@@ -20,17 +20,25 @@ impl Chart {
     /// The height of a value on an axis, from 0 to 1.
     pub fn height(&self, (bottom, top): (f32, f32), value: f32) -> f32 {
         match self.unit {
-            ChartUnit::Count => value / top,
+            ChartUnit::Count | ChartUnit::Bytes => value / top,
             ChartUnit::Millis => (value.max(bottom) / bottom).log10() / (top / bottom).log10(),
         }
     }
 
     /// A value as text, with the chart's unit.
     pub fn format(&self, value: f32) -> String {
-        match self.unit {
-            ChartUnit::Count if value < 10.0 && value.fract() != 0.0 => format!("{value:.1}"),
-            ChartUnit::Count => text::format_number(value.round() as i64),
-            ChartUnit::Millis => text::duration((value * 1_000.0).round() as u64),
+        self.unit.format(value)
+    }
+}
+
+impl ChartUnit {
+    /// A value as text, with this unit.
+    pub fn format(self, value: f32) -> String {
+        match self {
+            Self::Count if value < 10.0 && value.fract() != 0.0 => format!("{value:.1}"),
+            Self::Count => text::format_number(value.round() as i64),
+            Self::Bytes => text::size(value as u64),
+            Self::Millis => text::duration((value * 1_000.0).round() as u64),
         }
     }
 }

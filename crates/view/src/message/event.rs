@@ -50,6 +50,7 @@ impl EventEntry {
             _ if matches!(&self.subject, Subject::Topic(name) if name.starts_with("__")) => return None,
             EventType::FaultSet { .. } => ("fault injected", "error"),
             EventType::FaultCleared { .. } => ("fault cleared", "good"),
+            EventType::Reloaded => ("reloaded", "admin"),
             EventType::ClientConnected => ("connected", "produce"),
             EventType::ClientCrashed => ("crashed", "error"),
             EventType::Killed => ("killed", "error"),
@@ -86,6 +87,7 @@ pub enum EventType {
     FaultCleared {
         other: Option<i32>,
     },
+    Reloaded,
     ClientConnected,
     ClientCrashed,
     Killed,
@@ -163,6 +165,7 @@ pub enum Subject {
     Partition(Rc<str>, i32),
     Group(Rc<str>),
     Transaction(Rc<str>),
+    Page,
 }
 
 impl Subject {
@@ -170,6 +173,7 @@ impl Subject {
     pub fn label(&self) -> String {
         match self {
             Self::Partition(topic, partition) => text::partition(topic, *partition),
+            Self::Page => "Page".to_owned(),
             Self::Node(_, name)
             | Self::Client(name)
             | Self::Topic(name)

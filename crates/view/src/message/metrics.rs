@@ -79,6 +79,8 @@ pub struct Chart {
 pub enum ChartUnit {
     /// Drawn on a linear axis that starts at 0.
     Count,
+    /// Drawn like a count.
+    Bytes,
     /// Drawn on a logarithmic axis.
     Millis,
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
-use shore_sim::{Action, ClientSpec};
+use shore_sim::{Action, ClientSpec, ConsumerSpec};
 use shore_tools::shell::TerminalView;
 
 use super::{
@@ -131,6 +131,15 @@ impl Screen {
         }
     }
 
+    /// The settings of a group's simulated consumers.
+    pub fn consumers_of(&self, group: &Group) -> Vec<ConsumerSpec> {
+        let consumer = |member: &Rc<Member>| match member.settings.parse() {
+            Ok(Action::Add(ClientSpec::Consumer(spec))) => Some(spec),
+            _ => None,
+        };
+        group.members.iter().filter_map(consumer).collect()
+    }
+
     /// Finds a partition. The partitions of internal topics are missing, unless the page has asked for them.
     pub fn partition(&self, topic: &str, index: i32) -> Option<&Rc<Partition>> {
         self.topic(topic)?.partitions.iter().find(|partition| partition.index == index)
@@ -164,6 +173,8 @@ impl Outage {
 pub struct BackgroundTasks {
     /// The time at which a shared run ends, while it is being replayed.
     pub replay_end_micros: Option<u64>,
+    /// How far the history from before a reload has been rebuilt, while that is in progress.
+    pub rebuilt_percent: Option<u32>,
     /// What a rolling restart is waiting for.
     pub rolling_restart: Option<Rc<str>>,
 }
@@ -196,8 +207,8 @@ pub struct Storage {
     pub persisted: bool,
     /// Why the last write failed. `None` after a successful one.
     pub full: Option<Rc<str>>,
-    /// The worker still has a cluster that this one has replaced.
-    pub can_undo_replacement: bool,
+    /// The size of this cluster's files in bytes.
+    pub own_bytes: u64,
 }
 
 #[cfg(test)]

@@ -84,6 +84,8 @@ pub struct SentRecord {
     /// `None` until a program has put the record into a request.
     pub content: Option<RecordText>,
     pub outcome: Outcome,
+    /// The error that has caused the last retry.
+    pub retry_reason: Option<Rc<str>>,
     /// The brokers whose logs have the record.
     pub stored_on: Vec<i32>,
     /// The groups that have handled the record more than once.

@@ -161,7 +161,8 @@ pub fn on_open<E>(ui: &Ui, run: Option<&Rc<RunReport>>) -> Callback<E> {
     let ui = ui.clone();
     let run = run.cloned();
     Callback::from(move |_| {
-        ui.link.send(&run.as_ref().map_or(ToWorker::CloseRun, |run| ToWorker::OpenRun(run.recording.clone())));
+        let open = run.as_ref().map(|run| ToWorker::OpenRun { recording: run.recording.clone(), shown_micros: None });
+        ui.link.send(&open.unwrap_or(ToWorker::CloseRun));
         let mut lines = run.iter().flat_map(|run| &run.lines);
         if let Some(problem) = lines.find(|line| line.kind == ProgramLineKind::Problem) {
             ui.command(Command::GoTo { micros: problem.at_micros });

@@ -133,7 +133,7 @@ impl Plan<'_> {
     /// The action that creates a topic.
     fn create_topic(&self, topic: &str, partitions: i32, configs: &[(&str, &str)]) -> Action {
         let config = configs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-        Action::Admin(AdminAction::CreateTopic { name: topic.to_owned(), partitions, replication: 1, config })
+        Action::Admin(AdminAction::create_topic(topic, partitions, 1, config))
     }
 
     /// The action that sets a config of a topic.
@@ -162,7 +162,7 @@ impl Plan<'_> {
     /// A consumer with a random speed, commit interval and session timeout.
     fn consumer(&mut self, name: &str, group: &str, topic: &str, assignor: Assignor) -> ConsumerSpec {
         ConsumerSpec {
-            records_per_second: self.one_of(&[0, 50, 400]),
+            pace: Rate::per_second(self.one_of(&[0, 50, 400])),
             assignors: vec![assignor],
             auto_commit: Some(self.millis(200..2_200)),
             session_timeout: Duration::from_secs(6 + self.below(10)),

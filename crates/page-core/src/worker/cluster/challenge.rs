@@ -2,6 +2,9 @@
 
 use std::rc::Rc;
 
+use shore_base::Instant;
+use shore_history::recording::Recording;
+use shore_ledger::WithLedger;
 use shore_lesson::challenge::{Challenge, Change};
 use shore_page::protocol::{ChallengeUpdate, FromWorker};
 use shore_sim::Action;
@@ -12,7 +15,7 @@ use crate::worker::start;
 
 #[derive(Default)]
 pub(super) struct ChallengeRun {
-    /// The cluster replays a test run.
+    /// The cluster replays a run of a test or of a comparison.
     pub is_replay: bool,
     sent: Option<ChallengeUpdate>,
     saved: Option<Rc<[Change]>>,
@@ -41,10 +44,22 @@ impl Cluster {
         Ok(cluster)
     }
 
-    pub async fn start_test_run(recording: &[u8]) -> Result<Self, ErrorText> {
-        let cluster = Self::start_recorded(recording).await?;
-        cluster.0.borrow_mut().screen.storage.memory_only = None;
-        cluster.0.borrow_mut().challenge.is_replay = true;
+    /// Replays a run of a test or of a comparison.
+    pub async fn start_test_run(recording: &[u8], shown_micros: Option<u64>) -> Result<Self, ErrorText> {
+        let mut recording = Recording::decode(recording).map_err(String::from)?;
+        if let Some(micros) = shown_micros {
+            recording = recording.shown_at(Instant::from_micros(micros));
+        }
+        let mut started = start::start_setup(recording.setup.clone())?;
+        // The stage must show the same figures as the results.
+        started.world.track_all_records();
+        let cluster = Self::new(start::open_in_memory("").await, started);
+        let mut inner = cluster.0.borrow_mut();
+        inner.screen.storage.memory_only = None;
+        inner.challenge.is_replay = true;
+        inner.replay = Some(recording);
+        inner.is_paused = false;
+        drop(inner);
         Ok(cluster)
     }
 }

@@ -1,14 +1,17 @@
 //! Executes the page's commands.
 
 use shore_base::Instant;
+use shore_experiment::MAX_BROKERS;
+use shore_experiment::scenario::{DISK_BYTES, node_configs};
 use shore_history::timeline::{Input, Timeline};
 use shore_lesson::goal::Condition;
 use shore_page::protocol::{Command, FromWorker};
-use shore_sim::{Action, ActionId, ClockAction, Disk, ParseActionError, TerminalAction};
+use shore_sim::layout::Layout;
+use shore_sim::{Action, ActionId, ClockAction, Disk, DiskFault, DiskModel, ParseActionError, TerminalAction};
 use shore_view::text;
+use shore_web::browser::entropy;
 
 use super::{Inner, PageWatcher};
-use crate::worker::start;
 
 /// A step ends with the first visible event, or after this many invisible ones.
 const MAX_INVISIBLE_STEPS: usize = 500;
@@ -50,11 +53,9 @@ impl Inner {
             Command::AddBroker if self.has_fixed_brokers() => Err("this cluster has a fixed number of brokers".into()),
             Command::AddBroker => self.add_broker(),
             Command::Dismiss(_) => Err("only a running broker gives advice".into()),
-            Command::SaveToSandbox
-            | Command::Export
-            | Command::Reset
-            | Command::Replace(_)
-            | Command::UndoReplacement => Err("this command is handled by the worker, not by the cluster".into()),
+            Command::Export | Command::Project(_) => {
+                Err("this command is handled by the worker, not by the cluster".into())
+            }
         };
         self.handle_branch_change();
         match result {
@@ -95,23 +96,28 @@ impl Inner {
         Ok(None)
     }
 
-    /// The nodes of a lesson have fixed addresses, also in a recording of it.
+    /// The nodes of a lesson have fixed addresses, also in a recording of it, until a reload gives them the usual ones.
     fn has_fixed_brokers(&self) -> bool {
-        self.setup.as_ref().is_some_and(|setup| setup.disk_capacity.is_none())
+        let now = self.timeline.position();
+        let was_reloaded =
+            self.timeline.inputs().iter().any(|(at, input)| matches!(input, Input::Reload(_)) && *at < now);
+        !was_reloaded && self.setup.as_ref().is_some_and(|setup| setup.disk_capacity.is_none())
     }
 
     fn add_broker(&mut self) -> Result<Option<ActionId>, String> {
-        let brokers = self.timeline.world().snapshot().nodes.iter().filter(|node| node.is_broker).count();
-        if brokers as i32 >= start::MAX_BROKERS {
-            return Err(format!("a tab runs at most {} brokers; `shore serve` runs more", start::MAX_BROKERS));
+        let world = self.timeline.world();
+        let nodes = world.snapshot().nodes;
+        let brokers = nodes.iter().filter(|node| node.is_broker).count() as i32 + 1;
+        if brokers > MAX_BROKERS {
+            return Err(format!("a tab runs at most {MAX_BROKERS} brokers; `shore serve` runs more"));
         }
-        self.layout.brokers = brokers as i32 + 1;
-        let Some(mut config) = start::configs(&self.layout, self.mirror.store()).pop() else { return Ok(None) };
-        if let Some(cluster_id) = self.timeline.world().cluster_id() {
-            // A replayed cluster does not have the id of its store.
-            config.cluster_id = cluster_id;
-        }
-        let disk = Disk::Model(start::disk_model(self.full_since_micros.is_some()));
+        let controllers = nodes.iter().filter(|node| node.is_controller).map(|node| node.id).collect();
+        let cluster_id = world.cluster_id().ok_or("the cluster has no nodes")?;
+        let Some(config) = node_configs(&Layout { brokers, controllers }, cluster_id, entropy()).pop() else {
+            return Ok(None);
+        };
+        let fault = self.full_since_micros.map(|_| DiskFault::Full);
+        let disk = Disk::Model(DiskModel { capacity: Some(DISK_BYTES), fault, ..DiskModel::default() });
         Ok(self.timeline.input(Input::Boot(Box::new(config), disk))?)
     }
 

@@ -12,6 +12,7 @@ mod incident;
 mod lesson;
 mod programs;
 mod replay;
+mod runs;
 mod space;
 mod streams;
 mod watcher;
@@ -22,13 +23,13 @@ use std::rc::Rc;
 
 use cap::Cap;
 use gloo::timers::future::TimeoutFuture;
-use shore_base::{Duration, Instant, WallTime};
+use shore_base::{Duration, Instant, Uuid, WallTime};
+use shore_experiment::project::Journal;
 use shore_history::recording::{Recording, Setup};
 use shore_history::timeline::{Input, Position, Timeline};
 use shore_lesson::goal::Condition;
 use shore_lesson::incident::IncidentReport;
 use shore_page::protocol::{Command, FromWorker};
-use shore_sim::layout::Layout;
 use shore_sim::pace::Pace;
 use shore_sim::{Action, ActionId, ActorEvent, ClockAction, Event, EventKind, Speed, World};
 use shore_view::capture::history::{EventMarks, throughput};
@@ -36,15 +37,16 @@ use shore_view::capture::records::RecoveredLogs;
 use shore_view::capture::{ScreenUpdates, ledger, queries};
 use shore_view::message::{BackgroundTasks, Branch, ErrorText, History, Query, Storage};
 use shore_web::browser::{now_micros, reserve_memory};
-use shore_web::store::Store;
 use talc::wasm::{WasmDynamicTalc, new_wasm_dynamic_allocator};
 use wasm_bindgen_futures::spawn_local;
 
 use self::challenge::ChallengeRun;
 use self::lesson::LessonRun;
 use self::programs::Programs;
+pub use self::runs::COMPARISON_FILE;
+use self::runs::{NextRun, Rebuilding};
 pub use self::watcher::PageWatcher;
-use super::mirror::Mirror;
+use super::mirror::{Changes, Mirror, Urgency};
 use super::port;
 use super::start::{self, Opened, Started};
 
@@ -67,10 +69,19 @@ pub struct Cluster(Rc<RefCell<Inner>>);
 
 struct Inner {
     timeline: Timeline<PageWatcher>,
-    /// `None` if the run cannot be recorded.
+    /// How the timeline begins. `None` if it begins with a reload.
     setup: Option<Setup>,
-    /// The rest of a shared run. Commands wait until it has been replayed.
+    /// The rest of a shared or stored run. Commands wait until it has been replayed.
     replay: Option<Recording>,
+    /// The number of the stored run that is being replayed.
+    replayed_run: Option<u32>,
+    next_run: Option<NextRun>,
+    rebuilding: Option<Rebuilding>,
+    journal: Journal,
+    /// The real time and the end of the run when the journal has last described it.
+    described_at: (u64, Position),
+    /// The next write prepares a copy of the store.
+    is_flushing: bool,
     pace: Pace,
     speed: Speed,
     is_paused: bool,
@@ -81,7 +92,6 @@ struct Inner {
     /// The cluster was running before the user rewound, so resume it at the live end.
     resumes_at_end: bool,
     mirror: Mirror,
-    layout: Layout,
     /// When the store ran out of space. While this is set, the modelled disks are full too.
     full_since_micros: Option<u64>,
     /// The time of the last failed write.
@@ -118,45 +128,67 @@ struct Inner {
 
 impl Cluster {
     /// Runs the cluster of a store.
-    pub async fn start(mut opened: Opened) -> Result<Self, ErrorText> {
-        let (mut started, crashes) = start::start(&opened, false)?;
-        let mut write_error = None;
-        // If the store is full, start with full disks, so that the cluster can still be viewed and exported.
-        let store = opened.mirror.store().clone();
-        if let Some(mut changes) = opened.mirror.changes(&started.world) {
-            match changes.write(&store).await {
-                Ok(()) => opened.mirror.mark_written(changes),
-                Err(error) => {
-                    (started, _) = start::start(&opened, true)?;
-                    write_error = Some(error);
-                }
-            }
-        }
-        let wall = if started.setup.is_none() { opened.mirror.resumed_wall_time() } else { start::wall_time_now() };
-        let is_restored = started.setup.is_none() && write_error.is_none();
-        let cluster = Self::new(opened, started);
-        if is_restored {
-            let notice = "Restored the cluster, but not its history, request faults, running commands or rolling \
-                restart. To share an experiment, first start a new run under Share.";
-            let result =
-                if crashes.is_empty() { Ok(notice.to_owned()) } else { Err(format!("{notice} {}", crashes.join(" "))) };
-            cluster.0.borrow_mut().respond(0, result);
-        }
-        // Starting has taken more virtual time than real time.
-        let _ = cluster.0.borrow_mut().timeline.input(Input::SetWall(wall));
-        if let Some(error) = &write_error {
-            cluster.0.borrow_mut().mark_store_full(error);
-        }
+    pub async fn start(opened: Opened) -> Result<Self, ErrorText> {
+        let cluster = Self::begin(opened.clone(), false)?;
+        let Some(mut changes) = cluster.0.borrow_mut().take_changes() else { return Ok(cluster) };
+        let Err(error) = changes.write(opened.mirror.store()).await else {
+            cluster.0.borrow_mut().mirror.mark_written(changes);
+            return Ok(cluster);
+        };
+        // If the store is full, start with full disks, so that the cluster can still be viewed and saved.
+        let cluster = Self::begin(opened, true)?;
+        cluster.0.borrow_mut().mark_store_full(&error);
         Ok(cluster)
     }
 
-    fn new(Opened { mirror, layout, memory_only, .. }: Opened, started: Started) -> Self {
-        let Started { mut world, watcher, setup } = started;
+    fn begin(opened: Opened, is_full: bool) -> Result<Self, ErrorText> {
+        let mut journal = opened.mirror.journal().clone();
+        if opened.mirror.kept().disks.is_empty() && !is_full {
+            let of_link = opened.setup.clone().map(Recording::of_setup);
+            let recording =
+                of_link.or(journal.first_recording()).unwrap_or_else(|| Recording::of_setup(start::demo_setup()));
+            let cluster = Self::new(opened, start::start_setup(recording.setup.clone())?);
+            if recording.has_history() {
+                cluster.0.borrow_mut().replay = Some(recording);
+            } else {
+                cluster.set_wall_after_start(start::wall_time_now());
+            }
+            return Ok(cluster);
+        }
+        let (started, run, crashes) = start::reload(&opened, &mut journal, is_full)?;
+        let wall = opened.mirror.resumed_wall_time();
+        let cluster = Self::new(opened, started);
+        let mut inner = cluster.0.borrow_mut();
+        inner.timeline.set_numbers(run, journal.next_number().max(run + 1));
+        inner.branch = run;
+        inner.marks = [(run, inner.marks.remove(&1).unwrap_or_default())].into();
+        match journal.obstacle(run) {
+            Some(obstacle) => inner.respond(0, Ok(obstacle.explain(run))),
+            None => {
+                inner.rebuilding = Some(Rebuilding::Waiting { journal: journal.clone(), since_micros: now_micros() })
+            }
+        }
+        if !crashes.is_empty() {
+            inner.respond(0, Err(crashes.join(" ")));
+        }
+        inner.journal = journal;
+        drop(inner);
+        cluster.set_wall_after_start(wall);
+        Ok(cluster)
+    }
+
+    /// Starting has taken more virtual time than real time.
+    fn set_wall_after_start(&self, wall: WallTime) {
+        let _ = self.0.borrow_mut().timeline.input(Input::SetWall(wall));
+    }
+
+    fn new(Opened { mirror, memory_only, .. }: Opened, started: Started) -> Self {
+        let Started { world, watcher, setup } = started;
         let speed = world.speed();
         let is_paused = world.is_paused();
-        if is_paused {
-            // Pausing is handled by `is_paused`. The world's own clock must keep running.
-            let _ = world.act(Action::Clock(ClockAction::Resume));
+        let mut journal = mirror.journal().clone();
+        if let Some(setup) = &setup {
+            journal.follow_from_start(setup);
         }
         let kind = if mirror.store().is_in_memory() { "memory" } else { "IndexedDB" };
 
@@ -167,12 +199,18 @@ impl Cluster {
         };
         let mut marks = EventMarks::default();
         marks.record(&watcher.observer);
-        let timeline = Timeline::new(world, watcher, HISTORY_BYTES, || MEMORY.allocated() as u64);
+        let timeline = new_timeline(world, watcher);
         Self(Rc::new(RefCell::new(Inner {
             persisted: timeline.position(),
             timeline,
             setup,
             replay: None,
+            replayed_run: None,
+            next_run: None,
+            rebuilding: None,
+            journal,
+            described_at: (0, Position::default()),
+            is_flushing: false,
             pace: Pace::new(now_micros()),
             speed,
             is_paused,
@@ -180,7 +218,6 @@ impl Cluster {
             until: None,
             resumes_at_end: false,
             mirror,
-            layout,
             full_since_micros: None,
             last_full_micros: 0,
             is_writing: false,
@@ -213,12 +250,34 @@ impl Cluster {
         let _ = store.close().await;
     }
 
+    /// Tells the page that the cluster runs.
+    pub fn announce(&self) {
+        port::post(&FromWorker::Opened);
+        self.send_comparison();
+    }
+
+    /// Waits until the store has everything. Returns the cluster id and the files if they are in memory.
+    pub async fn flush(&self) -> Option<(Option<Uuid>, BTreeMap<String, Vec<u8>>)> {
+        self.0.borrow_mut().is_flushing = true;
+        // The clock waits, so that no later write replaces the complete one before it is copied.
+        let was_suspended = std::mem::replace(&mut self.0.borrow_mut().is_suspended, true);
+        self.run_iteration();
+        while self.0.borrow().is_busy_with_store() {
+            TimeoutFuture::new(5).await;
+        }
+        self.0.borrow_mut().is_suspended = was_suspended;
+        self.schedule_iteration(self.0.borrow_mut(), Duration::ZERO);
+        let inner = self.0.borrow();
+        Some((inner.timeline.last_world().cluster_id(), inner.mirror.store().memory_files()?))
+    }
+
     pub fn run_iteration(&self) {
         let mut inner = self.0.borrow_mut();
         inner.has_missed_iteration = inner.is_writing;
         if inner.is_stopped || inner.is_writing {
             return;
         }
+        inner.begin_next_run();
         if inner.replay.is_some() {
             inner.continue_replay();
         } else {
@@ -231,7 +290,7 @@ impl Cluster {
             inner.remove_ended_programs();
         }
         inner.retry_full_store();
-        let Some(mut changes) = inner.mirror.changes(inner.timeline.last_world()) else {
+        let Some(mut changes) = inner.take_changes() else {
             return self.finish_iteration(inner);
         };
         inner.is_writing = true;
@@ -256,6 +315,7 @@ impl Cluster {
     /// Sends the results of this iteration, and schedules the next one.
     fn finish_iteration(&self, mut inner: RefMut<'_, Inner>) {
         inner.persisted = inner.timeline.position();
+        inner.continue_rebuild();
         inner.send_progress();
         inner.send_changes();
         inner.send_incident_report();
@@ -263,10 +323,13 @@ impl Cluster {
         for message in std::mem::take(&mut inner.messages) {
             port::post(&message);
         }
-        let sleep = if inner.commands.is_empty() && !inner.has_missed_iteration && inner.replay.is_none() {
-            inner.next_delay()
-        } else {
-            Some(Duration::ZERO)
+        let is_rebuilding = inner.rebuilding.is_some() && !inner.is_suspended;
+        let has_work = !inner.commands.is_empty() || inner.has_missed_iteration || inner.replay.is_some();
+        let sleep = match inner.rebuilding {
+            _ if has_work || inner.next_run.is_some() => Some(Duration::ZERO),
+            Some(Rebuilding::Waiting { .. }) if is_rebuilding => Some(MIN_ITERATION_INTERVAL),
+            _ if is_rebuilding => Some(Duration::ZERO),
+            _ => inner.next_delay(),
         };
         if let Some(sleep) = sleep {
             self.schedule_iteration(inner, sleep);
@@ -331,12 +394,8 @@ impl Cluster {
         let mut inner = self.0.borrow_mut();
         inner.is_suspended = false;
         inner.screen = ScreenUpdates::new(inner.screen.storage.clone());
-        port::post(&FromWorker::Opened);
         self.schedule_iteration(inner, Duration::ZERO);
-    }
-
-    pub fn set_can_undo_replacement(&self, can_undo: bool) {
-        self.0.borrow_mut().screen.storage.can_undo_replacement = can_undo;
+        self.announce();
     }
 
     /// Takes the browser's estimate of this site's storage, unless the cluster is in memory only.
@@ -347,20 +406,6 @@ impl Cluster {
             storage.quota = quota;
             storage.persisted = persisted;
         }
-    }
-
-    /// The world at the point in time that is shown.
-    pub fn world(&self) -> World {
-        self.0.borrow().timeline.world().clone()
-    }
-
-    /// The world that the store holds, also while history is shown.
-    pub fn last_world(&self) -> World {
-        self.0.borrow().timeline.last_world().clone()
-    }
-
-    pub fn store(&self) -> Rc<Store> {
-        self.0.borrow().mirror.store().clone()
     }
 
     pub fn command(&self, id: u32, command: Command) {
@@ -375,11 +420,15 @@ impl Cluster {
 
     pub fn handle_query(&self, id: u32, query: &Query) {
         let mut inner = self.0.borrow_mut();
-        let Inner { timeline, setup, recovered, .. } = &mut *inner;
+        let Inner { timeline, setup, recovered, journal, .. } = &mut *inner;
+        let setup = &*setup;
         let world = timeline.world();
         let last_world = timeline.last_world();
         let observer = &timeline.watcher().observer;
-        let record = &|| Some(Recording::new(setup.clone()?, timeline));
+        let record = &|| match setup {
+            Some(setup) => Some(Recording::new(setup.clone(), timeline)),
+            None => Some(journal.recording(timeline.branch_number())?.shown_at(world.now())),
+        };
         let message =
             queries::respond(id, query, queries::Sources { world, last_world, observer, recovered, record }).into();
         if inner.is_writing { inner.messages.push(message) } else { port::post(&message) }
@@ -387,6 +436,25 @@ impl Cluster {
 }
 
 impl Inner {
+    fn is_busy_with_store(&self) -> bool {
+        !self.is_stopped && (self.is_flushing || self.is_writing)
+    }
+
+    /// What the store must get before the results of this iteration are sent.
+    fn take_changes(&mut self) -> Option<Changes> {
+        // The store keeps the previous run until a replay is complete.
+        if self.replay.is_some() || self.challenge.is_replay {
+            return None;
+        }
+        self.update_journal(self.is_flushing);
+        let urgency = match std::mem::take(&mut self.is_flushing) {
+            _ if self.full_since_micros.is_some() => Urgency::StoreIsFull,
+            true => Urgency::Copy,
+            false => Urgency::Usual,
+        };
+        self.mirror.changes(self.timeline.last_world(), &mut self.journal, urgency)
+    }
+
     /// Advances the world by the real time since the last iteration, scaled by the speed.
     fn advance_time(&mut self) {
         reserve_memory();
@@ -476,9 +544,11 @@ impl Inner {
             self.history_updated_micros = now_micros();
             self.history = Rc::new(self.summarize_history());
         }
+        self.screen.storage.own_bytes = self.mirror.store().bytes();
         self.screen.storage.used = self.screen.storage.used.max(self.mirror.store().bytes());
         self.screen.tasks = BackgroundTasks {
             replay_end_micros: self.replay.as_ref().map(|recording| recording.end().as_micros()),
+            rebuilt_percent: self.rebuilt_percent(),
             rolling_restart: self.timeline.world().rolling_restart_status().map(Into::into),
         };
         let PageWatcher { observer, .. } = self.timeline.watcher();
@@ -508,4 +578,12 @@ impl Inner {
             marks: self.marks.get(&branch).map(EventMarks::newest).unwrap_or_default(),
         }
     }
+}
+
+fn new_timeline(mut world: World, watcher: PageWatcher) -> Timeline<PageWatcher> {
+    if world.is_paused() {
+        // Pausing is handled by `Inner::is_paused`. The world's own clock must keep running.
+        let _ = world.act(Action::Clock(ClockAction::Resume));
+    }
+    Timeline::new(world, watcher, HISTORY_BYTES, || MEMORY.allocated() as u64)
 }

@@ -1,4 +1,4 @@
-//! Replays a shared run as fast as possible, while the page shows its progress.
+//! Replays a shared or stored run as fast as possible, while the page shows its progress.
 
 use shore_history::recording::{Recording, VERSION};
 use shore_page::protocol::Command;
@@ -15,12 +15,9 @@ const SLICE_MICROS: u64 = 100_000;
 
 impl Cluster {
     pub async fn start_recorded(bytes: &[u8]) -> Result<Self, ErrorText> {
-        if bytes.is_empty() {
-            return Err("There is no run to replay. After a reload, open its file again with Share.".into());
-        }
         let recording = Recording::decode(bytes).map_err(|reason| format!("The link or file is invalid: {reason}."))?;
         let reason = match recording.version == VERSION {
-            true => "This run was opened from a shared link. Your sandbox is unchanged.",
+            true => "This run was opened from a shared link. Your projects are unchanged.",
             false => {
                 "This run was recorded with another version of kafka-shore. Its actions are played at the same times, \
                  but leaders and offsets may differ, and its programs are left out."
@@ -43,12 +40,14 @@ impl Inner {
         // A long replay can be cut short, except for an incident, which would then lack its fault.
         let mut has_more =
             self.timeline.watcher().monitor.is_some() || !self.commands.iter().any(|(_, command)| *command == pause);
+        let is_cut_short = !has_more;
         while has_more && now_micros() - begin < SLICE_MICROS {
             has_more = recording.replay(&mut self.timeline, CLOCK_CHECK_INTERVAL);
             self.marks.entry(self.branch).or_default().record(&self.timeline.watcher().observer);
         }
         if !has_more {
             self.replay = None;
+            self.adopt_replayed_run(!is_cut_short);
             self.is_paused = true;
             self.screen.jump();
             self.history_updated_micros = 0;
@@ -59,7 +58,7 @@ impl Inner {
                 return;
             }
             let time = text::clock_in_tenths(self.timeline.world().now().as_micros());
-            self.respond(0, Ok(format!("Replayed the shared run up to {time}. Rewind it, or press Play.")));
+            self.respond(0, Ok(format!("Replayed the run up to {time}. Rewind it, or press Play.")));
         }
     }
 }

@@ -43,6 +43,7 @@ impl Inner {
             return;
         }
         self.timeline.roll_back(self.persisted);
+        self.journal.roll_back(&self.timeline);
         self.programs.roll_back();
         if let Some(marks) = self.marks.get_mut(&self.timeline.branch_number()) {
             marks.truncate(&self.timeline.watcher().observer);

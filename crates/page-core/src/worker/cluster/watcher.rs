@@ -1,5 +1,6 @@
 //! The page's timeline watcher.
 
+use shore_experiment::scenario::RunLog;
 use shore_history::timeline::{Input, Watcher};
 use shore_lesson::Progress;
 use shore_lesson::challenge::Workbench;
@@ -11,6 +12,7 @@ use shore_view::capture::Observer;
 #[derive(Clone)]
 pub struct PageWatcher {
     pub observer: Observer,
+    pub log: RunLog,
     /// Set if this is the cluster of a lesson.
     pub progress: Option<Progress>,
     /// Set if this is the cluster of a challenge.
@@ -21,7 +23,7 @@ pub struct PageWatcher {
 
 impl PageWatcher {
     pub fn new(observer: Observer) -> Self {
-        Self { observer, progress: None, workbench: None, monitor: None }
+        Self { observer, log: RunLog::default(), progress: None, workbench: None, monitor: None }
     }
 
     pub fn is_for_learner(&self) -> bool {
@@ -31,6 +33,9 @@ impl PageWatcher {
 
 impl Watcher for PageWatcher {
     fn prepare(&mut self, world: &World, input: &Input) {
+        if let Input::Act(action) = input {
+            self.log.prepare(world, &self.observer, action);
+        }
         self.observer.prepare(world, input);
         self.workbench.prepare(world, input);
     }
@@ -40,6 +45,10 @@ impl Watcher for PageWatcher {
         self.progress.observe(world, events);
         self.workbench.observe(world, events);
         self.monitor.observe(world, events);
+    }
+
+    fn restart(&mut self, world: &World, continues_ledger: bool) {
+        self.observer.restart(world, continues_ledger);
     }
 
     fn check(&mut self, world: &World) {

@@ -58,10 +58,10 @@ pub(crate) struct ConsumerApp {
 impl ConsumerApp {
     pub fn new(client: ClientConfig, spec: ConsumerSpec, now: Instant) -> Self {
         // A slow application takes few records at a time, so that it polls often enough.
-        let max_poll_records = match spec.records_per_second {
+        let max_poll_records = match spec.pace.in_1000_seconds() {
             _ if spec.is_manual => 1,
             0 => 500,
-            pace => (pace / 5).clamp(1, 500) as u32,
+            pace => (pace / 5_000).clamp(1, 500) as u32,
         };
         let may_auto_commit = !spec.has_manual_commits() && spec.protocol != GroupProtocol::Share;
         let mut consumer = Consumer::new(ConsumerConfig {
@@ -70,7 +70,7 @@ impl ConsumerApp {
             group_instance_id: spec.instance_id.clone(),
             protocol: spec.protocol,
             remote_assignor: spec.remote_assignor.clone(),
-            has_record_limit: spec.is_manual || spec.records_per_second > 0,
+            has_record_limit: spec.is_manual || spec.pace.in_1000_seconds() > 0,
             auto_offset_reset: spec.reset,
             isolation: spec.isolation,
             auto_commit: spec.auto_commit.filter(|_| may_auto_commit),

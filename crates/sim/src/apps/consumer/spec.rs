@@ -1,6 +1,6 @@
 //! The settings of a simulated consumer, and their text form.
 
-use shore_app::LocalFiles;
+use shore_app::{LocalFiles, Rate};
 use shore_base::{Duration, Instant};
 use shore_client::GroupProtocol::{self, Classic, Consumer, Share};
 use shore_client::{Assignor, ClientConfig, ConsumerConfig, Isolation, OffsetReset};
@@ -26,7 +26,7 @@ pub struct ConsumerSpec {
     /// `group.remote.assignor`
     pub remote_assignor: Option<String>,
     /// The number of records that the application processes in a second; 0 for no limit.
-    pub records_per_second: u64,
+    pub pace: Rate,
     /// `partition.assignment.strategy`, in order of preference.
     pub assignors: Vec<Assignor>,
     /// `auto.offset.reset`
@@ -113,7 +113,19 @@ const LIMITED_FIELDS: &[(&str, &[GroupProtocol], &str)] = &[
 impl ConsumerSpec {
     /// The time that the application needs for this many records.
     pub fn processing_time(&self, records: u64) -> Duration {
-        Duration::from_micros((records * 1_000_000).checked_div(self.records_per_second).unwrap_or(0))
+        Duration::from_micros((records * 1_000_000_000).checked_div(self.pace.in_1000_seconds()).unwrap_or(0))
+    }
+
+    /// The pace of an application that needs this time for each record. Without a time, it has no limit.
+    pub fn pace_for(time_per_record: Duration) -> Rate {
+        let micros = time_per_record.as_micros() as u64;
+        Rate::per_1000_seconds((1_000_000_000 + micros / 2).checked_div(micros).map_or(0, |pace| pace.max(1)))
+    }
+
+    /// The same settings for another member. Static members must not share an instance id.
+    pub fn for_member(&self, name: &str) -> Self {
+        let instance_id = self.instance_id.as_ref().map(|_| name.to_owned());
+        Self { name: name.to_owned(), instance_id, ..self.clone() }
     }
 
     /// Whether the application's own commits replace the automatic ones.
@@ -135,7 +147,7 @@ impl ConsumerSpec {
             topics: vec![topic.into()],
             protocol: GroupProtocol::Classic,
             remote_assignor: None,
-            records_per_second: 0,
+            pace: Rate::default(),
             assignors: vec![Assignor::Range, Assignor::CooperativeSticky],
             reset: OffsetReset::Earliest,
             isolation: Isolation::ReadUncommitted,
@@ -230,9 +242,20 @@ impl AppSpec for ConsumerSpec {
     }
 
     fn read(fields: &mut Fields) -> Result<Self, ParseActionError> {
-        let mut spec = Self::new(read_name(fields)?, fields.require::<String>("group")?, "");
+        Self::read_settings(read_name(fields)?, fields)
+    }
+
+    fn write(&self, line: Line) -> Line {
+        self.write_settings(line.field("name", &self.name))
+    }
+}
+
+impl ConsumerSpec {
+    /// Reads all fields but the name.
+    pub(crate) fn read_settings(name: String, fields: &mut Fields) -> Result<Self, ParseActionError> {
+        let mut spec = Self::new(name, fields.require::<String>("group")?, "");
         spec.topics = fields.require("topics")?;
-        fields.set("pace", &mut spec.records_per_second)?;
+        fields.set("pace", &mut spec.pace)?;
         fields.set("protocol", &mut spec.protocol)?;
         for (name, _, remedy) in LIMITED_FIELDS.iter().filter(|(name, ..)| !spec.has_field(name)) {
             if fields.contains(name) {
@@ -265,13 +288,12 @@ impl AppSpec for ConsumerSpec {
         Ok(spec)
     }
 
-    fn write(&self, line: Line) -> Line {
+    pub(crate) fn write_settings(&self, line: Line) -> Line {
         let assignors = if self.has_field("assignors") { self.assignors.clone() } else { Vec::new() };
         let line = line
-            .field("name", &self.name)
             .field("group", &self.group)
             .field("topics", &self.topics)
-            .field("pace", &self.records_per_second)
+            .field("pace", &self.pace)
             .field("protocol", &Some(self.protocol).filter(|protocol| *protocol != Classic))
             .field("remote-assignor", &self.remote_assignor.clone().filter(|_| self.has_field("remote-assignor")))
             .field(

@@ -15,10 +15,11 @@ use shore_client::{ClientConfig, Input, Producer, ProducerConfig, ProducerEvent,
 use shore_engine::action::ActionError;
 
 use self::serializer::Serializer;
+use super::generator::fill_to_size;
 use super::transactions::{Readiness, TransactionDriver};
 use crate::action::RecordSpec;
 
-pub use spec::ProducerSpec;
+pub use spec::{Burst, HotKey, ProducerSpec};
 
 /// The minimum interval between two batches of generated records.
 const MIN_SEND_INTERVAL: Duration = Duration::from_millis(1);
@@ -144,14 +145,24 @@ impl ProducerApp {
     /// Schedules the next record at the current rate.
     fn schedule_next_record(&mut self, now: Instant) {
         self.blocked_since = None;
-        let rate = self.spec.rate.in_1000_seconds();
         let can_serialize = self.serializer.as_ref().is_none_or(|serializer| serializer.is_ready());
-        self.next_record_at = (rate > 0 && can_serialize && !self.has_reached_limit()).then(|| {
+        let due = if can_serialize && !self.has_reached_limit() { self.next_due_time() } else { None };
+        self.next_record_at = due.map(|due| if due > now { due.max(now + MIN_SEND_INTERVAL) } else { due });
+    }
+
+    /// When the rate asks for the next record. The start and the end of a burst each begin a new rate.
+    fn next_due_time(&mut self) -> Option<Instant> {
+        loop {
             let (began, sent_before) = self.rate_start;
-            let micros = u128::from(self.sent - sent_before) * 1_000_000_000 / u128::from(rate);
-            let due = began + Duration::from_micros(micros as u64);
-            if due > now { due.max(now + MIN_SEND_INTERVAL) } else { due }
-        });
+            let rate = self.spec.rate_at(began).in_1000_seconds();
+            let micros = (u128::from(self.sent - sent_before) * 1_000_000_000).checked_div(rate.into());
+            let due = micros.map(|micros| began + Duration::from_micros(micros as u64));
+            let mut changes = self.spec.burst.iter().flat_map(|burst| [burst.period().start, burst.period().end]);
+            match changes.find(|change| *change > began) {
+                Some(change) if due.is_none_or(|due| due >= change) => self.rate_start = (change, self.sent),
+                _ => return due,
+            }
+        }
     }
 
     /// Sends the due records in transactions, until the application has to wait.
@@ -241,7 +252,7 @@ impl ProducerApp {
         } else {
             self.blocked_since = None;
             self.timed_out += 1;
-            let micros_per_record = 1_000_000_000_u64.div_ceil(self.spec.rate.in_1000_seconds().max(1));
+            let micros_per_record = 1_000_000_000_u64.div_ceil(self.spec.rate_at(now).in_1000_seconds().max(1));
             now.max(since + Duration::from_micros(micros_per_record))
         };
         // The rate applies from then on. The producer does not send more to catch up.
@@ -259,7 +270,14 @@ impl ProducerApp {
     }
 
     fn generate(&mut self, number: u64) -> Result<(Option<Bytes>, Bytes), String> {
-        let (key, value) = self.spec.generator.record(&mut self.random, &self.spec.name, number, self.spec.keys);
+        let (mut key, mut value) =
+            self.spec.generator.record(&mut self.random, &self.spec.name, number, self.spec.keys);
+        if let Some(hot) = self.spec.hot_key.as_ref().filter(|hot| self.random.percent(hot.percent.into())) {
+            key = Some(hot.key.clone().into());
+        }
+        if let Some(size) = self.spec.size {
+            value = fill_to_size(&value, size as usize, &mut self.random);
+        }
         match &self.serializer {
             Some(serializer) => Ok((key, serializer.serialize(&self.spec.generator.to_object(value))?)),
             None => Ok((key, value)),

@@ -1,9 +1,12 @@
 //! The settings of a simulated producer, and their text form.
 
+use std::ops::Range;
+
 use shore_app::{LocalFiles, Rate};
 use shore_base::{Duration, Instant};
 use shore_client::{Acks, ClientConfig, ProducerConfig};
 use shore_engine::action::syntax::{Fields, Line, ParseActionError};
+use shore_engine::action::values::Percent;
 use shore_registry::schema::Format;
 use shore_wire::compress::Codec;
 
@@ -28,6 +31,10 @@ pub struct ProducerSpec {
     pub schema: Option<String>,
     /// The number of different keys; 0 for records without a key.
     pub keys: u32,
+    pub hot_key: Option<HotKey>,
+    /// The size of each value in bytes. With `None`, the generator decides it.
+    pub size: Option<u32>,
+    pub burst: Option<Burst>,
     /// The producer generates no more records once it has sent this many.
     pub limit: Option<u64>,
     pub acks: Acks,
@@ -54,7 +61,32 @@ pub struct ProducerSpec {
     pub login: Login,
 }
 
+/// A key that replaces the generated one in some of the records.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HotKey {
+    pub key: String,
+    pub percent: u32,
+}
+
+/// A period with another rate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Burst {
+    pub rate: Rate,
+    /// On the cluster's clock, so that a restart of the producer does not repeat the burst.
+    pub start: Duration,
+    pub length: Duration,
+}
+
+impl Burst {
+    pub fn period(&self) -> Range<Instant> {
+        Instant::ZERO + self.start..Instant::ZERO + self.start + self.length
+    }
+}
+
 impl ProducerSpec {
+    /// A record of this size still fits into a request with Kafka's defaults.
+    pub const MAX_SIZE: u32 = 1_000_000;
+
     /// One order a second. Everything else is Kafka's default.
     pub fn new(name: impl Into<String>, topic: impl Into<String>) -> Self {
         let defaults = ProducerConfig::default();
@@ -66,6 +98,9 @@ impl ProducerSpec {
             format: None,
             schema: None,
             keys: 20,
+            hot_key: None,
+            size: None,
+            burst: None,
             limit: None,
             acks: Acks::All,
             idempotence: true,
@@ -83,6 +118,11 @@ impl ProducerSpec {
         }
     }
 
+    /// The rate of the burst during the burst, and otherwise the usual one.
+    pub fn rate_at(&self, at: Instant) -> Rate {
+        self.burst.filter(|burst| burst.period().contains(&at)).map_or(self.rate, |burst| burst.rate)
+    }
+
     /// Whether idempotence is in effect, which requires `acks=all`.
     pub fn is_idempotent(&self) -> bool {
         self.idempotence && self.acks == Acks::All
@@ -93,12 +133,15 @@ impl AppSpec for ProducerSpec {
     type App = ProducerApp;
 
     const DOC: &'static str = "Adds a simulated producer that sends `rate` generated records per second. With \
-        `format=avro` or `format=protobuf`, it first registers its `schema`, which by default has all generated fields.";
+        `format=avro` or `format=protobuf`, it first registers its `schema`, which by default has all generated fields. \
+        `size` fills each value with words up to that many bytes. `hot-share` of the records, by default 10%, get the `hot-key`. From \
+        `burst-at` on the cluster's clock, it sends `burst-rate` records per second for the time `burst-for`, \
+        by default 10 s.";
     const EXAMPLES: &'static [&'static str] = &[
         "add-producer name=shop topic=orders rate=2.5 generator=orders keys=20 limit=100 acks=all idempotence=true linger=5ms batch=16384 compression=none",
-        "add-producer name=bank topic=orders rate=1 generator=noise:10 keys=20 acks=all idempotence=true linger=5ms batch=16384 compression=none transactional-id=bank-1 transaction-records=5 transaction-aborts=20% transaction-timeout=60s",
+        "add-producer name=bank topic=orders rate=1 generator=noise:10 keys=20 hot-key=alice hot-share=10% size=1000 burst-rate=30 burst-at=60s burst-for=10s acks=all idempotence=true linger=5ms batch=16384 compression=none transactional-id=bank-1 transaction-records=5 transaction-aborts=20% transaction-timeout=60s",
         "restart-producer name=shop topic=orders rate=2 generator=goods format=avro keys=0 acks=1 idempotence=false linger=0s batch=1 compression=lz4",
-        "restart-producer name=bank topic=orders rate=1 generator=goods keys=0 acks=all idempotence=true linger=0s batch=1 compression=none transactional-id=bank-1 transaction-records=5 transaction-aborts=0% transaction-timeout=60s",
+        "restart-producer name=bank topic=orders rate=1 generator=goods keys=0 hot-key=alice hot-share=10% burst-rate=30 burst-at=60s burst-for=10s acks=all idempotence=true linger=0s batch=1 compression=none transactional-id=bank-1 transaction-records=5 transaction-aborts=0% transaction-timeout=60s",
     ];
 
     fn name(&self) -> &str {
@@ -128,7 +171,12 @@ impl AppSpec for ProducerSpec {
         }
         serializer::check(self)?;
         check_timeout("max-block", self.max_block)?;
-        let problem = if self.max_in_flight == 0 {
+        if self.size.is_some_and(|size| size > Self::MAX_SIZE) {
+            return Err(format!("the size of a record must be at most {} bytes", Self::MAX_SIZE));
+        }
+        let problem = if self.size.is_some() && self.format.is_some() {
+            "a schema decides the size of its records; leave out the size or the format"
+        } else if self.max_in_flight == 0 {
             "a producer needs at least 1 request in flight"
         } else if self.is_idempotent() && self.max_in_flight > 5 {
             "idempotence allows at most 5 requests in flight; use fewer, or turn idempotence off"
@@ -151,6 +199,16 @@ impl AppSpec for ProducerSpec {
         spec.format = fields.get("format")?.map(|FormatName(format)| format);
         fields.set("schema", &mut spec.schema)?;
         fields.set("keys", &mut spec.keys)?;
+        if let Some(key) = fields.get("hot-key")? {
+            let Percent(percent) = fields.get("hot-share")?.unwrap_or(Percent(10));
+            spec.hot_key = Some(HotKey { key, percent });
+        }
+        fields.set("size", &mut spec.size)?;
+        if let Some(rate) = fields.get("burst-rate")? {
+            let start = fields.get("burst-at")?.unwrap_or_default();
+            let length = fields.get("burst-for")?.unwrap_or(Duration::from_secs(10));
+            spec.burst = Some(Burst { rate, start, length });
+        }
         fields.set("limit", &mut spec.limit)?;
         fields.set("acks", &mut spec.acks)?;
         fields.set("idempotence", &mut spec.idempotence)?;
@@ -181,6 +239,12 @@ impl AppSpec for ProducerSpec {
             .field("format", &self.format.map(FormatName))
             .field("schema", &self.schema)
             .field("keys", &self.keys)
+            .field("hot-key", &self.hot_key.as_ref().map(|hot| hot.key.clone()))
+            .field("hot-share", &self.hot_key.as_ref().map(|hot| Percent(hot.percent)))
+            .field("size", &self.size)
+            .field("burst-rate", &self.burst.map(|burst| burst.rate))
+            .field("burst-at", &self.burst.map(|burst| burst.start))
+            .field("burst-for", &self.burst.map(|burst| burst.length))
             .field("limit", &self.limit)
             .field("acks", &self.acks)
             .field("idempotence", &self.idempotence)

@@ -1,10 +1,10 @@
 //! Describes the faults that actions inject, and the records that are lost.
 
+use shore_history::faults::SLOW_LINK;
 use shore_ledger::{Loss, Outcome};
 use shore_sim::{Action, AdminAction, ClientAction, LinkAction, LinkEnd, NodeAction, RuleEffect};
 use shore_wire::api::ApiKey;
 
-use crate::capture::screen::SLOW_LINK;
 use crate::message::{EventEntry, EventType, Screen, Subject};
 use crate::text::{self, format_number};
 

@@ -125,6 +125,7 @@ impl Reader<'_> {
         let epoch = epochs.iter().rfind(|(_, start)| *start <= offset).filter(|_| record.is_some());
         let text = |record: &Record| record_text(topic, record.key.as_ref(), record.value.as_ref(), ledger(self.world));
         SentRecord {
+            retry_reason: None,
             // The page needs a key for each row, and finds the record by its offset.
             id: RecordId(((append.number as i64) << 24) + offset - append.offsets.start),
             sent_micros: append.at.as_micros(),

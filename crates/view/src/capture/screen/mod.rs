@@ -6,7 +6,8 @@ pub mod topics;
 
 use std::rc::Rc;
 
-use shore_base::{Duration, SmallMap};
+use shore_base::SmallMap;
+use shore_history::faults::SLOW_LINK;
 use shore_ledger::Ledger;
 use shore_sim::snapshot::{self, NodeSnapshot, Snapshot};
 use shore_sim::{DiskFault, Speed};
@@ -52,9 +53,6 @@ pub fn screen(snapshot: &Snapshot, nodes: &Nodes, ledger: &Ledger, errors: &Erro
     }
 }
 
-/// A link with at least this latency counts as slow. The default latency is 1 ms.
-pub const SLOW_LINK: Duration = Duration::from_millis(20);
-
 fn node(node: &NodeSnapshot, nodes: &Nodes, node_count: usize) -> Node {
     let quorum = nodes.quorum(node.id).filter(|_| node.is_controller).unwrap_or_default();
     let registered = nodes.metadata().and_then(|view| view.brokers.iter().find(|broker| broker.id == node.id.0));
@@ -97,7 +95,6 @@ fn node(node: &NodeSnapshot, nodes: &Nodes, node_count: usize) -> Node {
 
 #[cfg(test)]
 mod tests {
-    use shore_base::Duration;
     use shore_sim::World;
 
     use super::*;

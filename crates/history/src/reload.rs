@@ -1,13 +1,116 @@
-//! What the Sandbox keeps beside its disks, and how it continues after a reload.
+//! A reload of the page: all nodes restart on their files, and the faults and the applications are restored.
+//!
+//! A reload is an input like any other. The page performs it on what its store has, and a replay on the world that has
+//! written that store. Both must give the same world, so the new world gets nothing but a [`Reload`] and a [`Kept`].
 
-use shore_base::{Duration, Instant, NodeId};
-use shore_history::timeline::Watcher;
+use std::collections::BTreeMap;
+
+use shore_base::{Collect, Duration, Instant, NodeId, WallTime};
+use shore_broker::NodeConfig;
+use shore_ledger::{Ledger, WithLedger};
+use shore_log::memory::MemoryStore;
+use shore_sim::saved::SavedApplications;
 use shore_sim::snapshot::NodeState;
 use shore_sim::{
-    Action, ActionError, ActorEvent, Event, EventKind, LinkAction, LinkEnd, NodeAction, StartError, World, WorldOutput,
+    Action, ActionError, ActorEvent, Disk, DiskFault, DiskModel, Event, EventKind, LinkAction, LinkEnd, NodeAction,
+    StartError, World, WorldOutput, configure_node,
 };
 
-use super::{Observer, share};
+use crate::faults::fault_actions;
+use crate::timeline::{Position, Watcher};
+
+/// What the page chooses in a reload.
+#[derive(Clone, Debug)]
+pub struct Reload {
+    pub seed: u64,
+    pub wall: WallTime,
+    pub nodes: Vec<NodeConfig>,
+    /// The capacity of each disk, in bytes.
+    pub disk_capacity: u64,
+    /// The browser has no space, so the disks accept no writes.
+    pub is_full: bool,
+}
+
+/// What a reload keeps of a world.
+#[derive(Clone, Default)]
+pub struct Kept {
+    pub disks: BTreeMap<NodeId, MemoryStore>,
+    /// The result of [`actions`], one on each line.
+    pub actions: String,
+    pub applications: SavedApplications,
+}
+
+/// What a reload could not restore.
+pub struct Problems {
+    /// The errors of the actions.
+    pub errors: Vec<ActionError>,
+    /// A message for each application whose results the reload changes.
+    pub crashes: Vec<String>,
+}
+
+impl Reload {
+    /// Starts the world that continues at `position`. Without the `ledger` of the old world, its counts begin again.
+    /// Fails if a node cannot start.
+    pub fn start(
+        &self,
+        kept: &Kept,
+        position: Position,
+        ledger: Option<&Ledger>,
+        watcher: &mut impl Watcher,
+    ) -> Result<(World, Problems), StartError> {
+        let mut world = World::new(self.seed);
+        world.begin_at(position.at, position.steps);
+        match ledger {
+            Some(ledger) => world.continue_ledger(ledger),
+            None => world.keep_ledger(),
+        }
+        world.set_wall(self.wall);
+        // Another release may have stored actions that this one lacks.
+        let actions: Vec<Action> = kept.actions.lines().filter_map(|line| line.parse().ok()).collect();
+        let fault = self.is_full.then_some(DiskFault::Full);
+        let model = DiskModel { capacity: Some(self.disk_capacity), fault, ..DiskModel::default() };
+        for mut config in self.nodes.iter().cloned() {
+            configure_node(&mut config, &actions);
+            set_rack(&mut config, &actions);
+            let files = kept.disks.get(&config.node_id).cloned().unwrap_or_default();
+            world.boot(config, Disk::Files(model.clone(), files));
+        }
+        world.load_applications(kept.applications.through_files());
+        let problems = resume(&mut world, actions, watcher, ledger.is_some())?;
+        Ok((world, problems))
+    }
+}
+
+impl Kept {
+    /// What a reload at this point in time would find.
+    pub fn of(world: &World) -> Self {
+        Self::with_applications(world, world.save_applications_with_pending_work())
+    }
+
+    /// Like [`Self::of`], but faster, because it leaves out the pending work of the applications.
+    pub fn without_pending_work(world: &World) -> Self {
+        Self::with_applications(world, world.save_applications())
+    }
+
+    fn with_applications(world: &World, applications: SavedApplications) -> Self {
+        Self {
+            disks: world.files().map(|(node, files)| (node, files.clone())).collect_map(),
+            actions: actions(world).iter().map(|action| format!("{action}\n")).collect(),
+            applications,
+        }
+    }
+}
+
+/// Puts a broker's rack into its config, so that its `set-rack` among these actions does not restart it.
+pub fn set_rack<'a>(config: &mut NodeConfig, actions: impl IntoIterator<Item = &'a Action>) {
+    for action in actions {
+        if let Action::Node(node, NodeAction::SetRack { rack: Some(rack) }) = action
+            && *node == config.node_id
+        {
+            config.static_configs.insert(shore_sim::RACK_CONFIG.to_owned(), rack.clone());
+        }
+    }
+}
 
 const STEP: Duration = Duration::from_millis(50);
 /// The longest wait in one phase of [`resume`], which then continues with the next phase.
@@ -24,23 +127,19 @@ pub fn actions(world: &World) -> Vec<Action> {
     // While the browser's storage is full, the page fills all disks that have no other fault. Do not save those faults:
     // the next visit detects a full storage again.
     let may_be_full_store = world.snapshot().nodes.iter().all(|node| node.disk_fault.is_some());
-    let mut faults = share::fault_actions(world);
+    let mut faults = fault_actions(world);
     faults.retain(|action| !(may_be_full_store && matches!(action, Action::Node(_, NodeAction::FillDisk))));
     [Vec::from_iter(world.node_config_action()), world.broker_config_actions(), faults].concat()
 }
 
-/// The result of [`resume`].
-pub struct Resumed {
-    pub observer: Observer,
-    /// The errors of the actions.
-    pub errors: Vec<ActionError>,
-    /// A message for each application whose results the reload changes.
-    pub crashes: Vec<String>,
-}
-
 /// Starts a world whose nodes have just booted on their old disks, applies [`actions`], and starts the applications that
 /// the world has loaded. Fails if a node cannot start.
-pub fn resume(world: &mut World, actions: Vec<Action>) -> Result<Resumed, StartError> {
+fn resume(
+    world: &mut World,
+    actions: Vec<Action>,
+    watcher: &mut impl Watcher,
+    continues_ledger: bool,
+) -> Result<Problems, StartError> {
     let cut_off = start_absent_brokers_last(world, &absent_brokers(world, &actions))?;
     world.start(&[], |_, _| {})?;
     wait_for_coordinators(world);
@@ -48,9 +147,8 @@ pub fn resume(world: &mut World, actions: Vec<Action>) -> Result<Resumed, StartE
         wait_for_full_isrs(world, &cut_off);
     }
     let mut crashes = finish_pending_work(world);
-    let mut observer = Observer::for_existing_cluster(world);
-    observer.check(world);
-    stop_killed_brokers(world, &actions, &mut observer);
+    watcher.restart(world, continues_ledger);
+    stop_killed_brokers(world, &actions, watcher);
     for (from, to) in links_to_other_brokers(world, &cut_off) {
         world.act(Action::Link(LinkAction::Heal { from, to }))?;
     }
@@ -69,7 +167,7 @@ pub fn resume(world: &mut World, actions: Vec<Action>) -> Result<Resumed, StartE
         let name = &instance.settings.name;
         Some(format!("For {name}, the reload was a crash: its store {} has no changelog, and is empty.", store.name))
     }));
-    Ok(Resumed { observer, errors, crashes })
+    Ok(Problems { errors, crashes })
 }
 
 /// Returns a message for each application whose work cannot be finished.
@@ -170,7 +268,7 @@ fn run_until(world: &mut World, deadline: Instant, is_done: impl Fn(&World) -> b
 }
 
 /// Whether an action causes a fault that survives a reload. The matches list every node and link action, so that a new
-/// one needs a decision. To restore its fault, add a field to `NodeSnapshot`, and read it in [`share::fault_actions`].
+/// one needs a decision. To restore its fault, add a field to `NodeSnapshot`, and read it in [`fault_actions`].
 fn is_restored_fault(action: &Action) -> bool {
     match action {
         Action::Node(_, action) => match action {
@@ -229,7 +327,7 @@ fn wait_for_coordinators(world: &mut World) {
 
 /// The page can show the logs of a broker only if it has started once. A clean stop then hands over its partitions, so
 /// that the reload does not cause a second outage.
-fn stop_killed_brokers(world: &mut World, actions: &[Action], observer: &mut Observer) {
+fn stop_killed_brokers(world: &mut World, actions: &[Action], watcher: &mut impl Watcher) {
     for node in world.snapshot().nodes {
         if node.is_broker && actions.contains(&Action::Node(node.id, NodeAction::Kill)) {
             // A broker that could not start is down already.
@@ -239,7 +337,7 @@ fn stop_killed_brokers(world: &mut World, actions: &[Action], observer: &mut Obs
     let deadline = world.now() + TIMEOUT;
     while world.now() < deadline && world.snapshot().nodes.iter().any(|node| node.state == NodeState::Stopping) {
         let events = step(world);
-        observer.observe(world, &events);
+        watcher.observe(world, &events);
     }
 }
 

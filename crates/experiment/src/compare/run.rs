@@ -1,0 +1,294 @@
+//! Plays a scenario once, and reads its figures from the ledger.
+
+use std::rc::Rc;
+
+use serde::{Deserialize, Serialize};
+use shore_base::{Duration, Instant, Random, Uuid, WallTime};
+use shore_history::recording::Recording;
+use shore_ledger::{Histogram, Ledger, Traffic, WithLedger};
+use shore_sim::{Action, ActorEvent, ClientSpec, Event, EventKind, SecurityAction, World};
+use shore_view::capture::ledger;
+use shore_view::message::ChartUnit;
+use shore_view::text;
+
+use super::{Comparison, LETTERS, MAX_DISK_BYTES, MAX_RECORDS};
+use crate::ExperimentError;
+use crate::import::TAB_RETENTION;
+use crate::scenario::{Leaders, PRODUCERS_START, Scenario, clock};
+
+/// 2026-01-01. Timestamps affect the sizes of batches, so every run begins at the same time.
+const WALL: WallTime = WallTime::from_millis(1_767_225_600_000);
+/// Events pile up in a world until they are taken.
+const SLICE: Duration = Duration::from_millis(100);
+const MAX_POINTS: u64 = 240;
+
+/// The result of one run of a variant.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct RunResult {
+    pub variant: usize,
+    /// The seed. The first one is 1.
+    pub number: u32,
+    /// In the order of [`Measure::ALL`]. Times are in microseconds.
+    pub figures: Vec<u64>,
+    pub seconds_per_point: u64,
+    pub series: Vec<Series>,
+    /// An encoded [`Recording`].
+    pub recording: Rc<[u8]>,
+}
+
+/// A figure over time.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Series {
+    pub title: String,
+    pub subtitle: String,
+    pub unit: ChartUnit,
+    /// A chart draws the run that has the median of this figure.
+    pub measure: Measure,
+    pub points: Vec<Option<f32>>,
+}
+
+/// A row of the results.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Measure {
+    Lost,
+    LostUnacknowledged,
+    Failed,
+    Duplicated,
+    DeletedUnread,
+    HandledTwice,
+    WritePause,
+    Latency,
+    HighestLatency,
+    HighestLag,
+    FinalLag,
+    Sent,
+    NetworkBytes,
+}
+
+impl Measure {
+    /// In the order of the table, and of their declaration.
+    pub const ALL: [Self; 13] = [
+        Self::Lost,
+        Self::LostUnacknowledged,
+        Self::Failed,
+        Self::Duplicated,
+        Self::DeletedUnread,
+        Self::HandledTwice,
+        Self::WritePause,
+        Self::Latency,
+        Self::HighestLatency,
+        Self::HighestLag,
+        Self::FinalLag,
+        Self::Sent,
+        Self::NetworkBytes,
+    ];
+
+    /// The title of its row.
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::Lost => "Acknowledged, then lost",
+            Self::LostUnacknowledged => "Sent with acks=0, then lost",
+            Self::Failed => "Failed to send",
+            Self::Duplicated => "Written twice",
+            Self::DeletedUnread => "Deleted before it was read",
+            Self::HandledTwice => "Handled twice",
+            Self::WritePause => "Longest time without writes",
+            Self::Latency => "End-to-end latency, p99",
+            Self::HighestLatency => "End-to-end latency, highest",
+            Self::HighestLag => "Highest lag",
+            Self::FinalLag => "Lag at the end",
+            Self::Sent => "Records sent",
+            Self::NetworkBytes => "Bytes on the network",
+        }
+    }
+}
+
+impl RunResult {
+    /// The value of one row.
+    pub fn figure(&self, measure: Measure) -> u64 {
+        self.figures[measure as usize]
+    }
+}
+
+/// Plays a variant with the seed `number`. `on_second` is called after each second of the cluster's time.
+pub fn run(
+    comparison: &Comparison,
+    variant: usize,
+    number: u32,
+    on_second: &mut dyn FnMut(),
+) -> Result<RunResult, ExperimentError> {
+    let result = play(comparison.scenario_of(variant)?, number, on_second);
+    let result = result.map_err(|error| format!("in run {number} of variant {}, {error}", LETTERS[variant]))?;
+    Ok(RunResult { variant, ..result })
+}
+
+fn play(mut scenario: Scenario, number: u32, on_second: &mut dyn FnMut()) -> Result<RunResult, String> {
+    let is_producer = |action: &mut Action| matches!(action, Action::Add(ClientSpec::Producer(_)));
+    let mut producers: Vec<Action> = scenario.set_up.actions.extract_if(.., is_producer).collect();
+    // A run is short enough to keep all its records, so it needs no retention that only protects the tab.
+    if let Some(Action::Security(SecurityAction::ConfigureNodes { config })) = scenario.set_up.actions.first_mut() {
+        config.retain(|name, _| !TAB_RETENTION.contains(&name.as_str()));
+    }
+    let cluster_id = Uuid::random(&mut Random::stream(number.into(), "cluster id"));
+    let mut start = scenario.set_up.to_start(cluster_id, number.into(), WALL);
+    start.disk_capacity = Some(MAX_DISK_BYTES);
+    let mut world = start.start(|_, _| {}).map_err(|error| format!("the set-up fails: {error}"))?;
+    world.track_all_records();
+    let mut run = Run { world, actions: Vec::new(), totals: Vec::new(), problem: None, on_second };
+    run.advance(PRODUCERS_START)?;
+    if let Some(problem) = run.problem.take() {
+        return Err(format!("a client cannot start: {problem}"));
+    }
+    for producer in producers.drain(..) {
+        run.act(producer)?;
+    }
+    let mut leaders = Leaders::default();
+    for step in &scenario.steps {
+        run.advance(step.at)?;
+        let done = leaders.resolve(step, &run.world).map_err(String::from).and_then(|action| run.act(action));
+        done.map_err(|reason| format!("the step at {} is not possible: {reason}", clock(step.at)))?;
+    }
+    run.advance(scenario.end)?;
+    let counts = ledger(&run.world).records().counts(|_| true);
+    if counts.in_log + counts.removed == 0 {
+        return Err(format!("no record was written: {}", run.problem.as_deref().unwrap_or("the producers still wait")));
+    }
+    let end = run.world.now();
+    let seconds_per_point = scenario.end.as_secs().div_ceil(MAX_POINTS).max(1);
+    Ok(RunResult {
+        variant: 0,
+        number,
+        figures: figures(&run.world).to_vec(),
+        seconds_per_point,
+        series: series(ledger(&run.world), &scenario, &run.totals, seconds_per_point),
+        recording: Recording::of_actions(start, run.actions, end, end).encode()?.into(),
+    })
+}
+
+struct Run<'a> {
+    world: World,
+    actions: Vec<(Instant, Action)>,
+    /// The records that were lost and those that were handled twice, at the end of each second.
+    totals: Vec<[u64; 2]>,
+    /// The last problem that a client has reported.
+    problem: Option<String>,
+    on_second: &'a mut dyn FnMut(),
+}
+
+impl Run<'_> {
+    fn act(&mut self, action: Action) -> Result<(), String> {
+        self.actions.push((self.world.now(), action.clone()));
+        self.world.act(action)?;
+        Ok(())
+    }
+
+    fn advance(&mut self, to: Duration) -> Result<(), String> {
+        let to = Instant::ZERO + to;
+        while self.world.now() < to {
+            let next_second = Instant::ZERO + Duration::from_secs(self.totals.len() as u64 + 1);
+            self.world.advance(to.min(next_second).min(self.world.now() + SLICE));
+            // The disks are modelled, so no output needs handling.
+            while self.world.poll().is_some() {}
+            for event in self.world.events() {
+                self.handle_event(event)?;
+            }
+            if self.world.now() >= next_second {
+                self.finish_second()?;
+            }
+        }
+        Ok(())
+    }
+
+    /// A run must not look healthy because one of its steps has failed.
+    fn handle_event(&mut self, event: Event) -> Result<(), String> {
+        match event.kind {
+            EventKind::Actor { event: ActorEvent::Done { result: Err(reason), .. }, .. } => {
+                return Err(format!("a step has failed at {}: {reason}", clock(event.at.since(Instant::ZERO))));
+            }
+            EventKind::Actor { event: ActorEvent::Failed { error, .. }, .. } => self.problem = Some(error.to_string()),
+            EventKind::Actor { event: event @ ActorEvent::ConsumerFailed { .. }, .. } => self.problem = event.problem(),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// The estimate of [`Comparison::check`] does not know what applications write.
+    fn finish_second(&mut self) -> Result<(), String> {
+        let ledger = ledger(&self.world);
+        let counts = ledger.records().counts(|_| true);
+        if counts.sent as u64 > MAX_RECORDS || self.world.file_bytes() > MAX_DISK_BYTES {
+            let limits =
+                format!("{} records or {}", text::format_number(MAX_RECORDS as i64), text::size(MAX_DISK_BYTES));
+            return Err(format!("the cluster has more than {limits}; lower the load, or end the run earlier"));
+        }
+        self.totals.push([counts.acknowledged_then_lost as u64, handled_twice(ledger)]);
+        (self.on_second)();
+        Ok(())
+    }
+}
+
+fn handled_twice(ledger: &Ledger) -> u64 {
+    ledger.all_group_counts().map(|counts| counts.handled_twice).sum()
+}
+
+/// With several groups, the latencies and the lags are those of the worst one.
+fn figures(world: &World) -> [u64; Measure::ALL.len()] {
+    let ledger = ledger(world);
+    let counts = ledger.records().counts(|_| true);
+    let end = world.now().since(Instant::ZERO).as_secs();
+    let total = ledger.metrics().traffic(0..end + 1, None);
+    let highest_lag = |traffic: &Traffic| traffic.lags.iter().map(|(_, lag)| *lag as u64).max().unwrap_or(0);
+    Measure::ALL.map(|measure| match measure {
+        Measure::Lost => counts.acknowledged_then_lost as u64,
+        Measure::LostUnacknowledged => (counts.sent_then_lost + counts.never_stored) as u64,
+        Measure::Failed => counts.failed as u64,
+        Measure::Duplicated => counts.duplicated as u64,
+        Measure::DeletedUnread => ledger.all_group_counts().map(|counts| counts.deleted_unread).sum(),
+        Measure::HandledTwice => handled_twice(ledger),
+        Measure::WritePause => ledger.longest_write_pause(world.now()).as_micros() as u64,
+        Measure::Latency => worst_latency(&total, 99).unwrap_or(0),
+        Measure::HighestLatency => worst_latency(&total, 100).unwrap_or(0),
+        Measure::HighestLag => highest_lag(&total),
+        Measure::FinalLag => highest_lag(&ledger.metrics().traffic(end - 1..end, None)),
+        Measure::Sent => counts.sent as u64,
+        Measure::NetworkBytes => total.network_bytes,
+    })
+}
+
+fn worst_latency(traffic: &Traffic, percent: u64) -> Option<u64> {
+    let percentile = |(_, latency): &(Rc<str>, Histogram)| latency.percentile(percent);
+    traffic.end_to_end_latencies.iter().filter_map(percentile).max().map(|latency| latency.as_micros() as u64)
+}
+
+fn series(ledger: &Ledger, scenario: &Scenario, totals: &[[u64; 2]], step: u64) -> Vec<Series> {
+    let starts = (0..scenario.end.as_secs() / step).map(|index| index * step);
+    let traffic: Vec<(u64, Traffic)> = starts.map(|at| (at, ledger.metrics().traffic(at..at + step, None))).collect();
+    let series = |title: &str, subtitle: &str, unit, measure, value: &dyn Fn(u64, &Traffic) -> Option<f32>| Series {
+        title: title.to_owned(),
+        subtitle: subtitle.to_owned(),
+        unit,
+        measure,
+        points: traffic.iter().map(|(at, traffic)| value(*at, traffic)).collect(),
+    };
+    let total = |measure: Measure, index: usize| {
+        let value = |at: u64, _: &Traffic| Some(totals.get((at + step - 1) as usize)?[index] as f32);
+        series(measure.label(), "Records, in total", ChartUnit::Count, measure, &value)
+    };
+    let mut all = vec![total(Measure::Lost, 0), total(Measure::HandledTwice, 1)];
+    for (first, _) in scenario.set_up.groups() {
+        let lag = |_, traffic: &Traffic| Some(traffic.lags.iter().find(|(group, _)| **group == first.group)?.1 as f32);
+        all.push(series(&format!("Lag of {}", first.group), "Records", ChartUnit::Count, Measure::HighestLag, &lag));
+    }
+    let per_second = |count: u64| Some(count as f32 / step as f32);
+    all.extend([
+        series(Measure::Latency.label(), "Logarithmic", ChartUnit::Millis, Measure::Latency, &|_, traffic| {
+            Some(worst_latency(traffic, 99)? as f32 / 1_000.0)
+        }),
+        series("Records written", "Per second", ChartUnit::Count, Measure::WritePause, &|_, it| per_second(it.written)),
+        series("Records handled", "Per second", ChartUnit::Count, Measure::HighestLag, &|_, it| per_second(it.handled)),
+        series(Measure::NetworkBytes.label(), "Per second", ChartUnit::Bytes, Measure::NetworkBytes, &|_, traffic| {
+            per_second(traffic.network_bytes)
+        }),
+    ]);
+    all
+}

@@ -1,0 +1,227 @@
+//! Results for a design document: as Markdown, and as a picture. Both have the scenario and the line on the model.
+
+mod plot;
+
+use std::fmt::Write;
+
+use shore_base::Duration;
+use shore_view::message::{Chart, Charts};
+
+pub use self::plot::{Frame, Line, Plot};
+use crate::compare::timeouts_note;
+use crate::scenario::Scenario;
+
+/// What the figures can be used for.
+pub const MODEL: &str = "The simulator models the network and the disks, but not the CPU. \
+    Compare variants with it, and do not size hardware by it.";
+
+/// The page has the same classes in `www/styles/compare.css`. A picture has the light theme, like most documents.
+const STYLE: &str = include_str!("picture.css");
+const WIDTH: usize = 1_100;
+const MARGIN: usize = 28;
+const LINE_HEIGHT: usize = 20;
+const ROW_HEIGHT: usize = 28;
+const PLOT_HEIGHT: usize = 280;
+/// The widest usual character of the picture's text, in pixels. A picture cannot measure its text.
+const CHARACTER_WIDTH: usize = 7;
+
+/// A scenario with its results.
+pub struct Report {
+    pub title: String,
+    /// Each part with its description.
+    pub set_up: Vec<(String, String)>,
+    /// Each with its time.
+    pub steps: Vec<(String, String)>,
+    /// The first row has the heads of the columns.
+    pub table: Vec<Vec<String>>,
+    pub plots: Vec<Plot>,
+    pub notes: Vec<String>,
+}
+
+impl Report {
+    /// The report of the Metrics tab. The steps of `run` are at their times in the run.
+    pub fn of_metrics(title: &str, run: &Scenario, charts: &Charts) -> Self {
+        let mut table = vec![["Metric", "Median", "Peak"].map(str::to_owned).to_vec()];
+        for chart in &charts.charts {
+            for series in &chart.series {
+                let mut values: Vec<f32> = series.points.iter().flatten().copied().collect();
+                shore_base::SmallSort::small_sort_by(&mut values[..], f32::total_cmp);
+                let format = |value: Option<&f32>| value.map_or("none".to_owned(), |value| chart.format(*value));
+                let name = format!("{}: {}", chart.title, series.name);
+                table.push(vec![name, format(values.get(values.len() / 2)), format(values.last())]);
+            }
+        }
+        let plot = |chart: &Chart| {
+            let line = |(style, series): (usize, &shore_view::message::Series)| Line {
+                label: series.name.to_string(),
+                style,
+                points: series.points.clone(),
+                band: Vec::new(),
+            };
+            Plot {
+                title: chart.title.to_string(),
+                subtitle: chart.subtitle.to_string(),
+                unit: chart.unit,
+                first_second: charts.first_second,
+                seconds_per_point: charts.seconds_per_point,
+                marks: run.steps.iter().map(|step| (step.at, step.describe())).collect(),
+                lines: chart.series.iter().enumerate().map(line).collect(),
+            }
+        };
+        let [from, to] = [0, charts.point_count()].map(|point| Duration::from_micros(charts.start_micros(point)));
+        let period = format!(
+            "The figures are from {} to {}, with one point for each {} s.",
+            crate::scenario::clock(from),
+            crate::scenario::clock(to),
+            charts.seconds_per_point
+        );
+        Self {
+            title: title.to_owned(),
+            set_up: run.set_up.describe(),
+            steps: run.describe_steps(),
+            table,
+            plots: charts.charts.iter().map(plot).collect(),
+            notes: vec![period, MODEL.to_owned(), timeouts_note(&run.set_up.unusual_timeouts())],
+        }
+    }
+
+    /// `link` reproduces the results.
+    pub fn to_markdown(&self, link: Option<&str>) -> String {
+        let mut text = format!("### {}\n", self.title);
+        for (title, rows) in [("Set-up", &self.set_up), ("Faults and load", &self.steps)] {
+            let _ = write!(text, "\n**{title}**\n\n");
+            for (name, about) in rows {
+                let _ = writeln!(text, "- `{name}` {about}");
+            }
+            text.extend(rows.is_empty().then_some("- None\n"));
+        }
+        text.push('\n');
+        for (index, row) in self.table.iter().enumerate() {
+            let cells: Vec<String> = row.iter().map(|cell| cell.replace('|', "\\|")).collect();
+            let _ = writeln!(text, "| {} |", cells.join(" | "));
+            if index == 0 {
+                let _ = writeln!(text, "|{}", "---|".repeat(row.len()));
+            }
+        }
+        for note in &self.notes {
+            let _ = write!(text, "\n{note}\n");
+        }
+        text.extend(link.map(|link| format!("\n[Run this in kafka-shore]({link})\n")));
+        text
+    }
+
+    /// A document with its own styles.
+    pub fn to_svg(&self) -> String {
+        let mut picture = Picture { body: String::new(), y: MARGIN + 16 };
+        picture.add_text(MARGIN, "title", &self.title);
+        picture.y += LINE_HEIGHT + 12;
+        let top = picture.y;
+        picture.add_list(MARGIN, "Set-up", &self.set_up);
+        let bottom = std::mem::replace(&mut picture.y, top);
+        picture.add_list(WIDTH / 2 + MARGIN / 2, "Faults and load", &self.steps);
+        picture.y = picture.y.max(bottom) + LINE_HEIGHT;
+        picture.add_table(&self.table);
+        for pair in self.plots.chunks(2) {
+            picture.add_plots(pair);
+        }
+        for line in self.notes.iter().flat_map(|note| wrap(note, WIDTH - 2 * MARGIN)) {
+            picture.add_text(MARGIN, "note", &line);
+            picture.y += LINE_HEIGHT;
+        }
+        let Picture { body, y: height } = picture;
+        format!(
+            r#"<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{height}"><style>{STYLE}</style><rect class="paper" width="100%" height="100%"/>{body}</svg>"#
+        )
+    }
+}
+
+/// A picture that grows downwards.
+struct Picture {
+    body: String,
+    /// The baseline of the next text.
+    y: usize,
+}
+
+impl Picture {
+    fn add_text(&mut self, x: usize, class: &str, text: &str) {
+        let _ = write!(self.body, r#"<text class="{class}" x="{x}" y="{}">{}</text>"#, self.y, escape(text));
+    }
+
+    fn add_list(&mut self, x: usize, title: &str, rows: &[(String, String)]) {
+        const MAX_NAME_CHARS: usize = 26;
+        self.add_text(x, "head", title);
+        self.y += LINE_HEIGHT;
+        let longest = rows.iter().map(|(name, _)| name.chars().count()).max().unwrap_or(0).min(MAX_NAME_CHARS);
+        let indent = (longest + 3) * CHARACTER_WIDTH;
+        for (name, about) in rows {
+            self.add_text(x, "note", &shore_view::text::shorten(name, MAX_NAME_CHARS));
+            for line in wrap(about, WIDTH / 2 - MARGIN * 2 - indent) {
+                self.add_text(x + indent, "", &line);
+                self.y += LINE_HEIGHT;
+            }
+        }
+    }
+
+    fn add_table(&mut self, table: &[Vec<String>]) {
+        let longest = table.iter().map(|row| row[0].chars().count()).max().unwrap_or(0);
+        let first_width = ((longest + 4) * CHARACTER_WIDTH).min(WIDTH / 2);
+        for (index, row) in table.iter().enumerate() {
+            let width = (WIDTH - 2 * MARGIN - first_width) / (row.len() - 1).max(1);
+            let top = self.y;
+            let mut bottom = top;
+            for (column, cell) in row.iter().enumerate() {
+                let x = MARGIN + column.checked_sub(1).map_or(0, |column| first_width + column * width);
+                self.y = top;
+                // The bold heads need more room.
+                let room = if column == 0 { first_width } else { width * if index == 0 { 8 } else { 10 } / 10 };
+                for line in wrap(cell, room) {
+                    self.add_text(x, if index == 0 { "head" } else { "" }, &line);
+                    bottom = bottom.max(self.y);
+                    self.y += LINE_HEIGHT;
+                }
+            }
+            let _ = write!(self.body, r#"<path class="rule" d="M{MARGIN} {}H{}"/>"#, bottom + 9, WIDTH - MARGIN);
+            self.y = bottom + ROW_HEIGHT;
+        }
+        self.y += LINE_HEIGHT / 2;
+    }
+
+    fn add_plots(&mut self, plots: &[Plot]) {
+        let width = (WIDTH - 3 * MARGIN) / 2;
+        for (index, plot) in plots.iter().enumerate() {
+            let x = MARGIN + index * (width + MARGIN);
+            let [title, subtitle] = [&plot.title, &plot.subtitle].map(|text| escape(text));
+            let _ = write!(
+                self.body,
+                r#"<g transform="translate({x} {})"><text class="head">{title}<tspan class="note" dx="10">{subtitle}</tspan></text><g transform="translate(0 8)">{}</g></g>"#,
+                self.y,
+                plot.to_svg(width as f32, PLOT_HEIGHT as f32),
+            );
+        }
+        self.y += PLOT_HEIGHT + 2 * LINE_HEIGHT;
+    }
+}
+
+/// Breaks a text into lines of at most this many pixels. A word that is too long breaks after a dot or a `=`.
+fn wrap(text: &str, width: usize) -> Vec<String> {
+    let max_chars = width / CHARACTER_WIDTH;
+    let mut lines = vec![String::new()];
+    for word in text.split_inclusive(' ') {
+        let breaks: &[char] = if word.len() > max_chars { &['.', '='] } else { &[] };
+        for part in word.split_inclusive(breaks) {
+            let last = lines.last_mut().expect("there is a first line");
+            if !last.is_empty() && last.chars().count() + part.trim_end().chars().count() > max_chars {
+                lines.push(part.to_owned());
+            } else {
+                last.push_str(part);
+            }
+        }
+    }
+    lines
+}
+
+/// Names come from links and files, and the page inserts the markup of a plot as it is.
+fn escape(text: &str) -> String {
+    let visible: String = text.chars().filter(|ch| !ch.is_control()).collect();
+    visible.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
+}

@@ -1,0 +1,127 @@
+//! A scenario: a set-up, and timed faults and changes of load.
+//!
+//! Its text is a script with the set-up. Comments have the rest, so the same text also starts a plain cluster:
+//!
+//! ```text
+//! # Brokers: 3
+//! # Step: 20s isolate of=leader:orders-0
+//! # End: 90s
+//! shore-script 1
+//! create-topic name=orders partitions=6
+//! ```
+
+mod run_log;
+mod set_up;
+mod step;
+
+use std::fmt::{self, Write};
+
+use shore_base::Duration;
+use shore_sim::{Value, parse_script};
+
+pub use self::run_log::RunLog;
+pub use self::set_up::{DISK_BYTES, SetUp, node_configs};
+pub use self::step::{Leaders, Step, suggestions};
+use crate::{ExperimentError, MAX_BROKERS};
+
+/// The groups form before the producers start. Otherwise the first rebalance would cause the highest lag.
+pub const PRODUCERS_START: Duration = Duration::from_secs(10);
+/// When the first fault of a run happens in its scenario.
+pub const FIRST_STEP: Duration = Duration::from_secs(20);
+const DEFAULT_END: Duration = Duration::from_secs(90);
+/// The time that a scenario from a run gives the cluster after the last step. A session times out after 45 s.
+const RECOVERY_TIME: Duration = Duration::from_secs(60);
+
+/// What each run of a comparison does.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Scenario {
+    pub set_up: SetUp,
+    /// Sorted by time.
+    pub steps: Vec<Step>,
+    pub end: Duration,
+}
+
+impl Default for Scenario {
+    fn default() -> Self {
+        Self { set_up: SetUp::default(), steps: Vec::new(), end: DEFAULT_END }
+    }
+}
+
+impl Scenario {
+    /// Reads the text that `to_string` writes.
+    pub fn parse(text: &str) -> Result<Self, ExperimentError> {
+        let script = parse_script(text).map_err(|error| format!("in its set-up, {error}"))?;
+        let brokers = comments(text, "Brokers").next().map_or(Ok(SetUp::default().brokers), i32::parse);
+        let brokers = brokers.ok().filter(|count| (1..=MAX_BROKERS).contains(count));
+        let brokers = brokers.ok_or_else(|| format!("a tab runs 1 to {MAX_BROKERS} brokers"))?;
+        let end = comments(text, "End").next().map_or(Ok(DEFAULT_END), Duration::parse).map_err(String::from)?;
+        let set_up = SetUp { brokers, actions: script.into_iter().map(|line| line.action).collect() };
+        let mut scenario = Self { set_up, steps: Vec::new(), end };
+        for line in comments(text, "Step") {
+            let (at, action) = line.split_once(' ').unwrap_or((line, ""));
+            scenario.insert(Step::new(Duration::parse(at).map_err(String::from)?, action)?);
+        }
+        Ok(scenario)
+    }
+
+    /// Adds a step after all that are not later.
+    pub fn insert(&mut self, step: Step) {
+        let index = self.steps.partition_point(|other| other.at <= step.at);
+        self.steps.insert(index, step);
+    }
+
+    /// The scenario for a run with these steps and this end. The bursts of its producers become steps, and the first
+    /// step moves to [`FIRST_STEP`].
+    pub fn of_run(mut self) -> Self {
+        for step in self.set_up.take_bursts() {
+            self.insert(step);
+        }
+        let first = self.steps.first().map_or(FIRST_STEP, |step| step.at);
+        for step in &mut self.steps {
+            let tenths = (step.at - first).as_millis() as u64 / 100;
+            step.at = FIRST_STEP + Duration::from_millis(tenths * 100);
+        }
+        let last = self.steps.last().map_or(0, |step| (step.at + RECOVERY_TIME).as_secs());
+        self.end = Duration::from_secs(last.next_multiple_of(10)).max(DEFAULT_END);
+        self
+    }
+
+    /// The time and the description of each step.
+    pub fn describe_steps(&self) -> Vec<(String, String)> {
+        self.steps.iter().map(|step| (clock(step.at), step.describe())).collect()
+    }
+}
+
+impl fmt::Display for Scenario {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "# Brokers: {}", self.set_up.brokers)?;
+        for step in &self.steps {
+            writeln!(f, "# Step: {} {}", step.at.text(), step.text())?;
+        }
+        writeln!(f, "# End: {}", self.end.text())?;
+        f.write_str(&self.set_up.script())
+    }
+}
+
+/// The values of the lines such as `# End: 90s`.
+pub(crate) fn comments<'a>(text: &'a str, name: &'a str) -> impl Iterator<Item = &'a str> {
+    text.lines().filter_map(move |line| Some(line.strip_prefix("# ")?.strip_prefix(name)?.strip_prefix(':')?.trim()))
+}
+
+/// A time such as `0:20` or `1:05.5`.
+pub fn clock(at: Duration) -> String {
+    let mut text = format!("{}:{:02}", at.as_secs() / 60, at.as_secs() % 60);
+    if at.subsec_millis() >= 100 {
+        let _ = write!(text, ".{}", at.subsec_millis() / 100);
+    }
+    text
+}
+
+/// Reads a time such as `1:05.5`, or a number of seconds.
+pub fn parse_clock(text: &str) -> Option<Duration> {
+    let (minutes, seconds) = text.trim().split_once(':').unwrap_or(("0", text.trim()));
+    let (seconds, tenths) = seconds.split_once('.').unwrap_or((seconds, "0"));
+    let number = |text: &str| text.parse::<u32>().ok().map(u64::from);
+    let tenths = number(tenths).filter(|_| tenths.len() == 1)?;
+    Some(Duration::from_millis((number(minutes)? * 60 + number(seconds)?) * 1_000 + tenths * 100))
+}

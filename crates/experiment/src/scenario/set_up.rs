@@ -1,0 +1,200 @@
+//! The brokers, topics and clients of a cluster, without its records and faults.
+
+use shore_base::{Duration, Uuid, WallTime};
+use shore_broker::NodeConfig;
+use shore_history::recording::Setup;
+use shore_history::reload::set_rack;
+use shore_sim::layout::{Layout, base_config, on_localhost};
+use shore_sim::{
+    Action, AdminAction, ClientAction, ClientSpec, ConnectAction, ConsumerSpec, GroupAction, GroupProtocol, NodeAction,
+    ProducerSpec, ScriptLine, Value, World, format_script,
+};
+use shore_view::capture::share;
+use shore_view::message::Screen;
+use shore_view::text;
+
+use super::Step;
+
+/// The capacity of a node's disk in the Sandbox.
+pub const DISK_BYTES: u64 = 160 << 20;
+/// The size of a node's log cache. Its modelled disk is in memory too.
+const CACHE_BYTES: u64 = 8 << 20;
+
+/// What a new cluster needs to be like another one.
+#[derive(Clone, Debug, PartialEq)]
+pub struct SetUp {
+    pub brokers: i32,
+    pub actions: Vec<Action>,
+}
+
+impl Default for SetUp {
+    /// Enough brokers to tolerate the loss of one.
+    fn default() -> Self {
+        Self { brokers: 3, actions: Vec::new() }
+    }
+}
+
+impl SetUp {
+    /// The set-up of a world with this screen.
+    pub fn of(world: &World, screen: &Screen) -> Self {
+        let mut actions = Vec::from_iter(world.node_config_action());
+        actions.extend(world.broker_config_actions());
+        actions.extend(share::content_actions(world, screen));
+        // A paused consumer is a fault.
+        actions.retain(|action| !matches!(action, Action::Client(_, ClientAction::Pause)));
+        Self { brokers: screen.brokers().count() as i32, actions }
+    }
+
+    /// The text of a script with these actions.
+    pub fn script(&self) -> String {
+        format_script(&self.lines())
+    }
+
+    fn lines(&self) -> Vec<ScriptLine> {
+        self.actions.iter().map(|action| ScriptLine { at: Duration::ZERO, action: action.clone() }).collect()
+    }
+
+    /// How a world with this set-up begins.
+    pub fn to_start(&self, cluster_id: Uuid, seed: u64, wall: WallTime) -> Setup {
+        let mut nodes = node_configs(&Layout::new(self.brokers), cluster_id, seed);
+        for node in &mut nodes {
+            set_rack(node, &self.actions);
+        }
+        Setup { seed, wall, nodes, disk_capacity: Some(DISK_BYTES), script: self.lines() }
+    }
+
+    /// The simulated producers.
+    pub fn producers(&self) -> impl Iterator<Item = &ProducerSpec> {
+        self.actions.iter().filter_map(|action| match action {
+            Action::Add(ClientSpec::Producer(spec)) => Some(spec),
+            _ => None,
+        })
+    }
+
+    /// The settings of the first consumer of each group, and the names of all its consumers.
+    pub fn groups(&self) -> Vec<(ConsumerSpec, Vec<String>)> {
+        let mut groups: Vec<(ConsumerSpec, Vec<String>)> = Vec::new();
+        for spec in self.consumers() {
+            match groups.iter_mut().find(|(first, _)| first.group == spec.group) {
+                Some((_, names)) => names.push(spec.name),
+                None => groups.push((spec.clone(), vec![spec.name])),
+            }
+        }
+        groups
+    }
+
+    pub(crate) fn consumers(&self) -> impl Iterator<Item = ConsumerSpec> {
+        self.actions.iter().flat_map(consumers_of)
+    }
+
+    /// The name of each topic, with the numbers of its partitions and of its replicas.
+    pub fn topics(&self) -> impl Iterator<Item = (&str, usize, usize)> {
+        self.actions.iter().filter_map(|action| {
+            let Action::Admin(AdminAction::CreateTopic { name, partitions, replication, assignment, .. }) = action
+            else {
+                return None;
+            };
+            let partitions = usize::try_from(*partitions).unwrap_or(assignment.len().max(1));
+            let usual = assignment.first().map_or(self.brokers.min(3) as usize, |first| first.0.len());
+            Some((name.as_str(), partitions, usize::try_from(*replication).unwrap_or(usual)))
+        })
+    }
+
+    /// Removes the bursts of the producers, and returns the steps that do the same.
+    pub fn take_bursts(&mut self) -> Vec<Step> {
+        let mut steps = Vec::new();
+        for action in &mut self.actions {
+            if let Action::Add(ClientSpec::Producer(spec)) = action
+                && let Some(burst) = spec.burst.take()
+            {
+                let set_rate = |rate| Action::Client(spec.name.clone(), ClientAction::SetRate { rate });
+                steps.push(Step::of(burst.start, &set_rate(burst.rate)));
+                steps.push(Step::of(burst.start + burst.length, &set_rate(spec.rate)));
+            }
+        }
+        steps
+    }
+
+    /// The name of each part, and a few words about it.
+    pub fn describe(&self) -> Vec<(String, String)> {
+        let mut rows = vec![("Cluster".to_owned(), self.describe_cluster())];
+        for (name, partitions, replicas) in self.topics() {
+            let mut about = format!("{}, {}", text::count(partitions, "partition"), text::count(replicas, "replica"));
+            if let Some(count) = self.topic_config(name, "min.insync.replicas") {
+                about += &format!(", min.insync {count}");
+            }
+            rows.push((name.to_owned(), about));
+        }
+        let has_one_topic = self.topics().count() == 1;
+        for spec in self.producers() {
+            let mut about = format!("{} records/s", format_rate(spec.rate));
+            about.extend(spec.size.map(|size| format!(" of {}", text::size(size.into()))));
+            about.extend((!has_one_topic).then(|| format!(" to {}", spec.topic)));
+            about.extend(spec.hot_key.as_ref().map(|hot| format!(", {} % with one key", hot.percent)));
+            about.extend((spec.acks != ProducerSpec::new("", "").acks).then(|| format!(", acks={}", spec.acks)));
+            rows.push((spec.name.clone(), about));
+        }
+        for (spec, names) in self.groups() {
+            let mut about = text::count(names.len(), "member");
+            about.extend((!has_one_topic).then(|| format!(" on {}", spec.topics.join(", "))));
+            let micros = spec.processing_time(1).as_micros() as u64;
+            about.extend((micros > 0).then(|| format!(", {} per record", text::duration(micros).replace(".0 ", " "))));
+            about.extend((spec.protocol != GroupProtocol::Classic).then(|| format!(", {} protocol", spec.protocol)));
+            rows.push((spec.group, about));
+        }
+        for action in &self.actions {
+            let (name, kind) = match action {
+                Action::Add(ClientSpec::Processor(spec)) => (&spec.name, "a processor"),
+                Action::Add(ClientSpec::Streams(spec)) => (&spec.name, "an instance of Kafka Streams"),
+                Action::Connect(ConnectAction::Put { name, .. }) => (name, "a connector"),
+                _ => continue,
+            };
+            rows.push((name.clone(), kind.to_owned()));
+        }
+        rows
+    }
+
+    fn describe_cluster(&self) -> String {
+        let mut racks = Vec::new();
+        for action in &self.actions {
+            if let Action::Node(_, NodeAction::SetRack { rack }) = action
+                && !racks.contains(&rack)
+            {
+                racks.push(rack);
+            }
+        }
+        let brokers = text::count(self.brokers, "broker");
+        if racks.is_empty() { brokers } else { format!("{brokers} in {}", text::count(racks.len(), "rack")) }
+    }
+
+    fn topic_config(&self, topic: &str, key: &str) -> Option<&String> {
+        self.actions.iter().find_map(|action| match action {
+            Action::Admin(AdminAction::CreateTopic { name, config, .. }) if name == topic => config.get(key),
+            _ => None,
+        })
+    }
+}
+
+/// The consumers that an action adds to a new cluster.
+pub(crate) fn consumers_of(action: &Action) -> Vec<ConsumerSpec> {
+    match action {
+        Action::Add(ClientSpec::Consumer(spec)) => vec![spec.clone()],
+        Action::Group(GroupAction::Set { members, settings }) => {
+            let numbers = 1..=GroupAction::MAX_MEMBERS.min(*members);
+            numbers.map(|number| settings.for_member(&format!("{}-{number}", settings.group))).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// A rate with separators, such as `1,000` or `0.5`.
+pub(crate) fn format_rate(rate: shore_sim::Rate) -> String {
+    let thousandths = rate.in_1000_seconds();
+    if thousandths.is_multiple_of(1_000) { text::format_number((thousandths / 1_000) as i64) } else { rate.text() }
+}
+
+/// The node configs of a cluster whose disks and clients are simulated.
+pub fn node_configs(layout: &Layout, cluster_id: Uuid, seed: u64) -> Vec<NodeConfig> {
+    let base = base_config(cluster_id, layout.brokers as usize, seed);
+    layout.node_configs(&NodeConfig { cache_bytes: CACHE_BYTES, ..base }, on_localhost)
+}

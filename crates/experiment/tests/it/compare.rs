@@ -1,0 +1,178 @@
+//! Variants, their runs and their reports.
+
+use std::rc::Rc;
+
+use shore_experiment::compare::{Comparison, Measure, Results, completions, run};
+use shore_experiment::scenario::Scenario;
+use shore_view::examples::EXAMPLES;
+
+const SET_UP: &str = "shore-script 1
+create-topic name=orders partitions=3
+add-producer name=shop topic=orders rate=10
+set-group members=2 group=billing topics=orders
+";
+
+fn comparison(comments: &str) -> Comparison {
+    Comparison::parse(&format!("{comments}\n{SET_UP}")).unwrap()
+}
+
+fn play(comparison: &Comparison) -> Results {
+    comparison.check().unwrap();
+    let play = |(variant, number)| Rc::new(run(comparison, variant, number, &mut || {}).unwrap());
+    Results { runs: comparison.schedule().into_iter().map(play).collect() }
+}
+
+fn medians(results: &Results, measure: Measure) -> Vec<u64> {
+    (0..).map_while(|variant| Some(results.median(variant, measure)?.figure(measure))).collect()
+}
+
+fn play_example(title: &str) -> Results {
+    let example = EXAMPLES.iter().find(|example| example.title().contains(title)).unwrap();
+    play(&Comparison { runs: 1, ..Comparison::parse(example.script).unwrap() })
+}
+
+#[test]
+fn a_variant_changes_the_set_up() {
+    for (variant, expected) in [
+        ("acks=1", "acks=1"),
+        ("linger.ms=100, compression.type=lz4", "linger=100ms"),
+        ("partitions=12", "partitions=12"),
+        ("orders:min.insync.replicas=3", "config.min.insync.replicas=3"),
+        ("billing:members=5", "name=billing-5"),
+        ("time.per.record.ms=20", "pace=50"),
+        ("group.protocol=consumer", "protocol=consumer"),
+        ("brokers=5", "# Brokers: 5"),
+        ("broker.session.timeout.ms=18000", "broker.session.timeout.ms=18000"),
+    ] {
+        let text = comparison(&format!("# Variant: {variant}")).scenario_of(0).unwrap().to_string();
+        assert!(text.contains(expected), "{variant}:\n{text}");
+        assert!(!comparison("").scenario.to_string().contains(expected), "{variant}");
+    }
+}
+
+#[test]
+fn a_comparison_that_cannot_run_is_refused() {
+    for (comments, expected) in [
+        ("# Variant: ack=1", "ack"),
+        ("# Variant: acks=2", "acks"),
+        ("# Variant: acks", "acks"),
+        ("# Variant: payments:partitions=2", "payments"),
+        ("# Variant: replication.factor=4", "brokers"),
+        ("# Variant: acks=all", "the variants A and B are the same"),
+        ("# Variant: acks=1\n# End: 3600s", "at most 30:00"),
+        ("# Variant: acks=1\n# Step: 100s kill-node node=1", "the step at 1:40"),
+        ("# Variant: acks=1\n# End: 1000s\n# Step: 20s set-rate actor=shop rate=5000", "Compare can count 1,000,000"),
+    ] {
+        let error = comparison(comments).check().unwrap_err().to_string();
+        assert!(error.contains(expected), "{comments}: {error}");
+    }
+}
+
+#[test]
+fn a_step_that_fails_ends_the_comparison() {
+    let comparison = comparison("# Variant: acks=1\n# Step: 11s kill-node node=leader:payments-0");
+    let error = run(&comparison, 0, 1, &mut || {}).unwrap_err().to_string();
+    assert!(error.contains("there is no partition payments-0"), "{error}");
+}
+
+#[test]
+fn completion_offers_names_and_then_values() {
+    assert!(completions("acks=1, ling").contains(&"acks=1, linger.ms=".to_owned()));
+    assert!(completions("compression.type=").contains(&"compression.type=zstd".to_owned()));
+}
+
+#[test]
+fn a_link_gives_the_same_results() {
+    let original = comparison("# Variant: acks=1\n# Runs: 1\n# Step: 12s kill-node node=leader:orders-0\n# End: 16s");
+    let text = original.to_link_text();
+    assert_eq!(play(&Comparison::parse(&text).unwrap()), play(&original));
+    assert!(!Comparison::is_from_other_version(&text));
+    assert!(Comparison::is_from_other_version(&text.replace("# Version: ", "# Version: 9")));
+}
+
+#[test]
+fn a_report_has_the_scenario_the_figures_and_the_limits_of_the_model() {
+    let comparison = comparison("# Variant: request.timeout.ms=5000\n# Runs: 1\n# Step: 11s isolate of=1\n# End: 13s");
+    let report = play(&comparison).report(&comparison, "<Checkout>", [0, 1]);
+    let markdown = report.to_markdown(Some("https://example.org/link"));
+    for text in [&markdown, &report.to_svg()] {
+        for part in ["Isolate broker 1", "Acknowledged, then lost", "not the CPU", "request.timeout.ms=5000 in A"] {
+            assert!(text.contains(part), "{part}:\n{text}");
+        }
+    }
+    assert!(markdown.contains("https://example.org/link"));
+    assert!(!report.to_svg().contains("<Checkout>"));
+}
+
+#[test]
+fn the_faults_of_a_run_keep_their_distances() {
+    let run = format!("# Step: 300s kill-node node=1\n# Step: 312s start-node node=1\n{SET_UP}");
+    let steps = Scenario::parse(&run).unwrap().of_run().describe_steps();
+    assert_eq!(steps.iter().map(|(at, _)| at).collect::<Vec<_>>(), ["0:20", "0:32"]);
+}
+
+#[test]
+fn with_an_isolated_leader_only_acks_1_loses_records() {
+    let results = play_example("acks");
+    let [lost, pause] = [Measure::Lost, Measure::WritePause].map(|measure| medians(&results, measure));
+    assert!(lost[0] > 50 && lost[1..] == [0, 0], "{lost:?}");
+    assert!(pause[0] < pause[2] && pause[2] < pause[1], "{pause:?}");
+}
+
+#[test]
+fn a_producer_does_not_keep_asking_an_isolated_leader_for_metadata() {
+    let steps = "# Variant: request.timeout.ms=5000\n# Step: 12s isolate of=leader:orders-0\n# End: 40s";
+    for number in 1..=4 {
+        let result = run(&comparison(steps), 0, number, &mut || {}).unwrap();
+        assert!(result.figure(Measure::WritePause) < 22_000_000, "run {number}: {:?}", result.figures);
+    }
+}
+
+#[test]
+#[ignore = "the long run has it"]
+fn the_other_examples_show_what_they_promise() {
+    let lag = medians(&play_example("burst"), Measure::HighestLag);
+    assert!(lag[0] > lag[1] && lag[1] > 5 * lag[2], "{lag:?}");
+    let latency = medians(&play_example("deployment"), Measure::Latency);
+    assert!(latency[0] != latency[1] && latency[1] != latency[2], "{latency:?}");
+    let results = play_example("linger");
+    let [bytes, latency] = [Measure::NetworkBytes, Measure::Latency].map(|measure| medians(&results, measure));
+    assert!(bytes[3] < bytes[2] && bytes[2] < bytes[0], "{bytes:?}");
+    assert!(latency[2] > latency[0], "{latency:?}");
+}
+
+/// Writes the input of `tests/predictions/run.mjs`.
+#[test]
+#[ignore = "the long run has it"]
+#[expect(clippy::disallowed_methods, reason = "the script that runs Apache Kafka reads the file")]
+fn predictions() {
+    let predict = |(name, text, measure, divisor): (&str, &str, Measure, u64)| {
+        let comparison = Comparison::parse(text).unwrap();
+        let figures = medians(&play(&comparison), measure);
+        let entry = |(variant, figure): (&String, u64)| format!("{variant:?}: {}", figure / divisor);
+        format!("{name:?}: {{{}}}", comparison.variants.iter().zip(figures).map(entry).collect::<Vec<_>>().join(", "))
+    };
+    let scenarios = [
+        ("burst", include_str!("../../../../tests/predictions/burst.txt"), Measure::HighestLag, 1),
+        ("killed-leader", include_str!("../../../../tests/predictions/killed-leader.txt"), Measure::WritePause, 1_000),
+        (
+            "killed-member",
+            include_str!("../../../../tests/predictions/killed-member.txt"),
+            Measure::HighestLatency,
+            1_000,
+        ),
+    ];
+    let json = format!("{{{}}}", scenarios.map(predict).join(", "));
+    std::fs::write(concat!(env!("CARGO_TARGET_TMPDIR"), "/predictions.json"), json).unwrap();
+}
+
+#[test]
+#[ignore]
+fn tmp_print() {
+    for example in EXAMPLES.iter().filter(|it| Comparison::is_in(it.script)) {
+        let c = Comparison { runs: 5, ..Comparison::parse(example.script).unwrap() };
+        let t = std::time::Instant::now();
+        let r = play(&c);
+        println!("{}\n{:?} {:?}", r.report(&c, example.title(), [0, 1]).to_markdown(None), t.elapsed(), c.check());
+    }
+}

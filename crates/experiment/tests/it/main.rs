@@ -1,0 +1,5 @@
+//! Tests of projects, imports and comparisons. The checker of `shore-page` has those of reloads.
+
+mod compare;
+mod import;
+mod project;

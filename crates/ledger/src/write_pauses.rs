@@ -1,0 +1,57 @@
+//! Measures the longest time in which a producer had records for a partition, and none of them was acknowledged.
+
+use std::collections::BTreeMap;
+
+use shore_base::{Duration, Instant};
+
+use crate::{Ledger, RecordEntry};
+
+#[derive(Clone, Default)]
+pub(crate) struct WritePauses {
+    /// By the index of the stream, and the partition if the records have been in a request.
+    partitions: BTreeMap<(u32, Option<i32>), Writes>,
+    longest: Duration,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Writes {
+    last_success: Instant,
+    /// When the pause began, if a record has failed in it. Later records continue that pause.
+    failing_since: Option<Instant>,
+}
+
+impl Ledger {
+    /// The longest time without writes of any partition, including a pause that has not ended yet.
+    pub fn longest_write_pause(&self, now: Instant) -> Duration {
+        let waiting = self.clients.values().flat_map(|client| client.sends.unfinished());
+        let pauses = waiting.filter_map(|id| Some(now.since(self.write_pauses.start(self.records.get(id)?))));
+        pauses.fold(self.write_pauses.longest, Duration::max)
+    }
+}
+
+impl WritePauses {
+    pub fn add_result(&mut self, now: Instant, entry: &RecordEntry, is_success: bool) {
+        let start = self.start(entry);
+        self.longest = self.longest.max(now.since(start));
+        if is_success {
+            // A record that has failed before its first request could have been for any partition.
+            self.partitions.remove(&(entry.stream, None));
+        }
+        let writes = self.partitions.entry((entry.stream, entry.partition)).or_default();
+        if is_success {
+            *writes = Writes { last_success: now, failing_since: None };
+        } else {
+            writes.failing_since = Some(start);
+        }
+    }
+
+    pub fn end_all(&mut self) {
+        self.partitions.clear();
+    }
+
+    /// The start of the pause that keeps a record waiting.
+    fn start(&self, entry: &RecordEntry) -> Instant {
+        let writes = self.partitions.get(&(entry.stream, entry.partition)).copied().unwrap_or_default();
+        writes.failing_since.unwrap_or(writes.last_success.max(entry.sent_at))
+    }
+}

@@ -1,0 +1,106 @@
+//! The messages about projects, their runs and their comparison.
+
+use std::rc::Rc;
+
+use serde::{Deserialize, Serialize};
+use shore_experiment::compare::{Results, RunResult};
+use shore_experiment::project::RunSummary;
+
+/// The entries of a project in the page's local storage, by their keys within the project.
+pub type EditorEntries = Vec<(String, String)>;
+
+/// A command about the project as a whole. The first two also work without a running cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ProjectCommand {
+    /// Writes the store of a new project. The response is [`ProjectUpdate::Created`].
+    Create { name: String, origin: Origin },
+    /// The response is a file to download.
+    SaveFile { name: String, editor: EditorEntries },
+    /// Puts another run on the stage. If the current one could not be opened again, that happens in a new project.
+    Begin(RunChoice),
+    /// The response is [`ProjectUpdate::Runs`].
+    ListRuns,
+    /// The response is that of a query for [`Share`](shore_view::message::Share).
+    ShareRun(u32),
+    /// The response is [`ProjectUpdate::Scenario`], for this run or else the current one.
+    ReadScenario(Option<u32>),
+    /// Stores an encoded [`SavedComparison`].
+    KeepComparison(Vec<u8>),
+}
+
+/// The contents of a new project.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Origin {
+    /// A script, whose comments can describe a comparison.
+    Script(Rc<str>),
+    /// The worker's own cluster.
+    Copy,
+    File(Vec<u8>),
+}
+
+/// Which run begins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RunChoice {
+    /// Replays a stored run up to its end.
+    Stored(u32),
+    /// A new run with the set-up and the faults of a stored one.
+    Again(u32),
+    /// A new run with the set-up that the stage has now.
+    SameSetUp,
+    /// A new run that starts as the first one did.
+    FromStart,
+}
+
+/// A message from the worker that runs a project.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum ProjectUpdate {
+    Created(NewProject),
+    /// Newest first.
+    Runs(Rc<[RunSummary]>),
+    /// Two texts of a [`Scenario`](shore_experiment::scenario::Scenario): the stage without steps, and the run.
+    Scenario {
+        stage: Rc<str>,
+        run: Rc<str>,
+        number: Option<u32>,
+    },
+    /// What the project has stored. It follows [`FromWorker::Opened`](super::FromWorker::Opened).
+    Comparison(SavedComparison),
+}
+
+/// A store that the worker has written. It becomes a project when the page adds it to its list.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NewProject {
+    pub store: String,
+    /// Empty if the page must choose one.
+    pub name: String,
+    /// `None` if it gets those of the cluster that it is from.
+    pub editor: Option<EditorEntries>,
+    /// The script that it starts with.
+    pub script: Option<Rc<str>>,
+}
+
+/// The Compare view of a project, as its store has it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SavedComparison {
+    /// The text of a [`Comparison`](shore_experiment::compare::Comparison). Empty if the view was never used.
+    pub text: Rc<str>,
+    /// Its set-up is not that of the stage.
+    pub has_own_set_up: bool,
+    /// The view is open, so a reload returns to it.
+    pub is_shown: bool,
+    /// An encoded [`SavedResults`], which another version may not be able to read.
+    pub results: Vec<u8>,
+}
+
+/// The version that has played a comparison, the text of that comparison, and its results.
+pub type SavedResults = (u32, Rc<str>, Results);
+
+/// A message from a worker that plays runs of a comparison.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum CompareUpdate {
+    /// It has played this many more seconds.
+    Progress(u32),
+    Run(Rc<RunResult>),
+    /// The comparison cannot continue, for this reason.
+    Failed(Rc<str>),
+}

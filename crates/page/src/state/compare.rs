@@ -1,0 +1,191 @@
+//! The state of the Compare view.
+
+use std::rc::Rc;
+
+use shore_experiment::compare::{Comparison, Results};
+use shore_experiment::scenario::{Scenario, SetUp};
+use shore_history::recording::VERSION;
+use shore_sim::{Action, ClientAction};
+use shore_view::message::{decode, encode};
+
+use crate::protocol::{CompareUpdate, SavedComparison, SavedResults};
+
+/// The comparison of a project, and its results.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct CompareState {
+    /// The view takes the place of the stage, unless one of its runs is open.
+    pub is_shown: bool,
+    /// `None` until the project has one.
+    pub comparison: Option<Rc<Comparison>>,
+    /// The set-up is from a run or a link, so it does not follow the stage.
+    pub has_own_set_up: bool,
+    pub results: Rc<Results>,
+    /// The comparison that has given the results. An edit makes them outdated.
+    pub played: Option<Rc<Comparison>>,
+    /// Counts the starts. The workers run while it is set.
+    pub attempt: Option<u32>,
+    /// The seconds of the cluster's time that all workers have played.
+    pub played_seconds: u32,
+    pub error: Option<Rc<str>>,
+    /// The charts that the visitor has chosen.
+    pub charts: Option<[usize; 2]>,
+    /// The variant and the number of the run on the stage.
+    pub open_run: Option<(usize, u32)>,
+    /// The link or the stored results are from a version that plays other runs.
+    pub is_from_other_version: bool,
+    /// It starts as soon as its set-up is known.
+    starts_by_itself: bool,
+    attempts: u32,
+}
+
+/// A change of the Compare view.
+#[derive(Clone, Debug)]
+pub enum CompareMsg {
+    Show(bool),
+    /// Shows the comparison of an example or of a link, and starts it.
+    Present {
+        script: Rc<str>,
+        is_link: bool,
+    },
+    Edit(Rc<Comparison>),
+    /// Lets the set-up follow the stage, and shows the stage.
+    EditOnStage,
+    Start,
+    Stop,
+    Update(CompareUpdate),
+    ChooseCharts([usize; 2]),
+    SetOpenRun(Option<(usize, u32)>),
+}
+
+impl CompareState {
+    /// Whether the results are those of an earlier edit.
+    pub fn is_outdated(&self) -> bool {
+        let is_same = |(played, edited): (&Rc<Comparison>, &Rc<Comparison>)| {
+            (&played.scenario, &played.variants) == (&edited.scenario, &edited.variants)
+        };
+        !self.played.as_ref().zip(self.comparison.as_ref()).is_none_or(is_same)
+    }
+
+    /// The indexes of the two charts.
+    pub fn shown_charts(&self) -> [usize; 2] {
+        let count = self.results.chart_titles().len();
+        self.charts.filter(|charts| charts.iter().all(|chart| *chart < count)).unwrap_or(self.results.default_charts())
+    }
+
+    /// What the project stores. `None` while it has no comparison.
+    pub fn to_saved(&self) -> Option<SavedComparison> {
+        let encode_results = |played: &Rc<Comparison>| {
+            encode::<SavedResults>(&(VERSION, played.to_string().into(), Results::clone(&self.results)))
+        };
+        Some(SavedComparison {
+            text: self.comparison.as_ref()?.to_string().into(),
+            has_own_set_up: self.has_own_set_up,
+            is_shown: self.is_shown,
+            results: self.played.as_ref().map(encode_results).unwrap_or_default(),
+        })
+    }
+
+    /// The worker sends this whenever a cluster opens, so it must not replace newer edits.
+    pub(super) fn restore(&mut self, saved: &SavedComparison) {
+        if self.comparison.is_some() {
+            return;
+        }
+        self.comparison = Comparison::parse(&saved.text).ok().map(Rc::new);
+        self.has_own_set_up = saved.has_own_set_up;
+        self.is_shown |= saved.is_shown;
+        let results = decode::<SavedResults>(&saved.results).filter(|(version, ..)| *version == VERSION);
+        if let Some((_, text, results)) = results
+            && let Ok(played) = Comparison::parse(&text)
+            && results.belong_to(&played)
+        {
+            self.played = Some(Rc::new(played));
+            self.results = Rc::new(results);
+        }
+    }
+
+    /// Takes the set-up of the stage. The run becomes the scenario if the visitor has chosen it, or if there is none.
+    pub(super) fn read_scenario(&mut self, stage: &str, run: &str, is_chosen: bool) {
+        let Ok(mut stage) = Scenario::parse(stage) else { return };
+        let mut comparison = self.comparison.as_deref().cloned().unwrap_or_default();
+        let bursts = stage.clone().of_run().steps;
+        stage.set_up.take_bursts();
+        if is_chosen || self.comparison.is_none() {
+            comparison.scenario = Scenario::parse(run).unwrap_or_default().of_run();
+            let has_steps = !comparison.scenario.steps.is_empty();
+            self.has_own_set_up =
+                (is_chosen || has_steps) && !is_same_system(&comparison.scenario.set_up, &stage.set_up);
+        }
+        if !self.has_own_set_up {
+            let scenario = &mut comparison.scenario;
+            scenario.set_up = stage.set_up;
+            let mut actions = scenario.steps.iter().map(|step| step.action());
+            if !actions.any(|action| matches!(action, Action::Client(_, ClientAction::SetRate { .. }))) {
+                for step in bursts {
+                    scenario.insert(step);
+                }
+            }
+        }
+        self.edit(Rc::new(comparison));
+        if std::mem::take(&mut self.starts_by_itself) {
+            self.update(CompareMsg::Start);
+        }
+    }
+
+    fn edit(&mut self, comparison: Rc<Comparison>) {
+        if self.comparison.as_ref() != Some(&comparison) {
+            self.comparison = Some(comparison);
+            self.attempt = None;
+            self.error = None;
+        }
+    }
+
+    pub(super) fn update(&mut self, message: CompareMsg) {
+        match message {
+            CompareMsg::Show(is_shown) => self.is_shown = is_shown,
+            CompareMsg::Present { script, is_link } => {
+                self.is_shown = true;
+                self.comparison = Comparison::parse(&script)
+                    .map_err(|error| self.error = Some(error.to_string().into()))
+                    .ok()
+                    .map(Rc::new);
+                self.has_own_set_up = is_link;
+                self.is_from_other_version = Comparison::is_from_other_version(&script);
+                self.starts_by_itself = self.comparison.is_some();
+            }
+            CompareMsg::Edit(comparison) => self.edit(comparison),
+            CompareMsg::EditOnStage => {
+                self.has_own_set_up = false;
+                self.is_shown = false;
+            }
+            CompareMsg::Start if self.comparison.as_ref().is_some_and(|comparison| comparison.check().is_ok()) => {
+                self.attempts += 1;
+                self.attempt = Some(self.attempts);
+                self.played = self.comparison.clone();
+                self.results = Rc::default();
+                self.played_seconds = 0;
+                self.error = None;
+            }
+            CompareMsg::Start | CompareMsg::Stop => self.attempt = None,
+            // A worker that was stopped may have sent it.
+            CompareMsg::Update(_) if self.attempt.is_none() => {}
+            CompareMsg::Update(CompareUpdate::Progress(seconds)) => self.played_seconds += seconds,
+            CompareMsg::Update(CompareUpdate::Run(run)) => {
+                Rc::make_mut(&mut self.results).runs.push(run);
+                let total = self.played.as_ref().map_or(0, |played| played.schedule().len());
+                self.attempt.take_if(|_| self.results.runs.len() >= total);
+            }
+            CompareMsg::Update(CompareUpdate::Failed(reason)) => {
+                self.attempt = None;
+                self.error = Some(reason);
+            }
+            CompareMsg::ChooseCharts(charts) => self.charts = Some(charts),
+            CompareMsg::SetOpenRun(run) => self.open_run = run,
+        }
+    }
+}
+
+/// A restart changes the order of the clients, which does not matter.
+fn is_same_system(one: &SetUp, other: &SetUp) -> bool {
+    let has_same_size = (one.brokers, one.actions.len()) == (other.brokers, other.actions.len());
+    has_same_size && one.actions.iter().all(|action| other.actions.contains(action))
+}

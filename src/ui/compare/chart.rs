@@ -1,0 +1,82 @@
+//! A chart of the results. A click on a line opens its run at that point in time.
+
+use std::rc::Rc;
+
+use shore_base::Duration;
+use shore_experiment::compare::RunResult;
+use shore_experiment::report::Plot;
+use shore_experiment::scenario::clock;
+use web_sys::Element;
+use yew::prelude::*;
+
+use super::open_run;
+use crate::ui::context::use_ui;
+use crate::ui::measure::use_size;
+
+#[derive(PartialEq, Properties)]
+pub struct ChartProps {
+    pub plot: Rc<Plot>,
+    /// The run of each line.
+    pub runs: Vec<Rc<RunResult>>,
+}
+
+#[component]
+pub fn ResultChart(ChartProps { plot, runs }: &ChartProps) -> Html {
+    let ui = use_ui();
+    let node = use_node_ref();
+    let (width, height) = use_size(&node);
+    let [width, height] = [width, height].map(|size| size.max(160.0) as f32);
+    let hovered = use_state_eq(|| None::<(usize, usize)>);
+    let svg = use_memo((plot.clone(), width, height), |(plot, width, height)| {
+        let markup = format!(r#"<svg width="{width}" height="{height}">{}</svg>"#, plot.to_svg(*width, *height));
+        Html::from_html_unchecked(markup.into())
+    });
+    let point_at = {
+        let (node, plot) = (node.clone(), plot.clone());
+        move |event: &MouseEvent| {
+            let area = node.cast::<Element>()?.get_bounding_client_rect();
+            let x = f64::from(event.client_x()) - area.left();
+            let y = f64::from(event.client_y()) - area.top();
+            plot.nearest(&plot.frame(width, height), x as f32, y as f32)
+        }
+    };
+    let onmousemove = {
+        let (hovered, point_at) = (hovered.setter(), point_at.clone());
+        move |event: MouseEvent| hovered.set(point_at(&event))
+    };
+    let onmouseleave = {
+        let hovered = hovered.setter();
+        move |_| hovered.set(None)
+    };
+    let onclick = {
+        let (runs, seconds_per_point) = (runs.clone(), plot.seconds_per_point);
+        move |event: MouseEvent| {
+            if let Some((line, point)) = point_at(&event) {
+                open_run(&ui, &runs[line], Some((point as u64 + 1) * seconds_per_point * 1_000_000));
+            }
+        }
+    };
+    let tip = |(index, point): (usize, usize)| {
+        let line = plot.lines.get(index)?;
+        let value = (*line.points.get(point)?)?;
+        let frame = plot.frame(width, height);
+        let x = frame.x(plot.second_of(point));
+        let at = clock(Duration::from_secs(point as u64 * plot.seconds_per_point));
+        let class = classes!("tip", format!("variant-{}", line.style), (x > width / 2.0).then_some("left"));
+        Some(html! {
+            <div {class} style={format!("left:{x:.0}px;top:{:.0}px", frame.y(value))}>
+                <p>
+                    <b>{ format!("{} at {at}: {}", line.label, plot.format(value)) }</b>
+                    { format!("Click to open run {}", runs.get(index)?.number) }
+                </p>
+            </div>
+        })
+    };
+    html! {
+        <div class="result-chart" ref={node} role="img" aria-label={format!("{} over time", plot.title)}
+            {onmousemove} {onmouseleave} {onclick}>
+            { (*svg).clone() }
+            { hovered.and_then(tip) }
+        </div>
+    }
+}

@@ -1,0 +1,78 @@
+//! Takes results out of the page: as Markdown, as a picture, and as a link.
+
+use shore_experiment::compare::Comparison;
+use shore_experiment::report::Report;
+use shore_experiment::scenario::Scenario;
+use shore_page::state::{App, Msg, ReportFormat};
+use wasm_bindgen::prelude::*;
+use yew::prelude::*;
+
+use crate::ui::context::Ui;
+use crate::ui::dialogs::{CopyField, Frame};
+use crate::ui::site::Route;
+use crate::ui::{browser, projects};
+
+#[wasm_bindgen]
+extern "C" {
+    /// Defined in `www/picture.js`.
+    #[wasm_bindgen(js_name = savePicture)]
+    fn save_svg_as_png(name: &str, svg: &str);
+}
+
+/// The route that plays a comparison again.
+pub fn route_of(comparison: &Comparison) -> Route {
+    Route::shared(comparison.scenario.set_up.brokers, &comparison.to_link_text())
+}
+
+pub fn copy_markdown(ui: &Ui, report: &Report, link: Option<&str>) {
+    let ui = ui.clone();
+    let markdown = report.to_markdown(link);
+    wasm_bindgen_futures::spawn_local(async move {
+        if browser::copy_to_clipboard(&markdown).await {
+            ui.notify("Copied as Markdown.", false);
+        } else {
+            browser::download("results.md", markdown.as_bytes());
+            ui.notify("Clipboard access was denied, so the Markdown was saved as a file.", false);
+        }
+    });
+}
+
+pub fn save_picture(report: &Report) {
+    save_svg_as_png(&format!("{}.png", report.title), &report.to_svg());
+}
+
+/// Exports the Metrics tab when the worker has sent the scenario of the run.
+#[hook]
+pub fn use_metrics_report(ui: &Ui, app: &App) {
+    let ui = ui.clone();
+    let charts = app.charts.clone().unwrap_or_default();
+    let compare = app.compare.clone();
+    use_effect_with(app.metrics_report.clone(), move |request| {
+        let Some((format, Some(run))) = request else { return };
+        let of_comparison = compare.open_run.zip(compare.played.as_ref());
+        let run =
+            of_comparison.map_or_else(|| Scenario::parse(run), |((variant, _), played)| played.scenario_of(variant));
+        let report = Report::of_metrics(&projects::title(), &run.unwrap_or_default(), &charts);
+        match format {
+            ReportFormat::Markdown => copy_markdown(&ui, &report, None),
+            ReportFormat::Picture => save_picture(&report),
+        }
+        ui.send(Msg::ReportMetrics(None));
+    });
+}
+
+pub fn share_dialog(comparison: &Comparison) -> Html {
+    let has_password = comparison.to_string().contains("password");
+    html! {
+        <Frame title="Share the comparison" wide=true>
+            if has_password {
+                <p class="failing" role="alert">{ "The set-up contains a password. Everybody who gets the link can read it." }</p>
+            }
+            <p>
+                { "The link has the set-up, the steps, the variants and the seeds. It plays the runs again, and gives \
+                   exactly these results in this version of kafka-shore. In another version, it says that they can differ." }
+            </p>
+            <CopyField label="Link to this comparison" action="Copy link" text={route_of(comparison).url()} />
+        </Frame>
+    }
+}

@@ -1,0 +1,448 @@
+//! The dialogs that add a consumer or change a group, and the fields of a consumer's settings.
+
+use std::rc::Rc;
+
+use shore_base::Duration;
+use shore_lesson::Control;
+use shore_page::state::App;
+use shore_sim::{
+    Action, Assignor, ClientSpec, CommitTime, ConsumerSpec, GroupAction, GroupProtocol, Isolation, OnError, Rate,
+};
+use shore_view::demo;
+use shore_view::message::{Group, GroupType, SchemaFormat};
+use web_sys::{HtmlInputElement, HtmlSelectElement};
+use yew::prelude::*;
+
+use super::{OFF, ON, locked_fields_in_group, select_field};
+use crate::ui::context::use_ui;
+use crate::ui::dialogs::frame::{Form, Frame, Input, OnSubmit, expert_settings};
+use crate::ui::dialogs::records::TopicField;
+use crate::ui::dialogs::schemas::schema_field;
+use crate::ui::dialogs::security::{LoginFields, read_login};
+use crate::ui::dialogs::use_preset;
+use crate::ui::elements::suggestion;
+
+#[derive(PartialEq, Properties)]
+pub struct ConsumerProps {
+    pub topics: Vec<Rc<str>>,
+    pub groups: Vec<ExistingGroup>,
+    pub protocol: Option<GroupProtocol>,
+}
+
+/// What a new member has to know about a group.
+#[derive(PartialEq)]
+pub struct ExistingGroup {
+    id: Rc<str>,
+    is_share_group: bool,
+    /// The first simulated consumer. A new member gets its settings.
+    model: Option<ConsumerSpec>,
+    /// False if only other kinds of clients are members, such as Kafka Streams, whose assignors a consumer lacks.
+    accepts_consumers: bool,
+    assignor_choices: Vec<&'static str>,
+    locked_fields: &'static [&'static str],
+}
+
+impl ExistingGroup {
+    pub fn of(group: &Group, app: &App) -> Self {
+        let consumers = app.screen.consumers_of(group);
+        let is_common = |assignor| consumers.iter().all(|spec| spec.assignors.contains(&assignor));
+        let can_join_with = |names: &&str| names.split(',').filter_map(Assignor::from_name).any(is_common);
+        let model = consumers.first().cloned();
+        Self {
+            id: group.id.clone(),
+            is_share_group: group.kind == GroupType::Share,
+            accepts_consumers: model.is_some() || group.members.is_empty(),
+            assignor_choices: ASSIGNORS.into_iter().filter(can_join_with).collect(),
+            model,
+            locked_fields: locked_fields_in_group(&group.id, app),
+        }
+    }
+
+    fn fits(&self, protocol: GroupProtocol) -> bool {
+        self.is_share_group == (protocol == GroupProtocol::Share)
+    }
+}
+
+/// The first group that a consumer with this protocol can join, or else a new one.
+fn suggest_group(groups: &[ExistingGroup], protocol: Option<GroupProtocol>) -> String {
+    let can_join = |group: &&ExistingGroup| group.accepts_consumers && protocol.is_none_or(|chosen| group.fits(chosen));
+    if let Some(group) = groups.iter().find(can_join) {
+        return group.id.to_string();
+    }
+    let base = if protocol == Some(GroupProtocol::Share) { "workers" } else { "readers" };
+    let mut names = [base.to_owned()].into_iter().chain((2..).map(|number| format!("{base}-{number}")));
+    names.find(|name| groups.iter().all(|group| *group.id != **name)).unwrap_or_default()
+}
+
+/// Values of `partition.assignment.strategy`, Kafka's default first.
+pub(super) const ASSIGNORS: [&str; 5] =
+    ["range,cooperative-sticky", "range", "roundrobin", "sticky", "cooperative-sticky"];
+
+#[component]
+pub fn AddConsumer(props: &ConsumerProps) -> Html {
+    let preset = use_preset(|action| match action {
+        Action::Add(ClientSpec::Consumer(spec)) => Some(spec.clone()),
+        _ => None,
+    });
+    let ui = use_ui();
+    let chosen_protocol = use_state_eq(|| props.protocol);
+    let typed_group = use_state_eq(|| None::<String>);
+    let suggested = || demo::consumer("", &suggest_group(&props.groups, *chosen_protocol), "");
+    let mut defaults = (*preset).clone().unwrap_or_else(suggested);
+    defaults.protocol = props.protocol.unwrap_or(defaults.protocol);
+    let group = (*typed_group).clone().unwrap_or_else(|| defaults.group.clone());
+    let follows_lesson = preset.is_some() && group == defaults.group;
+    let existing = props.groups.iter().find(|existing| *existing.id == *group.trim());
+    match existing.filter(|_| !follows_lesson) {
+        Some(ExistingGroup { model: Some(model), .. }) => {
+            defaults = ConsumerSpec { instance_id: None, ..model.for_member("") };
+        }
+        Some(ExistingGroup { is_share_group: true, .. }) => defaults.protocol = GroupProtocol::Share,
+        _ => {}
+    }
+    let is_wrong_kind = existing.is_some_and(|existing| !existing.fits(chosen_protocol.unwrap_or(defaults.protocol)));
+    let locked = existing.filter(|_| follows_lesson).map_or(&[][..], |existing| existing.locked_fields);
+    let assignors = existing.filter(|_| !follows_lesson).map_or(&ASSIGNORS[..], |existing| &existing.assignor_choices);
+    let oninput =
+        move |event: InputEvent| typed_group.set(Some(event.target_unchecked_into::<HtmlInputElement>().value()));
+    let onchange = move |event: Event| {
+        chosen_protocol.set(find_protocol(&event.target_unchecked_into::<HtmlSelectElement>().value()));
+    };
+    let onsubmit = {
+        let defaults = defaults.clone();
+        OnSubmit::from(move |form: Form| {
+            let group = form.trimmed("group");
+            let fits_name = group == defaults.group || defaults.name.starts_with(&format!("{group}-"));
+            let consumer = ConsumerSpec {
+                name: if fits_name { defaults.name.clone() } else { String::new() },
+                group,
+                topics: vec![form.text("topic")],
+                ..read_consumer(&form, &defaults)
+            };
+            let action = match form.text("members").parse() {
+                Ok(members @ 2..) => set_group(members, consumer),
+                _ => Action::add(consumer),
+            };
+            (!is_wrong_kind).then(|| action.into())
+        })
+    };
+    let topic = defaults.topics.first().map(|topic| Rc::from(&**topic));
+    let inherits_from = existing.filter(|existing| !follows_lesson && existing.model.is_some()).map_or("", |it| &it.id);
+    let has_lesson_setting = follows_lesson && defaults.isolation == Isolation::ReadCommitted;
+    html! {
+        <Frame title="Add a consumer" action="Add" {onsubmit} {locked}>
+            <label class="field"><span>{ "Group" }</span>
+                <input type="text" name="group" required=true autocomplete="off" list="groups"
+                    value={group} {oninput} />
+                <datalist id="groups">{ for props.groups.iter().map(|group| suggestion(&group.id)) }</datalist>
+                <small>{ "The members of a group share the partitions. Enter a new name for a new group." }</small>
+            </label>
+            // A field keeps its first value, so another group needs new fields.
+            <div class="group-fields">{ for [html! {
+                <div class="group-fields" key={inherits_from}>
+                    <TopicField topics={props.topics.clone()} selected={topic} />
+                    if !ui.guide.is_lesson && existing.is_none_or(|existing| existing.model.is_none()) {
+                        { members_field(1, "1") }
+                    }
+                    <ProtocolField protocol={defaults.protocol} onchange={Callback::from(onchange)} />
+                    { common_consumer_fields(&defaults) }
+                    { expert_settings(has_lesson_setting, other_consumer_fields(&defaults, assignors)) }
+                </div>
+            }] }</div>
+            if is_wrong_kind {
+                <p class="form-error" role="alert">
+                    { "Share consumers and other consumers cannot be in the same group. Enter another group." }
+                </p>
+            }
+        </Frame>
+    }
+}
+
+fn members_field(members: usize, min: &'static str) -> Html {
+    html! {
+        <label class="field"><span>{ "Members" }</span>
+            <Input kind="number" name="members" {min} max={GroupAction::MAX_MEMBERS.to_string()}
+                value={members.to_string()} />
+        </label>
+    }
+}
+
+fn set_group(members: u32, settings: ConsumerSpec) -> Action {
+    Action::Group(GroupAction::Set { members, settings: Box::new(ConsumerSpec { name: String::new(), ..settings }) })
+}
+
+#[derive(PartialEq, Properties)]
+pub struct GroupSettingsProps {
+    /// The simulated consumers of the group.
+    pub members: Vec<ConsumerSpec>,
+}
+
+/// Changes the size of a group, and the settings of all its members.
+#[component]
+pub fn GroupSettings(props: &GroupSettingsProps) -> Html {
+    // Members come and go while the dialog is open.
+    let first = use_memo((), |()| props.members.first().cloned());
+    let Some(spec) = &*first else { return Html::default() };
+    let onsubmit = {
+        let old = spec.clone();
+        OnSubmit::from(move |form: Form| {
+            Some(set_group(form.text("members").parse().ok()?, read_consumer(&form, &old)).into())
+        })
+    };
+    let has_differences = props.members.iter().any(|member| member.for_member("") != spec.for_member(""));
+    html! {
+        <Frame title={format!("Settings of the group {}", spec.group)} action="Apply" {onsubmit}>
+            { members_field(props.members.len(), "0") }
+            <ProtocolField protocol={spec.protocol} keeps_group=true />
+            { common_consumer_fields(spec) }
+            { expert_settings(false, other_consumer_fields(spec, &ASSIGNORS)) }
+            <p class="small muted">
+                if has_differences { { format!("The members differ now. These are the settings of {}. ", spec.name) } }
+                { "All members get these settings. Those whose settings change restart." }
+            </p>
+        </Frame>
+    }
+}
+
+const AT_INTERVALS: &str = "intervals";
+const MANUALLY: &str = "manually";
+const BEFORE: &str = "before";
+const AFTER: &str = "after";
+const NEVER: &str = "never";
+
+/// Kafka's default of `auto.commit.interval.ms`.
+const DEFAULT_COMMIT_SECONDS: u64 = 5;
+
+const PROTOCOLS: [(&str, GroupProtocol, &str); 3] = [
+    ("classic", GroupProtocol::Classic, "classic"),
+    ("consumer", GroupProtocol::Consumer, "consumer (KIP-848)"),
+    ("share", GroupProtocol::Share, "share (a queue)"),
+];
+
+fn find_protocol(name: &str) -> Option<GroupProtocol> {
+    PROTOCOLS.iter().find(|(known, ..)| *known == name).map(|(_, protocol, _)| *protocol)
+}
+
+/// The style sheet hides each element whose `data-protocols` lacks the chosen protocol.
+#[derive(PartialEq, Properties)]
+pub(super) struct ProtocolProps {
+    pub protocol: GroupProtocol,
+    /// A restart keeps the group, which is either a share group or not.
+    #[prop_or_default]
+    pub keeps_group: bool,
+    #[prop_or_default]
+    pub onchange: Callback<Event>,
+}
+
+/// The text of most lessons holds for one protocol only. The hidden field still selects the other fields.
+#[component]
+pub(super) fn ProtocolField(props: &ProtocolProps) -> Html {
+    let ui = use_ui();
+    let is_hidden = !ui.guide.shows(Control::Protocol);
+    let is_share = |protocol| protocol == GroupProtocol::Share;
+    let possible =
+        PROTOCOLS.iter().filter(|(_, other, _)| !props.keeps_group || is_share(*other) == is_share(props.protocol));
+    let choices: Vec<_> = possible.map(|(name, _, text)| (*name, *text)).collect();
+    let field = select_field("protocol", "Protocol", &choices, &props.protocol.to_string());
+    html! { <div hidden={is_hidden} onchange={props.onchange.clone()}>{ field }</div> }
+}
+
+fn share_fields(spec: &ConsumerSpec) -> Html {
+    let modes = [(OFF, "after the work"), (ON, "when you press a button")];
+    html! {
+        <div data-protocols="share">
+            <div class="pair">
+                { select_field("manual", "Acknowledges", &modes, if spec.is_manual { ON } else { OFF }) }
+                <label class="field"><span>{ "Failed attempts (%)" }</span>
+                    <Input kind="number" name="fail-percent" min="0" max="100" value={spec.fail_percent.to_string()} />
+                </label>
+            </div>
+            <p class="small muted">
+                { "To try again, a share consumer releases the record. Otherwise it rejects it. A new share group \
+                    starts with the next new record (share.auto.offset.reset=latest)." }
+            </p>
+        </div>
+    }
+}
+
+/// The settings that every application has to choose.
+pub(super) fn common_consumer_fields(spec: &ConsumerSpec) -> Html {
+    let commits = [
+        (AT_INTERVALS, "automatically, at intervals"),
+        (MANUALLY, "manually, at intervals"),
+        (BEFORE, "before the work of each poll"),
+        (AFTER, "after the work of each poll"),
+        (NEVER, "never"),
+    ];
+    let commit = match (spec.commit, spec.auto_commit) {
+        (Some(CommitTime::Before), _) => BEFORE,
+        (Some(CommitTime::After), _) => AFTER,
+        (None, _) if spec.commit_every.is_some() => MANUALLY,
+        (None, Some(_)) => AT_INTERVALS,
+        (None, None) => NEVER,
+    };
+    let commit_seconds =
+        spec.commit_every.or(spec.auto_commit).map_or(DEFAULT_COMMIT_SECONDS, |interval| interval.as_secs());
+    html! {
+        <>
+            <label class="field"><span>{ "Time per record (ms)" }</span>
+                <Input kind="number" name="pace" min="0.1" max="1000000" step="any" placeholder="no time"
+                    value={time_per_record(spec)} />
+                <small>{ "The work of your application. With 20 ms, a member handles 50 records per second." }</small>
+            </label>
+            <div class="pair" data-protocols="classic consumer">
+                { select_field("commit", "Commits offsets", &commits, commit) }
+                <label class="field commit-interval"><span>{ "Time between commits (s)" }</span>
+                    <Input kind="number" name="every" min="1" max="3600" value={commit_seconds.to_string()} />
+                </label>
+            </div>
+        </>
+    }
+}
+
+/// The remaining settings of a consumer, except for its name, its group and its topic.
+pub(super) fn other_consumer_fields(spec: &ConsumerSpec, assignor_choices: &[&'static str]) -> Html {
+    let assignor_choices: Vec<_> = assignor_choices.iter().map(|name| (*name, *name)).collect();
+    let isolation = ["read_uncommitted", "read_committed"].map(|name| (name, name));
+    let assignors = spec.assignors.iter().map(|assignor| assignor.name()).collect::<Vec<_>>().join(",");
+    let error_policies = ERROR_POLICIES.map(|(name, _, text)| (name, text));
+    let policy = ERROR_POLICIES.iter().find(|(_, policy, _)| *policy == spec.on_error).map_or("", |(name, ..)| name);
+    let listeners = [(OFF, "none"), (ON, "commits when partitions are revoked")];
+    let listener = if spec.commits_on_revoke { ON } else { OFF };
+    let schema = spec.schema.as_deref().map(|text| SchemaFormat::Avro.indent(text));
+    let schema = html! {
+        <div data-protocols="classic consumer">
+            { schema_field("Reader schema", schema.unwrap_or_default(), Some("none: values are not decoded")) }
+        </div>
+    };
+    html! {
+        <>
+            <LoginFields login={spec.login.clone()} />
+            // An empty schema field matters least, so it comes last.
+            if spec.schema.is_some() { { schema.clone() } }
+            <div data-protocols="classic consumer">
+                { select_field("isolation", "Isolation level", &isolation, &spec.isolation.to_string()) }
+            </div>
+            <div data-protocols="classic consumer">
+                { select_field("commit-on-revoke", "Rebalance listener", &listeners, listener) }
+            </div>
+            <div class="pair">
+                <label class="field"><span>{ "Fails on records with" }</span>
+                    <Input name="fails-on" placeholder="nothing" value={spec.fails_on.clone().unwrap_or_default()} />
+                </label>
+                { select_field("on-error", "After an error", &error_policies, policy) }
+            </div>
+            { share_fields(spec) }
+            <p class="small muted" data-protocols="classic consumer">
+                { "The dead letter topic of a topic such as orders is orders-dead. " }
+                { "Without a committed offset, this consumer follows auto.offset.reset=" }
+                { spec.reset.to_string() }{ "." }
+            </p>
+            <div data-protocols="classic">
+                { select_field("assignors", "Assignors", &assignor_choices, &assignors) }
+                <p class="small muted">{ "All members of a group need one assignor in common." }</p>
+            </div>
+            <div class="pair" data-protocols="classic consumer">
+                <label class="field" data-protocols="classic"><span>{ "Session timeout (ms)" }</span>
+                    <Input kind="number" name="session-timeout" min="6000" max="1800000"
+                        value={spec.session_timeout.as_millis().to_string()} />
+                </label>
+                <label class="field"><span>{ "Instance id" }</span>
+                    <Input name="instance" placeholder="none" value={spec.instance_id.clone().unwrap_or_default()} />
+                </label>
+            </div>
+            <p class="small muted" data-protocols="classic consumer">
+                { "With an instance id of its own, the consumer is a static member: it can restart without a \
+                   rebalance." }
+            </p>
+            { fetch_fields(spec) }
+            if spec.schema.is_none() { { schema } }
+        </>
+    }
+}
+
+fn fetch_fields(spec: &ConsumerSpec) -> Html {
+    html! {
+        <div data-protocols="classic consumer">
+            <div class="pair">
+                <label class="field"><span>{ "Fetch min bytes" }</span>
+                    <Input kind="number" name="fetch-min-bytes" min="1" max="52428800"
+                        value={spec.fetch_min_bytes.to_string()} />
+                </label>
+                <label class="field"><span>{ "Fetch max wait (ms)" }</span>
+                    <Input kind="number" name="fetch-max-wait" min="1" max="29999"
+                        value={spec.fetch_max_wait.as_millis().to_string()} />
+                </label>
+            </div>
+            <div class="pair">
+                <label class="field"><span>{ "Max poll records" }</span>
+                    <Input kind="number" name="max-poll-records" min="1" max="1000000" placeholder="automatic"
+                        value={spec.max_poll_records.map(|count| count.to_string()).unwrap_or_default()} />
+                </label>
+                <label class="field"><span>{ "Max poll interval (ms)" }</span>
+                    <Input kind="number" name="max-poll-interval" min="1" max="86400000"
+                        value={spec.max_poll_interval.as_millis().to_string()} />
+                </label>
+            </div>
+        </div>
+    }
+}
+
+/// The time for each record in milliseconds. Empty if the consumer has no limit.
+fn time_per_record(spec: &ConsumerSpec) -> String {
+    let micros = 1_000_000_000_u64.checked_div(spec.pace.in_1000_seconds());
+    micros.map(|micros| (micros as f64 / 1_000.0).to_string()).unwrap_or_default()
+}
+
+fn read_pace(form: &Form, old: &ConsumerSpec) -> Rate {
+    // The field shows a rounded time, which would change the pace.
+    if form.text("pace") == time_per_record(old) {
+        return old.pace;
+    }
+    let millis: f64 = form.text("pace").parse().unwrap_or(0.0);
+    ConsumerSpec::pace_for(Duration::from_micros((millis * 1_000.0).round() as u64))
+}
+
+const ERROR_POLICIES: [(&str, OnError, &str); 3] = [
+    ("retry", OnError::Retry, "try again"),
+    ("skip", OnError::Skip, "skip the record"),
+    ("dead-letter", OnError::DeadLetter, "copy it to the dead letter topic"),
+];
+
+/// Reads the settings from the form, and takes the remaining ones from `old`.
+pub(super) fn read_consumer(form: &Form, old: &ConsumerSpec) -> ConsumerSpec {
+    let is_read_committed = form.text("isolation") == Isolation::ReadCommitted.to_string();
+    let commit = form.text("commit");
+    let commit_interval = Duration::from_secs(form.text("every").parse().unwrap_or(DEFAULT_COMMIT_SECONDS));
+    let on_error = form.text("on-error");
+    ConsumerSpec {
+        protocol: find_protocol(&form.text("protocol")).unwrap_or(old.protocol),
+        is_manual: form.text("manual") == ON,
+        fail_percent: form.text("fail-percent").parse().unwrap_or(0),
+        assignors: form.text("assignors").split(',').filter_map(Assignor::from_name).collect(),
+        isolation: if is_read_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted },
+        pace: read_pace(form, old),
+        auto_commit: (commit == AT_INTERVALS).then_some(commit_interval),
+        commit: match &*commit {
+            BEFORE => Some(CommitTime::Before),
+            AFTER => Some(CommitTime::After),
+            _ => None,
+        },
+        commit_every: (commit == MANUALLY).then_some(commit_interval),
+        commits_on_revoke: form.text("commit-on-revoke") == ON,
+        fetch_min_bytes: form.text("fetch-min-bytes").parse().unwrap_or(old.fetch_min_bytes),
+        fetch_max_wait: form.text("fetch-max-wait").parse().map_or(old.fetch_max_wait, Duration::from_millis),
+        max_poll_records: form.text("max-poll-records").parse().ok(),
+        max_poll_interval: form.text("max-poll-interval").parse().map_or(old.max_poll_interval, Duration::from_millis),
+        schema: form.optional("schema"),
+        fails_on: form.optional("fails-on"),
+        session_timeout: form.text("session-timeout").parse().map_or(old.session_timeout, Duration::from_millis),
+        instance_id: form.optional("instance"),
+        on_error: ERROR_POLICIES
+            .iter()
+            .find(|(name, ..)| *name == on_error)
+            .map_or(old.on_error, |(_, policy, _)| *policy),
+        login: read_login(form, &old.login),
+        ..old.clone()
+    }
+}

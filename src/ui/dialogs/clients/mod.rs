@@ -1,0 +1,166 @@
+//! Dialogs that add a producer, a consumer or a processor, or restart one with other settings.
+
+mod consumer;
+mod producer;
+
+use std::rc::Rc;
+
+use shore_base::Duration;
+use shore_page::state::App;
+use shore_sim::{Action, AdminAction, ClientSpec, ConsumerSpec, ProducerSpec};
+use yew::prelude::*;
+
+use self::consumer::{ASSIGNORS, ProtocolField, common_consumer_fields, other_consumer_fields, read_consumer};
+pub use self::consumer::{AddConsumer, ExistingGroup, GroupSettings};
+pub use self::producer::{AddProcessor, AddProducer};
+use self::producer::{LoadFields, common_producer_fields, other_producer_fields, read_producer};
+use super::frame::{Form, Frame, Input, OnSubmit, expert_settings};
+use super::records::TopicField;
+use super::use_preset;
+
+const ON: &str = "on";
+const OFF: &str = "off";
+
+#[derive(PartialEq, Properties)]
+pub struct SettingsProps {
+    pub client: Rc<ClientSpec>,
+    pub locked: &'static [&'static str],
+    pub now: Duration,
+}
+
+/// Changes the settings of a client, which restarts it.
+#[component]
+pub fn ClientSettings(props: &SettingsProps) -> Html {
+    let onsubmit = {
+        let client = props.client.clone();
+        OnSubmit::from(move |form: Form| {
+            let changed = match &*client {
+                ClientSpec::Producer(old) => read_producer(&form, old).into(),
+                ClientSpec::Consumer(old) => read_consumer(&form, old).into(),
+                _ => return None,
+            };
+            Some(Action::Restart(changed).into())
+        })
+    };
+    let is_needed =
+        |action: &Action| matches!(action, Action::Restart(new) if changes_expert_setting(&props.client, new));
+    let is_unfolded = use_preset(|action| is_needed(action).then_some(())).is_some();
+    let fields = match &*props.client {
+        ClientSpec::Producer(spec) => html! {
+            <>
+                { common_producer_fields(spec) }
+                <LoadFields spec={spec.clone()} now={props.now} />
+                { expert_settings(is_unfolded, other_producer_fields(spec)) }
+            </>
+        },
+        ClientSpec::Consumer(spec) => html! {
+            <>
+                <ProtocolField protocol={spec.protocol} keeps_group=true />
+                { common_consumer_fields(spec) }
+                { expert_settings(is_unfolded, other_consumer_fields(spec, &ASSIGNORS)) }
+            </>
+        },
+        _ => Html::default(),
+    };
+    html! {
+        <Frame title={format!("Settings of {}", props.client.name())} action="Restart" {onsubmit} locked={props.locked}>
+            { fields }
+            <p class="small muted">
+                { "A client reads its settings when it starts, so it restarts with the new ones." }
+            </p>
+        </Frame>
+    }
+}
+
+/// Whether a task of the lesson needs a field that is usually folded away.
+fn changes_expert_setting(old: &ClientSpec, new: &ClientSpec) -> bool {
+    match (old, new) {
+        _ if old.name() != new.name() => false,
+        (ClientSpec::Producer(old), ClientSpec::Producer(new)) => {
+            ProducerSpec { rate: new.rate, acks: new.acks, ..old.clone() } != *new
+        }
+        (ClientSpec::Consumer(old), ClientSpec::Consumer(new)) => {
+            let ConsumerSpec { protocol, pace, commit, commit_every, auto_commit, .. } = *new;
+            ConsumerSpec { protocol, pace, commit, commit_every, auto_commit, ..old.clone() } != *new
+        }
+        _ => false,
+    }
+}
+
+#[derive(PartialEq, Properties)]
+pub struct ResetProps {
+    pub group: Rc<str>,
+    /// The topics that the group has read.
+    pub topics: Vec<Rc<str>>,
+}
+
+#[component]
+pub fn ResetOffsets(props: &ResetProps) -> Html {
+    let preset = use_preset(|action| match action {
+        Action::Admin(AdminAction::ResetOffsets { topic, offset, .. }) => Some((Rc::<str>::from(&**topic), *offset)),
+        _ => None,
+    });
+    let (topic, offset) = (*preset).clone().unzip();
+    let onsubmit = {
+        let group = props.group.to_string();
+        OnSubmit::from(move |form: Form| {
+            let offset = form.text("offset").parse().or(form.text("position").parse()).ok()?;
+            let group = group.clone();
+            let topic = form.text("topic");
+            Some(Action::Admin(AdminAction::ResetOffsets { group, topic, offset }).into())
+        })
+    };
+    let positions = [("-2", "the first record"), ("-1", "the next new record")];
+    let offset = offset.filter(|offset| *offset >= 0).map(|offset| offset.to_string()).unwrap_or_default();
+    html! {
+        <Frame title={format!("Reset the offsets of {}", props.group)} action="Reset" {onsubmit}>
+            <TopicField topics={props.topics.clone()} selected={topic} />
+            <div class="pair">
+                { select_field("position", "Continue with", &positions, "-2") }
+                <label class="field"><span>{ "Or with offset" }</span>
+                    <Input kind="number" name="offset" min="0" placeholder="none" value={offset} />
+                </label>
+            </div>
+            <p class="small muted">
+                { "This applies to every partition of the topic. The group must have no members." }
+            </p>
+        </Frame>
+    }
+}
+
+/// The settings of a client that are a part of a challenge's or an incident's problem.
+pub fn locked_fields(client: &ClientSpec, app: &App) -> &'static [&'static str] {
+    let is_set_up = app.challenge.as_ref().is_some_and(|challenge| challenge.text.program.is_none());
+    match client {
+        ClientSpec::Producer(_) if is_set_up => &["rate", "keys"],
+        ClientSpec::Producer(_) if app.incident.is_some() => &["rate"],
+        ClientSpec::Consumer(spec) => locked_fields_in_group(&spec.group, app),
+        _ => &[],
+    }
+}
+
+fn locked_fields_in_group(group: &str, app: &App) -> &'static [&'static str] {
+    let is_of_group = |preset| matches!(preset, Action::Add(client) if client.group() == Some(group));
+    if app.lesson.is_none() && app.presets().any(is_of_group) { &["pace", "fails-on", "fail-percent"] } else { &[] }
+}
+
+/// A labelled `<select>`. Each choice is a value and its label.
+pub(super) fn select_field(
+    name: &'static str,
+    label: &'static str,
+    choices: &[(&'static str, &'static str)],
+    selected: &str,
+) -> Html {
+    // Without a selected option, the browser would show the one that Yew inserts first, which is the last.
+    let is_known = choices.iter().any(|(value, _)| *value == selected);
+    let selected = choices.first().filter(|_| !is_known).map_or(selected, |(value, _)| *value);
+    html! {
+        <label class="field"><span>{ label }</span>
+            <select {name}>
+                { for choices.iter().map(|(value, text)| html! {
+                    <option key={*value} value={*value} selected={*value == selected}>{ *text }</option>
+                }) }
+            </select>
+        </label>
+    }
+}

@@ -1,0 +1,250 @@
+//! The Sandbox's projects: their list, and which one this tab shows. `www/projects.js` stores both.
+
+pub mod dialogs;
+pub mod import;
+pub mod menu;
+
+use std::cell::RefCell;
+
+use gloo::events::EventListener;
+use gloo::utils::window;
+use js_sys::{Date, Object, Promise, Reflect};
+use serde::Deserialize;
+use shore_experiment::compare::Comparison;
+use shore_page::protocol::{EditorEntries, NewProject, Origin, ProjectCommand, Start};
+use shore_page::state::{App, CompareMsg, FlowMsg, Msg, WorkerState};
+use shore_view::examples::Example;
+use shore_view::text;
+use wasm_bindgen::prelude::*;
+use wasm_bindgen_futures::{JsFuture, spawn_local};
+use yew::prelude::*;
+
+use super::browser::{self, to_js};
+use super::context::Ui;
+use super::editor::keep_temporary_programs;
+use super::router::{HistoryEntry, Location, navigate};
+use super::site::Route;
+use super::welcome;
+
+const MAX_NAME_CHARS: usize = 60;
+
+#[wasm_bindgen(js_namespace = projects)]
+extern "C" {
+    /// The store of this tab's project.
+    pub fn current() -> String;
+
+    #[wasm_bindgen(js_name = list)]
+    fn list_entries() -> JsValue;
+
+    fn choose(store: Option<&str>);
+
+    fn save(store: &str, fields: Object) -> bool;
+
+    #[wasm_bindgen(js_name = editorEntries)]
+    fn read_editor_entries(store: &str) -> JsValue;
+
+    #[wasm_bindgen(js_name = setEditorEntries)]
+    fn set_editor_entries(store: &str, entries: JsValue) -> bool;
+
+    #[wasm_bindgen(js_name = isLocked)]
+    fn is_locked(store: &str) -> Promise;
+
+    fn destroy(store: &str);
+}
+
+/// An entry of the list. Its times are Unix times in milliseconds.
+#[derive(Clone, PartialEq, Deserialize)]
+pub struct Project {
+    pub store: String,
+    pub name: String,
+    pub opened: f64,
+    pub bytes: f64,
+    /// 0 unless the project is deleted.
+    pub deleted: f64,
+}
+
+thread_local! {
+    /// What the page of the next project does first.
+    static GREETING: RefCell<Vec<Msg>> = RefCell::default();
+}
+
+/// The most recently opened first.
+fn list() -> Vec<Project> {
+    serde_wasm_bindgen::from_value(list_entries()).unwrap_or_default()
+}
+
+/// Follows the changes of this tab and of others.
+#[hook]
+fn use_projects() -> Vec<Project> {
+    let projects = use_state_eq(list);
+    use_effect_with(projects.setter(), |projects| {
+        // The page adds its project to the list before this effect runs.
+        projects.set(list());
+        let listeners = ["projects", "storage"].map(|event| {
+            let projects = projects.clone();
+            EventListener::new(&window(), event, move |_| projects.set(list()))
+        });
+        move || drop(listeners)
+    });
+    (*projects).clone()
+}
+
+fn set_field(store: &str, field: &str, value: impl Into<JsValue>) -> bool {
+    let fields = Object::new();
+    let _ = Reflect::set(&fields, &field.into(), &value.into());
+    save(store, fields)
+}
+
+/// Whether the page shows the tab's project, and not a lesson or a link.
+fn is_in_project() -> bool {
+    Location::current().route.cluster() == Route::Sandbox
+}
+
+/// The name of what the page shows, for files and reports.
+pub fn title() -> String {
+    let project = list().into_iter().find(|project| is_in_project() && project.store == current());
+    project.map_or("A Kafka cluster".to_owned(), |project| project.name)
+}
+
+/// Whether the browser can store another project.
+pub fn can_create(app: &App) -> bool {
+    let lacks_storage = app.flow.is_stored && !app.is_stored();
+    !browser::is_embedded() && !lacks_storage
+}
+
+/// The command that saves what the page shows as a file.
+pub fn save_file() -> ProjectCommand {
+    let editor = if is_in_project() { editor_entries(&current()) } else { Vec::new() };
+    ProjectCommand::SaveFile { name: title(), editor }
+}
+
+/// The command that makes a project from a script.
+pub fn create_from_script(name: &str, script: &str) -> ProjectCommand {
+    ProjectCommand::Create { name: name.to_owned(), origin: Origin::Script(script.into()) }
+}
+
+fn editor_entries(store: &str) -> EditorEntries {
+    serde_wasm_bindgen::from_value(read_editor_entries(store)).unwrap_or_default()
+}
+
+/// Shows a project, or with `None` the most recent one.
+pub fn open(store: Option<&str>) {
+    choose(store);
+    navigate(&Route::Sandbox, if is_in_project() { HistoryEntry::Replace } else { HistoryEntry::Push });
+}
+
+/// Adds a store that the worker has written to the list, and shows it.
+pub fn add(ui: &Ui, NewProject { store, name, editor, script }: NewProject) {
+    let name = unused_name(&if name.is_empty() { title() } else { name });
+    let editor = editor.or_else(|| is_in_project().then(|| editor_entries(&current())));
+    let is_saved =
+        set_field(&store, "name", &name) && editor.as_ref().is_none_or(|it| set_editor_entries(&store, to_js(it)));
+    if !is_saved {
+        destroy(&store);
+        ui.send(Msg::SetDialog(None));
+        return ui.notify("No project was created, because the browser's local storage is full or blocked.", true);
+    }
+    if editor.is_none() {
+        keep_temporary_programs(&store);
+    }
+    let example = script.as_deref().and_then(Example::find);
+    let text = example.map_or(format!("This is the new project {name}."), |example| example.suggestion().to_owned());
+    let mut greeting = vec![Msg::Notify { text: text.into(), is_error: false }];
+    if let Some(example) = example {
+        // The stage of an example needs the height.
+        greeting.extend([Msg::CloseDrawer, Msg::Flow(FlowMsg::Show(example.shows_flow()))]);
+    }
+    if let Some(script) = script.filter(|script| Comparison::is_in(script)) {
+        greeting.push(Msg::Compare(CompareMsg::Present { script, is_link: false }));
+    }
+    GREETING.set(greeting);
+    welcome::dismiss();
+    open(Some(&store));
+}
+
+fn unused_name(wanted: &str) -> String {
+    let wanted = text::shorten(wanted.trim(), MAX_NAME_CHARS);
+    let taken = list();
+    let mut names = [wanted.clone()].into_iter().chain((2..).map(|number| format!("{wanted} {number}")));
+    names.find(|name| taken.iter().all(|project| project.name != *name)).expect("numbers do not run out")
+}
+
+/// A visitor who names a project wants to keep it, so the browser must not evict the site's data.
+fn request_persistence() {
+    spawn_local(async {
+        browser::persist().await;
+    });
+}
+
+fn rename(ui: &Ui, store: &str, name: &str) {
+    request_persistence();
+    if !set_field(store, "name", name.trim()) {
+        ui.notify("The name was not changed, because the browser's local storage is full or blocked.", true);
+    }
+}
+
+/// The project can be restored for a day.
+fn delete(ui: &Ui, project: &Project) {
+    let (ui, Project { store, name, .. }) = (ui.clone(), project.clone());
+    spawn_local(async move {
+        let is_current = store == current();
+        let is_locked = JsFuture::from(is_locked(&store)).await.is_ok_and(|is_locked| is_locked.is_truthy());
+        if is_locked && !ui.link.owns_store(&store) {
+            ui.send(Msg::SetDialog(None));
+            return ui.notify(&format!("{name} is open in another tab. Close that tab first."), true);
+        }
+        set_field(&store, "deleted", Date::now());
+        let notice = Msg::OfferUndo { text: format!("Deleted {name}.").into(), store: store.into() };
+        if is_current {
+            GREETING.set(vec![notice]);
+            open(None);
+        } else {
+            ui.send(notice);
+        }
+    });
+}
+
+/// Undoes a deletion.
+pub fn restore(store: &str) {
+    set_field(store, "deleted", 0);
+}
+
+/// Greets the visitor in a project that has just been opened, and keeps its entry of the list up to date.
+#[hook]
+pub fn use_project_updates(ui: &Ui, app: &App, start: &Start) {
+    let store = (*start == Start::Stored).then(current);
+    use_effect_with(store.clone(), {
+        let ui = ui.clone();
+        move |store| {
+            let Some(store) = store else { return };
+            choose(Some(store));
+            set_field(store, "opened", Date::now());
+            for message in GREETING.take() {
+                ui.send(message);
+            }
+        }
+    });
+    let is_own_cluster = app.worker_state == WorkerState::Running && app.is_stored() && app.compare.open_run.is_none();
+    let bytes = app.screen.storage.own_bytes;
+    // The list shows at most three digits, so most changes need no write.
+    let shown = (is_own_cluster && bytes > 0).then(|| text::size(bytes.next_multiple_of(10_000)));
+    use_effect_with(shown, move |shown| {
+        if let Some(store) = store.filter(|_| shown.is_some()) {
+            set_field(&store, "bytes", bytes as f64);
+        }
+    });
+}
+
+/// Such as "today" or "3 days ago".
+pub fn day_of(millis: f64) -> String {
+    let midnight = |millis: f64| {
+        let date = Date::new(&millis.into());
+        Date::new_with_year_month_day(date.get_full_year(), date.get_month() as i32, date.get_date() as i32).get_time()
+    };
+    match ((midnight(Date::now()) - midnight(millis)) / 86_400_000.0).round() as i64 {
+        _ if millis == 0.0 => "earlier".to_owned(),
+        ..=0 => "today".to_owned(),
+        1 => "yesterday".to_owned(),
+        days => format!("{days} days ago"),
+    }
+}

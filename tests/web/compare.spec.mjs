@@ -1,0 +1,101 @@
+// The Compare view, and what it gives to a design document.
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { assertAccessible } from './appearance.mjs';
+import { takePicture, test } from './fixtures.mjs';
+import { assertLayout } from './layout.mjs';
+import {
+  dialog,
+  download,
+  fill,
+  open,
+  SANDBOX,
+  sharedRoute,
+  showTab,
+  untilEqual,
+  waitForClock,
+  waitForNewRecords,
+} from './page.mjs';
+
+const button = (within, name) => within.getByRole('button', { name, exact: true });
+const results = (page) => page.getByRole('region', { name: 'Results' });
+const table = (page) => results(page).getByRole('table').innerText();
+const variant = (page, letter) => page.getByLabel(`Variant ${letter}`, { exact: true });
+const waitForResults = (page) => button(page, 'Run again').waitFor();
+
+const SET_UP = [
+  'create-topic name=orders partitions=1 config.min.insync.replicas=2',
+  'add-producer name=shop topic=orders rate=10',
+  'add-consumer group=billing topics=orders',
+];
+const VARIANTS = ['# Variant: acks=1', '# Variant: acks=all'];
+
+test('a run becomes a comparison, which a reload keeps and a link reproduces', async ({ page, context }) => {
+  await page.goto(SANDBOX);
+  await waitForNewRecords(page);
+  await button(page, 'Kill broker 2').click();
+  await waitForClock(page, 0);
+  await showTab(page, 'Runs');
+  await button(page, 'Compare: run 1').click();
+  await page.getByRole('region', { name: 'Scenario' }).getByText('Kill broker 2').waitFor();
+  await variant(page, 'A').fill('acks=2');
+  await page.getByText('acks=2 is not possible').waitFor();
+  await variant(page, 'A').fill('acks=1');
+  await button(page, 'Edit the end').click();
+  await fill(page, { Time: '0:35' }, 'Save');
+  await page.getByLabel('Runs of each variant').selectOption('1');
+  await button(page, 'Run').click();
+  await waitForResults(page);
+  const figures = await table(page);
+  await results(page).getByText('session.timeout.ms=6000').waitFor();
+
+  await button(page, 'Share the comparison').click();
+  const other = await open(context, await dialog(page).getByLabel('Link to this comparison').inputValue());
+  await waitForResults(other);
+  assert.equal(await table(other), figures);
+  await other.close();
+
+  await page.reload();
+  await untilEqual(() => table(page), figures);
+});
+
+test('results open their runs, and leave as a picture and as Markdown', { tag: '@long' }, async ({ page, context }) => {
+  await context.grantPermissions(['clipboard-read', 'clipboard-write']);
+  const steps = ['# Step: 12s isolate of=leader:orders-0', '# Step: 30s reconnect of=leader:orders-0', '# End: 40s'];
+  await page.goto(sharedRoute(3, ['# Version: 1', ...VARIANTS, ...steps, ...SET_UP]));
+  await waitForResults(page);
+  await results(page).getByText('so the results can differ').waitFor();
+  await assertAccessible(page, 'the results');
+  await takePicture(page, 'compare');
+  const lost = results(page).getByRole('row', { name: 'Acknowledged, then lost' }).locator('.median');
+  const [withOne, withAll] = await lost.allInnerTexts();
+  assert.ok(Number(withOne) > 0 && withAll === '0');
+
+  await button(page, 'Copy as Markdown').click();
+  await page.getByText('Copied as Markdown').waitFor();
+  const markdown = await page.evaluate(() => navigator.clipboard.readText());
+  assert.match(markdown, /Isolate the leader of orders-0.*\| Acknowledged, then lost \|.*not the CPU.*#\/shared/s);
+  const picture = readFileSync(await download(page, button(page, 'Save picture')));
+  assert.equal(picture.toString('latin1', 1, 4), 'PNG');
+
+  await lost.first().click();
+  await page.getByText(/^Replayed the run/).waitFor();
+  await page.getByText(`${withOne} acknowledged, then lost`).first().waitFor();
+  await showTab(page, 'Metrics');
+  assert.ok(await download(page, button(page, 'Save picture')));
+  await button(page, 'Back to the results').click();
+  await page.setViewportSize({ width: 390, height: 844 });
+  await waitForResults(page);
+  await assertLayout(page, 'a phone');
+  await context.clearPermissions();
+});
+
+test('Stop ends the runs, and a scenario that is too large is refused', { tag: '@long' }, async ({ page }) => {
+  await page.goto(sharedRoute(3, [...VARIANTS, '# Runs: 10', '# End: 1800s', ...SET_UP]));
+  await page.getByText(/^About .* left/).waitFor();
+  await button(page, 'Stop').click();
+  await page.getByRole('progressbar', { name: 'Runs' }).waitFor({ state: 'detached' });
+  await variant(page, 'A').fill('records.per.second=5000');
+  await page.getByText('Compare can count 1,000,000').waitFor();
+  assert.ok(await button(page, /^Run( again)?$/).isDisabled());
+});

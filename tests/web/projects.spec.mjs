@@ -1,0 +1,250 @@
+// Projects: each way in which the Sandbox once lost work, their files, and the import.
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { gunzipSync } from 'node:zlib';
+import { assertAccessible } from './appearance.mjs';
+import { editor, openCode, write } from './editor.mjs';
+import { takePicture, test } from './fixtures.mjs';
+import {
+  addTopic,
+  chooseInCluster,
+  chooseInProject,
+  clock,
+  clockSeconds,
+  dialog,
+  downloadBy,
+  fill,
+  group,
+  highWatermarks,
+  killRenderers,
+  open,
+  openProjectFile,
+  panel,
+  pause,
+  projectMenu,
+  rows,
+  SANDBOX,
+  setSpeed,
+  showEditor,
+  showGroup,
+  showTab,
+  topic,
+  until,
+  untilEqual,
+  waitForClock,
+  waitForDialogClose,
+  waitForNewRecords,
+  waitForProject,
+} from './page.mjs';
+
+const FIRST = 'My first cluster';
+const button = (within, name) => within.getByRole('button', { name, exact: true });
+const timeBar = (page) => page.getByRole('slider', { name: 'Time' });
+const readOutput = (name) =>
+  readFileSync(new URL(`../../crates/experiment/tests/it/import/${name}.txt`, import.meta.url), 'utf8');
+
+test('a reload keeps the history, and an example keeps the project', async ({ page, context }) => {
+  await startWithOwnTopic(page);
+  await button(page, 'Kill broker 2').click();
+  await waitForClock(page, 1);
+  const seconds = await clockSeconds(page);
+
+  await test.step('after a reload, the clock continues and the past can be shown', async () => {
+    await page.reload();
+    await topic(page, 'mine').waitFor();
+    assert.ok((await clockSeconds(page)) >= seconds);
+    await rewindToStart(page);
+    await timeBar(page).press('End');
+    await topic(page, 'mine').waitFor();
+  });
+
+  await test.step('a link replays the run with its reload', async () => {
+    await button(page, 'Share').click();
+    const other = await open(context, await dialog(page).getByLabel('Link to this run').inputValue());
+    await other.getByText(/^Replayed the run/).waitFor();
+    await topic(other, 'mine').waitFor();
+    await other.close();
+    await page.keyboard.press('Escape');
+  });
+
+  await test.step('an example and a reload leave the first project as it was', async () => {
+    await button(page, 'Examples').click();
+    await button(dialog(page), /^Share group queue/).click();
+    await topic(page, 'jobs').waitFor();
+    await page.reload();
+    await topic(page, 'jobs').waitFor();
+    await openProject(page, FIRST);
+    await topic(page, 'mine').waitFor();
+  });
+});
+
+test('a killed tab keeps its history', { tag: '@long' }, async ({ page, context, allowErrors }) => {
+  allowErrors();
+  await startWithOwnTopic(page);
+  await setSpeed(page, 20);
+  await waitForClock(page, 30);
+  await killRenderers(context);
+  await page.close().catch(() => {});
+  const next = await open(context, SANDBOX);
+  await topic(next, 'mine').waitFor();
+  assert.ok((await clockSeconds(next)) >= 30);
+  await rewindToStart(next);
+});
+
+test('earlier runs and branches can be opened after a reload', { tag: '@long' }, async ({ page }) => {
+  await startWithOwnTopic(page);
+  await rewindToStart(page);
+  await button(page, 'Kill broker 2').click();
+  await button(page, 'Start broker 2').waitFor();
+  await chooseInCluster(page, 'Reset to the start');
+  await page.getByText('Run 3 has started').waitFor();
+  await waitForNewRecords(page);
+  await page.reload();
+  await showTab(page, 'Runs');
+  await untilEqual(() => rows(page).locator('b').allInnerTexts(), ['Run 3', 'Run 2', 'Run 1']);
+  await rows(page).nth(1).getByText('Kill broker 2').waitFor();
+  await assertAccessible(page, 'the runs');
+  await page.getByText('Rebuilding the history').waitFor({ state: 'detached' });
+  await button(page, 'Open: run 1').click();
+  await topic(page, 'mine').waitFor();
+});
+
+test('a file has the whole project, and a bad file changes nothing', { tag: '@long' }, async ({ page }) => {
+  await openCode(page);
+  await write(page, '// my program');
+  await addTopic(page, 'mine', 1);
+  await chooseInProject(page, 'Rename');
+  await fill(page, { Name: 'Checkout' }, 'Rename');
+  await waitForProject(page, 'Checkout');
+  const saved = readFileSync(await downloadBy(page, () => chooseInProject(page, 'Save as a file')));
+  const exported = readFileSync(await downloadBy(page, () => chooseInCluster(page, 'Export for shore serve')));
+  const newer = Buffer.from(saved);
+  newer['kafka-shore project\n'.length] += 1;
+  const choose = (buffer) => openProjectFile(page, { name: 'a.shore', mimeType: 'application/octet-stream', buffer });
+  for (const [buffer, error] of [
+    [Buffer.from('hello'), 'This is not a project'],
+    [saved.subarray(0, -1), 'This project is damaged'],
+    [newer, 'A newer version of kafka-shore'],
+    [exported, 'This is an export for shore serve'],
+  ]) {
+    await choose(buffer);
+    await page.getByText(error).waitFor();
+  }
+  assert.deepEqual(await projectNames(page), ['Checkout']);
+
+  await choose(saved);
+  await waitForProject(page, 'Checkout 2');
+  await topic(page, 'mine').waitFor();
+  await showEditor(page);
+  await editor(page).getByText('// my program').waitFor();
+  await rewindToStart(page);
+});
+
+test('two tabs run two projects, and a deletion can be undone', { tag: '@long' }, async ({ page, context }) => {
+  await startWithOwnTopic(page);
+  await chooseInProject(page, 'New');
+  await page.getByText('No topics yet').waitFor();
+  const second = await open(context, SANDBOX);
+  await button(second, 'Open another project').click();
+  await button(second, `Open: ${FIRST}`).click();
+  await topic(second, 'mine').waitFor();
+  await waitForClock(page, 1);
+
+  await chooseInProject(page, 'All projects');
+  await assertAccessible(page, 'all projects');
+  await dialog(page).getByRole('row', { name: FIRST }).getByText(/iB$/).waitFor();
+  await button(page, `Delete: ${FIRST}`).click();
+  await page.getByText(`${FIRST} is open in another tab`).waitFor();
+
+  await page.close();
+  await chooseInProject(second, 'Delete');
+  await waitForProject(second, 'New project');
+  await button(second, 'Undo').click();
+  await openProject(second, FIRST);
+  await topic(second, 'mine').waitFor();
+});
+
+test('the cluster from before there were projects becomes the first one', async ({ page, baseURL }) => {
+  // Any page of the origin can use its storage. This one does not start a cluster.
+  await page.goto('?embed');
+  const stored = gunzipSync(readFileSync(new URL('store-before-projects.json.gz', import.meta.url)));
+  await page.evaluate(writeStore, JSON.parse(stored));
+  await page.evaluate(() => localStorage.setItem('kafka-shore programs', '{"old.ts":"// my program"}'));
+  await page.goto(baseURL);
+  await waitForProject(page, FIRST);
+  await topic(page, 'mine').waitFor();
+  await waitForNewRecords(page, await highWatermarks(page));
+  await showEditor(page);
+  await editor(page).getByText('// my program').waitFor();
+  await showTab(page, 'Runs');
+  await rows(page).getByText('is from another version of this page').waitFor();
+  await button(page, 'Run again: run 1').click();
+  await waitForProject(page, `${FIRST} 2`);
+  await topic(page, 'mine').waitFor();
+});
+
+test('an import makes a project, whose groups are set up as a whole', { tag: '@long' }, async ({ page }) => {
+  await page.goto(SANDBOX);
+  await chooseInProject(page, 'Import from your cluster');
+  await page.getByLabel('Output of kafka-topics').fill('hello');
+  await dialog(page).getByText('This has no topics of your own').waitFor();
+  await page.getByLabel('Output of kafka-topics').fill(readOutput('topics-4.3'));
+  await page.getByLabel('Output of kafka-consumer-groups').fill(readOutput('groups-4.3'));
+  await dialog(page).getByText('3 brokers, with the replicas where they are today').waitFor();
+  await assertAccessible(page, 'the import');
+  await takePicture(page, 'import');
+  await button(page, 'Create the project').click();
+  await waitForProject(page, 'Production copy');
+
+  await showGroup(page, 'billing');
+  await button(panel(page), 'Members and settings').click();
+  await fill(page, { Members: '20', 'Time per record': '5' }, 'Apply');
+  await waitForDialogClose(page);
+  await group(page, 'billing').getByText('14 without partitions').waitFor();
+  await pause(page);
+  await takePicture(page, 'large-group');
+});
+
+async function startWithOwnTopic(page) {
+  await page.goto(SANDBOX);
+  await waitForNewRecords(page);
+  await addTopic(page, 'mine', 1);
+  await topic(page, 'mine').waitFor();
+}
+
+/** Goes to the time before the topic `mine` was created, as soon as the history has it. */
+async function rewindToStart(page) {
+  await until(async () => {
+    await timeBar(page).press('Home');
+    return (await topic(page, 'mine').count()) === 0 && (await clock(page)) < '00:02';
+  });
+}
+
+async function openProject(page, name) {
+  await projectMenu(page).click();
+  await page.getByRole('menuitem', { name }).click();
+  await waitForProject(page, name);
+}
+
+async function projectNames(page) {
+  await chooseInProject(page, 'All projects');
+  await dialog(page).waitFor();
+  const names = await dialog(page).locator('tbody td:first-child').allInnerTexts();
+  await page.keyboard.press('Escape');
+  return names;
+}
+
+/** Runs in the page. `stores` has the entries of each object store, with bytes as `{ base64 }`. */
+async function writeStore(stores) {
+  const decode = (value) => (value?.base64 === undefined ? value : Uint8Array.from(atob(value.base64), toByte));
+  const toByte = (character) => character.charCodeAt(0);
+  const request = indexedDB.open('kafka-shore', 1);
+  request.onupgradeneeded = () => {
+    for (const [name, entries] of Object.entries(stores)) {
+      const store = request.result.createObjectStore(name);
+      for (const [key, value] of entries) store.put(decode(value), key);
+    }
+  };
+  await new Promise((resolve) => request.addEventListener('success', resolve));
+  request.result.close();
+}
