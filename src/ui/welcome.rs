@@ -23,6 +23,7 @@ pub fn Welcome() -> Html {
         return Html::default();
     }
     let learn = |_| {
+        dismiss();
         saved::set_follows_path(true);
         navigate(&Route::Lesson { name: FIRST_LESSON.to_owned() }, HistoryEntry::Push);
     };

@@ -164,7 +164,7 @@ test('a record is sent from the stage, and a malformed header is refused', { tag
 test('metrics show an outage, also in the past and as CSV', async ({ page }) => {
   await page.goto(SANDBOX);
   await waitUntilCaughtUp(page);
-  await page.getByRole('button', { name: 'Break this cluster' }).click();
+  await page.getByRole('button', { name: 'Kill broker 1' }).click();
   await showTab(page, 'Metrics');
   await setSpeed(page, 5);
   const underReplicated = page.getByRole('region', { name: 'Under-replicated partitions' }).getByRole('listitem');

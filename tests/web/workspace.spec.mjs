@@ -56,7 +56,7 @@ const BUSY_CLUSTER = sharedRoute(3, [
   'add-consumer group=ledger topics=payments',
 ]);
 
-test('a first visit shows all brokers and the welcome card on a laptop', async ({ page }) => {
+test('a first visit shows all brokers and the headline on a laptop', async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await assertLayoutOnLaptops(page, 'the sandbox', page.locator('.broker, .watermarks, .welcome .button'));

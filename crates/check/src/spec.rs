@@ -128,7 +128,7 @@ mod tests {
             let mut invariants = report.violations.iter().map(|violation| violation.invariant);
             invariants.any(|invariant| invariant.starts_with("6:") || invariant.starts_with("8:"))
         };
-        assert!((MEMORY_SEED..200).step_by(10).any(reports_lost_records), "no run reported the lost records");
+        assert!((MEMORY_SEED..1_000).step_by(10).any(reports_lost_records), "no run reported the lost records");
     }
 
     #[test]

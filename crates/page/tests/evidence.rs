@@ -557,6 +557,14 @@ fn a_fork_continues_a_rolling_restart() {
 }
 
 #[test]
+fn each_broker_of_a_rolling_restart_stays_down_for_the_downtime() {
+    for (seconds, started) in [(19, 0), (30, 1), (90, 3)] {
+        let cluster = Cluster::run(3, &[("rolling-restart downtime=20s", seconds)]);
+        assert_eq!(cluster.events("Started").len(), started, "after {seconds} s");
+    }
+}
+
+#[test]
 fn a_reload_keeps_faults_and_shows_each_consumer_once() {
     let script = [
         ("create-topic name=t partitions=3 replication=3", 1),
@@ -620,7 +628,7 @@ fn a_topic_with_mixed_numbers_of_replicas_is_described_and_shared_as_it_is() {
     let screen = cluster.screen();
     assert_eq!(replica::replication(screen.topic("t").unwrap()).unwrap(), "2 to 3 replicas");
     let shared = share::script(cluster.0.world(), &screen);
-    assert!(script.iter().all(|(action, _)| shared.contains(action)), "{shared}");
+    assert!(shared.contains("assignment=2:3,3:1\n@0s reassign topic=t partition=1 replicas=3,1,2"), "{shared}");
 }
 
 #[test]

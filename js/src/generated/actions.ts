@@ -2,8 +2,8 @@
 
 /** A method for each action. It resolves when the action is done. Durations are milliseconds. */
 export interface Actions {
-  /** Creates a topic. For `partitions` and `replication`, -1 selects the broker's default. */
-  createTopic(fields: { name: string; partitions?: number; replication?: number; config?: Readonly<Record<string, string | number | boolean>> }): Promise<void>;
+  /** Creates a topic. For `partitions` and `replication`, -1 selects the broker's default. An `assignment` such as `1:2,2:3` replaces both: it lists the brokers of each partition. */
+  createTopic(fields: { name: string; partitions?: number; replication?: number; assignment?: string[]; config?: Readonly<Record<string, string | number | boolean>> }): Promise<void>;
   /** Deletes a topic with its records. */
   deleteTopic(fields: { name: string }): Promise<void>;
   /** Sets the topic's configs in `config` and resets those in `reset` to their defaults. */
@@ -66,8 +66,8 @@ export interface Actions {
   setRack(fields: { node: number; rack?: string }): Promise<void>;
   /** Sets the `HOST:PORT` that a broker tells clients, or else restores the address at which it listens. Other nodes reach the broker at both, and clients only where it listens. A running broker restarts cleanly. */
   advertise(fields: { node: number; address?: string }): Promise<void>;
-  /** Begins to restart the brokers one after the other. Each stops only when all replicas are in sync. */
-  rollingRestart(): Promise<void>;
+  /** Begins to restart the brokers one after the other. Each stops only when all replicas are in sync, and stays down for the `downtime`. */
+  rollingRestart(fields?: { downtime?: number }): Promise<void>;
   /** Divides the brokers among these racks, with a rolling restart. Without `racks`, removes the racks. */
   assignRacks(fields?: { racks?: string[] }): Promise<void>;
   /** Ends a rolling restart. A broker that is stopping still starts again. */
@@ -102,8 +102,8 @@ export interface Actions {
   removeRule(fields?: { name?: string }): Promise<void>;
   /** Makes the coordinator start a rebalance. The members notice it with their next heartbeat. In the consumer protocol, the group gets a new epoch, and no partition moves. */
   rebalance(fields: { group: string }): Promise<void>;
-  /** Adds a simulated producer that sends `rate` generated records per second. With `format=avro` or `format=protobuf`, it first registers its `schema`, which by default has all generated fields. */
-  addProducer(fields: { topic: string; name?: string; rate?: number; generator?: string; format?: string; schema?: string; keys?: number; limit?: number; acks?: string; idempotence?: boolean; linger?: number; batch?: number; compression?: string; requestTimeout?: number; deliveryTimeout?: number; retries?: number; inFlight?: number; buffer?: number; maxBlock?: number; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number; listener?: string; security?: string; user?: string; password?: string; mechanism?: string }): Promise<void>;
+  /** Adds a simulated producer that sends `rate` generated records per second. With `format=avro` or `format=protobuf`, it first registers its `schema`, which by default has all generated fields. `size` fills each value with words up to that many bytes. `hot-share` of the records, by default 10%, get the `hot-key`. From `burst-at` on the cluster's clock, it sends `burst-rate` records per second for the time `burst-for`, by default 10 s. */
+  addProducer(fields: { topic: string; name?: string; rate?: number; generator?: string; format?: string; schema?: string; keys?: number; hotKey?: string; hotShare?: `${number}%`; size?: number; burstRate?: number; burstAt?: number; burstFor?: number; limit?: number; acks?: string; idempotence?: boolean; linger?: number; batch?: number; compression?: string; requestTimeout?: number; deliveryTimeout?: number; retries?: number; inFlight?: number; buffer?: number; maxBlock?: number; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number; listener?: string; security?: string; user?: string; password?: string; mechanism?: string }): Promise<void>;
   /** Adds a simulated consumer that processes `pace` records per second. With `protocol=consumer` or `protocol=share`, the configs of its group replace some fields. With an Avro `schema`, it fails on the values that this schema cannot read. `commit` and `commit-every` replace automatic commits with manual ones, and `commit-on-revoke` adds a rebalance listener that commits. */
   addConsumer(fields: { group: string; topics: string[]; name?: string; pace?: number; protocol?: string; remoteAssignor?: string; failPercent?: number; manual?: boolean; renew?: boolean; assignors?: string[]; reset?: string; isolation?: string; autoCommit?: number | 'off'; commit?: string; commitEvery?: number; commitOnRevoke?: boolean; fetchMinBytes?: number; fetchMaxWait?: number; maxPollRecords?: number; maxPollInterval?: number; sessionTimeout?: number; instance?: string; failsOn?: string; schema?: string; onError?: string; listener?: string; security?: string; user?: string; password?: string; mechanism?: string }): Promise<void>;
   /** Adds a simulated client that copies records to another topic, in transactions. */
@@ -113,7 +113,7 @@ export interface Actions {
   /** Starts a distributed worker of Kafka Connect. Its REST API is at `NAME:8083`, and that of the oldest worker also at `localhost:8083`. Without configs, it gets those of the previous worker. */
   addConnectWorker(fields?: { name?: string; config?: Readonly<Record<string, string | number | boolean>> }): Promise<void>;
   /** Stops the client with this name, and adds it again with these settings. */
-  restartProducer(fields: { topic: string; name?: string; rate?: number; generator?: string; format?: string; schema?: string; keys?: number; limit?: number; acks?: string; idempotence?: boolean; linger?: number; batch?: number; compression?: string; requestTimeout?: number; deliveryTimeout?: number; retries?: number; inFlight?: number; buffer?: number; maxBlock?: number; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number; listener?: string; security?: string; user?: string; password?: string; mechanism?: string }): Promise<void>;
+  restartProducer(fields: { topic: string; name?: string; rate?: number; generator?: string; format?: string; schema?: string; keys?: number; hotKey?: string; hotShare?: `${number}%`; size?: number; burstRate?: number; burstAt?: number; burstFor?: number; limit?: number; acks?: string; idempotence?: boolean; linger?: number; batch?: number; compression?: string; requestTimeout?: number; deliveryTimeout?: number; retries?: number; inFlight?: number; buffer?: number; maxBlock?: number; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number; listener?: string; security?: string; user?: string; password?: string; mechanism?: string }): Promise<void>;
   /** Stops the client with this name, and adds it again with these settings. */
   restartConsumer(fields: { group: string; topics: string[]; name?: string; pace?: number; protocol?: string; remoteAssignor?: string; failPercent?: number; manual?: boolean; renew?: boolean; assignors?: string[]; reset?: string; isolation?: string; autoCommit?: number | 'off'; commit?: string; commitEvery?: number; commitOnRevoke?: boolean; fetchMinBytes?: number; fetchMaxWait?: number; maxPollRecords?: number; maxPollInterval?: number; sessionTimeout?: number; instance?: string; failsOn?: string; schema?: string; onError?: string; listener?: string; security?: string; user?: string; password?: string; mechanism?: string }): Promise<void>;
   /** Stops the client with this name, and adds it again with these settings. */
@@ -142,6 +142,10 @@ export interface Actions {
   stop(fields: { actor: string }): Promise<void>;
   /** Kills the client's process. Its connections close, but a consumer does not leave its group. With `actor=schema-registry`, the registry crashes, and the next HTTP request restarts it. */
   vanish(fields: { actor: string }): Promise<void>;
+  /** Adds, restarts and stops simulated consumers, so that the group has this many `members` with the settings of `add-consumer`. With an `instance`, each new member gets its own name as its instance id. */
+  setGroup(fields: { members: number; group: string; topics: string[]; pace?: number; protocol?: string; remoteAssignor?: string; failPercent?: number; manual?: boolean; renew?: boolean; assignors?: string[]; reset?: string; isolation?: string; autoCommit?: number | 'off'; commit?: string; commitEvery?: number; commitOnRevoke?: boolean; fetchMinBytes?: number; fetchMaxWait?: number; maxPollRecords?: number; maxPollInterval?: number; sessionTimeout?: number; instance?: string; failsOn?: string; schema?: string; onError?: string; listener?: string; security?: string; user?: string; password?: string; mechanism?: string }): Promise<void>;
+  /** Restarts the simulated consumers of a group one after the other, as a deployment does. Each is down for the `downtime`, and the next one stops after a `pause`, by default 5 s. */
+  restartGroup(fields: { group: string; downtime?: number; pause?: number }): Promise<void>;
   /** Sends one record. Without a value it is a tombstone. `by` names a simulated producer. */
   send(fields: { topic: string; partition?: number; key?: string; value?: string; header?: Readonly<Record<string, string | number | boolean>>; by?: string }): Promise<void>;
   /** Stops the clock. A single step still advances it to the next scheduled item. */
@@ -180,7 +184,7 @@ export interface Actions {
 
 /** @internal */
 export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  createTopic: { name: 'text', partitions: 'number', replication: 'number', config: 'map' },
+  createTopic: { name: 'text', partitions: 'number', replication: 'number', assignment: 'text list', config: 'map' },
   deleteTopic: { name: 'text' },
   alterConfigs: { topic: 'text', config: 'map', reset: 'text list' },
   configureGroup: { group: 'text', config: 'map', reset: 'text list' },
@@ -212,7 +216,7 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   driftClock: { speed: 'percent', node: 'number' },
   setRack: { node: 'number', rack: 'text' },
   advertise: { node: 'number', address: 'text' },
-  rollingRestart: {  },
+  rollingRestart: { downtime: 'duration' },
   assignRacks: { racks: 'text list' },
   cancelRollingRestart: {  },
   cutLink: { from: 'node or client', to: 'node or client', oneway: 'boolean' },
@@ -230,12 +234,12 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   delayHttp: { delay: 'duration', service: 'text', method: 'text', path: 'text', skip: 'number', chance: 'percent', times: 'count', name: 'text' },
   removeRule: { name: 'text' },
   rebalance: { group: 'text' },
-  addProducer: { topic: 'text', name: 'text', rate: 'number', generator: 'text', format: 'text', schema: 'text', keys: 'number', limit: 'number', acks: 'text', idempotence: 'boolean', linger: 'duration', batch: 'number', compression: 'text', requestTimeout: 'duration', deliveryTimeout: 'duration', retries: 'number', inFlight: 'number', buffer: 'number', maxBlock: 'duration', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
+  addProducer: { topic: 'text', name: 'text', rate: 'number', generator: 'text', format: 'text', schema: 'text', keys: 'number', hotKey: 'text', hotShare: 'percent', size: 'number', burstRate: 'number', burstAt: 'duration', burstFor: 'duration', limit: 'number', acks: 'text', idempotence: 'boolean', linger: 'duration', batch: 'number', compression: 'text', requestTimeout: 'duration', deliveryTimeout: 'duration', retries: 'number', inFlight: 'number', buffer: 'number', maxBlock: 'duration', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
   addConsumer: { group: 'text', topics: 'text list', name: 'text', pace: 'number', protocol: 'text', remoteAssignor: 'text', failPercent: 'number', manual: 'boolean', renew: 'boolean', assignors: 'text list', reset: 'text', isolation: 'text', autoCommit: 'interval', commit: 'text', commitEvery: 'duration', commitOnRevoke: 'boolean', fetchMinBytes: 'number', fetchMaxWait: 'duration', maxPollRecords: 'number', maxPollInterval: 'duration', sessionTimeout: 'duration', instance: 'text', failsOn: 'text', schema: 'text', onError: 'text', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
   addProcessor: { group: 'text', from: 'text', to: 'text', name: 'text', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration', pace: 'number', sessionTimeout: 'duration', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
   addStreamsApp: { source: 'text', name: 'text', applicationId: 'text', config: 'map', pace: 'number', restorePace: 'number' },
   addConnectWorker: { name: 'text', config: 'map' },
-  restartProducer: { topic: 'text', name: 'text', rate: 'number', generator: 'text', format: 'text', schema: 'text', keys: 'number', limit: 'number', acks: 'text', idempotence: 'boolean', linger: 'duration', batch: 'number', compression: 'text', requestTimeout: 'duration', deliveryTimeout: 'duration', retries: 'number', inFlight: 'number', buffer: 'number', maxBlock: 'duration', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
+  restartProducer: { topic: 'text', name: 'text', rate: 'number', generator: 'text', format: 'text', schema: 'text', keys: 'number', hotKey: 'text', hotShare: 'percent', size: 'number', burstRate: 'number', burstAt: 'duration', burstFor: 'duration', limit: 'number', acks: 'text', idempotence: 'boolean', linger: 'duration', batch: 'number', compression: 'text', requestTimeout: 'duration', deliveryTimeout: 'duration', retries: 'number', inFlight: 'number', buffer: 'number', maxBlock: 'duration', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
   restartConsumer: { group: 'text', topics: 'text list', name: 'text', pace: 'number', protocol: 'text', remoteAssignor: 'text', failPercent: 'number', manual: 'boolean', renew: 'boolean', assignors: 'text list', reset: 'text', isolation: 'text', autoCommit: 'interval', commit: 'text', commitEvery: 'duration', commitOnRevoke: 'boolean', fetchMinBytes: 'number', fetchMaxWait: 'duration', maxPollRecords: 'number', maxPollInterval: 'duration', sessionTimeout: 'duration', instance: 'text', failsOn: 'text', schema: 'text', onError: 'text', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
   restartProcessor: { group: 'text', from: 'text', to: 'text', name: 'text', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration', pace: 'number', sessionTimeout: 'duration', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
   restartStreamsApp: { source: 'text', name: 'text', applicationId: 'text', config: 'map', pace: 'number', restorePace: 'number' },
@@ -250,6 +254,8 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   acknowledge: { with: 'text', actor: 'text' },
   stop: { actor: 'text' },
   vanish: { actor: 'text' },
+  setGroup: { members: 'number', group: 'text', topics: 'text list', pace: 'number', protocol: 'text', remoteAssignor: 'text', failPercent: 'number', manual: 'boolean', renew: 'boolean', assignors: 'text list', reset: 'text', isolation: 'text', autoCommit: 'interval', commit: 'text', commitEvery: 'duration', commitOnRevoke: 'boolean', fetchMinBytes: 'number', fetchMaxWait: 'duration', maxPollRecords: 'number', maxPollInterval: 'duration', sessionTimeout: 'duration', instance: 'text', failsOn: 'text', schema: 'text', onError: 'text', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
+  restartGroup: { group: 'text', downtime: 'duration', pause: 'duration' },
   send: { topic: 'text', partition: 'number', key: 'text', value: 'text', header: 'map', by: 'text' },
   pause: {  },
   resume: {  },

@@ -130,7 +130,9 @@ fn editor_entries(store: &str) -> EditorEntries {
 /// Shows a project, or with `None` the most recent one.
 pub fn open(store: Option<&str>) {
     choose(store);
-    navigate(&Route::Sandbox, if is_in_project() { HistoryEntry::Replace } else { HistoryEntry::Push });
+    // The Security screen offers an example, which is about that screen.
+    let route = if Location::current().route == Route::Security { Route::Security } else { Route::Sandbox };
+    navigate(&route, if is_in_project() { HistoryEntry::Replace } else { HistoryEntry::Push });
 }
 
 /// Adds a store that the worker has written to the list, and shows it.

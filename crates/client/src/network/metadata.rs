@@ -24,8 +24,10 @@ pub(super) struct Metadata {
     pub not_before: Instant,
     /// When the metadata is too old (`metadata.max.age.ms`).
     pub refresh_at: Option<Instant>,
-    /// Counts the requests, to choose the broker for the next one.
-    pub requests: usize,
+    /// These count the periodic refreshes and the others, to choose the broker for the next one. With one count for
+    /// both, each periodic refresh could reach the same broker.
+    pub expirations: usize,
+    pub retries: usize,
 }
 
 impl<T> Network<T> {
@@ -79,13 +81,15 @@ impl<T> Network<T> {
 
     /// The connected brokers take turns, because the metadata of an isolated leader never names its successor. Only a
     /// periodic refresh has the time to wait behind other requests.
-    fn next_metadata_source(&self, can_wait: bool) -> Option<Target> {
+    fn next_metadata_source(&mut self, is_periodic: bool) -> Option<Target> {
         let ready = || self.conns.values().filter(|connection| connection.can_send());
         let least_load = ready().map(|connection| connection.in_flight.len()).min()?;
-        let candidates = ready().filter(|connection| can_wait || connection.in_flight.len() == least_load);
+        let candidates = ready().filter(|connection| is_periodic || connection.in_flight.len() == least_load);
         let targets = candidates.map(|connection| connection.target);
         let brokers: Vec<Target> = targets.filter(|target| matches!(target, Target::Broker(_))).collect();
-        Some(brokers[self.metadata.requests.checked_rem(brokers.len())?])
+        let turn = if is_periodic { &mut self.metadata.expirations } else { &mut self.metadata.retries };
+        *turn += 1;
+        Some(brokers[turn.checked_rem(brokers.len())?])
     }
 
     fn request_metadata<M: KafkaRequest>(&mut self, now: Instant, target: Target, request: impl FnOnce(i16) -> M) {
@@ -93,7 +97,6 @@ impl<T> Network<T> {
         let frame = self.encode(version, &request(version)).expect("a request for metadata encodes");
         self.enqueue::<M>(now, target, version, frame, RequestKind::Metadata, self.config.request_timeout);
         self.metadata.in_flight = true;
-        self.metadata.requests += 1;
     }
 
     pub(super) fn handle_metadata(&mut self, now: Instant, conn: ConnId, version: i16, frame: Bytes) {

@@ -99,7 +99,7 @@ fn neither_the_past_nor_the_applications_can_be_changed() {
         ("set-pace actor=billing-1 pace=0", "an operator cannot change"),
         ("restart-producer name=shop topic=orders rate=1", "must keep its records per second"),
         ("add-consumer group=billing topics=orders", "relies on its isolation level"),
-        ("add-consumer group=billing topics=orders isolation=read_committed", "records per second; keep"),
+        ("add-consumer group=billing topics=orders isolation=read_committed", "250 ms for each record; keep"),
         ("add-consumer group=billing topics=orders isolation=read_committed auto-commit=off", "must commit"),
         ("add-processor group=billing from=orders to=copy", "use another group"),
     ] {

@@ -10,7 +10,7 @@ use shore_experiment::scenario::{DISK_BYTES, SetUp};
 use shore_history::rebuild::{Progress, Rebuild, has_same_files};
 use shore_history::recording::Setup;
 use shore_history::reload::{Kept, Reload};
-use shore_history::timeline::{Input, Timeline};
+use shore_history::timeline::{Input, Timeline, Watcher};
 use shore_page::protocol::FromWorker;
 use shore_page::state::{App, Msg};
 use shore_sim::{Speed, World};

@@ -211,6 +211,26 @@ fn a_group_is_resized_and_restarted_as_a_whole() {
 }
 
 #[test]
+fn a_producer_has_a_record_size_a_hot_key_and_a_burst() {
+    let mut world = orders();
+    act_and_wait(&mut world, "stop actor=shop", 10);
+    world.subscribe();
+    let load = "rate=1 burst-rate=100 burst-at=20s burst-for=5s size=300 keys=1000 hot-key=whale hot-share=50%";
+    act_and_wait(&mut world, &format!("add-producer name=bank topic=orders {load}"), 30);
+    let mut sizes = Vec::new();
+    let mut hot = 0;
+    for event in world.events() {
+        if let EventKind::Actor { event: ActorEvent::Produced { values, keys, .. }, .. } = event.kind {
+            hot += keys.iter().flatten().filter(|key| *key == "whale").count();
+            sizes.extend(values.iter().map(|value| value.len()));
+        }
+    }
+    assert!((520..530).contains(&sizes.len()), "{} records", sizes.len());
+    assert!(sizes.iter().all(|size| *size == 300));
+    assert!((220..300).contains(&hot), "{hot} records have the hot key");
+}
+
+#[test]
 fn partitions_take_turns_if_a_response_does_not_fit_in_the_consumers_memory() {
     use shore_client::{AnyClient, Consumer, ConsumerConfig, OffsetReset, TopicPartition};
 

@@ -87,6 +87,7 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
     let ui = use_ui();
     let chosen_protocol = use_state_eq(|| props.protocol);
     let typed_group = use_state_eq(|| None::<String>);
+    let inherits_from = use_mut_ref(Rc::<str>::default);
     let suggested = || demo::consumer("", &suggest_group(&props.groups, *chosen_protocol), "");
     let mut defaults = (*preset).clone().unwrap_or_else(suggested);
     defaults.protocol = props.protocol.unwrap_or(defaults.protocol);
@@ -127,7 +128,11 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
         })
     };
     let topic = defaults.topics.first().map(|topic| Rc::from(&**topic));
-    let inherits_from = existing.filter(|existing| !follows_lesson && existing.model.is_some()).map_or("", |it| &it.id);
+    // The name of a new group keeps what the visitor has entered so far.
+    if let Some(existing) = existing.filter(|existing| !follows_lesson && existing.model.is_some()) {
+        *inherits_from.borrow_mut() = existing.id.clone();
+    }
+    let inherits_from = inherits_from.borrow().clone();
     let has_lesson_setting = follows_lesson && defaults.isolation == Isolation::ReadCommitted;
     html! {
         <Frame title="Add a consumer" action="Add" {onsubmit} {locked}>

@@ -95,6 +95,7 @@ fn node(node: &NodeSnapshot, nodes: &Nodes, node_count: usize) -> Node {
 
 #[cfg(test)]
 mod tests {
+    use shore_base::Duration;
     use shore_sim::World;
 
     use super::*;
