@@ -24,10 +24,8 @@ pub(super) struct Metadata {
     pub not_before: Instant,
     /// When the metadata is too old (`metadata.max.age.ms`).
     pub refresh_at: Option<Instant>,
-    /// These count the periodic refreshes and the others, to choose the broker for the next one. With one count for
-    /// both, each periodic refresh could reach the same broker.
+    /// Counts the periodic refreshes, to choose the broker for the next one.
     pub expirations: usize,
-    pub retries: usize,
 }
 
 impl<T> Network<T> {
@@ -59,7 +57,7 @@ impl<T> Network<T> {
         {
             return;
         }
-        let preferred = self.next_metadata_source(is_expired);
+        let preferred = if is_expired { self.next_metadata_source() } else { None };
         let Some(target) = preferred.or_else(|| self.any_ready_target(now)) else { return };
         if self.config.connects_to_controllers {
             let request = message!(DescribeClusterRequest { endpoint_type: CONTROLLER_ENDPOINT });
@@ -79,17 +77,13 @@ impl<T> Network<T> {
         });
     }
 
-    /// The connected brokers take turns, because the metadata of an isolated leader never names its successor. Only a
-    /// periodic refresh has the time to wait behind other requests.
-    fn next_metadata_source(&mut self, is_periodic: bool) -> Option<Target> {
-        let ready = || self.conns.values().filter(|connection| connection.can_send());
-        let least_load = ready().map(|connection| connection.in_flight.len()).min()?;
-        let candidates = ready().filter(|connection| is_periodic || connection.in_flight.len() == least_load);
-        let targets = candidates.map(|connection| connection.target);
-        let brokers: Vec<Target> = targets.filter(|target| matches!(target, Target::Broker(_))).collect();
-        let turn = if is_periodic { &mut self.metadata.expirations } else { &mut self.metadata.retries };
-        *turn += 1;
-        Some(brokers[turn.checked_rem(brokers.len())?])
+    /// The connected brokers take turns. An isolated leader reports no error to a consumer, and its metadata never
+    /// names its successor.
+    fn next_metadata_source(&mut self) -> Option<Target> {
+        let ready = self.conns.values().filter(|connection| connection.can_send()).map(|connection| connection.target);
+        let brokers: Vec<Target> = ready.filter(|target| matches!(target, Target::Broker(_))).collect();
+        self.metadata.expirations += 1;
+        Some(brokers[self.metadata.expirations.checked_rem(brokers.len())?])
     }
 
     fn request_metadata<M: KafkaRequest>(&mut self, now: Instant, target: Target, request: impl FnOnce(i16) -> M) {

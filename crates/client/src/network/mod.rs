@@ -64,6 +64,8 @@ pub(crate) struct Network<T> {
     next_conn: u64,
     next_correlation: i32,
     next_bootstrap: u32,
+    /// The broker with the latest timeout, and until when others are preferred to it.
+    suspect: Option<(i32, Instant)>,
     outputs: VecDeque<ConnOutput>,
     events: VecDeque<NetworkEvent<T>>,
     metadata: Metadata,
@@ -144,6 +146,7 @@ impl<T> Network<T> {
             next_conn: 1,
             next_correlation: 0,
             next_bootstrap: 0,
+            suspect: None,
             outputs: VecDeque::new(),
             events: VecDeque::new(),
             metadata: Metadata::default(),
@@ -190,9 +193,17 @@ impl<T> Network<T> {
     }
 
     /// Returns the ready broker with the fewest requests in flight. If there is none, connects to one.
+    ///
+    /// An isolated broker lets requests time out, and its metadata never names its successor. So after a timeout, that
+    /// broker comes last. So do the bootstrap servers, because it may be one of them.
     pub fn any_ready_target(&mut self, now: Instant) -> Option<Target> {
-        let ready = |connection: &&Connection<T>| connection.can_send();
-        let least_loaded = self.conns.values().filter(ready).min_by_key(|connection| connection.in_flight.len());
+        let suspect = self.suspect.filter(|(_, until)| now < *until).map(|(broker, _)| broker);
+        let is_suspect = |target: Target| match target {
+            Target::Bootstrap(_) => suspect.is_some(),
+            Target::Broker(id) | Target::Coordinator(id) => suspect == Some(id),
+        };
+        let ready = self.conns.values().filter(|connection| connection.can_send());
+        let least_loaded = ready.min_by_key(|connection| (is_suspect(connection.target), connection.in_flight.len()));
         if let Some(connection) = least_loaded {
             return Some(connection.target);
         }
@@ -466,6 +477,9 @@ impl<T> Network<T> {
         };
         let timed_out: Vec<ConnId> = self.conns.iter().filter(|(_, c)| timed_out(c)).map(|(conn, _)| *conn).collect();
         for conn in timed_out {
+            if let Some(Target::Broker(id) | Target::Coordinator(id)) = self.conns.get(&conn).map(|it| it.target) {
+                self.suspect = Some((id, now + self.config.request_timeout));
+            }
             self.close_connection(now, conn);
         }
         // Connect again to targets that the client still needs.

@@ -165,14 +165,3 @@ fn predictions() {
     let json = format!("{{{}}}", scenarios.map(predict).join(", "));
     std::fs::write(concat!(env!("CARGO_TARGET_TMPDIR"), "/predictions.json"), json).unwrap();
 }
-
-#[test]
-#[ignore]
-fn tmp_print() {
-    for example in EXAMPLES.iter().filter(|it| Comparison::is_in(it.script)) {
-        let c = Comparison { runs: 5, ..Comparison::parse(example.script).unwrap() };
-        let t = std::time::Instant::now();
-        let r = play(&c);
-        println!("{}\n{:?} {:?}", r.report(&c, example.title(), [0, 1]).to_markdown(None), t.elapsed(), c.check());
-    }
-}
