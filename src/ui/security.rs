@@ -23,8 +23,8 @@ pub fn security(app: &App, only: Option<SecurityPart>) -> Html {
     let refresh = app.refresh_key(REFRESH_MILLIS);
     // The list would be the solution of a challenge, and the cause of an incident.
     let lists_needed_acls = app.challenge.is_none() && app.incident.is_none();
-    html! { <Security page={app.security.clone()} {refresh} {only}
-    can_create={projects::can_create(app)} {lists_needed_acls} /> }
+    let can_create = projects::can_create(app);
+    html! { <Security page={app.security.clone()} {refresh} {only} {can_create} {lists_needed_acls} /> }
 }
 
 /// The lines of a client's card about its principal and its throttle.

@@ -36,7 +36,9 @@ pub fn Welcome() -> Html {
             <h2>{ "A real Kafka cluster, running in this tab" }</h2>
             <button class="button primary" onclick={learn}>{ icon(icons::BOOK) }{ "Take the first lesson" }</button>
             <p>{ "3 minutes. Or kill a broker below: you can rewind any change." }</p>
-            <button class="button plain icon" aria-label="Hide the headline" onclick={close}>{ icon(icons::CLOSE) }</button>
+            <button class="button plain icon" aria-label="Hide the headline" onclick={close}>
+                { icon(icons::CLOSE) }
+            </button>
         </section>
     }
 }

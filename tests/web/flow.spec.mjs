@@ -156,7 +156,9 @@ test('a link and another browser tab leave the saved code alone', { tag: '@long'
   await untilEqual(saved, { 'words.java': '// mine!', 'other.ts': '// from another tab' });
 });
 
-test('Open in the sandbox gives the new project the code of the link, and leaves other code alone', { tag: '@long' }, async ({ page }) => {
+test('Open in the sandbox gives the new project the code of the link, and leaves other code alone', {
+  tag: '@long',
+}, async ({ page }) => {
   await page.goto(WORD_COUNT);
   await page.evaluate(() => localStorage.setItem('kafka-shore programs', '{"words.java":"// mine"}'));
   await button(page, 'words').click();

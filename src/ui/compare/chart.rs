@@ -32,7 +32,8 @@ pub fn ResultChart(ChartProps { plot, runs }: &ChartProps) -> Html {
         Html::from_html_unchecked(markup.into())
     });
     let point_at = {
-        let (node, plot) = (node.clone(), plot.clone());
+        let node = node.clone();
+        let plot = plot.clone();
         move |event: &MouseEvent| {
             let area = node.cast::<Element>()?.get_bounding_client_rect();
             let x = f64::from(event.client_x()) - area.left();
@@ -41,7 +42,8 @@ pub fn ResultChart(ChartProps { plot, runs }: &ChartProps) -> Html {
         }
     };
     let onmousemove = {
-        let (hovered, point_at) = (hovered.setter(), point_at.clone());
+        let hovered = hovered.setter();
+        let point_at = point_at.clone();
         move |event: MouseEvent| hovered.set(point_at(&event))
     };
     let onmouseleave = {
@@ -49,7 +51,8 @@ pub fn ResultChart(ChartProps { plot, runs }: &ChartProps) -> Html {
         move |_| hovered.set(None)
     };
     let onclick = {
-        let (runs, seconds_per_point) = (runs.clone(), plot.seconds_per_point);
+        let runs = runs.clone();
+        let seconds_per_point = plot.seconds_per_point;
         move |event: MouseEvent| {
             if let Some((line, point)) = point_at(&event) {
                 open_run(&ui, &runs[line], Some((point as u64 + 1) * seconds_per_point * 1_000_000));

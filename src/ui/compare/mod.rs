@@ -82,7 +82,8 @@ pub fn use_comparison(ui: &Ui, app: &App, start: &Start) {
     });
     let kept = (state.comparison.clone(), state.has_own_set_up, state.is_shown, state.results.runs.len(), is_ready);
     use_effect_with(kept, {
-        let (ui, state) = (ui.clone(), state.clone());
+        let ui = ui.clone();
+        let state = state.clone();
         move |(.., is_ready)| {
             if let Some(saved) = state.to_saved().filter(|_| *is_ready) {
                 ui.command(ProjectCommand::KeepComparison(encode(&saved)));

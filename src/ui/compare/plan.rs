@@ -58,7 +58,9 @@ pub fn Plan(PlanProps { state, comparison }: &PlanProps) -> Html {
                 if state.attempt.is_some() {
                     { progress(&ui, state, comparison, costs.as_deref().unwrap_or_default(), *started_at) }
                 } else {
-                    if let Some(problem) = problem { <p class="small" role="status">{ sentence(&problem.to_string()) }</p> }
+                    if let Some(problem) = problem {
+                        <p class="small" role="status">{ sentence(&problem.to_string()) }</p>
+                    }
                     { start_controls(&ui, state, comparison, costs.as_deref().ok()) }
                 }
             </footer>
@@ -76,7 +78,11 @@ fn add_button(label: &'static str, onclick: Callback<MouseEvent>) -> Html {
 }
 
 fn tool(path: &'static str, label: String, onclick: Callback<MouseEvent>) -> Html {
-    html! { <button class="button plain slim icon" aria-label={label.clone()} title={label} {onclick}>{ icon(path) }</button> }
+    html! {
+        <button class="button plain slim icon" aria-label={label.clone()} title={label} {onclick}>
+            { icon(path) }
+        </button>
+    }
 }
 
 fn steps(ui: &Ui, comparison: &Rc<Comparison>) -> Html {
@@ -107,7 +113,8 @@ fn steps(ui: &Ui, comparison: &Rc<Comparison>) -> Html {
 fn variant(ui: &Ui, comparison: &Rc<Comparison>, index: usize, error: &Option<String>) -> Html {
     let text = &comparison.variants[index];
     let oninput = {
-        let (ui, comparison) = (ui.clone(), comparison.clone());
+        let ui = ui.clone();
+        let comparison = comparison.clone();
         move |event: InputEvent| {
             let text = event.target_unchecked_into::<HtmlInputElement>().value();
             edit(&ui, &comparison, |comparison| comparison.variants[index] = text);
@@ -124,9 +131,12 @@ fn variant(ui: &Ui, comparison: &Rc<Comparison>, index: usize, error: &Option<St
         <li>
             { letter(index) }
             <input type="text" class="mono" aria-label={format!("Variant {}", LETTERS[index])} placeholder="as set up"
-                autocomplete="off" spellcheck="false" maxlength="400" list={list.clone()} value={text.clone()} {oninput} />
+                autocomplete="off" spellcheck="false" maxlength="400" list={list.clone()}
+                value={text.clone()} {oninput} />
             <datalist id={list}>{ for completions.into_iter().map(|value| html! { <option {value} /> }) }</datalist>
-            if comparison.variants.len() > 2 { { tool(icons::CLOSE, format!("Remove variant {}", LETTERS[index]), remove) } }
+            if comparison.variants.len() > 2 {
+                { tool(icons::CLOSE, format!("Remove variant {}", LETTERS[index]), remove) }
+            }
             if let Some(error) = error { <p {class} role="status">{ error }</p> }
         </li>
     }
@@ -134,7 +144,8 @@ fn variant(ui: &Ui, comparison: &Rc<Comparison>, index: usize, error: &Option<St
 
 fn start_controls(ui: &Ui, state: &CompareState, comparison: &Rc<Comparison>, costs: Option<&[Cost]>) -> Html {
     let onchange = {
-        let (ui, comparison) = (ui.clone(), comparison.clone());
+        let ui = ui.clone();
+        let comparison = comparison.clone();
         move |event: Event| {
             let runs = event.target_unchecked_into::<HtmlSelectElement>().value().parse();
             edit(&ui, &comparison, |comparison| comparison.runs = runs.unwrap_or(comparison.runs));
@@ -145,10 +156,11 @@ fn start_controls(ui: &Ui, state: &CompareState, comparison: &Rc<Comparison>, co
         html! { <option value={runs.to_string()} selected={runs == comparison.runs}>{ label }</option> }
     };
     let start = ui.on_send(Msg::Compare(CompareMsg::Start));
+    let duration = costs.map(|costs| format!("about {}", time(estimate(comparison, costs))));
     html! {
         <div class="group">
             <select aria-label="Runs of each variant" {onchange}>{ for RUN_COUNTS.map(choice) }</select>
-            <span class="small muted">{ costs.map(|costs| format!("about {}", time(estimate(comparison, costs)))) }</span>
+            <span class="small muted">{ duration }</span>
             <button class="button primary" disabled={costs.is_none()} onclick={start}>
                 { icon(icons::PLAY) }{ if state.results.runs.is_empty() { "Run" } else { "Run again" } }
             </button>

@@ -66,11 +66,14 @@ pub fn share_dialog(comparison: &Comparison) -> Html {
     html! {
         <Frame title="Share the comparison" wide=true>
             if has_password {
-                <p class="failing" role="alert">{ "The set-up contains a password. Everybody who gets the link can read it." }</p>
+                <p class="failing" role="alert">
+                    { "The set-up contains a password. Everybody who gets the link can read it." }
+                </p>
             }
             <p>
                 { "The link has the set-up, the steps, the variants and the seeds. It plays the runs again, and gives \
-                   exactly these results in this version of kafka-shore. In another version, it says that they can differ." }
+                   exactly these results in this version of kafka-shore. In another version, it says that they \
+                   can differ." }
             </p>
             <CopyField label="Link to this comparison" action="Copy link" text={route_of(comparison).url()} />
         </Frame>

@@ -51,7 +51,8 @@ pub fn results(ui: &Ui, state: &Rc<CompareState>, edited: &Rc<Comparison>) -> Ht
 
 fn export_buttons(ui: &Ui, state: &Rc<CompareState>, played: Option<&Rc<Comparison>>) -> Html {
     let on_export = |export: fn(&Ui, &shore_experiment::report::Report, Option<&str>)| {
-        let (state, played) = (state.clone(), played.cloned());
+        let state = state.clone();
+        let played = played.cloned();
         ui.on_click(move |ui| {
             let Some(played) = &played else { return };
             let report = state.results.report(played, &projects::title(), state.shown_charts());
@@ -83,7 +84,9 @@ fn table(ui: &Ui, state: &CompareState, played: &Comparison) -> Html {
             <th scope="col">
                 <p class="group">
                     { letter(variant) }<code>{ played.title(variant) }</code>
-                    if done < played.runs as usize { <small class="muted">{ format!("{done} of {}", played.runs) }</small> }
+                    if done < played.runs as usize {
+                        <small class="muted">{ format!("{done} of {}", played.runs) }</small>
+                    }
                 </p>
             </th>
         }

@@ -77,6 +77,7 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
     let topics: Vec<Rc<str>> =
         app.screen.topics.iter().filter(|topic| !topic.internal).map(|topic| topic.name.clone()).collect();
     let now = Duration::from_micros(app.screen.clock.now_micros);
+    let find_group = |id: &Rc<str>| app.screen.groups.iter().find(|group| group.id == *id);
     match dialog {
         Dialog::NewProducer | Dialog::NewConsumer(_) | Dialog::NewProcessor | Dialog::Send { .. }
             if topics.is_empty() =>
@@ -106,13 +107,7 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
             }
             None => Html::default(),
         },
-        Dialog::Reassign { topic, partition } => {
-            let replicas =
-                app.screen.partition(topic, *partition).into_iter().flat_map(|partition| &partition.replicas);
-            let replicas: Vec<i32> = replicas.map(|replica| replica.broker).collect();
-            let brokers: Vec<_> = app.screen.brokers().map(|broker| (broker.id, broker.rack.clone())).collect();
-            html! { <Reassign topic={topic.clone()} partition={*partition} {replicas} {brokers} /> }
-        }
+        Dialog::Reassign { topic, partition } => reassign(app, topic, *partition),
         Dialog::NewSchema(draft) => schemas::new_schema(draft),
         Dialog::NewAcl => html! { <security::NewAcl /> },
         Dialog::NewUser => html! { <security::NewUser /> },
@@ -136,19 +131,17 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
             None => Html::default(),
         },
         Dialog::GroupSettings { group } => {
-            let found = app.screen.groups.iter().find(|candidate| candidate.id == *group);
-            html! { <GroupSettings members={found.map(|group| app.screen.consumers_of(group)).unwrap_or_default()} /> }
+            let members = find_group(group).map(|group| app.screen.consumers_of(group));
+            html! { <GroupSettings members={members.unwrap_or_default()} /> }
         }
         Dialog::ResetOffsets { group } => {
-            let committed =
-                app.screen.groups.iter().filter(|candidate| candidate.id == *group).flat_map(|group| &group.committed);
+            let committed = find_group(group).into_iter().flat_map(|group| &group.committed);
             let mut topics: Vec<Rc<str>> = committed.map(|committed| committed.topic.clone()).collect();
             topics.dedup();
             html! { <ResetOffsets group={group.clone()} {topics} /> }
         }
         Dialog::ShareGroupConfigs { group } => {
-            let found = app.screen.groups.iter().find(|candidate| candidate.id == *group);
-            let current = found.and_then(|group| group.share_partitions.first().cloned());
+            let current = find_group(group).and_then(|group| group.share_partitions.first().cloned());
             html! { if let Some(current) = current { <ShareGroupConfigs group={group.clone()} {current} /> } }
         }
         Dialog::Send { topic } => {
@@ -177,6 +170,13 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
         Dialog::ShareComparison => app.compare.comparison.as_deref().map(share_dialog).unwrap_or_default(),
         Dialog::Help => html! { <Help /> },
     }
+}
+
+fn reassign(app: &App, topic: &Rc<str>, partition: i32) -> Html {
+    let replicas = app.screen.partition(topic, partition).into_iter().flat_map(|partition| &partition.replicas);
+    let replicas: Vec<i32> = replicas.map(|replica| replica.broker).collect();
+    let brokers: Vec<_> = app.screen.brokers().map(|broker| (broker.id, broker.rack.clone())).collect();
+    html! { <Reassign topic={topic.clone()} {partition} {replicas} {brokers} /> }
 }
 
 fn confirm_topic_deletion(topic: &str) -> Html {

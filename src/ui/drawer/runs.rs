@@ -54,8 +54,10 @@ pub fn RunList(props: &RunsProps) -> Html {
 
 fn row(ui: &Ui, run: &RunSummary, is_current: bool) -> Html {
     let number = run.number;
+    let started = if is_current { "On the stage".to_owned() } else { start_time(run.started_millis) };
     let button = |label: &'static str, onclick: Callback<MouseEvent>| {
-        html! { <button class="button plain slim" aria-label={format!("{label}: run {number}")} {onclick}>{ label }</button> }
+        let name = format!("{label}: run {number}");
+        html! { <button class="button plain slim" aria-label={name} {onclick}>{ label }</button> }
     };
     let share = if is_current {
         ui.on_open(Dialog::Share)
@@ -74,7 +76,7 @@ fn row(ui: &Ui, run: &RunSummary, is_current: bool) -> Html {
     html! {
         <tr key={number} class={classes!(is_current.then_some("selected"))}>
             <td><b>{ format!("Run {number}") }</b></td>
-            <td class="wide">{ if is_current { "On the stage".to_owned() } else { start_time(run.started_millis) } }</td>
+            <td class="wide">{ started }</td>
             <td class="mono wide">{ clock(Duration::from_secs(run.length_micros / 1_000_000)) }</td>
             <td class="mono wide">{ run.changes.join(", ") }</td>
             <td class="wide">

@@ -63,7 +63,8 @@ pub fn AllProjects(ListProps { storage }: &ListProps) -> Html {
 
 fn row(ui: &Ui, project: &Project) -> Html {
     let button = |label: &'static str, action: fn(&Ui, &Project)| {
-        let (ui, target) = (ui.clone(), project.clone());
+        let ui = ui.clone();
+        let target = project.clone();
         let onclick = Callback::from(move |_| action(&ui, &target));
         let name = format!("{label}: {}", project.name);
         html! { <button type="button" class="button plain slim" aria-label={name} {onclick}>{ label }</button> }

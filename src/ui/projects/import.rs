@@ -52,6 +52,7 @@ pub fn ImportDialog() -> Html {
 }
 
 fn pasted_output(command: &'static str, label: &'static str, text: &UseStateHandle<AttrValue>, lines: usize) -> Html {
+    let status = if text.is_empty() { "\u{a0}".to_owned() } else { format!("{} read", text::count(lines, "line")) };
     let pasted = text.setter();
     let oninput =
         move |event: InputEvent| pasted.set(event.target_unchecked_into::<HtmlTextAreaElement>().value().into());
@@ -59,7 +60,7 @@ fn pasted_output(command: &'static str, label: &'static str, text: &UseStateHand
         <div class="field">
             <div class="group"><code>{ command }</code><CopyButton label="Copy" text={command} /></div>
             <textarea aria-label={label} spellcheck="false" wrap="off" {oninput} />
-            <small>{ if text.is_empty() { "\u{a0}".to_owned() } else { format!("{} read", text::count(lines, "line")) } }</small>
+            <small>{ status }</small>
         </div>
     }
 }

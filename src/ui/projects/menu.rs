@@ -49,7 +49,8 @@ pub fn ProjectMenu() -> Html {
         browser::on_file_chosen(move |bytes| ui.command(create(bytes)))
     };
     let on_delete = {
-        let (ui, own) = (ui.clone(), own.clone());
+        let ui = ui.clone();
+        let own = own.clone();
         Callback::from(move |_| delete(&ui, &own))
     };
     let groups = vec![

@@ -187,7 +187,8 @@ fn rename(ui: &Ui, store: &str, name: &str) {
 
 /// The project can be restored for a day.
 fn delete(ui: &Ui, project: &Project) {
-    let (ui, Project { store, name, .. }) = (ui.clone(), project.clone());
+    let ui = ui.clone();
+    let Project { store, name, .. } = project.clone();
     spawn_local(async move {
         let is_current = store == current();
         let is_locked = JsFuture::from(is_locked(&store)).await.is_ok_and(|is_locked| is_locked.is_truthy());

@@ -111,7 +111,9 @@ pub fn TimeBar(props: &TimeProps) -> Html {
                     }) }
                     // Lessons and scripts can set any speed.
                     if SPEEDS.iter().all(|(value, _)| *value != percent) {
-                        <option value={percent.to_string()} selected=true>{ f64::from(percent) / 100.0 }{ "×" }</option>
+                        <option value={percent.to_string()} selected=true>
+                            { f64::from(percent) / 100.0 }{ "×" }
+                        </option>
                     }
                 </select>
                 if let Some(speed) = actual_speed {

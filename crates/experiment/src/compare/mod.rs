@@ -172,7 +172,8 @@ fn estimate(scenario: &Scenario) -> Cost {
         let (_, partitions, replicas) =
             set_up.topics().find(|(name, ..)| *name == producer.topic).unwrap_or(("", 1, 1));
         let mut records = 0;
-        let (mut since, mut rate) = (PRODUCERS_START, producer.rate);
+        let mut since = PRODUCERS_START;
+        let mut rate = producer.rate;
         for (at, next_rate) in scenario.steps.iter().filter_map(rate_change).chain([(scenario.end, rate)]) {
             let millis = at.saturating_sub(since).as_millis() as u64;
             let in_period = (rate.in_1000_seconds() * millis).div_ceil(1_000_000);

@@ -144,7 +144,8 @@ impl Plot {
             }
         }
         for line in &self.lines {
-            let (band, curve) = (self.band(&frame, line), self.curve(&frame, line));
+            let band = self.band(&frame, line);
+            let curve = self.curve(&frame, line);
             let style = line.style % STYLES;
             let _ = write!(
                 svg,

@@ -99,7 +99,8 @@ pub(super) fn LoadFields(LoadProps { spec, now }: &LoadProps) -> Html {
                         placeholder="as generated" value={size} />
                 </label>
                 <label class="field"><span>{ "Share of one hot key (%)" }</span>
-                    <Input kind="number" name="hot-share" min="0" max="100" placeholder="no hot key" value={hot_share} />
+                    <Input kind="number" name="hot-share" min="0" max="100" placeholder="no hot key"
+                        value={hot_share} />
                 </label>
             </div>
             <div class="pair burst">
