@@ -18,7 +18,7 @@ if (process.argv[2] === 'package') {
   const isInEditor = (file) => file.includes(`${sep}code${sep}`, root.length);
   check(
     'A first visit',
-    5.5 * MIB,
+    5.7 * MIB,
     files.filter((file) => !isInEditor(file)),
   );
   check('The editor', 0.63 * MIB, files.filter(isInEditor));

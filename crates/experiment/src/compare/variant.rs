@@ -119,9 +119,11 @@ impl Variant {
             assignment.apply(&mut scenario)?;
         }
         let set_up = &scenario.set_up;
-        let consumers = set_up.consumers().map(ClientSpec::from);
-        for client in consumers.chain(set_up.producers().cloned().map(ClientSpec::from)) {
-            client.check().map_err(|problem| format!("for {}, {problem}", client.name()))?;
+        for producer in set_up.producers() {
+            producer.check_settings().map_err(|problem| format!("for {}, {problem}", producer.name))?;
+        }
+        for consumer in set_up.consumers() {
+            consumer.check_settings().map_err(|problem| format!("for {}, {problem}", consumer.name))?;
         }
         if let Some((topic, _, replicas)) = set_up.topics().find(|(.., replicas)| *replicas as i32 > set_up.brokers) {
             return Err(format!("{topic} has {replicas} replicas, so it needs as many brokers").into());

@@ -63,7 +63,7 @@ macro_rules! applications {
             }
 
             /// Refuses invalid settings.
-            pub fn check(&self) -> Result<(), String> {
+            pub(crate) fn check(&self) -> Result<(), String> {
                 match self { $(Self::$variant(spec) => spec.check().map_err(String::from),)* }
             }
 

@@ -170,6 +170,28 @@ impl ConsumerSpec {
             login: Login::default(),
         }
     }
+
+    /// Refuses settings with which a consumer cannot run.
+    /// This leaves out the schema, so that the page's UI can call it without downloading the parsers of schemas.
+    pub fn check_settings(&self) -> Result<(), String> {
+        if self.fail_percent > 100 {
+            return Err("fail-percent must be between 0 and 100".to_owned());
+        }
+        // Without network latency, fetches that never wait would keep the clock from advancing.
+        if self.fetch_min_bytes == 0 || self.fetch_max_wait.as_millis() == 0 {
+            return Err("fetch-min-bytes must be at least 1, and fetch-max-wait at least 1ms".to_owned());
+        }
+        if self.max_poll_records == Some(0) || self.max_poll_interval.is_zero() {
+            return Err("max-poll-records and max-poll-interval must be above 0".to_owned());
+        }
+        let request_timeout = ClientConfig::default().request_timeout;
+        if self.fetch_max_wait >= request_timeout {
+            return Err(format!("fetch-max-wait must be below the request timeout of {}", request_timeout.text()));
+        }
+        check_timeout("max-poll-interval", self.max_poll_interval)?;
+        check_timeout("commit-every", self.commit_every.unwrap_or_default())?;
+        check_timeout("session-timeout", self.session_timeout)
+    }
 }
 
 shore_engine::names! {
@@ -219,26 +241,10 @@ impl AppSpec for ConsumerSpec {
     }
 
     fn check(&self) -> Result<(), String> {
-        if self.fail_percent > 100 {
-            return Err("fail-percent must be between 0 and 100".to_owned());
-        }
         if let Some(schema) = &self.schema {
             Deserializer::new(schema)?;
         }
-        // Without network latency, fetches that never wait would keep the clock from advancing.
-        if self.fetch_min_bytes == 0 || self.fetch_max_wait.as_millis() == 0 {
-            return Err("fetch-min-bytes must be at least 1, and fetch-max-wait at least 1ms".to_owned());
-        }
-        if self.max_poll_records == Some(0) || self.max_poll_interval.is_zero() {
-            return Err("max-poll-records and max-poll-interval must be above 0".to_owned());
-        }
-        let request_timeout = ClientConfig::default().request_timeout;
-        if self.fetch_max_wait >= request_timeout {
-            return Err(format!("fetch-max-wait must be below the request timeout of {}", request_timeout.text()));
-        }
-        check_timeout("max-poll-interval", self.max_poll_interval)?;
-        check_timeout("commit-every", self.commit_every.unwrap_or_default())?;
-        check_timeout("session-timeout", self.session_timeout)
+        self.check_settings()
     }
 
     fn read(fields: &mut Fields) -> Result<Self, ParseActionError> {

@@ -127,6 +127,34 @@ impl ProducerSpec {
     pub fn is_idempotent(&self) -> bool {
         self.idempotence && self.acks == Acks::All
     }
+
+    /// Refuses the combinations that Kafka's producer refuses.
+    /// This leaves out the schema, so that the page's UI can call it without downloading the parsers of schemas.
+    pub fn check_settings(&self) -> Result<(), String> {
+        if let Some(transactions) = &self.transactions {
+            transactions.check()?;
+        }
+        check_timeout("max-block", self.max_block)?;
+        if self.size.is_some_and(|size| size > Self::MAX_SIZE) {
+            return Err(format!("the size of a record must be at most {} bytes", Self::MAX_SIZE));
+        }
+        let problem = if self.size.is_some() && self.format.is_some() {
+            "a schema decides the size of its records; leave out the size or the format"
+        } else if self.max_in_flight == 0 {
+            "a producer needs at least 1 request in flight"
+        } else if self.is_idempotent() && self.max_in_flight > 5 {
+            "idempotence allows at most 5 requests in flight; use fewer, or turn idempotence off"
+        } else if self.is_idempotent() && self.retries == 0 {
+            "idempotence needs retries; allow at least 1, or turn idempotence off"
+        } else if self.request_timeout.is_zero() {
+            "the request timeout must be above 0"
+        } else if self.delivery_timeout < self.linger.saturating_add(self.request_timeout) {
+            "the delivery timeout must be at least the linger time plus the request timeout"
+        } else {
+            return Ok(());
+        };
+        Err(problem.to_owned())
+    }
 }
 
 impl AppSpec for ProducerSpec {
@@ -164,32 +192,9 @@ impl AppSpec for ProducerSpec {
         &app.spec
     }
 
-    /// Refuses the combinations that Kafka's producer refuses.
     fn check(&self) -> Result<(), String> {
-        if let Some(transactions) = &self.transactions {
-            transactions.check()?;
-        }
         serializer::check(self)?;
-        check_timeout("max-block", self.max_block)?;
-        if self.size.is_some_and(|size| size > Self::MAX_SIZE) {
-            return Err(format!("the size of a record must be at most {} bytes", Self::MAX_SIZE));
-        }
-        let problem = if self.size.is_some() && self.format.is_some() {
-            "a schema decides the size of its records; leave out the size or the format"
-        } else if self.max_in_flight == 0 {
-            "a producer needs at least 1 request in flight"
-        } else if self.is_idempotent() && self.max_in_flight > 5 {
-            "idempotence allows at most 5 requests in flight; use fewer, or turn idempotence off"
-        } else if self.is_idempotent() && self.retries == 0 {
-            "idempotence needs retries; allow at least 1, or turn idempotence off"
-        } else if self.request_timeout.is_zero() {
-            "the request timeout must be above 0"
-        } else if self.delivery_timeout < self.linger.saturating_add(self.request_timeout) {
-            "the delivery timeout must be at least the linger time plus the request timeout"
-        } else {
-            return Ok(());
-        };
-        Err(problem.to_owned())
+        self.check_settings()
     }
 
     fn read(fields: &mut Fields) -> Result<Self, ParseActionError> {
