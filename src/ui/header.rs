@@ -140,7 +140,8 @@ fn SaveToSandboxButton() -> Html {
     let ui = use_ui();
     let copy = ui.on_click(|ui| {
         let name = if ui.guide.is_lesson { "From a lesson" } else { "From a link" };
-        ui.command(ProjectCommand::Create { name: name.to_owned(), origin: Origin::Copy });
+        let name = super::projects::name_in_link().unwrap_or(name.to_owned());
+        ui.command(ProjectCommand::Create { name, origin: Origin::Copy });
     });
     html! {
         <button class="button plain with-label" onclick={copy} aria-label="Open in the sandbox"

@@ -171,6 +171,12 @@ impl Route {
         Self::Shared { brokers, script: to_base64(&bytes) }
     }
 
+    /// The script of a shared cluster.
+    pub fn script(&self) -> Option<String> {
+        let Self::Shared { script, .. } = self else { return None };
+        Some(decode_script(script))
+    }
+
     /// The route that replays a recording.
     pub fn run(recording: &[u8]) -> Self {
         Self::Run { run: to_base64(recording) }

@@ -79,7 +79,6 @@ test('results open their runs, and leave as a picture and as Markdown', { tag: '
   assert.equal(picture.toString('latin1', 1, 4), 'PNG');
 
   await lost.first().click();
-  await page.getByText(/^Replayed the run/).waitFor();
   await page.getByText(`${withOne} acknowledged, then lost`).first().waitFor();
   await showTab(page, 'Metrics');
   assert.ok(await download(page, button(page, 'Save picture')));

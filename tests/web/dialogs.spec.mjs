@@ -13,6 +13,7 @@ import {
   showTopic,
   until,
   waitForClock,
+  waitForProject,
 } from './page.mjs';
 
 const CLUSTER = sharedRoute(3, [
@@ -79,11 +80,12 @@ for (const [title, open] of Object.entries(DIALOGS)) {
   });
 }
 
-test('an example does not claim to come from a shared link', { tag: '@long' }, async ({ page }) => {
+test('an example that is opened from a link becomes a project', { tag: '@long' }, async ({ page }) => {
   await page.goto(CLUSTER);
   await press(page, 'Examples');
   await dialog(page).getByText('Share group queue').click();
-  await page.getByText('Share group queue: Crash a printer').first().waitFor();
+  await page.getByText('Crash a printer').first().waitFor();
+  await waitForProject(page, 'Share group queue');
 });
 
 /** Each choice gets a new cluster, because choices can exclude each other, like two schema formats in a topic. */
@@ -108,5 +110,7 @@ async function accept(page, choice) {
   if (/cannot write to .*, the topic that it reads/.test(refusals)) return;
   assert.deepEqual(refusals, [], choice);
   await waitForClock(page, 8);
-  assert.doesNotMatch(await page.getByRole('main').innerText(), /[A-Z]+_[A-Z_]+|Exception|failed|finds no/, choice);
+  // A record that has been retried successfully names its error.
+  const text = (await page.getByRole('main').innerText()).replaceAll(/stored once, after \w+/g, '');
+  assert.doesNotMatch(text, /[A-Z]+_[A-Z_]+|Exception|failed|finds no/, choice);
 }

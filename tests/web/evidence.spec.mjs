@@ -182,8 +182,9 @@ test('metrics show an outage, also in the past and as CSV', async ({ page }) => 
   )
     .trim()
     .split('\n');
-  assert.match(header, /^second,records_in_per_second,.*,lag_billing,under_replicated_partitions$/);
-  assert.deepEqual([lines[1].at(-1), lines.at(-1).at(-1)], ['0', '3']);
+  assert.match(header, /^second,records_in_per_second,.*,lag_billing,under_replicated_partitions,bytes_written/);
+  const underReplicatedIn = (line) => line.split(',')[header.split(',').indexOf('under_replicated_partitions')];
+  assert.deepEqual([lines[1], lines.at(-1)].map(underReplicatedIn), ['0', '3']);
 
   const scrubber = await page.locator('.scrubber').boundingBox();
   const plot = await page.locator('.plot').first().boundingBox();

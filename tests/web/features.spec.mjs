@@ -27,6 +27,7 @@ import {
   showTopic,
   topic,
   unfoldPanels,
+  unfold,
   until,
   waitForDialogClose,
   waitForDialogError,
@@ -239,6 +240,7 @@ test('clients restart with new settings', { tag: '@long' }, async ({ page }) => 
 
   await settings('Consumer billing-1');
   await dialog(page).getByLabel('Commits offsets').selectOption('after');
+  await unfold(page);
   await dialog(page).getByLabel('After an error').selectOption('skip the record');
   await fill(page, { 'Fails on records with': 'broken' }, 'Restart');
   await waitForDialogClose(page);

@@ -130,7 +130,7 @@ test('pasted code gets a file of its language, and a reload changes no totals', 
   };
   const totals = await readTotals();
   await page.reload();
-  await page.getByText('Restored the cluster').waitFor();
+  await page.getByRole('banner').getByText('Running', { exact: true }).waitFor();
   assert.deepEqual(await readTotals(), totals);
 });
 

@@ -203,7 +203,7 @@ export async function pause(page) {
 export const resume = (page) => page.getByRole('button', { name: 'Play', exact: true }).click();
 
 /** Opens the folded fields of a dialog, if it has any. */
-async function unfold(page) {
+export async function unfold(page) {
   await dialog(page).waitFor();
   const folded = dialog(page).locator('details:not([open]) > summary');
   while ((await folded.count()) > 0) await folded.first().click();

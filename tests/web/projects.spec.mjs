@@ -15,7 +15,6 @@ import {
   downloadBy,
   fill,
   group,
-  highWatermarks,
   killRenderers,
   open,
   openProjectFile,
@@ -89,6 +88,17 @@ test('a killed tab keeps its history', { tag: '@long' }, async ({ page, context,
   await topic(next, 'mine').waitFor();
   assert.ok((await clockSeconds(next)) >= 30);
   await rewindToStart(next);
+});
+
+test('a reload says that it has ended a rolling restart', { tag: '@long' }, async ({ page }) => {
+  await page.goto(SANDBOX);
+  await chooseInCluster(page, 'Rolling restart');
+  await dialog(page).getByRole('spinbutton').fill('600');
+  await dialog(page).locator('[type=submit]').click();
+  await page.getByText('2 of 3 brokers up').waitFor();
+  await pause(page);
+  await page.reload();
+  await page.getByText('The reload has ended the rolling restart').waitFor();
 });
 
 test('earlier runs and branches can be opened after a reload', { tag: '@long' }, async ({ page }) => {
@@ -173,7 +183,7 @@ test('the cluster from before there were projects becomes the first one', async 
   await page.goto(baseURL);
   await waitForProject(page, FIRST);
   await topic(page, 'mine').waitFor();
-  await waitForNewRecords(page, await highWatermarks(page));
+  await waitForNewRecords(page, [3, 4, 1]);
   await showEditor(page);
   await editor(page).getByText('// my program').waitFor();
   await showTab(page, 'Runs');

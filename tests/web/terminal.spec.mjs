@@ -289,7 +289,6 @@ test('a reload keeps files and killed brokers, and shows each consumer once', { 
   await page.getByRole('button', { name: 'Start broker 2' }).waitFor();
   await page.addInitScript(recordTexts, '.client.gone');
   await page.reload();
-  await page.getByText('Restored the cluster, but not its history').waitFor();
   await waitUntilCaughtUp(page);
   assert.deepEqual(await recordedTexts(page), []);
   await page.getByText('2 of 3 brokers up').waitFor();

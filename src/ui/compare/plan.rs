@@ -3,8 +3,9 @@
 use std::rc::Rc;
 
 use shore_experiment::compare::{Comparison, Cost, LETTERS, RUN_COUNTS, completions};
-use shore_experiment::scenario::{PRODUCERS_START, clock};
+use shore_experiment::scenario::{PRODUCERS_START, SetUp, clock};
 use shore_page::state::{CompareMsg, CompareState, Dialog, Msg, StepChoice};
+use shore_view::text;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 
@@ -29,8 +30,6 @@ pub fn Plan(PlanProps { state, comparison }: &PlanProps) -> Html {
     });
     let started_at = use_memo(state.attempt, |_| browser::now_millis());
     let (costs, errors) = &*checked;
-    let part =
-        |(name, about): (String, String)| html! { <li><span title={name.clone()}>{ name }</span><p>{ about }</p></li> };
     let add_variant = on_edit(&ui, comparison, |comparison| comparison.variants.push(String::new()));
     let stage_label = if state.has_own_set_up { "Use the stage's" } else { "Edit on the stage" };
     let problem = costs.as_ref().err().filter(|_| errors.iter().all(Option::is_none));
@@ -44,7 +43,7 @@ pub fn Plan(PlanProps { state, comparison }: &PlanProps) -> Html {
                         { stage_label }
                     </button>
                 </header>
-                <ul class="parts">{ for comparison.scenario.set_up.describe().into_iter().map(part) }</ul>
+                { set_up(&comparison.scenario.set_up) }
                 <header><h3>{ "Faults and load" }</h3></header>
                 { steps(&ui, comparison) }
                 { add_button("Add a step", ui.on_open(Dialog::Step(StepChoice::New))) }
@@ -66,6 +65,23 @@ pub fn Plan(PlanProps { state, comparison }: &PlanProps) -> Html {
             </footer>
         </section>
     }
+}
+
+/// A large set-up is folded, so that the steps and the variants stay in sight.
+fn set_up(set_up: &SetUp) -> Html {
+    const MAX_OPEN_PARTS: usize = 6;
+    let parts = set_up.describe();
+    let item = |(name, about): &(String, String)| html! { <li><span>{ name }</span><p>{ about }</p></li> };
+    let list = html! { <ul class="parts set-up">{ for parts.iter().map(item) }</ul> };
+    if parts.len() <= MAX_OPEN_PARTS {
+        return list;
+    }
+    let counts = [
+        text::count(set_up.brokers, "broker"),
+        text::count(set_up.topics().count(), "topic"),
+        text::count(set_up.groups().len(), "group"),
+    ];
+    html! { <details><summary>{ counts.join(", ") }</summary>{ list }</details> }
 }
 
 fn on_edit(ui: &Ui, comparison: &Rc<Comparison>, change: impl Fn(&mut Comparison) + 'static) -> Callback<MouseEvent> {
@@ -152,7 +168,7 @@ fn start_controls(ui: &Ui, state: &CompareState, comparison: &Rc<Comparison>, co
         }
     };
     let choice = |runs: u32| {
-        let label = format!("{} of each", shore_view::text::count(runs, "run"));
+        let label = format!("{} of each", text::count(runs, "run"));
         html! { <option value={runs.to_string()} selected={runs == comparison.runs}>{ label }</option> }
     };
     let start = ui.on_send(Msg::Compare(CompareMsg::Start));
@@ -162,7 +178,7 @@ fn start_controls(ui: &Ui, state: &CompareState, comparison: &Rc<Comparison>, co
             <select aria-label="Runs of each variant" {onchange}>{ for RUN_COUNTS.map(choice) }</select>
             <span class="small muted">{ duration }</span>
             <button class="button primary" disabled={costs.is_none()} onclick={start}>
-                { icon(icons::PLAY) }{ if state.results.runs.is_empty() { "Run" } else { "Run again" } }
+                if state.results.runs.is_empty() { { icon(icons::PLAY) }{ "Run" } } else { { "Run again" } }
             </button>
         </div>
     }

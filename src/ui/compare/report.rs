@@ -21,7 +21,7 @@ extern "C" {
 
 /// The route that plays a comparison again.
 pub fn route_of(comparison: &Comparison) -> Route {
-    Route::shared(comparison.scenario.set_up.brokers, &comparison.to_link_text())
+    Route::shared(comparison.scenario.set_up.brokers, &comparison.to_link_text(&projects::title()))
 }
 
 pub fn copy_markdown(ui: &Ui, report: &Report, link: Option<&str>) {

@@ -92,7 +92,9 @@ fn SentRow(props: &RowProps) -> Html {
             <td class="mono number wide">{ record.offset.map_or("none".into(), text::format_number) }</td>
             <td>{ record.content.as_ref().map(record_text::key) }</td>
             <td class="wide">{ record.content.as_ref().map(record_text::value) }</td>
-            <td><button class={tone.slug()}>{ outcome }</button></td>
+            <td class={classes!(record.retry_reason.is_some().then_some("with-reason"))} title={outcome.clone()}>
+                <button class={tone.slug()}>{ outcome }</button>
+            </td>
             <td class="muted wide">{ record.stored_on_text() }</td>
         </tr>
     }

@@ -103,7 +103,13 @@ fn is_in_project() -> bool {
 /// The name of what the page shows, for files and reports.
 pub fn title() -> String {
     let project = list().into_iter().find(|project| is_in_project() && project.store == current());
-    project.map_or("A Kafka cluster".to_owned(), |project| project.name)
+    project.map(|project| project.name).or_else(name_in_link).unwrap_or("A Kafka cluster".to_owned())
+}
+
+/// The link to a comparison names the project that it is from.
+pub fn name_in_link() -> Option<String> {
+    let script = Location::current().route.cluster().script()?;
+    Some(text::shorten(Comparison::project_in(&script)?, MAX_NAME_CHARS))
 }
 
 /// Whether the browser can store another project.

@@ -79,9 +79,14 @@ impl Comparison {
         comments(text, "Variant").next().is_some()
     }
 
-    /// The text for a link, which also names the version.
-    pub fn to_link_text(&self) -> String {
-        format!("# Version: {VERSION}\n{self}")
+    /// The text for a link, which also names the version and the project.
+    pub fn to_link_text(&self, project: &str) -> String {
+        format!("# Version: {VERSION}\n# Project: {}\n{self}", project.replace(char::is_control, " "))
+    }
+
+    /// The project that the text of a link is from.
+    pub fn project_in(text: &str) -> Option<&str> {
+        comments(text, "Project").next().filter(|name| !name.is_empty())
     }
 
     /// Whether the text is from a version that plays other runs.
@@ -110,6 +115,7 @@ impl Comparison {
                 let advice = "enter the settings that differ, such as acks=1";
                 return Err(format!("the variants {} and {letter} are the same; {advice}", LETTERS[same]).into());
             }
+            scenario.check_leaders()?;
             let cost = estimate(&scenario);
             if cost.records == 0 {
                 return Err("no simulated producer sends records; add one on the stage".into());

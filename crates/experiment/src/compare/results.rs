@@ -160,8 +160,9 @@ impl Results {
 
     /// What the figures are, such as "Median and range of 3 runs".
     pub fn caption(&self, comparison: &Comparison) -> String {
+        let total = comparison.schedule().len();
         match comparison.runs {
-            _ if self.runs.len() < comparison.schedule().len() => "Median and range of the runs so far".to_owned(),
+            _ if self.runs.len() < total => format!("Incomplete: {} of {total} runs", self.runs.len()),
             1 => "One run of each variant".to_owned(),
             runs => format!("Median and range of {runs} runs"),
         }

@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 use shore_base::Duration;
 use shore_broker::{is_valid_broker_config, is_valid_topic_config, used_broker_configs, used_topic_configs};
 use shore_sim::{
-    Action, AdminAction, ClientSpec, ConsumerSpec, GroupAction, GroupProtocol, NodeAction, SecurityAction, Value,
+    Action, AdminAction, ClientSpec, ConsumerSpec, GroupAction, GroupProtocol, NodeAction, Replicas, SecurityAction,
+    Value,
 };
 
 use crate::scenario::{Scenario, SetUp, Step};
@@ -120,6 +121,14 @@ impl Variant {
         }
         let set_up = &scenario.set_up;
         for producer in set_up.producers() {
+            // Kafka's producer turns idempotence off by itself only if the config does not ask for it.
+            let asks_for_idempotence = |it: &Assignment| {
+                it.name == "enable.idempotence" && it.value == "true" && it.applies_to(&producer.name)
+            };
+            if self.0.iter().any(asks_for_idempotence) && !producer.is_idempotent() {
+                let name = &producer.name;
+                return Err(format!("enable.idempotence=true needs acks=all, so Kafka would refuse {name}").into());
+            }
             producer.check_settings().map_err(|problem| format!("for {}, {problem}", producer.name))?;
         }
         for consumer in set_up.consumers() {
@@ -169,6 +178,7 @@ impl Assignment {
             Some((_, target, _)) => Ok(*target),
             None if is_topic_config => Ok(Target::TopicConfig),
             None if used_broker_configs().any(|known| known == name) => Ok(Target::BrokerConfig),
+            None if name == "consumers" => Err("write members for the number of consumers in a group".to_owned()),
             None => Err(match all_names().max_by_key(|known| (similarity(known, name), usize::MAX - known.len())) {
                 Some(known) if similarity(known, name) * 2 > name.len() => {
                     format!("{name} is not a setting that is simulated; did you mean {known}?")
@@ -231,8 +241,10 @@ impl Assignment {
                 _ if is_valid_topic_config(&self.name, &self.value) => *old,
                 _ => return Err(self.invalid("a topic does not accept this value")),
             };
-            if new != *old {
+            if new.1 != old.1 {
                 place_again(set_up, topic, new.0, new.1);
+            } else if new.0 != old.0 {
+                set_partitions(set_up, topic, new.0, new.1);
             }
         }
         for action in set_up.actions.iter_mut().filter(|_| target == Target::TopicConfig) {
@@ -332,6 +344,26 @@ fn consumer_in(action: &mut Action) -> Option<&mut ConsumerSpec> {
         Action::Add(ClientSpec::Consumer(spec)) | Action::Restart(ClientSpec::Consumer(spec)) => Some(spec),
         Action::Group(GroupAction::Set { settings, .. }) => Some(settings),
         _ => None,
+    }
+}
+
+/// The partitions that the topic has stay on their brokers, so that a fault hits the same ones in all variants.
+fn set_partitions(set_up: &mut SetUp, topic: &str, partitions: usize, replicas: usize) {
+    let brokers = set_up.brokers;
+    let is_reassigned =
+        |action: &Action| matches!(action, Action::Admin(AdminAction::Reassign { topic: name, .. }) if name == topic);
+    let has_plain_placement = !set_up.actions.iter().any(is_reassigned);
+    let placement = set_up.actions.iter_mut().find_map(|action| match action {
+        Action::Admin(AdminAction::CreateTopic { name, assignment, .. }) if name == topic => Some(assignment),
+        _ => None,
+    });
+    let Some(placement) = placement.filter(|placement| has_plain_placement && !placement.is_empty()) else {
+        return place_again(set_up, topic, partitions, replicas);
+    };
+    placement.truncate(partitions);
+    // Each further partition is one broker after its predecessor.
+    while let Some(last) = placement.last().filter(|_| placement.len() < partitions) {
+        placement.push(Replicas(last.0.iter().map(|broker| broker.rem_euclid(brokers) + 1).collect()));
     }
 }
 

@@ -24,6 +24,7 @@ const ROW_HEIGHT: usize = 28;
 const PLOT_HEIGHT: usize = 280;
 /// The widest usual character of the picture's text, in pixels. A picture cannot measure its text.
 const CHARACTER_WIDTH: usize = 7;
+const GAP_CHARS: usize = 4;
 
 /// A scenario with its results.
 pub struct Report {
@@ -115,12 +116,8 @@ impl Report {
         let mut picture = Picture { body: String::new(), y: MARGIN + 16 };
         picture.add_text(MARGIN, "title", &self.title);
         picture.y += LINE_HEIGHT + 12;
-        let top = picture.y;
-        picture.add_list(MARGIN, "Set-up", &self.set_up);
-        let bottom = std::mem::replace(&mut picture.y, top);
-        picture.add_list(WIDTH / 2 + MARGIN / 2, "Faults and load", &self.steps);
-        picture.y = picture.y.max(bottom) + LINE_HEIGHT;
-        picture.add_table(&self.table);
+        picture.add_scenario(&self.set_up, &self.steps);
+        picture.add_table(self.table.clone());
         for pair in self.plots.chunks(2) {
             picture.add_plots(pair);
         }
@@ -147,33 +144,65 @@ impl Picture {
         let _ = write!(self.body, r#"<text class="{class}" x="{x}" y="{}">{}</text>"#, self.y, escape(text));
     }
 
+    /// The two lists stand side by side if their lines are short.
+    fn add_scenario(&mut self, set_up: &[(String, String)], steps: &[(String, String)]) {
+        let half = (WIDTH - 3 * MARGIN) / 2;
+        let fits_half = |rows: &[(String, String)]| {
+            longest(rows.iter().map(|(name, _)| name)) + longest(rows.iter().map(|(_, about)| about)) <= half
+        };
+        let top = self.y;
+        self.add_list(MARGIN, "Set-up", set_up);
+        let bottom = self.y;
+        if fits_half(set_up) && fits_half(steps) {
+            self.y = top;
+            self.add_list(half + 2 * MARGIN, "Faults and load", steps);
+        } else {
+            self.add_list(MARGIN, "Faults and load", steps);
+        }
+        self.y = self.y.max(bottom);
+    }
+
     fn add_list(&mut self, x: usize, title: &str, rows: &[(String, String)]) {
-        const MAX_NAME_CHARS: usize = 26;
         self.add_text(x, "head", title);
         self.y += LINE_HEIGHT;
-        let longest = rows.iter().map(|(name, _)| name.chars().count()).max().unwrap_or(0).min(MAX_NAME_CHARS);
-        let indent = (longest + 3) * CHARACTER_WIDTH;
+        let indent = longest(rows.iter().map(|(name, _)| name)).min(WIDTH / 2);
         for (name, about) in rows {
-            self.add_text(x, "note", &shore_view::text::shorten(name, MAX_NAME_CHARS));
-            for line in wrap(about, WIDTH / 2 - MARGIN * 2 - indent) {
+            self.add_text(x, "note", &shore_view::text::shorten(name, WIDTH / 2 / CHARACTER_WIDTH - GAP_CHARS));
+            for line in wrap(about, WIDTH - MARGIN - x - indent) {
                 self.add_text(x + indent, "", &line);
                 self.y += LINE_HEIGHT;
             }
         }
+        self.y += LINE_HEIGHT;
     }
 
-    fn add_table(&mut self, table: &[Vec<String>]) {
-        let longest = table.iter().map(|row| row[0].chars().count()).max().unwrap_or(0);
-        let first_width = ((longest + 4) * CHARACTER_WIDTH).min(WIDTH / 2);
+    fn add_table(&mut self, mut table: Vec<Vec<String>>) {
+        let first_width = longest(table.iter().map(|row| &row[0])).min(WIDTH / 2);
+        let width = (WIDTH - 2 * MARGIN - first_width) / (table[0].len() - 1).max(1);
+        // The bold heads need more room.
+        let head_width = width * 8 / 10;
+        let heads = &mut table[0][1..];
+        if heads.iter().any(|head| wrap(head, head_width).len() > 2) {
+            // A variant's head begins with its letter, which is enough for the column if a list explains it.
+            let mut variants = Vec::new();
+            for head in heads {
+                let (letter, settings) = head.split_once(": ").unwrap_or((head, ""));
+                variants.push((letter.to_owned(), settings.to_owned()));
+                head.truncate(letter.len());
+            }
+            self.add_list(MARGIN, "Variants", &variants);
+        }
         for (index, row) in table.iter().enumerate() {
-            let width = (WIDTH - 2 * MARGIN - first_width) / (row.len() - 1).max(1);
             let top = self.y;
             let mut bottom = top;
             for (column, cell) in row.iter().enumerate() {
                 let x = MARGIN + column.checked_sub(1).map_or(0, |column| first_width + column * width);
                 self.y = top;
-                // The bold heads need more room.
-                let room = if column == 0 { first_width } else { width * if index == 0 { 8 } else { 10 } / 10 };
+                let room = match (index, column) {
+                    (_, 0) => first_width,
+                    (0, _) => head_width,
+                    _ => width,
+                };
                 for line in wrap(cell, room) {
                     self.add_text(x, if index == 0 { "head" } else { "" }, &line);
                     bottom = bottom.max(self.y);
@@ -202,13 +231,18 @@ impl Picture {
     }
 }
 
-/// Breaks a text into lines of at most this many pixels. A word that is too long breaks after a dot or a `=`.
+/// The width of a column for these texts, in pixels.
+fn longest<'a>(texts: impl Iterator<Item = &'a String>) -> usize {
+    (texts.map(|text| text.chars().count()).max().unwrap_or(0) + GAP_CHARS) * CHARACTER_WIDTH
+}
+
+/// Breaks a text into lines of at most this many pixels. A word that is too long breaks anywhere.
 fn wrap(text: &str, width: usize) -> Vec<String> {
     let max_chars = width / CHARACTER_WIDTH;
     let mut lines = vec![String::new()];
     for word in text.split_inclusive(' ') {
-        let breaks: &[char] = if word.len() > max_chars { &['.', '='] } else { &[] };
-        for part in word.split_inclusive(breaks) {
+        let is_too_long = word.trim_end().chars().count() > max_chars;
+        for part in word.split_inclusive(|_| is_too_long) {
             let last = lines.last_mut().expect("there is a first line");
             if !last.is_empty() && last.chars().count() + part.trim_end().chars().count() > max_chars {
                 lines.push(part.to_owned());

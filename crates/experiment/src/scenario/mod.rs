@@ -17,7 +17,7 @@ mod step;
 use std::fmt::{self, Write};
 
 use shore_base::Duration;
-use shore_sim::{Value, parse_script};
+use shore_sim::{Action, Value, parse_script};
 
 pub use self::run_log::RunLog;
 pub use self::set_up::{DISK_BYTES, SetUp, node_configs};
@@ -84,6 +84,19 @@ impl Scenario {
         let last = self.steps.last().map_or(0, |step| (step.at + RECOVERY_TIME).as_secs());
         self.end = Duration::from_secs(last.next_multiple_of(10)).max(DEFAULT_END);
         self
+    }
+
+    /// Refuses a step that names the leader of an unknown partition. Only a run shows what other steps create.
+    pub(crate) fn check_leaders(&self) -> Result<(), String> {
+        for step in self.steps.iter().take_while(|step| !matches!(step.action(), Action::Admin(_))) {
+            for name in step.leaders() {
+                let (topic, index) = step::split_partition(name).unwrap_or_default();
+                if !self.set_up.topics().any(|(known, partitions, _)| known == topic && index < partitions) {
+                    return Err(format!("the step at {} names {name}, which is not a partition", clock(step.at)));
+                }
+            }
+        }
+        Ok(())
     }
 
     /// The time and the description of each step.

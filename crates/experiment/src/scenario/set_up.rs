@@ -129,9 +129,10 @@ impl SetUp {
         for spec in self.producers() {
             let mut about = format!("{} records/s", format_rate(spec.rate));
             about.extend(spec.size.map(|size| format!(" of {}", text::size(size.into()))));
-            about.extend((!has_one_topic).then(|| format!(" to {}", spec.topic)));
+            let is_topic_obvious = has_one_topic || spec.name.strip_suffix("-producer") == Some(&spec.topic);
+            about.extend((!is_topic_obvious).then(|| format!(" to {}", spec.topic)));
             about.extend(spec.hot_key.as_ref().map(|hot| format!(", {} % with one key", hot.percent)));
-            about.extend((spec.acks != ProducerSpec::new("", "").acks).then(|| format!(", acks={}", spec.acks)));
+            about += &format!(", acks={}", spec.acks);
             rows.push((spec.name.clone(), about));
         }
         for (spec, names) in self.groups() {

@@ -58,7 +58,7 @@ impl Step {
     }
 
     /// The names of the partitions whose leaders the step names.
-    fn leaders(&self) -> Vec<&str> {
+    pub(super) fn leaders(&self) -> Vec<&str> {
         let words = self.text.split(' ');
         words.filter_map(|word| Some(word.split_once(LEADER)?.1)).collect()
     }
@@ -197,7 +197,7 @@ fn is_repair(action: &Action) -> bool {
     )
 }
 
-fn split_partition(name: &str) -> Option<(&str, usize)> {
+pub(super) fn split_partition(name: &str) -> Option<(&str, usize)> {
     let (topic, partition) = name.rsplit_once('-')?;
     Some((topic, partition.parse().ok()?))
 }

@@ -51,11 +51,32 @@ fn a_variant_changes_the_set_up() {
 }
 
 #[test]
+fn another_number_of_partitions_keeps_the_placement() {
+    let set_up = "shore-script 1\ncreate-topic name=t partitions=-1 replication=-1 assignment=3:1,2:3";
+    for (variant, expected) in [("partitions=4", "assignment=3:1,2:3,3:1,1:2\n"), ("partitions=1", "assignment=3:1\n")]
+    {
+        let comparison = Comparison::parse(&format!("# Variant: {variant}\n{set_up}")).unwrap();
+        let text = comparison.scenario_of(0).unwrap().to_string();
+        assert!(text.contains(expected), "{text}");
+    }
+}
+
+#[test]
+fn a_picture_lists_variants_that_are_too_long_for_their_columns() {
+    let long = "billing:partition.assignment.strategy=cooperative-sticky, orders:min.insync.replicas=2";
+    let variants = format!("# Variant: {long}\n# Variant: acks=1\n# Variant: acks=0\n# Variant:");
+    let picture = Results::default().report(&comparison(&variants), "", [0, 1]).to_svg();
+    assert!(picture.contains(&format!(">{long}<")) && picture.contains(">A<"), "{picture}");
+}
+
+#[test]
 fn a_comparison_that_cannot_run_is_refused() {
     for (comments, expected) in [
         ("# Variant: ack=1", "ack"),
         ("# Variant: acks=2", "acks"),
         ("# Variant: acks", "acks"),
+        ("# Variant: acks=1, enable.idempotence=true", "needs acks=all"),
+        ("# Variant: acks=1\n# Step: 20s isolate of=leader:order-0", "order-0, which is not a partition"),
         ("# Variant: payments:partitions=2", "payments"),
         ("# Variant: replication.factor=4", "brokers"),
         ("# Variant: acks=all", "the variants A and B are the same"),
@@ -84,7 +105,8 @@ fn completion_offers_names_and_then_values() {
 #[test]
 fn a_link_gives_the_same_results() {
     let original = comparison("# Variant: acks=1\n# Runs: 1\n# Step: 12s kill-node node=leader:orders-0\n# End: 16s");
-    let text = original.to_link_text();
+    let text = original.to_link_text("Checkout");
+    assert_eq!(Comparison::project_in(&text), Some("Checkout"));
     assert_eq!(play(&Comparison::parse(&text).unwrap()), play(&original));
     assert!(!Comparison::is_from_other_version(&text));
     assert!(Comparison::is_from_other_version(&text.replace("# Version: ", "# Version: 9")));

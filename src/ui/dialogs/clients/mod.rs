@@ -77,7 +77,7 @@ fn changes_expert_setting(old: &ClientSpec, new: &ClientSpec) -> bool {
     match (old, new) {
         _ if old.name() != new.name() => false,
         (ClientSpec::Producer(old), ClientSpec::Producer(new)) => {
-            ProducerSpec { rate: new.rate, acks: new.acks, ..old.clone() } != *new
+            ProducerSpec { rate: new.rate, acks: new.acks, idempotence: new.idempotence, ..old.clone() } != *new
         }
         (ClientSpec::Consumer(old), ClientSpec::Consumer(new)) => {
             let ConsumerSpec { protocol, pace, commit, commit_every, auto_commit, .. } = *new;

@@ -64,13 +64,21 @@ pub fn AddProducer(props: &ProducerProps) -> Html {
 
 pub(super) fn common_producer_fields(spec: &ProducerSpec) -> Html {
     let acks = [("all", "all in-sync replicas (acks=all)"), ("1", "the leader (acks=1)"), ("0", "nobody (acks=0)")];
+    let idempotence = [(ON, ON), (OFF, OFF)];
     html! {
-        <div class="pair">
-            <label class="field"><span>{ "Records per second" }</span>
-                <Input kind="number" name="rate" min="0" max="10000" step="0.001" value={per_second(spec.rate)} />
-            </label>
-            { select_field("acks", "Acknowledged by", &acks, &spec.acks.to_string()) }
-        </div>
+        <>
+            <div class="pair">
+                <label class="field"><span>{ "Records per second" }</span>
+                    <Input kind="number" name="rate" min="0" max="10000" step="0.001" value={per_second(spec.rate)} />
+                </label>
+                { select_field("acks", "Acknowledged by", &acks, &spec.acks.to_string()) }
+            </div>
+            { select_field("idempotence", "Idempotence", &idempotence, if spec.idempotence { ON } else { OFF }) }
+            <p class="small muted">
+                { "Idempotence prevents duplicates after a retry. It is always off unless all in-sync replicas \
+                   acknowledge." }
+            </p>
+        </>
     }
 }
 
@@ -122,7 +130,6 @@ pub(super) fn LoadFields(LoadProps { spec, now }: &LoadProps) -> Html {
 /// The remaining settings of a producer, except for its topic and its transactions.
 pub(super) fn other_producer_fields(spec: &ProducerSpec) -> Html {
     let codecs = Codec::ALL.map(|codec| (codec.name(), codec.name()));
-    let idempotence = [(ON, ON), (OFF, OFF)];
     html! {
         <>
             <LoginFields login={spec.login.clone()} />
@@ -131,11 +138,6 @@ pub(super) fn other_producer_fields(spec: &ProducerSpec) -> Html {
                 <Input kind="number" name="keys" min="0" max="1000000" value={spec.keys.to_string()} />
                 <small>{ "Records with the same key go to the same partition. With 0 they have no key." }</small>
             </label>
-            { select_field("idempotence", "Idempotence", &idempotence, if spec.idempotence { ON } else { OFF }) }
-            <p class="small muted">
-                { "Idempotence prevents duplicates after a retry. It is always off unless all in-sync replicas \
-                   acknowledge." }
-            </p>
             <div class="pair">
                 <label class="field"><span>{ "Batch size (bytes)" }</span>
                     <Input kind="number" name="batch" min="1" max="1048576" value={spec.batch_bytes.to_string()} />

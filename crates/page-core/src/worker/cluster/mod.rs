@@ -168,6 +168,9 @@ impl Cluster {
                 inner.rebuilding = Some(Rebuilding::Waiting { journal: journal.clone(), since_micros: now_micros() })
             }
         }
+        if journal.read(runs::RESTART_FILE).is_some_and(|status| !status.is_empty()) {
+            inner.respond(0, Ok("The reload has ended the rolling restart.".to_owned()));
+        }
         if !crashes.is_empty() {
             inner.respond(0, Err(crashes.join(" ")));
         }

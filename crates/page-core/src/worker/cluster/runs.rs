@@ -17,6 +17,8 @@ use crate::worker::{port, start};
 
 /// The file of the journal with an encoded `SavedComparison`.
 pub const COMPARISON_FILE: &str = "comparison";
+/// The file of the journal that is not empty during a rolling restart, so that a reload can say that it has ended it.
+pub(super) const RESTART_FILE: &str = "rolling-restart";
 /// The first frames after a reload come before the rebuild.
 const REBUILD_DELAY_MICROS: u64 = 400_000;
 /// Longer than an iteration, so that the rebuild catches up with a cluster that uses all its time.
@@ -100,6 +102,10 @@ impl Inner {
             self.described_at = (now_micros(), self.timeline.end());
             let world = self.timeline.last_world();
             let PageWatcher { observer, log, .. } = self.timeline.last_watcher();
+            let status = world.rolling_restart_status().unwrap_or_default();
+            if self.journal.read(RESTART_FILE).unwrap_or_default() != status {
+                self.journal.write(RESTART_FILE, status.to_owned());
+            }
             self.journal.describe(world, log.to_text(|| SetUp::of(world, observer.last_screen())));
         }
     }
