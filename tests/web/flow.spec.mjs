@@ -167,6 +167,7 @@ test('Open in the sandbox gives the new project the code of the link, and leaves
   await button(page, 'Open in the sandbox').click();
   await button(page, 'Open in the sandbox').waitFor({ state: 'detached' });
   await showEditor(page);
+  await button(page, 'words.java').click();
   await page.getByLabel('Code of words.java').getByText('// not applied').waitFor();
   assert.equal(await page.evaluate(() => localStorage.getItem('kafka-shore programs')), '{"words.java":"// mine"}');
 });
@@ -257,6 +258,7 @@ test('a lesson shows its application again after another lesson', { tag: '@long'
 
 test('a reload keeps the configs of a stopped application, and ends a demo', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
+  await button(page, 'Hide the headline').click();
   await button(page, 'Flow').click();
   await chooseInAdd(page, 'Streams application');
   await button(page, 'Configs').click();

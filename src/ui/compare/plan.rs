@@ -168,7 +168,7 @@ fn start_controls(ui: &Ui, state: &CompareState, comparison: &Rc<Comparison>, co
         }
     };
     let choice = |runs: u32| {
-        let label = format!("{} of each", text::count(runs, "run"));
+        let label = format!("{} each", text::count(runs, "run"));
         html! { <option value={runs.to_string()} selected={runs == comparison.runs}>{ label }</option> }
     };
     let start = ui.on_send(Msg::Compare(CompareMsg::Start));

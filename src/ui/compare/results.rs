@@ -29,7 +29,7 @@ pub fn results(ui: &Ui, state: &Rc<CompareState>, edited: &Rc<Comparison>) -> Ht
             <header>
                 <h2>{ "Results" }</h2>
                 <span class="muted" role="status">{ caption }</span>
-                { export_buttons(ui, state, played.filter(|_| state.attempt.is_none() && !is_outdated)) }
+                { export_buttons(ui, state, played.filter(|_| state.attempt.is_none())) }
             </header>
             if let Some(error) = &state.error { <p class="form-error" role="alert">{ sentence(error) }</p> }
             if state.is_from_other_version {
@@ -83,7 +83,7 @@ fn table(ui: &Ui, state: &CompareState, played: &Comparison) -> Html {
         html! {
             <th scope="col">
                 <p class="group">
-                    { letter(variant) }<code>{ played.title(variant) }</code>
+                    { letter(variant) }<code>{ with_breaks(played.title(variant)) }</code>
                     if done < played.runs as usize {
                         <small class="muted">{ format!("{done} of {}", played.runs) }</small>
                     }
@@ -107,6 +107,11 @@ fn table(ui: &Ui, state: &CompareState, played: &Comparison) -> Html {
             </table>
         </div>
     }
+}
+
+/// Lets a long setting break after its punctuation, and not within a number.
+fn with_breaks(title: &str) -> Html {
+    html! { { for title.split_inclusive(['.', ':', '=']).map(|part| html! { <>{ part }<wbr /></> }) } }
 }
 
 fn cell(ui: &Ui, measure: Measure, Cell { median, range }: Cell) -> Html {

@@ -167,7 +167,7 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
         Dialog::Step(choice) => html! {
             if let Some(comparison) = app.compare.comparison.clone() { <StepDialog {comparison} choice={*choice} /> }
         },
-        Dialog::ShareComparison => app.compare.comparison.as_deref().map(share_dialog).unwrap_or_default(),
+        Dialog::ShareComparison => app.compare.played.as_deref().map(share_dialog).unwrap_or_default(),
         Dialog::Help => html! { <Help /> },
     }
 }

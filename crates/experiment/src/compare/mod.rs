@@ -165,7 +165,7 @@ impl fmt::Display for Comparison {
     }
 }
 
-/// The factors are from runs of the release build in Chromium (docs/COMPARE.md).
+/// The factors are between the times of the release build in Chromium on a slow core and on a fast one.
 fn estimate(scenario: &Scenario) -> Cost {
     let mut cost = Cost::default();
     let set_up = &scenario.set_up;
@@ -200,6 +200,6 @@ fn estimate(scenario: &Scenario) -> Cost {
     }
     let clients = set_up.consumers().count() as u64 + set_up.brokers as u64;
     cost.millis =
-        200 + scenario.end.as_secs() * clients / 5 + requests / 30 + cost.records / 100 + cost.disk_bytes / 200_000;
+        100 + scenario.end.as_secs() * clients / 10 + requests / 70 + cost.records / 200 + cost.disk_bytes / 400_000;
     cost
 }

@@ -15,6 +15,8 @@ use crate::scenario::{PRODUCERS_START, SetUp, clock};
 
 /// A healthy cluster acknowledges a record within this time, also with a usual `linger.ms`.
 const USUAL_WRITE_MICROS: u64 = 250_000;
+/// A run always ends with some records on their way. An older one is stuck, or in a backlog.
+const USUAL_WAIT_MICROS: u64 = 1_000_000;
 
 /// The runs of a comparison that have finished.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -83,7 +85,9 @@ impl Results {
                 values().any(|value| value > 0)
             }
             // The latency counts only the records that have arrived.
-            Measure::FinalLag => self.runs.iter().any(|run| run.figure(measure) * 50 > run.figure(Measure::Sent)),
+            Measure::FinalLag | Measure::FinalWait => {
+                self.runs.iter().any(|run| run.figure(Measure::FinalWait) > USUAL_WAIT_MICROS)
+            }
             // A producer with a full buffer sends fewer records.
             Measure::Sent => values().max().unwrap_or(0) * 98 > values().min().unwrap_or(0) * 100,
             _ => true,
@@ -201,10 +205,12 @@ impl Results {
 fn figure(run: &Rc<RunResult>, measure: Measure) -> Figure {
     let value = run.figure(measure);
     let is_none = value == 0 || (measure == Measure::WritePause && value < USUAL_WRITE_MICROS);
+    let is_lower_bound = run.figure(Measure::FinalWait) >= value.max(USUAL_WAIT_MICROS);
     let text = match measure {
-        Measure::WritePause if is_none => "none".to_owned(),
+        Measure::WritePause | Measure::FinalWait if is_none => "none".to_owned(),
         Measure::Latency | Measure::HighestLatency if is_none => "nothing read".to_owned(),
-        Measure::WritePause | Measure::Latency | Measure::HighestLatency => text::duration(value),
+        Measure::Latency | Measure::HighestLatency if is_lower_bound => format!("≥ {}", text::duration(value)),
+        Measure::WritePause | Measure::Latency | Measure::HighestLatency | Measure::FinalWait => text::duration(value),
         Measure::NetworkBytes => text::size(value),
         _ => text::format_number(value as i64),
     };

@@ -3,9 +3,9 @@
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
-use shore_base::{Duration, Instant, Random, Uuid, WallTime};
+use shore_base::{Collect, Duration, Instant, Random, Uuid, WallTime};
 use shore_history::recording::Recording;
-use shore_ledger::{Histogram, Ledger, Traffic, WithLedger};
+use shore_ledger::{Histogram, Ledger, RecordEntry, Traffic, WithLedger};
 use shore_sim::{Action, ActorEvent, ClientSpec, Event, EventKind, SecurityAction, World};
 use shore_view::capture::ledger;
 use shore_view::message::ChartUnit;
@@ -21,6 +21,7 @@ const WALL: WallTime = WallTime::from_millis(1_767_225_600_000);
 /// Events pile up in a world until they are taken.
 const SLICE: Duration = Duration::from_millis(100);
 const MAX_POINTS: u64 = 240;
+const MAX_MARKERS: i64 = 100;
 
 /// The result of one run of a variant.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -61,13 +62,14 @@ pub enum Measure {
     HighestLatency,
     HighestLag,
     FinalLag,
+    FinalWait,
     Sent,
     NetworkBytes,
 }
 
 impl Measure {
     /// In the order of the table, and of their declaration.
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 14] = [
         Self::Lost,
         Self::LostUnacknowledged,
         Self::Failed,
@@ -79,6 +81,7 @@ impl Measure {
         Self::HighestLatency,
         Self::HighestLag,
         Self::FinalLag,
+        Self::FinalWait,
         Self::Sent,
         Self::NetworkBytes,
     ];
@@ -97,6 +100,7 @@ impl Measure {
             Self::HighestLatency => "End-to-end latency, highest",
             Self::HighestLag => "Highest lag",
             Self::FinalLag => "Lag at the end",
+            Self::FinalWait => "Oldest unread record at the end",
             Self::Sent => "Records sent",
             Self::NetworkBytes => "Bytes on the network",
         }
@@ -238,6 +242,7 @@ fn figures(world: &World) -> [u64; Measure::ALL.len()] {
     let end = world.now().since(Instant::ZERO).as_secs();
     let total = ledger.metrics().traffic(0..end + 1, None);
     let highest_lag = |traffic: &Traffic| traffic.lags.iter().map(|(_, lag)| *lag as u64).max().unwrap_or(0);
+    let wait = oldest_wait(world).as_micros() as u64;
     Measure::ALL.map(|measure| match measure {
         Measure::Lost => counts.acknowledged_then_lost as u64,
         Measure::LostUnacknowledged => (counts.sent_then_lost + counts.never_stored) as u64,
@@ -247,12 +252,28 @@ fn figures(world: &World) -> [u64; Measure::ALL.len()] {
         Measure::HandledTwice => handled_twice(ledger),
         Measure::WritePause => ledger.longest_write_pause(world.now()).as_micros() as u64,
         Measure::Latency => worst_latency(&total, 99).unwrap_or(0),
-        Measure::HighestLatency => worst_latency(&total, 100).unwrap_or(0),
+        Measure::HighestLatency => worst_latency(&total, 100).map_or(0, |highest| highest.max(wait)),
         Measure::HighestLag => highest_lag(&total),
         Measure::FinalLag => highest_lag(&ledger.metrics().traffic(end - 1..end, None)),
+        Measure::FinalWait => wait,
         Measure::Sent => counts.sent as u64,
         Measure::NetworkBytes => total.network_bytes,
     })
+}
+
+/// The age of the oldest record that a group has yet to read, or that its producer is still sending to a group.
+fn oldest_wait(world: &World) -> Duration {
+    let ledger = ledger(world);
+    let records = ledger.records();
+    let lags = ledger.lags(world);
+    let unread = lags.iter().filter(|lag| lag.lag > 0).filter_map(|lag| {
+        // The first offsets can be transaction markers.
+        let mut offsets = lag.position..lag.position + MAX_MARKERS;
+        offsets.find_map(|offset| ledger.record_at(&lag.topic, lag.partition, offset))
+    });
+    let is_read = |entry: &RecordEntry| lags.iter().any(|lag| *lag.topic == *records.stream_of(entry).topic);
+    let unsent = records.newest_first().filter(|(_, entry)| entry.is_pending() && is_read(entry));
+    unread.chain(unsent).map(|(_, entry)| world.now().since(entry.sent_at)).max().unwrap_or_default()
 }
 
 fn worst_latency(traffic: &Traffic, percent: u64) -> Option<u64> {
@@ -275,9 +296,10 @@ fn series(ledger: &Ledger, scenario: &Scenario, totals: &[[u64; 2]], step: u64) 
         series(measure.label(), "Records, in total", ChartUnit::Count, measure, &value)
     };
     let mut all = vec![total(Measure::Lost, 0), total(Measure::HandledTwice, 1)];
-    for (first, _) in scenario.set_up.groups() {
-        let lag = |_, traffic: &Traffic| Some(traffic.lags.iter().find(|(group, _)| **group == first.group)?.1 as f32);
-        all.push(series(&format!("Lag of {}", first.group), "Records", ChartUnit::Count, Measure::HighestLag, &lag));
+    // A chart takes the same series of each run, and a variant can change the order of the groups in the set-up.
+    for name in scenario.set_up.consumers().map(|spec| spec.group).collect_set() {
+        let lag = |_, traffic: &Traffic| Some(traffic.lags.iter().find(|(group, _)| **group == name)?.1 as f32);
+        all.push(series(&format!("Lag of {name}"), "Records", ChartUnit::Count, Measure::HighestLag, &lag));
     }
     let per_second = |count: u64| Some(count as f32 / step as f32);
     all.extend([

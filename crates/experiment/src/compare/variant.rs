@@ -15,6 +15,7 @@ use crate::scenario::{Scenario, SetUp, Step};
 use crate::{ExperimentError, MAX_BROKERS};
 
 const MAX_PARTITIONS: i32 = 500;
+const MIN_SESSION_TIMEOUT: &str = "group.min.session.timeout.ms";
 const MAX_COMPLETIONS: usize = 40;
 
 /// The settings of a variant.
@@ -131,7 +132,11 @@ impl Variant {
             }
             producer.check_settings().map_err(|problem| format!("for {}, {problem}", producer.name))?;
         }
+        let min_session_timeout = set_up.broker_config(MIN_SESSION_TIMEOUT).and_then(|text| text.parse().ok());
         for consumer in set_up.consumers() {
+            if let Some(least) = min_session_timeout.filter(|least| consumer.session_timeout.as_millis() < *least) {
+                return Err(format!("brokers refuse a session timeout below {MIN_SESSION_TIMEOUT}={least}").into());
+            }
             consumer.check_settings().map_err(|problem| format!("for {}, {problem}", consumer.name))?;
         }
         if let Some((topic, _, replicas)) = set_up.topics().find(|(.., replicas)| *replicas as i32 > set_up.brokers) {
@@ -179,6 +184,9 @@ impl Assignment {
             None if is_topic_config => Ok(Target::TopicConfig),
             None if used_broker_configs().any(|known| known == name) => Ok(Target::BrokerConfig),
             None if name == "consumers" => Err("write members for the number of consumers in a group".to_owned()),
+            None if name == "group.instance.id" => {
+                Err("each member needs its own group.instance.id; write static.membership=true".to_owned())
+            }
             None => Err(match all_names().max_by_key(|known| (similarity(known, name), usize::MAX - known.len())) {
                 Some(known) if similarity(known, name) * 2 > name.len() => {
                     format!("{name} is not a setting that is simulated; did you mean {known}?")
@@ -329,6 +337,7 @@ impl Assignment {
                 format!("{}ms", value.parse::<u32>().map_err(|_| self.invalid("write a whole number of milliseconds"))?)
             }
             "-1" if field == "acks" => "all".to_owned(),
+            value if field == "assignors" => value.split(',').map(short_assignor).collect::<Vec<_>>().join(","),
             value => value.to_owned(),
         };
         *action = action.with_field(field, &value).map_err(|error| {
@@ -336,6 +345,17 @@ impl Assignment {
             self.invalid(error.message.split_once(": ").map_or(&*error.message, |(_, reason)| reason))
         })?;
         Ok(())
+    }
+}
+
+/// A real config names an assignor by its Java class.
+fn short_assignor(name: &str) -> &str {
+    match name.rsplit('.').next().unwrap_or(name) {
+        "RangeAssignor" => "range",
+        "RoundRobinAssignor" => "roundrobin",
+        "StickyAssignor" => "sticky",
+        "CooperativeStickyAssignor" => "cooperative-sticky",
+        _ => name,
     }
 }
 

@@ -182,7 +182,8 @@ impl Picture {
         // The bold heads need more room.
         let head_width = width * 8 / 10;
         let heads = &mut table[0][1..];
-        if heads.iter().any(|head| wrap(head, head_width).len() > 2) {
+        let breaks_word = |head: &String| head.split(' ').any(|word| wrap(word, head_width).len() > 1);
+        if heads.iter().any(|head| breaks_word(head) || wrap(head, head_width).len() > 2) {
             // A variant's head begins with its letter, which is enough for the column if a list explains it.
             let mut variants = Vec::new();
             for head in heads {

@@ -181,7 +181,7 @@ impl Plot {
         path
     }
 
-    /// Puts each label above its line, where that is furthest from the other lines and no other label is.
+    /// Puts each label on its line, where that is furthest from the other lines and no other label is.
     fn add_labels(&self, svg: &mut String, frame: &Frame) {
         let mut taken: Vec<(f32, f32, f32)> = Vec::new();
         for line in &self.lines {
@@ -194,13 +194,12 @@ impl Plot {
                 let x = frame.x(self.second_of(point)).clamp(frame.left + half_width, frame.right - half_width);
                 let others = self.lines.iter().filter(|other| !std::ptr::eq(*other, line));
                 let distances = others.filter_map(|other| Some((frame.y((*other.points.get(point)?)?) - y).abs()));
-                let above = y - LABEL_HEIGHT + 3.0;
-                let y = if above < frame.top + LABEL_HEIGHT / 2.0 { y + LABEL_HEIGHT - 3.0 } else { above };
                 let overlaps = |(other_x, other_y, other_width): &(f32, f32, f32)| {
                     (other_x - x).abs() < half_width + other_width + 4.0 && (other_y - y).abs() < LABEL_HEIGHT + 2.0
                 };
                 // Among equal places, the later ones are clear of the steps.
                 let room = distances.fold(frame.bottom, f32::min) + point as f32 / line.points.len() as f32 * 3.0;
+                let y = y.min(frame.bottom - LABEL_HEIGHT / 4.0);
                 if room > best_room && !taken.iter().any(overlaps) {
                     best_room = room;
                     best = Some((x, y));

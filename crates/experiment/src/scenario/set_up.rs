@@ -7,7 +7,7 @@ use shore_history::reload::set_rack;
 use shore_sim::layout::{Layout, base_config, on_localhost};
 use shore_sim::{
     Action, AdminAction, ClientAction, ClientSpec, ConnectAction, ConsumerSpec, GroupAction, GroupProtocol, NodeAction,
-    ProducerSpec, ScriptLine, Value, World, format_script,
+    ProducerSpec, ScriptLine, SecurityAction, Value, World, format_script,
 };
 use shore_view::capture::share;
 use shore_view::message::Screen;
@@ -138,8 +138,8 @@ impl SetUp {
         for (spec, names) in self.groups() {
             let mut about = text::count(names.len(), "member");
             about.extend((!has_one_topic).then(|| format!(" on {}", spec.topics.join(", "))));
-            let micros = spec.processing_time(1).as_micros() as u64;
-            about.extend((micros > 0).then(|| format!(", {} per record", text::duration(micros).replace(".0 ", " "))));
+            let millis = spec.millis_per_record();
+            about.extend((millis > 0.0).then(|| format!(", {millis} ms per record")));
             about.extend((spec.protocol != GroupProtocol::Classic).then(|| format!(", {} protocol", spec.protocol)));
             rows.push((spec.group, about));
         }
@@ -166,6 +166,15 @@ impl SetUp {
         }
         let brokers = text::count(self.brokers, "broker");
         if racks.is_empty() { brokers } else { format!("{brokers} in {}", text::count(racks.len(), "rack")) }
+    }
+
+    /// The value of a broker config, or its default.
+    pub(crate) fn broker_config(&self, name: &str) -> Option<&str> {
+        let own = match self.actions.first() {
+            Some(Action::Security(SecurityAction::ConfigureNodes { config })) => config.get(name),
+            _ => None,
+        };
+        own.map(String::as_str).or(shore_broker::broker_config_default(name))
     }
 
     fn topic_config(&self, topic: &str, key: &str) -> Option<&String> {

@@ -41,6 +41,7 @@ fn a_variant_changes_the_set_up() {
         ("billing:members=5", "name=billing-5"),
         ("time.per.record.ms=20", "pace=50"),
         ("group.protocol=consumer", "protocol=consumer"),
+        ("partition.assignment.strategy=org.apache.kafka.clients.consumer.StickyAssignor", "assignors=sticky"),
         ("brokers=5", "# Brokers: 5"),
         ("broker.session.timeout.ms=18000", "broker.session.timeout.ms=18000"),
     ] {
@@ -75,6 +76,7 @@ fn a_comparison_that_cannot_run_is_refused() {
         ("# Variant: ack=1", "ack"),
         ("# Variant: acks=2", "acks"),
         ("# Variant: acks", "acks"),
+        ("# Variant: session.timeout.ms=1000", "group.min.session.timeout.ms=6000"),
         ("# Variant: acks=1, enable.idempotence=true", "needs acks=all"),
         ("# Variant: acks=1\n# Step: 20s isolate of=leader:order-0", "order-0, which is not a partition"),
         ("# Variant: payments:partitions=2", "payments"),
@@ -94,6 +96,35 @@ fn a_step_that_fails_ends_the_comparison() {
     let comparison = comparison("# Variant: acks=1\n# Step: 11s kill-node node=leader:payments-0");
     let error = run(&comparison, 0, 1, &mut || {}).unwrap_err().to_string();
     assert!(error.contains("there is no partition payments-0"), "{error}");
+}
+
+#[test]
+fn a_chart_has_the_same_group_in_each_variant() {
+    let second_group = "set-group members=1 group=search topics=orders";
+    let text = format!("# Variant: billing:members=3\n# Runs: 1\n# End: 12s\n{SET_UP}{second_group}");
+    let results = play(&Comparison::parse(&text).unwrap());
+    let titles = |run: usize| results.runs[run].series.iter().map(|series| &series.title).collect::<Vec<_>>();
+    assert_eq!(titles(0), titles(1));
+}
+
+#[test]
+fn a_latency_is_a_lower_bound_while_older_records_are_unread() {
+    let steps = "# Runs: 1\n# Step: 15s vanish actor=billing-1\n# End: 35s";
+    let comparison = comparison(&format!("# Variant: session.timeout.ms=6000\n{steps}"));
+    let table = play(&comparison).table(2);
+    let row = table.iter().find(|row| row.measure == Measure::HighestLatency).unwrap();
+    let texts: Vec<&str> = row.cells.iter().flatten().map(|cell| &*cell.median.text).collect();
+    assert!(!texts[0].starts_with('≥') && texts[1].starts_with("≥ "), "{texts:?}");
+    assert!(row.cells[1].as_ref().unwrap().median.run.figure(Measure::HighestLatency) > 18_000_000);
+}
+
+#[test]
+fn a_time_per_record_is_described_as_it_was_entered() {
+    for millis in ["0.3", "7", "12.5", "15", "35", "700", "7000"] {
+        let scenario = comparison(&format!("# Variant: time.per.record.ms={millis}")).scenario_of(0).unwrap();
+        let (_, about) = scenario.set_up.describe().pop().unwrap();
+        assert_eq!(about, format!("2 members, {millis} ms per record"));
+    }
 }
 
 #[test]

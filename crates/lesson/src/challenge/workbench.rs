@@ -405,9 +405,9 @@ pub(crate) fn permit_consumer(
         _ => None,
     });
     let requirement = match old {
-        Some(old) if old.pace != new.pace => match old.processing_time(1).as_micros() {
-            0 => "needs no time for a record".to_owned(),
-            micros => format!("needs {} ms for each record", micros as f64 / 1_000.0),
+        Some(old) if old.pace != new.pace => match old.millis_per_record() {
+            0.0 => "needs no time for a record".to_owned(),
+            millis => format!("needs {millis} ms for each record"),
         },
         Some(old) if old.fails_on != new.fails_on => {
             old.fails_on.map_or("fails on no records".to_owned(), |text| format!("fails on records with {text}"))

@@ -154,7 +154,7 @@ fn the_problem_cannot_be_changed() {
         ("restart-producer name=shop topic=orders rate=6 generator=goods keys=0", "shop must keep"),
         ("restart-producer name=shop topic=orders rate=6 generator=goods acks=1", "idempotence needs acks=all"),
         ("add-producer topic=orders", "only consumers can be added"),
-        ("add-consumer group=packing topics=orders", "each consumer of packing needs 142.857 ms for each record"),
+        ("add-consumer group=packing topics=orders", "each consumer of packing needs 142.86 ms for each record"),
         ("set-rack node=1 rack=a", "stay in their racks"),
     ] {
         let error = challenge.changes_of(&script(action)).unwrap_err().to_string();

@@ -395,8 +395,7 @@ fn fetch_fields(spec: &ConsumerSpec) -> Html {
 
 /// The time for each record in milliseconds. Empty if the consumer has no limit.
 fn time_per_record(spec: &ConsumerSpec) -> String {
-    let micros = 1_000_000_000_u64.checked_div(spec.pace.in_1000_seconds());
-    micros.map(|micros| (micros as f64 / 1_000.0).to_string()).unwrap_or_default()
+    Some(spec.millis_per_record()).filter(|millis| *millis > 0.0).map(|millis| millis.to_string()).unwrap_or_default()
 }
 
 fn read_pace(form: &Form, old: &ConsumerSpec) -> Rate {

@@ -116,6 +116,14 @@ impl ConsumerSpec {
         Duration::from_micros((records * 1_000_000_000).checked_div(self.pace.in_1000_seconds()).unwrap_or(0))
     }
 
+    /// The roundest time for each record that gives this pace, in milliseconds. So 15 ms do not become 14.999.
+    pub fn millis_per_record(&self) -> f64 {
+        let exact = self.processing_time(1).as_micros() as u64;
+        let rounded = [1_000_000, 100_000, 10_000, 1_000, 100, 10].map(|unit| (exact + unit / 2) / unit * unit);
+        let has_same_pace = |micros: &u64| Self::pace_for(Duration::from_micros(*micros)) == self.pace;
+        rounded.into_iter().find(has_same_pace).unwrap_or(exact) as f64 / 1_000.0
+    }
+
     /// The pace of an application that needs this time for each record. Without a time, it has no limit.
     pub fn pace_for(time_per_record: Duration) -> Rate {
         let micros = time_per_record.as_micros() as u64;
