@@ -152,7 +152,7 @@ pub fn Page(props: &PageProps) -> Html {
                     live={screen.live.clone()}
                     {is_temporary} shows_comparison={app.shows_comparison()} />
                 <Banners running={is_running} storage={screen.storage.clone()} crash={app.crash.clone()} />
-                if has_cluster && !is_temporary && props.view == PageView::Cluster {
+                if has_cluster && !is_temporary && props.view == PageView::Cluster && !app.is_editor_open {
                     <Welcome />
                 }
                 { replay }

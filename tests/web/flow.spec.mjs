@@ -258,7 +258,6 @@ test('a lesson shows its application again after another lesson', { tag: '@long'
 
 test('a reload keeps the configs of a stopped application, and ends a demo', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
-  await button(page, 'Hide the headline').click();
   await button(page, 'Flow').click();
   await chooseInAdd(page, 'Streams application');
   await button(page, 'Configs').click();

@@ -57,6 +57,8 @@ function findLayoutDefects(pane) {
     const { parentElement, textContent } = walker.currentNode;
     // Old batches slide out of their tape on purpose, and a consumer shows only the beginning of a value.
     const isExempt = parentElement.closest('.sr-only, .track, .last-handled');
+    // Random bytes can contain right-to-left letters, which split a line into small boxes.
+    if (textContent.includes('\\x')) continue;
     if (!textContent.trim() || !parentElement.checkVisibility({ visibilityProperty: true }) || isExempt) continue;
     const range = document.createRange();
     range.selectNodeContents(walker.currentNode);

@@ -162,7 +162,7 @@ test('two tabs run two projects, and a deletion can be undone', { tag: '@long' }
 
   await chooseInProject(page, 'All projects');
   await assertAccessible(page, 'all projects');
-  await dialog(page).getByRole('row', { name: FIRST }).getByText(/iB$/).waitFor();
+  await dialog(page).getByRole('row', { name: FIRST }).getByText(/\d kB$/).waitFor();
   await button(page, `Delete: ${FIRST}`).click();
   await page.getByText(`${FIRST} is open in another tab`).waitFor();
 
@@ -206,6 +206,7 @@ test('an import makes a project, whose groups are set up as a whole', { tag: '@l
   await button(page, 'Create the project').click();
   await waitForProject(page, 'Production copy');
 
+  await button(page, 'Show orders').click();
   await showGroup(page, 'billing');
   await button(panel(page), 'Members and settings').click();
   await fill(page, { Members: '20', 'Time per record': '5' }, 'Apply');

@@ -34,7 +34,7 @@ pub fn AllProjects(ListProps { storage }: &ListProps) -> Html {
     html! {
         <Frame title="All projects" wide=true>
             <table class="table projects">
-                { table_head(&["Project", "Opened", "Stores", ""]) }
+                { table_head(&["Project", "Opened", "Stores", "Actions"]) }
                 <tbody>{ for kept.iter().chain(&deleted).map(|project| row(&ui, project)) }</tbody>
             </table>
             <p><button type="button" class="button" onclick={create}>{ icon(icons::PLUS) }{ "New project" }</button></p>

@@ -120,7 +120,7 @@ fn record_counts(ui: &Ui, producer: &Producer) -> Html {
         if producer.expects_acks() { (counts.acknowledged, " acknowledged") } else { (counts.sent, " sent") };
     let mut exceptions = outcomes::exceptions(counts);
     if producer.is_stalled() {
-        exceptions.retain(|(_, tone, _)| *tone != Tone::Safe);
+        exceptions.retain(|(.., filter)| *filter != OutcomeFilter::Retried);
         exceptions.push((
             format!("{} waiting", text::format_number(counts.pending)),
             Tone::Warning,
