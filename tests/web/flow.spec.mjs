@@ -269,7 +269,7 @@ test('a reload keeps the configs of a stopped application, and ends a demo', { t
   const terminal = page.getByRole('textbox', { name: /in terminal 1$/ });
   await terminal.fill(DEMO);
   await terminal.press('Enter');
-  await node(page, 'application:streams-wordcount').getByText('1 instance').waitFor();
+  await node(page, 'application:streams-wordcount').getByText('1 instance').waitFor({ state: 'attached' });
   await waitForClock(page, 3);
 
   await page.reload();

@@ -31,7 +31,7 @@ pub fn Plan(PlanProps { state, comparison }: &PlanProps) -> Html {
     let started_at = use_memo(state.attempt, |_| browser::now_millis());
     let (costs, errors) = &*checked;
     let add_variant = on_edit(&ui, comparison, |comparison| comparison.variants.push(String::new()));
-    let stage_label = if state.has_own_set_up { "Use the stage's" } else { "Edit on the stage" };
+    let stage_label = if state.has_own_set_up { "Follow the stage" } else { "Edit on the stage" };
     let problem = costs.as_ref().err().filter(|_| errors.iter().all(Option::is_none));
     html! {
         <section class="plan" aria-label="Scenario">
@@ -43,6 +43,9 @@ pub fn Plan(PlanProps { state, comparison }: &PlanProps) -> Html {
                         { stage_label }
                     </button>
                 </header>
+                if state.has_own_set_up {
+                    <p class="small muted">{ "It is from a run or a link. Changes on the stage do not reach it." }</p>
+                }
                 { set_up(&comparison.scenario.set_up) }
                 <header><h3>{ "Faults and load" }</h3></header>
                 { steps(&ui, comparison) }

@@ -92,9 +92,7 @@ fn change(comparison: &Comparison, choice: StepChoice, time: &str, action: &str)
         scenario.end = Duration::from_secs(at.as_secs());
     } else {
         scenario.insert(Step::new(at, action)?);
-        if at >= scenario.end {
-            scenario.end = Duration::from_secs(at.as_secs()) + GAP;
-        }
+        scenario.end_after_steps(GAP);
     }
     Ok(changed)
 }

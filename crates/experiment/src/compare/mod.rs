@@ -116,6 +116,7 @@ impl Comparison {
                 return Err(format!("the variants {} and {letter} are the same; {advice}", LETTERS[same]).into());
             }
             scenario.check_leaders()?;
+            scenario.check_deployments().map_err(|error| format!("in variant {letter}, {error}"))?;
             let cost = estimate(&scenario);
             if cost.records == 0 {
                 return Err("no simulated producer sends records; add one on the stage".into());

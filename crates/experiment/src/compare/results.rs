@@ -68,10 +68,12 @@ impl Results {
     pub fn table(&self, variants: usize) -> Vec<Row> {
         let cell = |variant: usize, measure: Measure| {
             let runs = self.sorted(variant, measure);
-            let lowest = figure(runs.first()?, measure);
-            let highest = figure(runs.last()?, measure);
+            // In a range, a time is always a number.
+            let hides_pause = measure == Measure::WritePause && runs.last()?.figure(measure) < USUAL_WRITE_MICROS;
+            let lowest = figure(runs.first()?, measure, hides_pause);
+            let highest = figure(runs.last()?, measure, hides_pause);
             let range = (lowest.text != highest.text).then_some((lowest, highest));
-            Some(Cell { median: figure(self.median(variant, measure)?, measure), range })
+            Some(Cell { median: figure(self.median(variant, measure)?, measure, hides_pause), range })
         };
         let row = |measure| Row { measure, cells: (0..variants).map(|variant| cell(variant, measure)).collect() };
         Measure::ALL.into_iter().filter(|measure| self.has_row(*measure)).map(row).collect()
@@ -202,10 +204,11 @@ impl Results {
     }
 }
 
-fn figure(run: &Rc<RunResult>, measure: Measure) -> Figure {
+fn figure(run: &Rc<RunResult>, measure: Measure, hides_pause: bool) -> Figure {
     let value = run.figure(measure);
-    let is_none = value == 0 || (measure == Measure::WritePause && value < USUAL_WRITE_MICROS);
-    let is_lower_bound = run.figure(Measure::FinalWait) >= value.max(USUAL_WAIT_MICROS);
+    let is_none = value == 0 || hides_pause;
+    let wait = run.figure(Measure::FinalWait);
+    let is_lower_bound = wait > USUAL_WAIT_MICROS && (measure == Measure::HighestLatency || wait >= value);
     let text = match measure {
         Measure::WritePause | Measure::FinalWait if is_none => "none".to_owned(),
         Measure::Latency | Measure::HighestLatency if is_none => "nothing read".to_owned(),

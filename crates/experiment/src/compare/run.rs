@@ -5,7 +5,7 @@ use std::rc::Rc;
 use serde::{Deserialize, Serialize};
 use shore_base::{Collect, Duration, Instant, Random, Uuid, WallTime};
 use shore_history::recording::Recording;
-use shore_ledger::{Histogram, Ledger, RecordEntry, Traffic, WithLedger};
+use shore_ledger::{Histogram, Lag, Ledger, RecordEntry, Traffic, WithLedger};
 use shore_sim::{Action, ActorEvent, ClientSpec, Event, EventKind, SecurityAction, World};
 use shore_view::capture::ledger;
 use shore_view::message::ChartUnit;
@@ -153,6 +153,9 @@ fn play(mut scenario: Scenario, number: u32, on_second: &mut dyn FnMut()) -> Res
         done.map_err(|reason| format!("the step at {} is not possible: {reason}", clock(step.at)))?;
     }
     run.advance(scenario.end)?;
+    if let Some(status) = run.world.rolling_restart_status() {
+        return Err(format!("the rolling restart has not finished at the end ({status}); move the end"));
+    }
     let counts = ledger(&run.world).records().counts(|_| true);
     if counts.in_log + counts.removed == 0 {
         return Err(format!("no record was written: {}", run.problem.as_deref().unwrap_or("the producers still wait")));
@@ -242,7 +245,10 @@ fn figures(world: &World) -> [u64; Measure::ALL.len()] {
     let end = world.now().since(Instant::ZERO).as_secs();
     let total = ledger.metrics().traffic(0..end + 1, None);
     let highest_lag = |traffic: &Traffic| traffic.lags.iter().map(|(_, lag)| *lag as u64).max().unwrap_or(0);
-    let wait = oldest_wait(world).as_micros() as u64;
+    let lags = ledger.lags(world);
+    let of_groups = lags.chunk_by(|one, other| one.group == other.group);
+    let final_lag = of_groups.map(|lags| lags.iter().map(|lag| lag.lag as u64).sum()).max().unwrap_or(0);
+    let wait = oldest_wait(world, &lags).as_micros() as u64;
     Measure::ALL.map(|measure| match measure {
         Measure::Lost => counts.acknowledged_then_lost as u64,
         Measure::LostUnacknowledged => (counts.sent_then_lost + counts.never_stored) as u64,
@@ -253,8 +259,8 @@ fn figures(world: &World) -> [u64; Measure::ALL.len()] {
         Measure::WritePause => ledger.longest_write_pause(world.now()).as_micros() as u64,
         Measure::Latency => worst_latency(&total, 99).unwrap_or(0),
         Measure::HighestLatency => worst_latency(&total, 100).map_or(0, |highest| highest.max(wait)),
-        Measure::HighestLag => highest_lag(&total),
-        Measure::FinalLag => highest_lag(&ledger.metrics().traffic(end - 1..end, None)),
+        Measure::HighestLag => highest_lag(&total).max(final_lag),
+        Measure::FinalLag => final_lag,
         Measure::FinalWait => wait,
         Measure::Sent => counts.sent as u64,
         Measure::NetworkBytes => total.network_bytes,
@@ -262,10 +268,9 @@ fn figures(world: &World) -> [u64; Measure::ALL.len()] {
 }
 
 /// The age of the oldest record that a group has yet to read, or that its producer is still sending to a group.
-fn oldest_wait(world: &World) -> Duration {
+fn oldest_wait(world: &World, lags: &[Lag]) -> Duration {
     let ledger = ledger(world);
     let records = ledger.records();
-    let lags = ledger.lags(world);
     let unread = lags.iter().filter(|lag| lag.lag > 0).filter_map(|lag| {
         // The first offsets can be transaction markers.
         let mut offsets = lag.position..lag.position + MAX_MARKERS;

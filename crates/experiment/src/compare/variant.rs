@@ -140,7 +140,7 @@ impl Variant {
             consumer.check_settings().map_err(|problem| format!("for {}, {problem}", consumer.name))?;
         }
         if let Some((topic, _, replicas)) = set_up.topics().find(|(.., replicas)| *replicas as i32 > set_up.brokers) {
-            return Err(format!("{topic} has {replicas} replicas, so it needs as many brokers").into());
+            return Err(format!("{replicas} replicas of {topic} need as many brokers").into());
         }
         Ok(scenario)
     }

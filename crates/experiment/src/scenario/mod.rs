@@ -81,9 +81,25 @@ impl Scenario {
             let tenths = (step.at - first).as_millis() as u64 / 100;
             step.at = FIRST_STEP + Duration::from_millis(tenths * 100);
         }
-        let last = self.steps.last().map_or(0, |step| (step.at + RECOVERY_TIME).as_secs());
-        self.end = Duration::from_secs(last.next_multiple_of(10)).max(DEFAULT_END);
+        self.end = DEFAULT_END;
+        self.end_after_steps(RECOVERY_TIME);
         self
+    }
+
+    /// Moves the end, if it leaves less than this time after the steps.
+    pub fn end_after_steps(&mut self, rest: Duration) {
+        let ends = self.steps.iter().map(|step| step.end(&self.set_up).saturating_add(rest));
+        let seconds = ends.max().unwrap_or_default().as_secs().min(u32::MAX.into());
+        self.end = self.end.max(Duration::from_secs(seconds.next_multiple_of(10)));
+    }
+
+    /// Refuses a deployment that the end would cut short. Only a run shows how long a rolling restart takes.
+    pub(crate) fn check_deployments(&self) -> Result<(), String> {
+        let deployments = self.steps.iter().filter(|step| matches!(step.action(), Action::Group(_)));
+        match deployments.map(|step| (step.at, step.end(&self.set_up))).find(|(_, end)| *end > self.end) {
+            Some((at, end)) => Err(format!("the step at {} lasts until {}; move the end", clock(at), clock(end))),
+            None => Ok(()),
+        }
     }
 
     /// Refuses a step that names the leader of an unknown partition. Only a run shows what other steps create.

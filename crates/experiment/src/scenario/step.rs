@@ -14,6 +14,8 @@ use super::SetUp;
 use super::set_up::format_rate;
 use crate::ExperimentError;
 
+/// What a broker needs to hand over its partitions and to catch up, with some room.
+const BROKER_RESTART_TIME: Duration = Duration::from_secs(5);
 const LEADER: &str = "=leader:";
 /// Stands for the first leader in a step that is not resolved yet. Further ones count down from here.
 const PLACEHOLDER: i32 = i32::MAX;
@@ -73,6 +75,21 @@ impl Step {
             None => word.to_owned(),
         };
         self.text.split(' ').map(replace).collect::<Vec<_>>().join(" ").parse()
+    }
+
+    /// When the step has ended. For a rolling restart, that is an estimate.
+    pub(crate) fn end(&self, set_up: &SetUp) -> Duration {
+        let length = match self.action() {
+            Action::RollingRestart(RestartAction::All { downtime }) => {
+                downtime.unwrap_or_default().saturating_add(BROKER_RESTART_TIME).saturating_mul(set_up.brokers as u32)
+            }
+            Action::Group(GroupAction::Restart { group, downtime, pause }) => {
+                let members = set_up.consumers().filter(|member| member.group == group).count();
+                downtime.saturating_add(pause).saturating_mul(members as u32).saturating_sub(pause)
+            }
+            _ => Duration::ZERO,
+        };
+        self.at.saturating_add(length)
     }
 
     /// A short sentence such as "Isolate broker 2". A rare action appears as it is written.

@@ -76,6 +76,7 @@ fn a_comparison_that_cannot_run_is_refused() {
         ("# Variant: ack=1", "ack"),
         ("# Variant: acks=2", "acks"),
         ("# Variant: acks", "acks"),
+        ("# Variant: members=20\n# Step: 20s restart-group group=billing downtime=2s", "lasts until 2:35"),
         ("# Variant: session.timeout.ms=1000", "group.min.session.timeout.ms=6000"),
         ("# Variant: acks=1, enable.idempotence=true", "needs acks=all"),
         ("# Variant: acks=1\n# Step: 20s isolate of=leader:order-0", "order-0, which is not a partition"),
@@ -125,6 +126,22 @@ fn a_time_per_record_is_described_as_it_was_entered() {
         let (_, about) = scenario.set_up.describe().pop().unwrap();
         assert_eq!(about, format!("2 members, {millis} ms per record"));
     }
+}
+
+#[test]
+fn a_rolling_restart_is_never_cut_short() {
+    let mut comparison = comparison("# Variant: acks=1\n# Step: 11s rolling-restart downtime=10s\n# End: 20s");
+    let error = run(&comparison, 0, 1, &mut || {}).unwrap_err().to_string();
+    assert!(error.contains("the rolling restart has not finished"), "{error}");
+    comparison.scenario.end_after_steps(Default::default());
+    run(&comparison, 0, 1, &mut || {}).unwrap();
+}
+
+#[test]
+fn a_growing_lag_is_highest_at_the_end() {
+    let result = run(&comparison("# Variant: time.per.record.ms=2000\n# End: 20s"), 0, 1, &mut || {}).unwrap();
+    assert!(result.figure(Measure::FinalLag) > 50);
+    assert_eq!(result.figure(Measure::FinalLag), result.figure(Measure::HighestLag));
 }
 
 #[test]
