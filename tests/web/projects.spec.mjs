@@ -162,7 +162,10 @@ test('two tabs run two projects, and a deletion can be undone', { tag: '@long' }
 
   await chooseInProject(page, 'All projects');
   await assertAccessible(page, 'all projects');
-  await dialog(page).getByRole('row', { name: FIRST }).getByText(/\d kB$/).waitFor();
+  await dialog(page)
+    .getByRole('row', { name: FIRST })
+    .getByText(/\d kB$/)
+    .waitFor();
   await button(page, `Delete: ${FIRST}`).click();
   await page.getByText(`${FIRST} is open in another tab`).waitFor();
 

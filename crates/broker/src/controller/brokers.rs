@@ -372,19 +372,14 @@ impl Controller {
 
     pub(super) fn next_expiry(&self) -> Option<Instant> {
         let live = self.image.live_brokers().filter_map(|(id, _)| self.sessions.get(&id));
-        live.map(|session| session.last_contact).min().map(|contact| self.fencing_time(contact))
-    }
-
-    /// Apache Kafka looks for expired sessions eight times in each session timeout.
-    fn fencing_time(&self, last_contact: Instant) -> Instant {
-        let period = (self.session_timeout.as_micros() as u64 / 8).max(1);
-        Instant::from_micros((last_contact + self.session_timeout).as_micros().next_multiple_of(period))
+        live.map(|session| session.last_contact).min().map(|contact| contact + self.session_timeout)
     }
 
     /// Fences brokers whose last heartbeat is older than the session timeout.
     pub(super) fn expire_brokers(&mut self) {
-        let is_expired =
-            |id: i32| self.sessions.get(&id).is_some_and(|session| self.fencing_time(session.last_contact) <= self.now);
+        let is_expired = |id: i32| {
+            self.sessions.get(&id).is_some_and(|session| session.last_contact + self.session_timeout <= self.now)
+        };
         let live = self.image.live_brokers().map(|(id, broker)| (id, broker.epoch));
         let expired: Vec<(i32, i64)> = live.filter(|&(id, _)| is_expired(id)).collect();
         for (id, epoch) in expired {

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use serde::{Deserialize, Serialize};
 use shore_base::{Duration, SmallSort};
 use shore_broker::{broker_config_default, default_configs};
-use shore_sim::{Action, ConsumerSpec, ProducerSpec, SecurityAction};
+use shore_sim::{Action, ConsumerSpec, LinkAction, NodeAction, ProducerSpec, SecurityAction};
 use shore_view::text;
 
 use super::{Comparison, LETTERS, Measure, RunResult};
@@ -239,6 +239,13 @@ impl Comparison {
         let mut notes = vec![timeouts_note(&timeouts)];
         if set_ups.iter().flat_map(SetUp::producers).any(|spec| spec.compression != shore_sim::Codec::None) {
             notes.push("The records are generated, so your own will compress differently.".to_owned());
+        }
+        let fails_broker = |action: Action| {
+            matches!(action, Action::Node(_, NodeAction::Kill | NodeAction::LosePower))
+                || matches!(action, Action::Link(LinkAction::Isolate { .. }))
+        };
+        if self.scenario.steps.iter().any(|step| fails_broker(step.action())) {
+            notes.push("Kafka can need 1 to 2 s longer to replace a leader.".to_owned());
         }
         notes
     }
