@@ -8,6 +8,8 @@ import { withCluster } from './cluster.mjs';
 import { SCENARIOS } from './scenarios.mjs';
 
 const TOLERANCE_PERCENT = 25;
+/** With a short session timeout, the phase of the heartbeats alone can move one run by most of the tolerance. */
+const NOISY_RUNS = 3;
 const DOCUMENT = fileURLToPath(new URL('../../docs/COMPARE.md', import.meta.url));
 const RECORDED_TABLE = /(?<=^<!-- predictions -->\n).*?(?=^<!-- end -->$)/ms;
 
@@ -55,13 +57,24 @@ async function measureScenario(scenario, predictions) {
   const rows = [];
   for (const value of scenario.values) {
     const variant = `${scenario.setting}=${value}`;
-    const brokerConfigs = scenario.isBrokerConfig ? { [scenario.setting]: value } : {};
-    const kafka = await withCluster(brokerConfigs, (cluster) => scenario.measure(cluster, value));
-    console.error(`measured ${scenario.name} with ${variant}: ${kafka}`);
+    const kafka = await measureVariant(scenario, value);
     const ours = predictions[variant];
     rows.push({ scenario, variant, kafka, ours, differencePercent: ((ours - kafka) / kafka) * 100 });
   }
   return rows;
+}
+
+/** Returns the median of the runs on Apache Kafka. */
+async function measureVariant(scenario, value) {
+  const brokerConfigs = scenario.isBrokerConfig ? { [scenario.setting]: value } : {};
+  const runs = scenario.noisyValues?.includes(value) ? NOISY_RUNS : 1;
+  const figures = [];
+  for (let run = 0; run < runs; run += 1) {
+    const figure = await withCluster(brokerConfigs, (cluster) => scenario.measure(cluster, value));
+    console.error(`measured ${scenario.name} with ${scenario.setting}=${value}: ${figure}`);
+    figures.push(figure);
+  }
+  return figures.sort((a, b) => a - b)[figures.length >> 1];
 }
 
 /** Checks the rows of one scenario. */

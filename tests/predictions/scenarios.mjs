@@ -17,6 +17,7 @@ export const SCENARIOS = [
     setting: 'broker.session.timeout.ms',
     isBrokerConfig: true,
     values: [9000, 18000, 30000],
+    noisyValues: [9000],
     measure: measureKilledLeader,
   },
   {
@@ -24,6 +25,7 @@ export const SCENARIOS = [
     figure: 'highest end-to-end latency (ms)',
     setting: 'session.timeout.ms',
     values: [10000, 20000, 45000],
+    noisyValues: [10000],
     measure: measureKilledMember,
   },
 ];
