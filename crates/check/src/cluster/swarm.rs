@@ -14,6 +14,7 @@ use super::access::{Intrusion, VAULT};
 use super::registry::RegistryRequest;
 use super::requests::Request;
 use super::setup::{CHANGING, CLIENTS, COPY, PARTITIONS, SINGLE_NODE, SOURCE, Setup, one_of, shuffle};
+use crate::checker::modern_groups::MIXED_GROUP;
 
 /// All faults begin within this time.
 pub(super) const TIME_WITH_FAULTS: Duration = Duration::from_secs(25);
@@ -22,7 +23,7 @@ pub(super) const TIME_WITH_FAULTS: Duration = Duration::from_secs(25);
 type Kind = (&'static str, u64, u64, fn(&mut Swarm<'_>));
 
 /// Later kinds are aimed at the faults of earlier ones.
-const KINDS: [Kind; 34] = [
+const KINDS: [Kind; 35] = [
     ("bursts", 70, 6, |swarm| swarm.burst()),
     ("crashes", 45, 5, |swarm| swarm.crash()),
     ("stops", 30, 4, |swarm| swarm.stop()),
@@ -57,6 +58,7 @@ const KINDS: [Kind; 34] = [
     ("intrusions", 100, 20, |swarm| swarm.intrude()),
     ("changing ACLs", 70, 8, |swarm| swarm.change_acl()),
     ("changing users", 30, 2, |swarm| swarm.change_user()),
+    ("elections after a downgrade", 25, 1, |swarm| swarm.elect_after_downgrade()),
 ];
 
 /// A single node has fewer kinds of faults, so each is more frequent. It crashes only if its records survive a crash.
@@ -313,6 +315,26 @@ impl Swarm<'_> {
             false => one_of(&mut self.random, &self.faults),
         };
         self.move_leaders(node, time);
+    }
+
+    /// The last member with the consumer protocol leaves, and the coordinator moves before the others have rebalanced.
+    /// This happens late, because any later change of the members would also start a rebalance.
+    fn elect_after_downgrade(&mut self) {
+        if !self.setup.has_modern_groups {
+            return;
+        }
+        let joins = self.millis(15_000..18_000);
+        let leaves = joins + self.millis(4_000..6_000);
+        let settings = "protocol=consumer isolation=read_committed auto-commit=500ms";
+        self.act_line(
+            joins,
+            &format!("add-consumer name={MIXED_GROUP}-last group={MIXED_GROUP} topics={SOURCE} {settings}"),
+        );
+        self.act_line(leaves, &format!("stop actor={MIXED_GROUP}-last"));
+        let broker = self.pick(&self.setup.brokers);
+        let election = Request::MoveLeaders { seed: self.random.below(1_000) };
+        let elects = leaves + self.millis(20..100);
+        self.plan.push((elects, FaultStep::Send(broker, election)));
     }
 
     /// Moves the leaders of all partitions several times during a fault of `node`, through other brokers.
@@ -641,15 +663,7 @@ mod tests {
         (&["fail-http", "delay-http"], "the service only misses a request, or gets it later"),
         (&["add-streams-app", "restart-streams-app"], "`streams` plans them"),
         (
-            &[
-                "stop",
-                "vanish",
-                "restart-producer",
-                "restart-consumer",
-                "restart-processor",
-                "set-group",
-                "restart-group",
-            ],
+            &["vanish", "restart-producer", "restart-consumer", "restart-processor", "set-group", "restart-group"],
             "they end a client, and the runs with one broker stop and kill clients at any time",
         ),
         (
