@@ -207,10 +207,16 @@ async fn execute_for_project(source: projects::Source, id: u32, command: Command
     match command {
         Command::Project(ProjectCommand::Create { name, origin }) => projects::create(source, name, origin).await,
         Command::Project(ProjectCommand::SaveFile { name, editor }) => projects::save_file(source, name, editor).await,
-        Command::Project(command) => match source.cluster.ok_or(NO_CLUSTER)?.project_command(id, command)? {
-            Some(recording) => projects::create_for_run(&recording).await,
-            None => Ok(()),
-        },
+        Command::Project(command) => {
+            let cluster = source.cluster.ok_or(NO_CLUSTER)?;
+            if matches!(command, ProjectCommand::Begin(_)) {
+                cluster.wait_for_rebuild().await;
+            }
+            match cluster.project_command(id, command)? {
+                Some(recording) => projects::create_for_run(&recording).await,
+                None => Ok(()),
+            }
+        }
         _ => projects::export(source).await,
     }
 }

@@ -1,5 +1,6 @@
 //! The runs of a project: keeps the journal up to date, rebuilds the history after a reload, and begins other runs.
 
+use gloo::timers::future::TimeoutFuture;
 use shore_base::Instant;
 use shore_experiment::project::{Journal, Obstacle};
 use shore_experiment::scenario::{Scenario, SetUp};
@@ -74,6 +75,16 @@ impl Cluster {
         Ok(None)
     }
 
+    /// Another run replaces the disks, and only the rebuild can show that the current run can be replayed without them.
+    pub async fn wait_for_rebuild(&self) {
+        if self.0.borrow().rebuilding.is_some() {
+            self.0.borrow_mut().respond(0, Ok("The run starts when the history has been rebuilt.".to_owned()));
+        }
+        while self.0.borrow().rebuilding.is_some() {
+            TimeoutFuture::new(20).await;
+        }
+    }
+
     /// Tells a page that has just opened the cluster what its Compare view was.
     pub(super) fn send_comparison(&self) {
         let inner = self.0.borrow();
@@ -117,7 +128,7 @@ impl Inner {
 
     /// Returns the recording if the run cannot begin in this project.
     fn choose_run(&mut self, choice: RunChoice) -> Result<Option<Recording>, String> {
-        if self.replay.is_some() || self.rebuilding.is_some() {
+        if self.replay.is_some() {
             return Err("A run is being replayed. Try again when that has ended.".to_owned());
         }
         let current = self.timeline.branch_number();
