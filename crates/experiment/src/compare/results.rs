@@ -245,7 +245,7 @@ impl Comparison {
                 || matches!(action, Action::Link(LinkAction::Isolate { .. }))
         };
         if self.scenario.steps.iter().any(|step| fails_broker(step.action())) {
-            notes.push("Kafka can need 1 to 2 s longer to replace a leader.".to_owned());
+            notes.push("Kafka can need a few seconds longer to replace a leader.".to_owned());
         }
         notes
     }
