@@ -1,6 +1,6 @@
 // Bundles the editor. Trunk's hook calls this (scripts/post-build.mjs).
 import { createHash } from 'node:crypto';
-import { copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -8,6 +8,7 @@ import { installPackages } from '../scripts/install-packages.mjs';
 
 const here = fileURLToPath(new URL('.', import.meta.url));
 const read = (path) => readFileSync(join(here, path), 'utf8');
+const PYODIDE = join(here, 'node_modules/pyodide');
 
 /** The npm packages of this folder also build the rest of the page. */
 export function importTool(name) {
@@ -89,7 +90,19 @@ export async function buildPython(assets) {
       'performance.now': 'programClock',
     },
   });
-  const pyodide = join(here, 'node_modules/pyodide');
-  copyFileSync(join(pyodide, 'pyodide.asm.wasm'), join(outdir, 'pyodide.wasm'));
-  copyFileSync(join(pyodide, 'python_stdlib.zip'), join(outdir, 'stdlib.zip'));
+  copyFileSync(join(PYODIDE, 'pyodide.asm.wasm'), join(outdir, 'pyodide.wasm'));
+  copyFileSync(await precompileStdlib(), join(outdir, 'stdlib.zip'));
+}
+
+/** Returns the path of the result. It takes seconds, so it is kept in Pyodide's folder, which an upgrade replaces. */
+async function precompileStdlib() {
+  const script = read('precompile.py');
+  const file = join(PYODIDE, `stdlib-${createHash('sha256').update(script).digest('hex')}.zip`);
+  if (existsSync(file)) return file;
+  const { loadPyodide } = await importTool('pyodide');
+  const pyodide = await loadPyodide({ env: { PYTHONHASHSEED: '0' } });
+  // An interrupted build must not leave half a file.
+  writeFileSync(`${file}.tmp`, pyodide.runPython(script).toJs());
+  renameSync(`${file}.tmp`, file);
+  return file;
 }

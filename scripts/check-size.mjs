@@ -24,7 +24,7 @@ if (process.argv[2] === 'package') {
     files.filter((file) => !isInEditor(file) && !isPython(file)),
   );
   check('The editor', 0.63 * MIB, files.filter(isInEditor));
-  check('Python', 6.5 * MIB, files.filter(isPython));
+  check('Python', 7.1 * MIB, files.filter(isPython));
 }
 
 function check(what, budget, files) {

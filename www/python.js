@@ -12,7 +12,7 @@ const listeners = new Set();
 export function whyNoPython() {
   if (!hasAsset(FILES.wasm)) {
     return (
-      'This copy of the page leaves out the 13 MB of Python. Run the program on your machine, with ' +
+      'This copy of the page leaves out the 14 MB of Python. Run the program on your machine, with ' +
       '"npx kafka-shore" or "shore serve" as its cluster.'
     );
   }
