@@ -67,6 +67,22 @@ for (const [name, start] of Object.entries({ Firefox: startFirefox, WebKit: star
     await waitForText(tab, 'body', /When a producer sends a record/);
   });
 
+  test(`${name}: a Python consumer reads, or the editor says that it needs JSPI`, async ({ open }) => {
+    const { tab } = await open(PAGE_FOLDER);
+    await waitForText(tab, '.cluster-state', /Running/);
+    await tab.click('.editor-toggle');
+    await waitForText(tab, '.program-actions', /Run/);
+    await tab.evaluate((sample) => {
+      const menu = document.querySelector('.program-actions select');
+      menu.value = sample;
+      menu.dispatchEvent(new Event('change'));
+    }, 'consumer.py');
+    await tab.click('.program-actions .primary');
+    const hasJspi = await tab.evaluate(() => 'Suspending' in WebAssembly);
+    console.log(`${name} ${hasJspi ? 'has' : 'lacks'} JSPI`);
+    await waitForText(tab, '.outputs p', hasJspi ? /^\d \d+ b'/ : /Python needs a browser with JSPI/);
+  });
+
   test(`${name}: the sample of js/guides/browsers.md runs`, async ({ open }, testInfo) => {
     const [, sample] = /```html\n(.*?)```/s.exec(readFileSync(`${PACKAGE}/guides/browsers.md`, 'utf8'));
     cpSync(`${PACKAGE}/dist`, testInfo.outputPath('node_modules/kafka-shore/dist'), { recursive: true });
