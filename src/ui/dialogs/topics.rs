@@ -37,17 +37,37 @@ const PRESETS: [Preset; 3] = [
     ("Short retention", &[("retention.ms", "120000"), ("segment.ms", "30000")]),
 ];
 
+/// The values with which the dialog opens.
+#[derive(Clone)]
+struct TopicFields {
+    name: String,
+    partitions: i32,
+    replicas: Option<usize>,
+    config: BTreeMap<String, String>,
+}
+
+impl Default for TopicFields {
+    fn default() -> Self {
+        Self { name: String::new(), partitions: 3, replicas: None, config: BTreeMap::new() }
+    }
+}
+
 #[component]
 pub fn NewTopic(props: &NewTopicProps) -> Html {
     let preset = use_preset(|action| match action {
         Action::Admin(AdminAction::CreateTopic { name, partitions, replication, config, .. }) => {
-            Some((name.clone(), *partitions, *replication, config.clone()))
+            Some(TopicFields {
+                name: name.clone(),
+                partitions: *partitions,
+                // An action without a replication factor has -1.
+                replicas: usize::try_from(*replication).ok(),
+                config: config.clone(),
+            })
         }
         _ => None,
     });
-    let (name, partitions, replication, config) = (*preset).clone().unwrap_or((String::new(), 3, -1, BTreeMap::new()));
-    // An action without a replication factor has -1.
-    let replicas = if replication > 0 { replication as usize } else { props.brokers.clamp(1, 3) };
+    let TopicFields { name, partitions, replicas, config } = (*preset).clone().unwrap_or_default();
+    let replicas = replicas.unwrap_or(props.brokers.clamp(1, 3));
     let overrides = use_state(|| rows(0, &config.iter().map(|(name, value)| (&**name, &**value)).collect::<Vec<_>>()));
     let name = use_state(|| name);
     let set_name = {

@@ -35,13 +35,13 @@ pub(super) struct ModernAssignment {
 
 impl ModernAssignment {
     pub fn is_revoking(&self) -> bool {
-        self.pending.as_ref().is_some_and(|pending| self.owned.keys().any(|id| !pending.contains(id)))
+        self.revoked().next().is_some()
     }
 
     /// The partitions that the member reads, and that the coordinator has taken away.
-    fn revoked(&self) -> Vec<TopicPartition> {
-        let Some(pending) = &self.pending else { return Vec::new() };
-        self.owned.iter().filter(|(id, _)| !pending.contains(id)).map(|(_, tp)| tp.clone()).collect()
+    fn revoked(&self) -> impl Iterator<Item = &TopicPartition> {
+        let pending = self.pending.iter();
+        pending.flat_map(|pending| self.owned.iter().filter(|(id, _)| !pending.contains(id)).map(|(_, tp)| tp))
     }
 }
 
@@ -187,8 +187,8 @@ impl Consumer {
 
     /// Switches to the pending partitions. The member keeps reading those that stay.
     fn reconcile(&mut self) {
-        let must_commit = self.modern.is_revoking() && !self.is_sharing();
-        let revoked = self.modern.revoked();
+        let revoked: Vec<TopicPartition> = self.modern.revoked().cloned().collect();
+        let must_commit = !revoked.is_empty() && !self.is_sharing();
         if must_commit && !(self.in_poll && self.may_revoke(&revoked) && self.finish_commits()) {
             return;
         }
