@@ -94,6 +94,10 @@ class Consumer(Client):
             self._is_handling = False
             host.call("finishRecords", self._id)
 
+    def has_unreported_loss(self):
+        """Whether the group has removed this member, which the listener learns only in the next poll."""
+        return any(event["type"] == "lost" and event["partitions"] for event in self._events)
+
     def progress(self, partition):
         """The `position`, the `lag` and the `highWatermark`. Each is `None` until it is known."""
         return self.call("progress", *partition)

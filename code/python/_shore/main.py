@@ -26,22 +26,17 @@ _start_numbers = itertools.count(1)
 
 def run(program_host, start_json):
     start = json.loads(start_json)
-    name, source = start["file"]
+    name, _ = start["file"]
     host.connect(program_host)
     _forget_previous_start()
     outputs = _Output(is_error=False), _Output(is_error=True)
     sys.stdout, sys.stderr = outputs
     errors.show_only(name)
     sys.argv = [name, *start["arguments"]]
-    status = 0
     exception = None
     try:
-        for module_file, module_source in start["modules"]:
-            _run_module(module_file.removesuffix(".py"), module_file, module_source)
-        _run_module("__main__", name, source)
+        status = _run_main_thread(start)
         threads.join_all()
-    except SystemExit as exit:
-        status = _status_of(exit)
     except BaseException as error:
         status = 1
         exception = errors.describe(error)
@@ -62,6 +57,17 @@ def check(name, source):
     except SyntaxError as error:
         return json.dumps(errors.describe(error))
     return "null"
+
+
+def _run_main_thread(start):
+    """Returns the exit status."""
+    try:
+        for file, source in start["modules"]:
+            _run_module(file.removesuffix(".py"), file, source)
+        _run_module("__main__", *start["file"])
+    except SystemExit as exit:
+        return _status_of(exit)
+    return 0
 
 
 def _run_module(module_name, file, source):

@@ -67,7 +67,8 @@ class Consumer:
 
     def commit(self, message=None, offsets=None, asynchronous=True):
         core = self._client
-        chosen = self._choose_offsets(message, offsets) or self._uncommitted()
+        takes_stored = message is None and offsets is None
+        chosen = self._uncommitted() if takes_stored else self._choose_offsets(message, offsets)
         if asynchronous:
             self._start_commit(chosen)
             return None
@@ -109,8 +110,7 @@ class Consumer:
                 if it.offset >= OFFSET_BEGINNING:
                     self.seek(it)
             return
-        self._forget(self._client.assignment)
-        self._core.assign({})
+        self.unassign()
         self.incremental_assign(partitions)
 
     def incremental_assign(self, partitions):
@@ -187,6 +187,8 @@ class Consumer:
         self._callbacks = {}
         # The messages with errors, which come before the next records.
         self._errors = deque()
+        # The records of the current `consume`. A rebalance within that call removes those of revoked partitions.
+        self._batch = []
         self._positions = {}
         self._stored = {}
         self._committed = {}
@@ -208,9 +210,9 @@ class Consumer:
         core = self._client
         deadline = scheduler.deadline_after(seconds(timeout))
         self._report_late_poll()
-        records = []
+        self._batch = []
         errors = []
-        while len(records) + len(errors) < count and not core.is_closed:
+        while (missing := count - len(self._batch) - len(errors)) > 0 and not core.is_closed:
             self._serve_commit_results()
             self._report_ends()
             if self._errors:
@@ -219,13 +221,14 @@ class Consumer:
             wait = max(deadline - scheduler.now(), 0)
             if self._settings["enable.partition.eof"]:
                 wait = min(wait, END_CHECK_INTERVAL)
-            fetched = [record for it in core.poll(count - len(records) - len(errors), wait) for record in it]
-            records += fetched
+            fetched = [record for it in core.poll(missing, wait) for record in it]
+            self._batch += fetched
             if not fetched and not self._errors and deadline - scheduler.now() < 1e-4:
                 self._skip_markers()
                 break
         self._last_poll = scheduler.now()
-        records = [record for record in records if record.partition in core.assignment]
+        records = self._batch
+        self._batch = []
         for record in records:
             self._advance(record.partition, record.offset + 1)
         if records:
@@ -279,6 +282,7 @@ class Consumer:
             return self._core.list_offset(key_of(partition), partition.offset)[0]
 
     def _forget(self, partitions):
+        self._batch = [record for record in self._batch if record.partition not in partitions]
         for offsets in (self._positions, self._stored, self._committed, self._reported_ends):
             for partition in partitions:
                 offsets.pop(partition, None)

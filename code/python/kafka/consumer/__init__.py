@@ -44,6 +44,7 @@ DEFAULTS = {
 LISTENER_TYPES = (ConsumerRebalanceListener, AsyncConsumerRebalanceListener)
 RESETS = {"smallest": "earliest", "largest": "latest"}
 REBALANCE_ERRORS = (errors.IllegalGenerationError, errors.UnknownMemberIdError, errors.RebalanceInProgressError)
+REBALANCED = "The group has rebalanced, so another member may have the partitions now."
 # The core has no event when a partition gets its position, so `position` looks this often.
 POSITION_CHECK_INTERVAL = 0.01
 
@@ -91,6 +92,8 @@ class KafkaConsumer:
             return self.unsubscribe()
         if self._subscription is not None:
             raise errors.IllegalStateError("A consumer with a subscription cannot be assigned partitions")
+        if self._commits_automatically:
+            self.commit_async()
         self._drop_unread(set(self._core.assignment))
         self._core.assign(dict.fromkeys(map(_key_of, partitions), -1))
 
@@ -128,6 +131,8 @@ class KafkaConsumer:
 
     def commit(self, offsets=None, timeout_ms=None):
         self._check_may_block()
+        if self._core.has_unreported_loss():
+            raise errors.CommitFailedError(REBALANCED)
         entries = self._to_entries(self._positions() if offsets is None else offsets)
         failure = entries and self._core.commit(entries, seconds(timeout_ms))
         if failure:
@@ -137,6 +142,8 @@ class KafkaConsumer:
         offsets = self._positions() if offsets is None else offsets
         entries = self._to_entries(offsets)
         future = Future().add_both(callback or self.config["default_offset_commit_callback"], offsets)
+        if self._core.has_unreported_loss():
+            return future.failure(errors.CommitFailedError(REBALANCED))
         if not entries:
             return future.success(None)
         self._core.start_commit(entries, lambda it: future.failure(_commit_error(it)) if it else future.success(None))
@@ -424,7 +431,7 @@ def _consumer_options(config, client):
 def _commit_error(failure):
     error = errors._error_of(failure)
     if isinstance(error, REBALANCE_ERRORS):
-        return errors.CommitFailedError("The group has rebalanced, so another member may have the partitions now.")
+        return errors.CommitFailedError(REBALANCED)
     return error
 
 

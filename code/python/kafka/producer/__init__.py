@@ -1,3 +1,4 @@
+import atexit
 import itertools
 import logging
 import time
@@ -43,6 +44,8 @@ class KafkaProducer:
         client, self._admin = bootstrap(self.config)
         self._cluster = _Cluster(self._admin, self.config)
         self._core = producer.Producer(_producer_options(self.config, client))
+        # Unlike confluent-kafka, this library sends its remaining records when the program ends.
+        atexit.register(self.close, timeout=1)
 
     def send(self, topic, value=None, key=None, headers=None, partition=None, timestamp_ms=None):
         if self._core.is_closed:
