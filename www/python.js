@@ -64,7 +64,7 @@ async function download(name, count, cache) {
     count(chunk.value.length);
   }
   const blob = new Blob(chunks);
-  // A portal of a public network responds with its own page, which must not stay in the cache.
+  // A captive portal responds with its login page, which must not be cached.
   if (blob.size !== assetSize(name)) throw new Error(`${name} has the wrong size`);
   // If the storage is full, the next visit downloads the file again.
   await cache?.put(assetUrl(name), new Response(blob)).catch(() => {});

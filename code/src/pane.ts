@@ -209,12 +209,14 @@ class Pane {
     if (movesCaret) this.#shown.editor.goTo(line);
   }
 
-  /** Runs generated code. It replaces the last such file of its name, unless the user has edited that. */
+  /** Runs generated code. It replaces the last such file of its name, unless that is edited or runs other code. */
   runProgram(name: string, source: string, note: string): void {
     const isUnedited = ({ name: used, editor }: CodeFile) =>
       [source, this.#generated.get(used), SAMPLE_SOURCES[used]].includes(editor.source);
     const isOfName = (file: CodeFile) => baseNameOf(file.name) === name;
-    const file = [...this.#programs.keys()].filter(isOfName).find(isUnedited) ?? this.#add(name, source);
+    const runsOtherCode = (file: CodeFile) => file.isRunning && file.editor.source !== source;
+    const isReplaceable = (file: CodeFile) => isOfName(file) && isUnedited(file) && !runsOtherCode(file);
+    const file = [...this.#programs.keys()].find(isReplaceable) ?? this.#add(name, source);
     file.editor.replace(source);
     this.#generated.set(file.name, source);
     this.#show(file);

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { assertAccessible } from './appearance.mjs';
 import { pane, press, waitForOutput } from './editor.mjs';
 import { takePicture, test } from './fixtures.mjs';
-import { dialog, lesson, panel, sharedRoute, until, waitForProject } from './page.mjs';
+import { dialog, lesson, panel, sharedRoute, until, untilEqual, waitForProject } from './page.mjs';
 
 const LAPTOP = { width: 1366, height: 768 };
 const PHONE = { width: 390, height: 844 };
@@ -87,6 +87,17 @@ for (const library of ['JavaScript (kafkajs)', 'Python (confluent-kafka)', 'Pyth
     });
   }
 }
+
+test('"Run here" for a second client keeps the program of the first running', { tag: '@long' }, async ({ page }) => {
+  await page.goto(sharedRoute(1, ['create-topic name=orders partitions=1', CLIENTS.billing[0], CLIENTS.audit[0]]));
+  for (const name of ['billing', 'audit']) {
+    await showAsCode(page, name);
+    await button(dialog(page), 'JavaScript (kafkajs)').click();
+    await button(dialog(page), 'Run here').click();
+    await waitForOutput(page, `The program replaces ${name}.`);
+  }
+  await untilEqual(() => page.getByRole('group', { name: 'Programs' }).getByTitle('Running').count(), 2);
+});
 
 test('a program has the login of its client, but not the password', { tag: '@long' }, async ({ page }) => {
   await page.goto('#/learn/authentication');

@@ -5,8 +5,8 @@ pub mod listing;
 
 use std::rc::Rc;
 
-use shore_lesson::Library;
 use shore_lesson::code::Program;
+use shore_lesson::{Course, Library};
 use shore_page::state::{App, Dialog, Msg, ShownClient};
 use shore_sim::{Action, ClientAction, ClockAction};
 use yew::prelude::*;
@@ -57,7 +57,8 @@ struct PanelProps {
 #[component]
 fn CodePanel(props: &PanelProps) -> Html {
     let ui = use_ui();
-    let code = use_code(props.client.clone());
+    let course = use_course(true).and_then(Result::ok);
+    let code = use_code(props.client.clone(), course);
     let slot = use_node_ref();
     let (_, height) = use_size(&slot);
     let choice = use_state(|| None);
@@ -111,7 +112,8 @@ struct DialogProps {
 #[component]
 fn CodeDialog(props: &DialogProps) -> Html {
     let ui = use_ui();
-    let code = use_code(props.client.clone());
+    let course = use_course(true);
+    let code = use_code(props.client.clone(), course.clone().and_then(Result::ok));
     let title = code.as_ref().map_or("Code".to_owned(), Code::title);
     html! {
         <Frame {title}>
@@ -119,6 +121,8 @@ fn CodeDialog(props: &DialogProps) -> Html {
                 if let Some(code) = code {
                     { code.body() }
                     <div class="group">{ code.buttons(&ui) }</div>
+                } else if let Some(Err(error)) = course {
+                    <p class="error" role="alert">{ error }</p>
                 } else {
                     <p class="muted" role="status">{ "The templates of the programs are not loaded yet." }</p>
                 }
@@ -139,15 +143,14 @@ struct Code {
 
 /// Keeps the last client after it is gone, because lessons talk about the code of a client that has crashed.
 #[hook]
-fn use_code(client: Option<Rc<ShownClient>>) -> Option<Code> {
-    let course = use_course(true);
+fn use_code(client: Option<Rc<ShownClient>>, course: Option<Rc<Course>>) -> Option<Code> {
     let library = use_library();
     let last = use_mut_ref(|| None);
     let is_gone = client.is_none();
     let client = client.or_else(|| last.borrow().clone());
     last.replace(client.clone());
 
-    let (client, course) = client.zip(course.and_then(Result::ok))?;
+    let (client, course) = client.zip(course)?;
     let program = Rc::new(course.program(library, &client.values));
     let note = |mark: &String| {
         let line = program.lines.iter().position(|line| line.has_mark(mark))?;

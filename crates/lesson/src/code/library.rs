@@ -78,12 +78,12 @@ impl Library {
         if self.is_python() { "#" } else { "//" }
     }
 
-    /// `kind` is `producer`, `consumer` or `processor`.
-    /// `client-settings.md` leaves this out of the names.
+    /// The prefix of the library's config names, which `client-settings.md` omits.
     pub fn setting_prefix(self) -> &'static str {
         if self == Self::Spring { "spring.kafka." } else { "" }
     }
 
+    /// `kind` is `producer`, `consumer` or `processor`.
     pub(super) fn file_name(self, kind: &str) -> String {
         match self {
             Self::ConfluentKafka | Self::KafkaPython => format!("{kind}.py"),

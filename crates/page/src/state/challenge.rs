@@ -245,7 +245,7 @@ impl TestState {
         self.runs.values().filter(|run| run.broken_count() > 0)
     }
 
-    /// The exception of the first failed run that has one, and in how many failed runs its line has raised one.
+    /// The first exception in the failed runs, and the number of failed runs with an exception on the same line.
     pub fn exception(&self) -> Option<(&ProgramException, usize)> {
         let exceptions = || self.failed_runs().filter_map(|run| run.exception.as_ref());
         let first = exceptions().next()?;

@@ -42,9 +42,9 @@ impl App {
         let client = self.screen.client(name)?;
         let sends_own_records = matches!(&*client, ClientSpec::Producer(spec) if spec.topic.is_empty());
         let shown = self.describe(&client).filter(|_| !sends_own_records)?;
-        let is_it = |member: &Rc<Member>| member.actor.as_deref() == Some(name);
-        let group = self.screen.groups.iter().find(|group| group.members.iter().any(is_it));
-        let others = group.iter().flat_map(|group| &group.members).filter(|member| !is_it(member));
+        let is_shown = |member: &Rc<Member>| member.actor.as_deref() == Some(name);
+        let group = self.screen.groups.iter().find(|group| group.members.iter().any(is_shown));
+        let others = group.iter().flat_map(|group| &group.members).filter(|member| !is_shown(member));
         let peers = others.filter(|member| is_running_simulation(member)).filter_map(|member| member.actor.clone());
         Some(ShownClient { name: Some(name.into()), peers: peers.collect(), ..shown })
     }
@@ -84,9 +84,9 @@ impl App {
             values.state("isolation.level");
         }
         // The editor has neither secrets nor files, and its libraries have no share consumer.
-        let needs_more = ["share", "format", "tls", "sasl.mechanism"].iter().any(|name| values.is_true(name));
+        let is_unsupported = ["share", "format", "tls", "sasl.mechanism"].iter().any(|name| values.is_true(name));
         let is_tested = self.challenge.is_some() || self.incident.is_some() || self.is_replay();
-        let is_replaceable = self.source == Source::Simulator && !is_tested && !needs_more;
+        let is_replaceable = self.source == Source::Simulator && !is_tested && !is_unsupported;
         let is_needed = self.lesson.as_ref().is_some_and(|lesson| self.progress.report.step < lesson.steps.len());
         Some(ShownClient { name: None, values, marks, peers: Vec::new(), is_replaceable, is_needed })
     }
