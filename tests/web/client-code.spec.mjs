@@ -96,7 +96,14 @@ test('"Run here" for a second client keeps the program of the first running', { 
     await button(dialog(page), 'Run here').click();
     await waitForOutput(page, `The program replaces ${name}.`);
   }
-  await untilEqual(() => page.getByRole('group', { name: 'Programs' }).getByTitle('Running').count(), 2);
+  await untilEqual(
+    () =>
+      page
+        .getByRole('group', { name: 'Programs' })
+        .getByTitle(/^Running/)
+        .count(),
+    2,
+  );
 });
 
 test('a program has the login of its client, but not the password', { tag: '@long' }, async ({ page }) => {

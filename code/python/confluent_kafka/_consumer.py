@@ -3,6 +3,7 @@ from collections import deque, namedtuple
 from _shore import consumer, scheduler
 from _shore.admin import EARLIEST, LATEST, describe_topics_call
 from _shore.client import to_int
+from _shore.errors import unsupported
 
 from ._config import CONSUMER, invalid, options_of, read_config, seconds
 from ._error import KafkaError, error_of, exception
@@ -24,6 +25,9 @@ ASSIGNORS = ("range", "roundrobin", "cooperative-sticky")
 RESETS = {"smallest": "earliest", "beginning": "earliest", "largest": "latest", "end": "latest"}
 # The core has no event for the end of a partition, so a poll that should report it looks this often.
 END_CHECK_INTERVAL = 0.1
+MIXED_ASSIGNMENT = unsupported(
+    "confluent_kafka", "assign() and unassign() after subscribe(), except in a callback with the partitions that it got"
+)
 
 
 class Consumer:
@@ -55,8 +59,9 @@ class Consumer:
             self._core.admin.start(describe_topics_call(names, creates=False), self._report_missing_topics, retry_ms=0)
 
     def unsubscribe(self):
-        self._client.leave(self._session_timeout)
-        self._open()
+        if self._is_subscribed:
+            self._client.leave(self._session_timeout)
+            self._open()
 
     def poll(self, timeout=-1):
         messages = self._fetch(1, timeout)
@@ -106,6 +111,8 @@ class Consumer:
     def assign(self, partitions):
         """In a rebalance callback, the group has chosen the partitions already, and only their offsets count."""
         if self._is_subscribed:
+            if {key_of(it) for it in partitions} != self._offered:
+                raise NotImplementedError(MIXED_ASSIGNMENT)
             for it in partitions:
                 if it.offset >= OFFSET_BEGINNING:
                     self.seek(it)
@@ -129,6 +136,8 @@ class Consumer:
             self._auto_commit()
             self._forget(removed)
             self._client.assign(dict.fromkeys(self._core.assignment - removed, -1))
+        elif self._offered is None:
+            raise NotImplementedError(MIXED_ASSIGNMENT)
 
     def seek(self, partition):
         key = key_of(partition)
@@ -136,13 +145,15 @@ class Consumer:
             reason = f"Failed to seek to offset {partition.offset}: Local: Unknown partition"
             raise exception(KafkaError._UNKNOWN_PARTITION, reason)
         self._core.seek(key, self._resolve(partition))
-        self._forget([key])
+        self._forget_positions([key])
 
     def pause(self, partitions):
         self._client.set_paused([key_of(it) for it in partitions], True)
+        self._paused.update(map(key_of, partitions))
 
     def resume(self, partitions):
         self._client.set_paused([key_of(it) for it in partitions], False)
+        self._paused.difference_update(map(key_of, partitions))
 
     def get_watermark_offsets(self, partition, timeout=-1, cached=False):
         key = key_of(partition)
@@ -185,6 +196,10 @@ class Consumer:
         self._core = consumer.Consumer(self._options, _Listener(self))
         self._is_subscribed = False
         self._callbacks = {}
+        # During a rebalance callback, the partitions that it may assign.
+        self._offered = None
+        # Unlike in the core, a partition is still paused when it returns after a rebalance.
+        self._paused = set()
         # The messages with errors, which come before the next records.
         self._errors = deque()
         # The records of the current `consume`. A rebalance within that call removes those of revoked partitions.
@@ -224,13 +239,14 @@ class Consumer:
             fetched = [record for it in core.poll(missing, wait) for record in it]
             self._batch += fetched
             if not fetched and not self._errors and deadline - scheduler.now() < 1e-4:
-                self._skip_markers()
                 break
         self._last_poll = scheduler.now()
         records = self._batch
         self._batch = []
         for record in records:
             self._advance(record.partition, record.offset + 1)
+        if len(records) < count and not core.is_closed:
+            self._skip_markers()
         if records:
             core.begin_handling(records)
         return [*map(_to_message, records), *errors]
@@ -282,10 +298,16 @@ class Consumer:
             return self._core.list_offset(key_of(partition), partition.offset)[0]
 
     def _forget(self, partitions):
+        self._forget_positions(partitions)
+        for partition in partitions:
+            self._stored.pop(partition, None)
+            self._committed.pop(partition, None)
+
+    def _forget_positions(self, partitions):
         self._batch = [record for record in self._batch if record.partition not in partitions]
-        for offsets in (self._positions, self._stored, self._committed, self._reported_ends):
-            for partition in partitions:
-                offsets.pop(partition, None)
+        for partition in partitions:
+            self._positions.pop(partition, None)
+            self._reported_ends.pop(partition, None)
 
     def _choose_offsets(self, message, offsets):
         if message is not None and offsets is not None:
@@ -314,6 +336,7 @@ class Consumer:
             self._committed.update({partition: offset for partition, (offset, _) in offsets.items()})
         if self._settings["on_commit"]:
             self._commit_results.append((error, _to_list(offsets)))
+            self._core.end_poll()
 
     def _serve_commit_results(self):
         while self._commit_results:
@@ -325,6 +348,7 @@ class _Listener:
         self._owner = owner
 
     def on_assign(self, partitions):
+        self._owner._core.set_paused(self._owner._paused.intersection(partitions), True)
         self._call("assign", partitions)
 
     def on_revoke(self, partitions):
@@ -351,8 +375,13 @@ class _Listener:
 
     def _call(self, name, partitions):
         callback = self._owner._callbacks.get(name)
-        if callback:
+        if not callback:
+            return
+        self._owner._offered = set(partitions) if name == "assign" else set()
+        try:
             callback(self._owner, [TopicPartition(*partition) for partition in partitions])
+        finally:
+            self._owner._offered = None
 
 
 def _consumer_options(settings, given):

@@ -105,11 +105,18 @@ class KafkaConsumer:
             raise ValueError("Timeout must not be negative")
         self._drop_unread(set(self._core.assignment))
         self._fetch(max_records or self.config["max_poll_records"], seconds(timeout_ms))
-        records = list(self._unread)
+        records = []
         polled = {}
-        for record in records:
-            polled.setdefault(TopicPartition(*record.partition), []).append(self._deserialize(record))
-        self._unread.clear()
+        while self._unread:
+            try:
+                converted = self._deserialize(self._unread[0])
+            except Exception:
+                # The records before this one are returned first, and the next poll raises the exception.
+                if records:
+                    break
+                raise
+            records.append(self._unread.popleft())
+            polled.setdefault(TopicPartition(converted.topic, converted.partition), []).append(converted)
         if records:
             self._core.begin_handling(records)
         return polled
@@ -133,13 +140,13 @@ class KafkaConsumer:
         self._check_may_block()
         if self._core.has_unreported_loss():
             raise errors.CommitFailedError(REBALANCED)
-        entries = self._to_entries(self._positions() if offsets is None else offsets)
+        entries = self._to_entries(self._committable() if offsets is None else offsets)
         failure = entries and self._core.commit(entries, seconds(timeout_ms))
         if failure:
             raise _commit_error(failure)
 
     def commit_async(self, offsets=None, callback=None):
-        offsets = self._positions() if offsets is None else offsets
+        offsets = self._committable() if offsets is None else offsets
         entries = self._to_entries(offsets)
         future = Future().add_both(callback or self.config["default_offset_commit_callback"], offsets)
         if self._core.has_unreported_loss():
@@ -159,6 +166,7 @@ class KafkaConsumer:
 
     def position(self, partition, timeout_ms=None):
         self._check_assigned([partition], errors.IllegalStateError)
+        self._resetting.discard(partition)
         deadline = scheduler.deadline_after(seconds(timeout_ms))
         while partition not in self._positions() and scheduler.now() < deadline:
             self._check_may_block()
@@ -176,6 +184,7 @@ class KafkaConsumer:
         self._check_assigned([partition], ValueError)
         self._drop_unread({partition})
         self._core.seek(partition, offset)
+        self._resetting.discard(partition)
 
     def seek_to_beginning(self, *partitions):
         self._seek_to_edge(partitions, EARLIEST)
@@ -246,6 +255,8 @@ class KafkaConsumer:
         self._subscription = None
         # The iterator polls many records, and hands them over one by one.
         self._unread = deque()
+        # After `seek_to_beginning` and `seek_to_end`, the real library finds the offset only in `poll` or `position`.
+        self._resetting = set()
 
     def _leave(self, commits, timeout_ms):
         if commits:
@@ -260,6 +271,7 @@ class KafkaConsumer:
         self._is_polling = True
         try:
             self._commit_if_due()
+            self._resetting.clear()
             fetched = self._core.poll(max_records, timeout)
             self._unread = deque(record for records in fetched for record in records)
         finally:
@@ -280,6 +292,9 @@ class KafkaConsumer:
             self.commit(timeout_ms=timeout_ms)
         except errors.KafkaError as error:
             log.warning("The automatic commit has failed, so some records can be delivered again: %s", error)
+
+    def _committable(self):
+        return {partition: it for partition, it in self._positions().items() if partition not in self._resetting}
 
     def _positions(self):
         """The offset of the next record for the program, in each partition where that is known."""
@@ -313,6 +328,8 @@ class KafkaConsumer:
         self._check_assigned(partitions, ValueError)
         for partition in partitions:
             self.seek(partition, self._list_offset(partition, edge, None)[0])
+        if not self._is_polling:
+            self._resetting.update(partitions)
 
     def _list_offset(self, partition, timestamp, timeout_ms):
         timeout = seconds(timeout_ms or self.config["request_timeout_ms"])
