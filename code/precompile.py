@@ -1,6 +1,6 @@
 """Returns Pyodide's standard library as a ZIP file, with bytecode for the modules that most programs import.
 
-Pyodide ships only sources, and compiling them takes three quarters of each start. Bytecode is larger, so the other
+Pyodide ships only sources, and compiling them takes seconds at each start. Bytecode is larger, so the other
 modules stay as they are. build.mjs runs this file in Pyodide, because bytecode depends on the version of Python.
 """
 
