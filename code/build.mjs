@@ -94,7 +94,10 @@ export async function buildPython(assets) {
   copyFileSync(await precompileStdlib(), join(outdir, 'stdlib.zip'));
 }
 
-/** Returns the path of the result. It takes seconds, so it is kept in Pyodide's folder, which an upgrade replaces. */
+/**
+ * Compiles Python's standard library to bytecode, and returns the path of the archive. Compiling takes seconds, so the
+ * archive is cached. It is in Pyodide's folder, so that an upgrade of Pyodide deletes it.
+ */
 async function precompileStdlib() {
   const script = read('precompile.py');
   const file = join(PYODIDE, `stdlib-${createHash('sha256').update(script).digest('hex')}.zip`);

@@ -209,7 +209,10 @@ class Pane {
     if (movesCaret) this.#shown.editor.goTo(line);
   }
 
-  /** Runs generated code. It replaces the last such file of its name, unless that is edited or runs other code. */
+  /**
+   * Runs generated code in the file that was last generated with this name. If the user has edited that file, or it is
+   * running other code, a new file is added.
+   */
   runProgram(name: string, source: string, note: string): void {
     const isUnedited = ({ name: used, editor }: CodeFile) =>
       [source, this.#generated.get(used), SAMPLE_SOURCES[used]].includes(editor.source);

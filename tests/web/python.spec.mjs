@@ -169,11 +169,14 @@ test('an error of Python has only the lines of the user, and names what is missi
   await openCode(page, EMPTY_CLUSTER);
   await add(page, 'Empty Python program');
   const consumer = 'from kafka import KafkaConsumer\nconsumer = KafkaConsumer()\n';
+  const confluent = 'from confluent_kafka import *\nconsumer = Consumer({"group.id": "shop"})\n';
   for (const [source, expected] of [
     [`${consumer}def read():\n  consumer.commit()\nread()`, /line 5, in <module>.*line 4, in read.*Requires group_id/s],
     [`${consumer}consumer.metrics()`, /no attribute 'metrics'.*adapter with the usual parts of kafka-python/s],
     ['import confluent_kafka.schema_registry', /schema_registry'.*adapter with the usual parts of confluent-kafka/s],
     ['import confluent_kafka as it\nit.Producer({"linger": 1})', /not have the configuration property "linger"/],
+    [`${confluent}consumer.subscribe(["a"])\nconsumer.assign([TopicPartition("a", 0)])`, /assign.* after subscribe/],
+    [`${confluent}consumer.close()\nconsumer.unsubscribe()`, /RuntimeError: Consumer closed/],
     ['import requests', /can import confluent_kafka, kafka and the standard library/],
     ['import asyncio\nasyncio.run(None)', /asyncio does not run in this tab/],
     ['import kafka\nkafka.KafkaProducer(client_id="x" * 40000)', /clientId has 40000 characters/],

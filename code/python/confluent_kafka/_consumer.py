@@ -59,8 +59,9 @@ class Consumer:
             self._core.admin.start(describe_topics_call(names, creates=False), self._report_missing_topics, retry_ms=0)
 
     def unsubscribe(self):
+        core = self._client
         if self._is_subscribed:
-            self._client.leave(self._session_timeout)
+            core.leave(self._session_timeout)
             self._open()
 
     def poll(self, timeout=-1):

@@ -328,6 +328,7 @@ class KafkaConsumer:
         self._check_assigned(partitions, ValueError)
         for partition in partitions:
             self.seek(partition, self._list_offset(partition, edge, None)[0])
+        # A seek in a rebalance listener happens within `poll`, where the real library finds the offset at once.
         if not self._is_polling:
             self._resetting.update(partitions)
 
