@@ -169,7 +169,8 @@ test('an error of Python has only the lines of the user, and names what is missi
   await openCode(page, EMPTY_CLUSTER);
   await add(page, 'Empty Python program');
   const consumer = 'from kafka import KafkaConsumer\nconsumer = KafkaConsumer()\n';
-  const confluent = 'from confluent_kafka import *\nconsumer = Consumer({"group.id": "shop"})\n';
+  const settings = '{"bootstrap.servers": "localhost:9092", "group.id": "shop"}';
+  const confluent = `from confluent_kafka import *\nconsumer = Consumer(${settings})\n`;
   for (const [source, expected] of [
     [`${consumer}def read():\n  consumer.commit()\nread()`, /line 5, in <module>.*line 4, in read.*Requires group_id/s],
     [`${consumer}consumer.metrics()`, /no attribute 'metrics'.*adapter with the usual parts of kafka-python/s],
