@@ -23,6 +23,13 @@ final class EmbeddedConfigs {
             "transaction.state.log.num.partitions",
             "share.coordinator.state.topic.num.partitions");
 
+    /**
+     * Since Kafka 4.3, a group computes at most one assignment per second. The first assignment of a share group is
+     * empty, so its member would wait for the next heartbeat, 5 seconds later. Older versions have no such limit.
+     */
+    private static final List<String> ASSIGNMENT_INTERVALS =
+            List.of("group.share.assignment.interval.ms", "group.consumer.assignment.interval.ms");
+
     private EmbeddedConfigs() {}
 
     static ClusterBuilder toBuilder(int brokerCount, int partitions, int[] ports, Map<String, String> given) {
@@ -32,6 +39,9 @@ final class EmbeddedConfigs {
         configs.putIfAbsent("default.replication.factor", String.valueOf(brokerCount));
         for (String name : INTERNAL_TOPIC_PARTITIONS) {
             configs.putIfAbsent(name, "1");
+        }
+        for (String name : ASSIGNMENT_INTERVALS) {
+            configs.putIfAbsent(name, "0");
         }
         completeExternalListener(configs);
 

@@ -90,6 +90,7 @@ class EmbeddedShoreTest {
                 assertEquals("7", configs.get("log.retention.hours").value());
                 assertEquals("2000", configs.get("message.max.bytes").value());
                 assertEquals("3", configs.get("num.partitions").value());
+                assertEquals("0", configs.get("group.share.assignment.interval.ms").value());
                 assertEquals("true", configs.get("controlled.shutdown.enable").value());
             }
         }
