@@ -36,6 +36,7 @@ jobs:
           - clients
           - templates
           - guides
+          - java
           - export
           - predictions
           - suites

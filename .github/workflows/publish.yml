@@ -1,4 +1,4 @@
-# Publishes a release for a tag like v0.1.0: the npm package, the binaries, the Python wheels and a container image.
+# Publishes a release for a tag like v0.1.0: the npm package, the binaries, the wheels, the jar and a container image.
 # Needs the secret NPM_TOKEN, and this workflow as a trusted publisher on PyPI. A manual run only builds them.
 name: Publish
 
@@ -87,6 +87,66 @@ jobs:
           name: wheel-${{ matrix.name }}
           path: python/wheels
 
+  # One jar has the binaries of all platforms, so that a team needs one dependency.
+  jar:
+    needs: binary
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: 17
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: binary-*
+          path: archives
+          merge-multiple: true
+      - name: Unpack the binaries
+        run: |
+          for archive in archives/shore-*.tar.gz; do
+            name=$(basename "$archive" .tar.gz)
+            folder=target/java/bin/${name#shore-}
+            mkdir -p "$folder"
+            tar -xzf "$archive" -C "$folder" --exclude LICENSE
+          done
+      - run: mvn --batch-mode --file java/pom.xml package
+      - uses: actions/upload-artifact@v4
+        with:
+          name: jar
+          path: target/java/kafka-shore-*.jar
+
+  try-jar:
+    needs: jar
+    strategy:
+      matrix:
+        os: [ubuntu-24.04, ubuntu-24.04-arm, macos-15, macos-15-intel, windows-2025]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 10
+    steps:
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: 17
+      - uses: actions/download-artifact@v4
+        with:
+          name: jar
+      - name: Start a cluster from the jar
+        shell: bash
+        run: |
+          cat > Try.java <<'END'
+          class Try {
+              public static void main(String[] arguments) {
+                  try (var shore = kafkashore.ShoreCluster.builder().ui().topic("t", 1).start()) {
+                      shore.send("t", "hello");
+                      System.out.println(shore.waitForRecords("t", 1));
+                  }
+              }
+          }
+          END
+          java -cp kafka-shore-*.jar Try.java
+
   image:
     needs: [test, binary]
     runs-on: ubuntu-24.04
@@ -121,7 +181,7 @@ jobs:
 
   publish:
     if: github.ref_type == 'tag'
-    needs: [test, binary]
+    needs: [test, binary, try-jar]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
@@ -129,7 +189,7 @@ jobs:
     steps:
       - uses: actions/download-artifact@v4
         with:
-          pattern: "{npm,binary-*}"
+          pattern: "{npm,jar,binary-*}"
           path: files
           merge-multiple: true
       - uses: actions/download-artifact@v4

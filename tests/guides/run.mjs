@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Runs the samples of the guides for each language. `cargo xtask test --long guides` builds what they need.
+// Runs the samples of the guides for each language. `cargo xtask test --long guides java` builds what they need.
 //
 //   node run.mjs [LANGUAGE]...
 //
@@ -43,7 +43,19 @@ function runJavaScript(project) {
 }
 
 function runJava(project) {
-  return run(project, 'mvn', ['-B', 'test'], WITH_SHORE).match(/Tests run: [1-9]\d*/)[0];
+  const maven = (...args) => run(project, 'mvn', ['-B', ...args], { SHORE: '' });
+  const jar = process.env.SHORE_JAR ?? assert.fail('SHORE_JAR names no jar; run `cargo xtask test --long java`');
+  // The developer's own projects use the real version in the local repository, so this jar must not replace it.
+  const coordinates = ['-DgroupId=kafka-shore', '-DartifactId=kafka-shore', '-Dversion=guide', '-Dpackaging=jar'];
+  const pom = join(project, 'pom.xml');
+  const dependency = readFileSync(pom, 'utf8').replace(/<version>.*</, '<version>guide<');
+  writeFileSync(pom, readFileSync(join(HERE, 'pom.xml'), 'utf8').replace('<!-- kafka-shore -->', dependency));
+  maven('install:install-file', `-Dfile=${jar}`, ...coordinates);
+  const summaries = ['without-spring', 'boot-3', 'boot-4'].map((profile) => {
+    const output = maven('clean', 'test', `-P${profile}`, `-DargLine="-Duser.home=${project}"`);
+    return `${profile}: ${output.match(/Tests run: ([1-9]\d*), .*Skipped: 0$/m)[1]} passed`;
+  });
+  return summaries.join(', ');
 }
 
 function runGo(project) {

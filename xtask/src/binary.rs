@@ -12,6 +12,12 @@ const EMBEDDED_PAGE: &str = "SHORE_EMBED_PAGE";
 const MATURIN: &str = "maturin==1.17.3";
 
 pub fn run(_: &[String]) -> Outcome {
+    println!("\nThe program is {}. It needs no other file.", build_program()?.display());
+    Ok(())
+}
+
+/// Returns the path of the release build.
+pub fn build_program() -> Outcome<PathBuf> {
     let build = || Run::line("cargo build --locked --release -p shore");
     // Linking and bundling the page leave cores idle, so the program compiles meanwhile. The second build adds the page.
     thread::scope(|scope| {
@@ -20,9 +26,7 @@ pub fn run(_: &[String]) -> Outcome {
         program.join().expect("the thread does not panic")
     })?;
     build().env(EMBEDDED_PAGE, page::output_directory(Profile::Release)).show()?;
-    let program = target_directory().join("release").join(format!("shore{}", std::env::consts::EXE_SUFFIX));
-    println!("\nThe program is {}. It needs no other file.", program.display());
-    Ok(())
+    Ok(target_directory().join("release").join(format!("shore{}", std::env::consts::EXE_SUFFIX)))
 }
 
 pub fn wheel(_: &[String]) -> Outcome {

@@ -6,6 +6,7 @@ mod bugs;
 mod crates;
 mod docs;
 mod fuzz;
+mod jar;
 mod layers;
 mod lint;
 mod log;
@@ -62,6 +63,7 @@ const COMMANDS: &[Command] = &[
         about: "Build the Python package, which has that program",
         run: binary::wheel,
     },
+    Command { name: "jar", arguments: "", about: "Build the Java package, which has that program", run: jar::run },
     Command {
         name: "test",
         arguments: "[--long] [--strict] [PART]...",

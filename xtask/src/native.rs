@@ -1,5 +1,7 @@
 //! Commands that run our native programs: `shore`, the simulator and the examples.
 
+use std::path::PathBuf;
+
 use crate::runner::{Outcome, Run, target_directory};
 use crate::setup;
 
@@ -11,8 +13,13 @@ fn build() -> Outcome {
 
 /// Builds a program and prepares its command. Examples are named like `examples/apis`.
 pub fn program(name: &str) -> Outcome<Run> {
+    Ok(Run::new(&program_path(name)?.to_string_lossy()))
+}
+
+/// Builds a program and returns its path.
+pub fn program_path(name: &str) -> Outcome<PathBuf> {
     build()?;
-    Ok(Run::new(&target_directory().join("debug").join(name).to_string_lossy()))
+    Ok(target_directory().join("debug").join(format!("{name}{}", std::env::consts::EXE_SUFFIX)))
 }
 
 /// Prepares the command for a Node script that starts `shore`.

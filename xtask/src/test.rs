@@ -12,7 +12,7 @@ use std::thread;
 
 use crate::parts::{self, Part};
 use crate::runner::{Outcome, Profile, Run};
-use crate::{binary, bugs, docs, fuzz, layers, lint, native, package, page, setup, test_build};
+use crate::{binary, bugs, docs, fuzz, jar, layers, lint, native, package, page, setup, test_build};
 
 /// `cargo xtask test [--long] [--strict] [PART]...`
 pub fn run(arguments: &[String]) -> Outcome {
@@ -222,13 +222,19 @@ pub const LONG_RUN: &[Part] = &[
     },
     Part {
         name: "guides",
-        about: "The Python wheel, and the samples of the guides for Python, Java, Go and other JavaScript clients",
-        needs: &[setup::node, setup::python, setup::java, setup::go, setup::wasm_target, setup::wasm_bindgen],
+        about: "The Python wheel, and the samples of the guides for Python, Go and other JavaScript clients",
+        needs: &[setup::node, setup::python, setup::go, setup::wasm_target, setup::wasm_bindgen],
         run: || {
             build_dev_package()?;
             let wheels = binary::build_wheel(Profile::Dev)?;
-            native::script("tests/guides/run.mjs")?.env("SHORE_WHEELS", wheels).go()
+            native::script("tests/guides/run.mjs python javascript go")?.env("SHORE_WHEELS", wheels).go()
         },
+    },
+    Part {
+        name: "java",
+        about: "The Java package and the samples of its guide, with Spring Boot 3.5 and 4",
+        needs: &[setup::node, setup::java],
+        run: jar::test,
     },
     Part {
         name: "export",
